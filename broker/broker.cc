@@ -4,15 +4,15 @@
 #include <atomic>
 #include <utility>
 
+#include "broker/auto_format.h"
+#include "broker/component_options.h"
 #include "broker/controller/controller.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/descriptor_shares.h"
-#include "broker/first_format.h"
 #include "broker/listeners.h"
 #include "broker/metadata/endpoint_of.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata_directory.h"
-#include "broker/part_options.h"
 #include "broker/replica/log_scrubber.h"
 #include "broker/replica/maintenance.h"
 #include "broker/replica/replica_fetchers.h"
@@ -25,7 +25,7 @@
 #include "broker/server/config/cordoned_log_dirs.h"
 #include "broker/server/config_validator.h"
 #include "broker/server/controller_channel.h"
-#include "broker/server/controller_duties.h"
+#include "broker/server/controller_lifecycle.h"
 #include "broker/server/departed_brokers.h"
 #include "broker/server/failure_detector.h"
 #include "broker/server/fetch_session.h"
@@ -55,16 +55,16 @@ namespace {
 
 // The maximum time for which a Metadata response is delayed while the controller decides about a leader whose
 // connection was lost. It is long enough to elect a new active controller as well.
-constexpr absl::Duration kLostLeaderPatience = absl::Seconds(1);
-constexpr absl::Duration kSayAfter = absl::Seconds(2);
-constexpr absl::Duration kSayInterval = absl::Seconds(10);
+constexpr absl::Duration kLostLeaderMaxWait = absl::Seconds(1);
+constexpr absl::Duration kFirstWaitLogDelay = absl::Seconds(2);
+constexpr absl::Duration kWaitLogInterval = absl::Seconds(10);
 
 // Periodically logs that the node is waiting for `what`, until `there` is signalled.
-env::Task<void> SayUntil(std::shared_ptr<env::StopSignal> there, std::string_view what) {
-  bool over = co_await there->SleepFor(kSayAfter);
+env::Task<void> LogWhileWaiting(std::shared_ptr<env::StopSignal> there, std::string_view what) {
+  bool over = co_await there->SleepFor(kFirstWaitLogDelay);
   while (!over) {
     log::Info("broker", "Waiting for {}.", what);
-    over = co_await there->SleepFor(kSayInterval);
+    over = co_await there->SleepFor(kWaitLogInterval);
   }
 }
 
@@ -77,12 +77,12 @@ struct Broker::Parts {
         on_failure(std::move(failed)),
         live_config(std::move(config)),
         departed_brokers(env.clock, absl::Milliseconds(this->config().controller.broker_session_timeout_ms)),
-        suspected_brokers(env.clock, kLostLeaderPatience),
+        suspected_brokers(env.clock, kLostLeaderMaxWait),
         host_name(std::move(name)),
         listeners(env, live_config, server_metrics, request_metrics, host_name),
         validator(live_config) {}
 
-  const server::BrokerConfig& config() const { return live_config.started_with().config; }
+  const server::BrokerConfig& config() const { return live_config.startup_config().config; }
 
   env::Task<Status> Start();
   Status ListenForAdmin();
@@ -128,7 +128,7 @@ struct Broker::Parts {
   std::unique_ptr<server::ControllerChannel> channel;
   std::unique_ptr<server::AwaitedHeartbeats> awaited_heartbeats;
   std::unique_ptr<server::FailureDetector> failures;
-  std::unique_ptr<server::ControllerDuties> duties;
+  std::unique_ptr<server::ControllerLifecycle> duties;
   server::OwnBrokerEpoch broker_epoch;
   std::unique_ptr<server::AlterPartitionSender> isr_updates;
   replica::ReplicationContext replication;
@@ -171,10 +171,10 @@ Status Broker::Parts::ListenForAdmin() {
 }
 
 Status Broker::Parts::OpenStorage() {
-  DOHLE_RETURN_IF_ERROR(FormatNewDirectories(env, live_config.started_with(), host_name));
+  DOHLE_RETURN_IF_ERROR(FormatNewDirectories(env, live_config.startup_config(), host_name));
   // Check the metadata directory first, because opening a log directory removes its clean shutdown marker.
   DOHLE_ASSIGN_OR_RETURN(metadata_directory,
-                         OpenMetadataDirectory(env.file_system, live_config.started_with()));
+                         OpenMetadataDirectory(env.file_system, live_config.startup_config()));
   DOHLE_ASSIGN_OR_RETURN(logs,
                          storage::LogRegistry::Open(env.file_system, env.random, config().logs.log_dirs));
   const storage::MetaProperties& properties = metadata_directory.properties;
@@ -209,8 +209,8 @@ void Broker::Parts::MakeController() {
   awaited_heartbeats = std::make_unique<server::AwaitedHeartbeats>(config().node_id, *channel);
   failures = std::make_unique<server::FailureDetector>(
       config().node_id, config().listeners.inter_broker_listener, *controller, metadata_log->cache(), env);
-  duties = std::make_unique<server::ControllerDuties>(*controller, *failures, *channel, metadata_log->cache(),
-                                                      server_metrics, env);
+  duties = std::make_unique<server::ControllerLifecycle>(*controller, *failures, *channel,
+                                                         metadata_log->cache(), server_metrics, env);
   isr_updates = std::make_unique<server::AlterPartitionSender>(config().node_id, broker_epoch, *channel, env);
   producer_ids = std::make_unique<server::ProducerIdAllocator>(config().node_id, broker_epoch, *channel);
 }
@@ -268,8 +268,8 @@ void Broker::Parts::MakeFetchers() {
   };
   options.broker_epoch = [this] { return broker_epoch.Get(); };
   options.metadata_version = [this] { return metadata_log->cache().Current()->features.metadata_version(); };
-  options.lost_leader = [this](NodeId leader) { suspected_brokers.Lost(leader); };
-  options.heard_leader = [this](NodeId leader) { suspected_brokers.Heard(leader); };
+  options.on_leader_lost = [this](NodeId leader) { suspected_brokers.Lost(leader); };
+  options.on_leader_response = [this](NodeId leader) { suspected_brokers.Heard(leader); };
   options.write_checkpoints = [this](DirectoryId directory) { return replicas->WriteCheckpoints(directory); };
   replica::FetcherCounters counters;
   counters.bytes = server_metrics.replication_bytes_in;
@@ -291,7 +291,7 @@ void Broker::Parts::MakeGroups() {
 }
 
 void Broker::Parts::MakeServices() {
-  incarnation_id = logs->unheard_incarnation();
+  incarnation_id = logs->unacknowledged_incarnation();
   if (incarnation_id.is_zero()) incarnation_id = env.random.NextUuid();
   MakeController();
   MakeReplicas();
@@ -350,7 +350,7 @@ env::Task<Status> Broker::Parts::JoinQuorum() {
 
 env::Task<Status> Broker::Parts::WaitForMetadata() {
   const auto there = std::make_shared<env::StopSignal>();
-  env::Spawn(*env.executors.front(), SayUntil(there, "the leader of the metadata quorum"));
+  env::Spawn(*env.executors.front(), LogWhileWaiting(there, "the leader of the metadata quorum"));
   Status caught_up = co_await metadata_log->WaitUntilCaughtUp();
   there->Stop();
   if (caught_up.ok() && metadata_log->leader()->is_local) co_return duties->activated();
@@ -381,7 +381,7 @@ env::Task<Status> Broker::Parts::Register() {
   options.registration_timeout =
       absl::Milliseconds(config().controller.initial_broker_registration_timeout_ms);
   options.controlled_shutdown = config().controller.controlled_shutdown_enable;
-  options.on_registered = [this] { env::Spawn(*env.executors.front(), fetchers->LookAgain()); };
+  options.on_registered = [this] { env::Spawn(*env.executors.front(), fetchers->WakeAll()); };
   options.replicas = replicas.get();
   registration =
       std::make_unique<server::Registration>(std::move(options), broker_epoch, *channel, *metadata_log, env);
@@ -463,8 +463,8 @@ env::Task<Status> Broker::Parts::CloseLogs() {
   auto mark = [this]() -> Status {
     for (const auto& directory : logs->directories()) {
       if (directory->offline() || !directory->clean_shutdown()) continue;
-      DOHLE_RETURN_IF_ERROR(
-          directory->MarkCleanShutdown(directory->previous_broker_epoch(), directory->unheard_incarnation()));
+      DOHLE_RETURN_IF_ERROR(directory->MarkCleanShutdown(directory->previous_broker_epoch(),
+                                                         directory->unacknowledged_incarnation()));
     }
     return OkStatus();
   };
@@ -509,15 +509,15 @@ void Broker::Stop() {
   env::RunAndWait(*parts_->env.executors.front(), parts_->Stop());
 }
 
-env::Task<void> Broker::StopFromWithin() {
+env::Task<void> Broker::StopAsync() {
   Parts& parts = *parts_;
   if (std::exchange(parts.stopped, true)) co_return;
   co_await parts.Stop();
 }
 
-std::vector<std::string> Broker::ListenerTexts() const { return parts_->listeners.Texts(); }
+std::vector<std::string> Broker::ListenerUrls() const { return parts_->listeners.Urls(); }
 
-std::string Broker::MetricsText() const {
+std::string Broker::MetricsUrl() const {
   return parts_->admin == nullptr ? "" : parts_->admin->metrics_url();
 }
 

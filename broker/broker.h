@@ -40,13 +40,13 @@ class Broker {
   void Stop();
   // Works like Stop(), but runs as a coroutine on the first executor. Simulations use it. Call it only once,
   // and never concurrently with Stop().
-  env::Task<void> StopFromWithin();
+  env::Task<void> StopAsync();
 
   // Returns the bound listeners, such as "PLAINTEXT://localhost:9092". Call it after Start() has succeeded.
-  std::vector<std::string> ListenerTexts() const;
+  std::vector<std::string> ListenerUrls() const;
   // Returns the metrics URL, such as "http://localhost:9404/metrics", or an empty string if metrics are
   // disabled.
-  std::string MetricsText() const;
+  std::string MetricsUrl() const;
 
  private:
   struct Parts;

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/auto_format.h"
+#include "broker/component_options.h"
 #include "broker/descriptor_shares.h"
-#include "broker/first_format.h"
-#include "broker/part_options.h"
 #include "broker/server/handlers/all.h"
 
 namespace dohle {
@@ -26,7 +26,7 @@ Listeners::Listeners(env::Env& env, const server::LiveConfig& config, const serv
                      server::RequestMetricsTable& requests, std::string host_name)
     : env_(env),
       live_config_(config),
-      config_(config.started_with()),
+      config_(config.startup_config()),
       metrics_(metrics),
       host_name_(std::move(host_name)),
       controller_apis_(server::ServedApis(ListenerRole::kController), Counted(config_, requests),
@@ -108,7 +108,7 @@ std::vector<const server::KafkaServer*> Listeners::servers() const {
   return servers;
 }
 
-std::vector<std::string> Listeners::Texts() const {
+std::vector<std::string> Listeners::Urls() const {
   std::vector<std::string> texts;
   for (const server::KafkaServer* server : servers()) {
     for (const server::ListenerOptions& listener : server->local_listeners()) {

@@ -40,7 +40,7 @@ class Listeners {
   std::vector<metadata::ListenerEndpoint> ControllerEndpoints() const;
   std::vector<metadata::ListenerEndpoint> BrokerEndpoints() const;
   // Returns the bound listeners, such as "PLAINTEXT://localhost:9092".
-  std::vector<std::string> Texts() const;
+  std::vector<std::string> Urls() const;
   std::vector<const server::KafkaServer*> servers() const;
 
  private:

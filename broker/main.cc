@@ -39,7 +39,7 @@ StatusOr<server::LoadedConfig> LoadConfig(env::FileSystem& file_system, const Co
   server::ConfigSources sources;
   if (line.properties_file) {
     sources.file_name = *line.properties_file;
-    DOHLE_ASSIGN_OR_RETURN(sources.file_text, file_system.ReadWhole(*line.properties_file));
+    DOHLE_ASSIGN_OR_RETURN(sources.file_text, file_system.ReadFileToString(*line.properties_file));
   }
   for (; *variables != nullptr; ++variables) {
     const std::string_view text = *variables;
@@ -52,7 +52,7 @@ StatusOr<server::LoadedConfig> LoadConfig(env::FileSystem& file_system, const Co
 }
 
 void SetUpLog(const server::DohleConfig& config) {
-  if (config.log_format == "json") log::SetForm(log::Form::kJson);
+  if (config.log_format == "json") log::SetFormat(log::Format::kJson);
   if (config.log_level == "debug") log::SetLevel(log::Level::kDebug);
   if (config.log_level == "warn" || config.log_level == "warning") log::SetLevel(log::Level::kWarning);
   if (config.log_level == "error") log::SetLevel(log::Level::kError);
@@ -67,9 +67,9 @@ env::Task<void> StartOrEnd(Broker* broker, env::PosixEnv* posix, Status* outcome
     posix->RequestTermination();
     co_return;
   }
-  for (const std::string& listener : broker->ListenerTexts())
+  for (const std::string& listener : broker->ListenerUrls())
     log::Info("broker", "This node is listening on {}", listener);
-  if (const std::string metrics = broker->MetricsText(); !metrics.empty()) {
+  if (const std::string metrics = broker->MetricsUrl(); !metrics.empty()) {
     log::Info("broker", "Serving metrics and health on {}", metrics);
   }
   log::Info("broker", "Started dohle-broker {} in {} ms.", kVersion,
@@ -78,7 +78,7 @@ env::Task<void> StartOrEnd(Broker* broker, env::PosixEnv* posix, Status* outcome
 
 env::Task<void> AwaitFile(std::string file, env::PosixEnv* posix) {
   for (;;) {
-    const StatusOr<std::string> text = posix->env().file_system.ReadWhole(file);
+    const StatusOr<std::string> text = posix->env().file_system.ReadFileToString(file);
     if (text.ok() && !text->empty()) break;
     co_await env::Sleep(kAwaitedFileInterval);
   }
@@ -139,7 +139,7 @@ int Main(int argc, char** argv, char** variables) {
   }
   if (line->command == CommandLine::Command::kAwaitFile) return RunAwaitFile(line->awaited_file);
   const bool serve = line->command == CommandLine::Command::kServe;
-  if (!serve) log::SetProgramToStderr();
+  if (!serve) log::LogToStderr();
   // The configuration determines the number of threads, so a minimal environment is used to read it.
   env::PosixEnv for_files({.event_loops = 1, .io_threads = 1, .own_process = false});
   if (line->command == CommandLine::Command::kStorageRandomUuid) {

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/first_format.h"
+#include "broker/auto_format.h"
 #include "broker/initial_controllers.h"
 #include "broker/metadata/format.h"
 #include "broker/metadata_directory.h"

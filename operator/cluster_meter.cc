@@ -86,20 +86,20 @@ env::Task<Status> ClusterMeter::RefreshTopicsAndGroups(kafka::client::ClusterCli
 
 env::Task<void> ClusterMeter::ReadPage(env::Endpoint endpoint, std::vector<Page>* pages) {
   Page page;
-  reconcile::BrokerPageFacts facts;
-  reconcile::TopicBytesReader reader(&page.counters.topics, &facts);
+  reconcile::BrokerPageInfo info;
+  reconcile::TopicBytesReader reader(&page.counters.topics, &info);
   http::HttpGetOptions options;
   options.timeout = kScrapeTimeout;
   options.max_body_bytes = kMaxPageBytes;
   // The page of a broker with thousands of topics has several megabytes, so it is parsed as it arrives.
-  options.take_body = [&reader](std::string_view piece) { reader.Take(piece); };
-  const StatusOr<http::HttpAnswer> response =
+  options.on_body = [&reader](std::string_view piece) { reader.Feed(piece); };
+  const StatusOr<http::HttpClientResponse> response =
       co_await http::HttpGet(env_.transport, executor_, endpoint, "/metrics", options);
   if (!response.ok() || response->status != 200) co_return;
-  reader.End();
+  reader.Finish();
   page.counters.address = ToString(endpoint);
-  page.counters.start_time_ms = facts.start_time_ms;
-  page.partial_lag = std::move(facts.partial_lag);
+  page.counters.start_time_ms = info.start_time_ms;
+  page.partial_lag = std::move(info.partial_lag);
   pages->push_back(std::move(page));
 }
 

@@ -97,8 +97,8 @@ Status TakeFlag(std::string_view argument, Flags& flags, OperatorCommand& comman
 Status TakeWords(const std::vector<std::string>& words, OperatorCommand& command) {
   if (words.empty()) return OkStatus();
   const std::string& verb = words[0];
-  const auto need = [&](size_t least, size_t most, std::string_view form) {
-    if (words.size() - 1 >= least && words.size() - 1 <= most) return OkStatus();
+  const auto need = [&](size_t min_arguments, size_t max_arguments, std::string_view form) {
+    if (words.size() - 1 >= min_arguments && words.size() - 1 <= max_arguments) return OkStatus();
     return MakeStatus(StatusCode::kInvalidArgument, "usage: dohle-operator {}", form);
   };
   if (verb == "get") {

@@ -34,11 +34,11 @@ std::vector<Generated> Generate() {
 
 Status Write(env::FileSystem& file_system, const std::string& path, const std::string& content) {
   DOHLE_RETURN_IF_ERROR(file_system.CreateDirectories(std::string(env::ParentPath(path))));
-  return file_system.WriteWhole(path, content);
+  return file_system.WriteFileAtomically(path, content);
 }
 
 Status Check(env::FileSystem& file_system, const std::string& path, const std::string& content) {
-  DOHLE_ASSIGN_OR_RETURN(const std::string there, file_system.ReadWhole(path));
+  DOHLE_ASSIGN_OR_RETURN(const std::string there, file_system.ReadFileToString(path));
   if (there == content) return OkStatus();
   return MakeStatus(StatusCode::kFailedPrecondition, "{} is out of date. Run dohle-crd --write", path);
 }

@@ -36,18 +36,18 @@ int ShowLogs(env::FileSystem& files, const std::string& kubeconfig, const Plugin
   std::vector<std::string> arguments = {"kubectl"};
   for (std::string& argument : LogsArguments(command, OrDefault(*ns)))
     arguments.push_back(std::move(argument));
-  return Fail(env::BecomeProgram(arguments));
+  return Fail(env::ExecProgram(arguments));
 }
 
 int Run(const PluginCommand& command) {
-  log::SetProgramToStderr();
+  log::LogToStderr();
   // Without own_process, Ctrl-C terminates this process and any credential plugin that it runs.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
   env::Env& env = posix.env();
   const std::string kubeconfig = k8s::KubeconfigPath(
       command.kubeconfig, env::EnvironmentVariable("KUBECONFIG"), env::EnvironmentVariable("HOME"));
   if (command.action == PluginCommand::Action::kLogs) return ShowLogs(env.file_system, kubeconfig, command);
-  const k8s::PluginHost plugins{&env::OutputOfProgram, env::StandardInputIsTerminal()};
+  const k8s::PluginHost plugins{&env::RunAndCaptureOutput, env::StandardInputIsTerminal()};
   const auto access = k8s::ReadKubeconfig(env.file_system, kubeconfig, command.context, plugins);
   if (!access.ok()) return Fail(access.status());
   const std::string ns = OrDefault(command.ns.empty() ? access->ns : command.ns);

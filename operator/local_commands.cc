@@ -30,7 +30,7 @@ using k8s::FindString;
 using k8s::Json;
 
 constexpr size_t kMaxObjectsBytes = size_t{256} << 20;
-constexpr absl::Duration kCheckPatience = absl::Seconds(30);
+constexpr absl::Duration kCheckTimeout = absl::Seconds(30);
 constexpr absl::Duration kCheckInterval = absl::Milliseconds(200);
 
 std::string Lower(std::string text) {
@@ -39,7 +39,7 @@ std::string Lower(std::string text) {
 }
 
 // Finds a kind by its singular or plural name, ignoring case.
-StatusOr<const local::Kind*> KindCalled(const std::string& word) {
+StatusOr<const local::Kind*> FindKindByName(const std::string& word) {
   for (const local::Kind& kind : local::AllKinds()) {
     if (Lower(word) == Lower(std::string(kind.resource.kind)) || Lower(word) == kind.resource.plural) {
       return &kind;
@@ -55,7 +55,7 @@ StatusOr<env::Endpoint> ParseEndpoint(const std::string& text) {
 }
 
 env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory) {
-  const StatusOr<std::string> address = env->file_system.ReadWhole(HttpAddressFile(data_directory));
+  const StatusOr<std::string> address = env->file_system.ReadFileToString(HttpAddressFile(data_directory));
   if (!address.ok()) {
     co_return MakeStatus(
         StatusCode::kUnavailable,
@@ -66,13 +66,13 @@ env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory)
   http::HttpGetOptions options;
   options.timeout = absl::Seconds(10);
   options.max_body_bytes = kMaxObjectsBytes;
-  const StatusOr<http::HttpAnswer> answer =
+  const StatusOr<http::HttpClientResponse> response =
       co_await http::HttpGet(env->transport, *env->executors[0], *endpoint, "/objects", options);
-  if (!answer.ok()) {
+  if (!response.ok()) {
     co_return MakeStatus(StatusCode::kUnavailable, "the operator at {} does not respond: {}", *address,
-                         Message(answer.status()));
+                         Message(response.status()));
   }
-  co_return k8s::ParseJson(answer->body);
+  co_return k8s::ParseJson(response->body);
 }
 
 std::string ReadyText(const Json& object) {
@@ -132,18 +132,18 @@ std::set<std::string> Described(const std::vector<local::YamlDocument>& document
 }
 
 // Refuses to replace a file of the same name if that would leave resources without a manifest.
-Status CheckNothingIsLost(env::FileSystem& files, const std::string& there, const std::string& file,
+Status CheckNothingIsLost(env::FileSystem& files, const std::string& destination, const std::string& file,
                           const std::vector<local::YamlDocument>& documents) {
-  const StatusOr<std::string> text = files.ReadWhole(there);
+  const StatusOr<std::string> text = files.ReadFileToString(destination);
   if (absl::IsNotFound(text.status())) return OkStatus();
   DOHLE_RETURN_IF_ERROR(text.status());
   std::vector<local::YamlDocument> before;
-  std::vector<local::YamlFault> faults;
-  local::ParseYaml(*text, &before, &faults);
-  if (!faults.empty()) {
+  std::vector<local::YamlError> errors;
+  local::ParseYaml(*text, &before, &errors);
+  if (!errors.empty()) {
     return MakeStatus(StatusCode::kFailedPrecondition,
                       "{}:{}: {}; correct or remove that file first, because it may describe other resources",
-                      there, faults[0].line, faults[0].sentence);
+                      destination, errors[0].line, errors[0].message);
   }
   std::set<std::string> lost = Described(before);
   for (const std::string& object : Described(documents)) lost.erase(object);
@@ -151,7 +151,7 @@ Status CheckNothingIsLost(env::FileSystem& files, const std::string& there, cons
   return MakeStatus(StatusCode::kFailedPrecondition,
                     "{} describes {}, which {} does not. Give your file another name, or delete those "
                     "resources first with `dohle-operator delete`.",
-                    there, fmt::join(lost, ", "), file);
+                    destination, fmt::join(lost, ", "), file);
 }
 
 // Validates the Clusters and Topics in `documents`, and returns the errors that the operator would report.
@@ -166,9 +166,9 @@ Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument
           local::FindKind(FindString(*document.value, "apiVersion"), FindString(*document.value, "kind"));
       if (kind == nullptr || kind->resource != resource) continue;
       Json object = *document.value;
-      for (const local::FieldFault& fault : validator.Admit(object, nullptr)) {
-        wrong += fmt::format("{}{}:{}: {}: {}", wrong.empty() ? "" : "\n", file, document.LineOf(fault.path),
-                             fault.path, fault.message);
+      for (const local::AdmissionError& error : validator.Admit(object, nullptr)) {
+        wrong += fmt::format("{}{}:{}: {}: {}", wrong.empty() ? "" : "\n", file, document.LineOf(error.path),
+                             error.path, error.message);
       }
     }
   }
@@ -176,12 +176,12 @@ Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument
 }
 
 StatusOr<std::string> Apply(env::FileSystem& files, const std::string& file, const std::string& directory) {
-  DOHLE_ASSIGN_OR_RETURN(const std::string text, files.ReadWhole(file));
+  DOHLE_ASSIGN_OR_RETURN(const std::string text, files.ReadFileToString(file));
   std::vector<local::YamlDocument> documents;
-  std::vector<local::YamlFault> faults;
-  local::ParseYaml(text, &documents, &faults);
-  if (!faults.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{}:{}: {}", file, faults[0].line, faults[0].sentence);
+  std::vector<local::YamlError> errors;
+  local::ParseYaml(text, &documents, &errors);
+  if (!errors.empty()) {
+    return MakeStatus(StatusCode::kInvalidArgument, "{}:{}: {}", file, errors[0].line, errors[0].message);
   }
   DOHLE_RETURN_IF_ERROR(CheckSpecs(file, documents));
   const size_t slash = file.rfind('/');
@@ -190,28 +190,28 @@ StatusOr<std::string> Apply(env::FileSystem& files, const std::string& file, con
     return MakeStatus(StatusCode::kInvalidArgument,
                       "The name of {} must end in .yaml, .yml or .json and must not start with a dot.", file);
   }
-  const std::string there = env::JoinPath(directory, name);
-  DOHLE_RETURN_IF_ERROR(CheckNothingIsLost(files, there, file, documents));
+  const std::string destination = env::JoinPath(directory, name);
+  DOHLE_RETURN_IF_ERROR(CheckNothingIsLost(files, destination, file, documents));
   DOHLE_RETURN_IF_ERROR(files.CreateDirectories(directory));
-  DOHLE_RETURN_IF_ERROR(files.WriteWhole(there, text));
+  DOHLE_RETURN_IF_ERROR(files.WriteFileAtomically(destination, text));
   std::string report;
   for (const local::YamlDocument& document : documents) {
-    for (const local::YamlFault& warning : document.warnings)
+    for (const local::YamlError& warning : document.warnings)
       report +=
-          local::ToString(local::ManifestFault{file, warning.line, warning.field, warning.sentence}) + "\n";
+          local::ToString(local::ManifestError{file, warning.line, warning.field, warning.message}) + "\n";
   }
-  return report + fmt::format("Copied {} resources to {}.\n", documents.size(), there);
+  return report + fmt::format("Copied {} resources to {}.\n", documents.size(), destination);
 }
 
 // Probes /readyz once. On success, returns a line to print.
 env::Task<StatusOr<std::string>> CheckReady(env::Env* env, env::Endpoint endpoint) {
   const http::HttpGetOptions options;
-  const StatusOr<http::HttpAnswer> answer =
+  const StatusOr<http::HttpClientResponse> response =
       co_await http::HttpGet(env->transport, *env->executors[0], endpoint, "/readyz", options);
-  if (!answer.ok()) co_return answer.status();
-  if (answer->status != 200) {
+  if (!response.ok()) co_return response.status();
+  if (response->status != 200) {
     co_return MakeStatus(StatusCode::kUnavailable, "{} responded with HTTP status {}: {}", ToString(endpoint),
-                         answer->status, answer->body);
+                         response->status, response->body);
   }
   co_return fmt::format("{} is ready\n", ToString(endpoint));
 }
@@ -238,7 +238,7 @@ env::Task<StatusOr<std::string>> RunLocalCommand(env::Env* env, OperatorCommand 
                                                  std::string directory, std::string data_directory) {
   using Action = OperatorCommand::Action;
   if (command.action == Action::kApply) co_return Apply(env->file_system, command.file, directory);
-  const StatusOr<const local::Kind*> kind = KindCalled(command.kind);
+  const StatusOr<const local::Kind*> kind = FindKindByName(command.kind);
   if (!kind.ok() && command.file.empty()) co_return kind.status();
   StatusOr<Json> objects = co_await ReadObjects(env, data_directory);
   if (command.action == Action::kDelete) {
@@ -260,7 +260,7 @@ env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command
   std::vector<env::Endpoint> bootstrap = {*endpoint};
   kafka::client::ClusterClient client(env->transport, *env->executors[0], std::move(bootstrap), {});
   kafka::client::Admin admin(client);
-  const env::MonotonicTime deadline = env->clock.Now() + kCheckPatience;
+  const env::MonotonicTime deadline = env->clock.Now() + kCheckTimeout;
   StatusOr<std::string> line = MakeStatus(StatusCode::kUnavailable, "the check did not run");
   while (!line.ok() && env->clock.Now() < deadline) {
     if (ready) {

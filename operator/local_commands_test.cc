@@ -26,7 +26,7 @@ class FileCommandsTest : public ::testing::Test {
            "}\nspec: {cluster: c}\n";
   }
   void Write(const std::string& path, const std::string& text) {
-    ASSERT_TRUE(files_.WriteWhole(path, text).ok());
+    ASSERT_TRUE(files_.WriteFileAtomically(path, text).ok());
   }
   // Returns the output of the command, or "REFUSED " and the error message.
   std::string Run(const OperatorCommand& command) {
@@ -55,7 +55,7 @@ class FileCommandsTest : public ::testing::Test {
       text += request.name.ns + "/" + request.name.name + "=" + request.uid + " ";
     return text;
   }
-  std::string There() { return files_.ReadWhole("/d/topics.yaml").value_or("NOTHING"); }
+  std::string There() { return files_.ReadFileToString("/d/topics.yaml").value_or("NOTHING"); }
 
   env::SimWorld world_{1};
   env::SimNode& node_ = world_.AddNode("node");

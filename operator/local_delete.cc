@@ -21,12 +21,12 @@ using ResourceKey = std::pair<const local::Kind*, k8s::ObjectName>;
 
 struct ParsedManifest {
   explicit ParsedManifest(std::string content) : text(std::move(content)) {
-    local::ParseYaml(text, &documents, &faults);
+    local::ParseYaml(text, &documents, &errors);
   }
 
   std::string text;
   std::vector<local::YamlDocument> documents;
-  std::vector<local::YamlFault> faults;
+  std::vector<local::YamlError> errors;
 };
 using ManifestsByPath = std::map<std::string, ParsedManifest>;
 
@@ -45,7 +45,7 @@ StatusOr<ManifestsByPath> ReadManifests(env::FileSystem& files, const std::strin
   for (const env::DirectoryEntry& entry : entries) {
     if (entry.is_directory || !local::IsManifestName(entry.name)) continue;
     const std::string path = env::JoinPath(directory, entry.name);
-    DOHLE_ASSIGN_OR_RETURN(std::string text, files.ReadWhole(path));
+    DOHLE_ASSIGN_OR_RETURN(std::string text, files.ReadFileToString(path));
     manifests.emplace(path, ParsedManifest(std::move(text)));
   }
   return manifests;
@@ -84,10 +84,10 @@ StatusOr<std::optional<std::string>> WithoutResources(const std::string& path, c
     }
   }
   if (lines.empty()) return std::optional<std::string>();
-  if (others.empty() && manifest.faults.empty()) return std::optional(std::string());
+  if (others.empty() && manifest.errors.empty()) return std::optional(std::string());
   ParsedManifest rest(WithoutSections(manifest.text, lines));
   bool others_unchanged =
-      rest.documents.size() == others.size() && rest.faults.size() == manifest.faults.size();
+      rest.documents.size() == others.size() && rest.errors.size() == manifest.errors.size();
   for (size_t i = 0; others_unchanged && i < others.size(); ++i)
     others_unchanged = *rest.documents[i].value == *others[i];
   if (others_unchanged) return std::optional(std::move(rest.text));
@@ -108,7 +108,7 @@ StatusOr<std::string> DeleteResources(env::Env& env, const std::string& director
   std::string report;
   for (const auto& [path, rest] : edits) {
     DOHLE_RETURN_IF_ERROR(rest.empty() ? env.file_system.Remove(path)
-                                       : env.file_system.WriteWhole(path, rest));
+                                       : env.file_system.WriteFileAtomically(path, rest));
     report += rest.empty() ? fmt::format("Removed {}, which described nothing else.\n", path)
                            : fmt::format("Updated {}.\n", path);
   }
@@ -158,11 +158,11 @@ StatusOr<std::string> DeleteLocalResource(env::Env& env, const std::string& dire
 
 StatusOr<std::string> DeleteLocalManifest(env::Env& env, const std::string& directory,
                                           const k8s::Json& stored, const std::string& file) {
-  DOHLE_ASSIGN_OR_RETURN(std::string text, env.file_system.ReadWhole(file));
+  DOHLE_ASSIGN_OR_RETURN(std::string text, env.file_system.ReadFileToString(file));
   const ParsedManifest manifest(std::move(text));
-  if (!manifest.faults.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{}:{}: {}", file, manifest.faults[0].line,
-                      manifest.faults[0].sentence);
+  if (!manifest.errors.empty()) {
+    return MakeStatus(StatusCode::kInvalidArgument, "{}:{}: {}", file, manifest.errors[0].line,
+                      manifest.errors[0].message);
   }
   std::set<ResourceKey> targets;
   for (const local::YamlDocument& document : manifest.documents) {

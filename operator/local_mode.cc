@@ -66,9 +66,9 @@ struct LocalMode::Parts {
     return OkStatus();
   }
 
-  void Faults(const std::vector<local::ManifestFault>& now) {
-    faults.clear();
-    for (const local::ManifestFault& fault : now) faults.push_back(ToString(fault));
+  void Faults(const std::vector<local::ManifestError>& now) {
+    errors.clear();
+    for (const local::ManifestError& error : now) errors.push_back(ToString(error));
   }
 
   env::Env& env;
@@ -81,7 +81,7 @@ struct LocalMode::Parts {
   std::unique_ptr<local::ServiceProxy> proxy;
   std::unique_ptr<local::ManifestDirectory> manifests;
   std::unique_ptr<Operator> controllers;
-  std::vector<std::string> faults;  // The current errors in the manifests.
+  std::vector<std::string> errors;  // The current errors in the manifests.
 };
 
 LocalMode::LocalMode(env::Env& env, env::ProcessLauncher& launcher, Options options)
@@ -101,8 +101,8 @@ env::Task<Status> LocalMode::Start() {
   options.routes.push_back({"/objects", [store] { return AllObjects(store); }, http::RouteCost::kExpensive});
   p.controllers = std::make_unique<Operator>(p.env, *p.store, std::move(options));
   DOHLE_CO_RETURN_IF_ERROR(co_await p.controllers->Start());
-  DOHLE_CO_RETURN_IF_ERROR(p.env.file_system.WriteWhole(HttpAddressFile(p.options.data_directory),
-                                                        ToString(p.controllers->http())));
+  DOHLE_CO_RETURN_IF_ERROR(p.env.file_system.WriteFileAtomically(HttpAddressFile(p.options.data_directory),
+                                                                 ToString(p.controllers->http())));
   local::PodRunner::Options pods;
   pods.data_directory = p.options.data_directory;
   pods.program_directory = p.options.program_directory;
@@ -111,7 +111,7 @@ env::Task<Status> LocalMode::Start() {
   p.proxy = std::make_unique<local::ServiceProxy>(p.env, p.executor, *p.store);
   env::Spawn(p.executor, p.proxy->Run());
   p.manifests = std::make_unique<local::ManifestDirectory>(p.env, *p.store, p.options.directory,
-                                                           [&p](const auto& faults) { p.Faults(faults); });
+                                                           [&p](const auto& errors) { p.Faults(errors); });
   env::Spawn(p.executor, p.manifests->Run());
   co_return OkStatus();
 }
@@ -129,10 +129,10 @@ std::map<k8s::ObjectName, api::ClusterStatus> LocalMode::clusters() const {
   return parts_->controllers->clusters();
 }
 std::vector<TopicRow> LocalMode::topics() const { return parts_->controllers->topics(); }
-std::vector<std::string> LocalMode::faults() const {
-  std::vector<std::string> all = parts_->faults;
+std::vector<std::string> LocalMode::errors() const {
+  std::vector<std::string> all = parts_->errors;
   if (parts_->proxy != nullptr) {
-    const std::vector<std::string>& of_ports = parts_->proxy->faults();
+    const std::vector<std::string>& of_ports = parts_->proxy->errors();
     all.insert(all.end(), of_ports.begin(), of_ports.end());
   }
   return all;

@@ -40,11 +40,11 @@ class LocalMode {
 
   // Returns the current state for the status table. This method and the following ones require a successful
   // Start().
-  TableInput Look() const { return {clusters(), topics(), faults()}; }
+  TableInput Snapshot() const { return {clusters(), topics(), errors()}; }
   // Return the individual parts of that state.
   std::map<k8s::ObjectName, api::ClusterStatus> clusters() const;
   std::vector<TopicRow> topics() const;
-  std::vector<std::string> faults() const;
+  std::vector<std::string> errors() const;
   // Returns a counter that increases whenever a Topic or its status changes.
   uint64_t topic_changes() const;
   env::Endpoint http() const;

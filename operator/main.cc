@@ -38,7 +38,7 @@ int Fail(const Status& status) {
 }
 
 void SetUpLog(const OperatorCommand& command) {
-  if (command.log_format == "json") log::SetForm(log::Form::kJson);
+  if (command.log_format == "json") log::SetFormat(log::Format::kJson);
   if (command.log_level == "debug") log::SetLevel(log::Level::kDebug);
   if (command.log_level == "warn" || command.log_level == "warning") log::SetLevel(log::Level::kWarning);
   if (command.log_level == "error") log::SetLevel(log::Level::kError);
@@ -125,19 +125,19 @@ int RemoveFinalizers(env::PosixEnv& posix, const OperatorCommand& command) {
 
 // Running in local mode.
 
-void Tell(const std::vector<std::string>& lines) {
+void LogLines(const std::vector<std::string>& lines) {
   for (const std::string& line : lines) log::Info("operator", "{}", line);
 }
 
 env::Task<void> ShowLines(LocalMode* local, env::StopSignal* stop) {
-  ChangedLines of_clusters, of_topics;
+  ChangedLines cluster_lines, topic_lines;
   // There may be thousands of Topics, so they are compared only when their change counter has moved.
-  std::optional<uint64_t> told_topics;
+  std::optional<uint64_t> logged_topic_changes;
   while (!stop->stopped()) {
-    Tell(of_clusters.Of({local->clusters(), {}, local->faults()}));
-    if (const uint64_t changes = local->topic_changes(); changes != told_topics) {
-      told_topics = changes;
-      Tell(of_topics.Of({{}, local->topics(), {}}));
+    LogLines(cluster_lines.Update({local->clusters(), {}, local->errors()}));
+    if (const uint64_t changes = local->topic_changes(); changes != logged_topic_changes) {
+      logged_topic_changes = changes;
+      LogLines(topic_lines.Update({{}, local->topics(), {}}));
     }
     const bool stopped = co_await stop->SleepFor(kTableInterval);
     if (stopped) break;
@@ -158,7 +158,7 @@ env::Task<bool> Show(env::BlockingPool* pool, std::string text) {
 
 env::Task<void> ShowTable(env::BlockingPool* pool, LocalMode* local, env::StopSignal* stop) {
   while (!stop->stopped()) {
-    const TableInput seen = local->Look();
+    const TableInput seen = local->Snapshot();
     // The escape sequences move the cursor to the top left corner and clear the screen.
     std::string text =
         "\x1b[H\x1b[2J" + StatusTable(seen) + "\nPress Ctrl-C to stop the brokers. Their data is kept.\n";
@@ -172,9 +172,9 @@ env::Task<void> ShowTable(env::BlockingPool* pool, LocalMode* local, env::StopSi
 
 // Makes another signal terminate the process, but only after a second. Some senders, such as timeout(1) or a
 // shell and its terminal, deliver one request as two signals.
-env::Task<void> HeedAnotherSignal() {
+env::Task<void> ExitOnNextSignal() {
   co_await env::Sleep(absl::Seconds(1));
-  env::PosixEnv::EndAtNextSignal();
+  env::PosixEnv::ExitOnNextSignal();
 }
 
 std::string DataDirectory(const OperatorCommand& command, const std::string& directory) {
@@ -211,7 +211,7 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
   stop.Stop();
   log::Info("operator", "{}", kStopping);
   // A hung broker may take more than a minute to stop, so let the user cut the wait short.
-  env::Spawn(*env.executors[0], HeedAnotherSignal());
+  env::Spawn(*env.executors[0], ExitOnNextSignal());
   env::RunAndWait(*env.executors[0], local.Stop());
   posix.Stop();
   return 0;
@@ -237,14 +237,14 @@ int RunCommand(env::PosixEnv& posix, const OperatorCommand& command) {
 // Makes glibc return large blocks, such as a metrics page or a snapshot of thousands of topics, to the kernel
 // as soon as they are freed. By default, glibc raises its thresholds after the first such block and keeps the
 // later ones.
-void GiveMemoryBack() {
+void ConfigureMalloc() {
   constexpr int kBlockBytes = 128 << 10;
   mallopt(M_MMAP_THRESHOLD, kBlockBytes);
   mallopt(M_TRIM_THRESHOLD, kBlockBytes);
 }
 
 int Main(int argc, char** argv) {
-  GiveMemoryBack();
+  ConfigureMalloc();
   const auto command = ParseOperatorCommand({argv + 1, static_cast<size_t>(argc - 1)});
   if (!command.ok()) return Fail(command.status());
   if (command->action == OperatorCommand::Action::kHelp) {
@@ -260,7 +260,7 @@ int Main(int argc, char** argv) {
   env::PosixEnv posix({.event_loops = 1, .io_threads = 2});
   if (command->action == OperatorCommand::Action::kRemoveFinalizers) return RemoveFinalizers(posix, *command);
   if (command->action != OperatorCommand::Action::kServe) {
-    log::SetProgramToStderr();
+    log::LogToStderr();
     return RunCommand(posix, *command);
   }
   return command->local_directory ? ServeLocally(posix, *command) : ServeOnKubernetes(posix, *command);

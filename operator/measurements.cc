@@ -6,7 +6,7 @@
 #include "lib/kafka/lag/lag_series.h"
 #include "operator/cluster_meter.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
-#include "operator/reconcile/look_interval.h"
+#include "operator/reconcile/resync_interval.h"
 
 namespace dohle {
 namespace {
@@ -68,7 +68,7 @@ env::Task<void> Measurements::Run(env::StopSignal* stop) {
       UpdateTargets();
       size_t topics = 0;
       for (const Cluster* cluster : MeasuredClusters()) topics += cluster->results().lag->topics.size();
-      pause = reconcile::LookInterval(kMeasureInterval, topics);
+      pause = reconcile::ResyncInterval(kMeasureInterval, topics);
       for (const auto& [key, known] : targets_) {
         if (!std::exchange(known->identifying, true)) env::Spawn(options_.executor, Visit(known, stop));
       }
@@ -168,8 +168,8 @@ std::shared_ptr<const kafka::lag::LagSnapshot> Measurements::Lag(const std::stri
   return cluster == nullptr ? nullptr : cluster->results().lag;
 }
 
-std::optional<reconcile::TopicMeasures> Measurements::Of(const std::string& key,
-                                                         const std::string& topic) const {
+std::optional<reconcile::TopicMetrics> Measurements::Of(const std::string& key,
+                                                        const std::string& topic) const {
   const Cluster* cluster = Find(key);
   if (cluster == nullptr) return std::nullopt;
   const ClusterMeter::Results& results = cluster->results();
@@ -178,15 +178,15 @@ std::optional<reconcile::TopicMeasures> Measurements::Of(const std::string& key,
   const bool consumed = lag != results.largest_lags.end();
   // The status keeps its previous figures rather than showing incomplete ones.
   if (!rates || !results.groups_known || (consumed && !lag->second)) return std::nullopt;
-  reconcile::TopicMeasures measures;
+  reconcile::TopicMetrics metrics;
   if (const auto bytes = results.stored_bytes.find(topic); bytes != results.stored_bytes.end()) {
-    measures.bytes = bytes->second;
+    metrics.bytes = bytes->second;
   }
-  measures.bytes_in_per_second = rates->bytes_in;
-  measures.bytes_out_per_second = rates->bytes_out;
-  measures.records_in_per_second = rates->records_in;
-  if (consumed) measures.largest_lag = lag->second;
-  return measures;
+  metrics.bytes_in_per_second = rates->bytes_in;
+  metrics.bytes_out_per_second = rates->bytes_out;
+  metrics.records_in_per_second = rates->records_in;
+  if (consumed) metrics.largest_lag = lag->second;
+  return metrics;
 }
 
 void Measurements::Collect(runtime::MetricSink& sink) const {

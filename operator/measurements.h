@@ -25,7 +25,7 @@ namespace reconcile {
 class KafkaClients;
 }
 
-// The time between measurements. It grows with the number of topics (look_interval.h).
+// The time between measurements. It grows with the number of topics (resync_interval.h).
 inline constexpr absl::Duration kMeasureInterval = absl::Seconds(5);
 
 class Measurements {
@@ -54,7 +54,7 @@ class Measurements {
 
   // Returns the measurements of a topic in the cluster of the target `key`, or nothing if they are not known
   // yet.
-  std::optional<reconcile::TopicMeasures> Of(const std::string& key, const std::string& topic) const;
+  std::optional<reconcile::TopicMetrics> Of(const std::string& key, const std::string& topic) const;
   // Returns the latest lag in the cluster of the target `key`, or null before the first measurement.
   std::shared_ptr<const kafka::lag::LagSnapshot> Lag(const std::string& key) const;
 

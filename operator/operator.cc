@@ -77,58 +77,58 @@ struct Operator::Parts {
       : env(environment),
         executor(*environment.executors[0]),
         options(std::move(o)),
-        gated(client, metrics, [this] { return Leads(); }),
+        gated(client, metrics, [this] { return IsLeader(); }),
         recorder(gated, environment, {.reporting_instance = options.identity}),
         events(recorder, metrics),
         kafka(environment.transport, executor),
         control(kafka, environment.clock),
         copies(environment.clock),
         clusters({gated, control, events, executor, environment.random, options.resources, options.ns,
-                  Observer(), reconcile::AskVersionOver(environment.transport, executor),
-                  reconcile::AskTrafficOver(environment.transport, executor), &copies,
-                  [this] { return Leads(); }}),
+                  Observer(), reconcile::MakeHttpVersionFetcher(environment.transport, executor),
+                  reconcile::MakeHttpTrafficFetcher(environment.transport, executor), &copies,
+                  [this] { return IsLeader(); }}),
         topics(
-            {environment, executor, gated, events, options.ns, [this] { return Leads(); },
+            {environment, executor, gated, events, options.ns, [this] { return IsLeader(); },
              [this](const k8s::ObjectName& name) { return Locate(name); },
              [this](const std::string& key, const std::string& topic) { return measurements.Of(key, topic); },
              Observer(),
              [this](const std::string& key, const std::string& topic) {
                return partition_scaler.Of(key, topic);
              },
-             [this](const std::string& key, const std::set<std::string>& asked) {
-               return copies.Ask(key, asked);
+             [this](const std::string& key, const std::set<std::string>& requested) {
+               return copies.Request(key, requested);
              }}),
         measurements({environment, executor, kafka, [this] { return MeasurementTargets(); },
-                      [this] { return Leads() && Synced(); }, options.partition_metrics}),
+                      [this] { return IsLeader() && Synced(); }, options.partition_metrics}),
         partition_scaler({environment, executor, [this](const std::string& key) { return MetricsPages(key); },
                           [this](const std::string& key) { return measurements.Lag(key); }}),
         broker_scaler({environment, executor, gated, events, kafka, clusters.clusters(),
                        [this](const k8s::ObjectName& name) { return MetricsPages(ToString(name)); },
                        [this](const k8s::ObjectName& name) { return clusters.BrokerAddress(name); },
-                       [this] { return Leads(); },
+                       [this] { return IsLeader(); },
                        [this](const k8s::ObjectName& name) { return clusters.LiveOf(name); }}) {
     if (options.lease) {
       election.emplace(client, environment.clock, environment.random, *options.lease, options.identity,
-                       runtime::ElectionLimits(), [this](bool leads) {
+                       runtime::ElectionTimeouts(), [this](bool leads) {
                          if (leads) Lead();
                        });
     }
     clusters.clusters().AddHandler([this](const auto& before, const auto& after) {
       topics.ClusterChanged(after != nullptr ? after->meta.name : before->meta.name);
     });
-    copies.OnAsked([this](const std::string& key) {
+    copies.OnRequest([this](const std::string& key) {
       const size_t slash = key.find('/');
       clusters.Wake({key.substr(0, slash), key.substr(slash + 1)});
     });
     metrics.AddSource([this](runtime::MetricSink& sink) { Collect(sink); });
   }
 
-  bool Leads() const { return !election || election->Leads(); }
+  bool IsLeader() const { return !election || election->IsLeader(); }
   bool Synced() const { return clusters.synced() && topics.synced(); }
   void Lead() {
     if (!Synced()) return;  // LeadWhenSynced() calls this function again.
-    clusters.Act();
-    topics.Act();
+    clusters.StartReconciling();
+    topics.StartReconciling();
   }
   runtime::ReconcileObserver Observer() {
     return [this](const std::string& controller, const Status& result, absl::Duration took) {
@@ -143,7 +143,7 @@ struct Operator::Parts {
       const bool stopped = co_await stop.SleepFor(absl::Milliseconds(5));
       if (stopped) co_return;
     }
-    if (Leads()) Lead();
+    if (IsLeader()) Lead();
   }
 
   reconcile::KafkaCluster Locate(const k8s::ObjectName& name) {
@@ -197,7 +197,7 @@ struct Operator::Parts {
 
   void Collect(runtime::MetricSink& sink) {
     sink.Gauge("dohle_operator_leader", "1 if this operator is the leader, and 0 otherwise.");
-    sink.Sample({}, Leads() ? 1 : 0);
+    sink.Sample({}, IsLeader() ? 1 : 0);
     sink.Gauge("dohle_operator_queue_depth", "The number of resources that are waiting to be reconciled.");
     sink.Sample({{"controller", "cluster"}}, static_cast<double>(clusters.queue().depth()));
     sink.Gauge("dohle_operator_events_dropped",
@@ -241,14 +241,14 @@ struct Operator::Parts {
     sink.Gauge("dohle_cluster_canary_seconds",
                "The highest latency from producing a canary record to consuming it, over all partitions, "
                "during the last rolling restart.");
-    for (const auto& [name, took] : clusters.reconciler().rolls().Canaries()) {
+    for (const auto& [name, took] : clusters.reconciler().rolls().CanaryLatencies()) {
       sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, absl::ToDoubleSeconds(took));
     }
     sink.Gauge("dohle_cluster_brokers",
                "The desired number of brokers, or 0 while the Cluster is hibernated.");
     for (const auto& [name, cluster] : clusters.clusters().all()) {
-      const int32_t asked = cluster->spec.hibernated ? 0 : cluster->spec.brokers;
-      sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, asked);
+      const int32_t requested = cluster->spec.hibernated ? 0 : cluster->spec.brokers;
+      sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, requested);
     }
     sink.Gauge("dohle_topic_condition",
                "The status of a Topic's condition: 1 for True, 0 for False and -1 for Unknown.");
@@ -326,7 +326,7 @@ env::Task<void> Operator::Stop() {
   co_await p.clusters.Stop();
   co_await p.topics.Stop();
   // Wait until the Lease is released or the requests for that have timed out. Either takes seconds at most.
-  co_await p.electing.WaitForNone();
+  co_await p.electing.WaitUntilIdle();
 }
 
 env::Endpoint Operator::http() const { return parts_->http->local(); }

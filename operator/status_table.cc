@@ -16,7 +16,7 @@ std::string Lag(const TopicRow& topic) {
                      topic.largest_lag->group);
 }
 
-std::string Why(const std::vector<api::Condition>& conditions) {
+std::string AttentionMessage(const std::vector<api::Condition>& conditions) {
   const api::Condition* degraded = api::FindCondition(conditions, "Degraded");
   if (degraded != nullptr && degraded->status == "True") return degraded->message;
   const api::Condition* ready = api::FindCondition(conditions, "Ready");
@@ -49,7 +49,7 @@ TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status) {
   TopicRow row;
   row.name = name.name;
   row.ready = Ready(status.conditions);
-  row.why = Why(status.conditions);
+  row.message = AttentionMessage(status.conditions);
   row.partitions = status.partitions;
   row.bytes = status.bytes;
   row.bytes_in_per_second = status.bytes_in_per_second;
@@ -79,7 +79,7 @@ std::string StatusTable(const TableInput& input) {
     }
     clusters.push_back({name.name, status.phase, fmt::format("{}/{}", status.ready_replicas, status.replicas),
                         std::to_string(leaders), HumanBytes(static_cast<double>(bytes)), Bootstrap(status),
-                        Why(status.conditions)});
+                        AttentionMessage(status.conditions)});
   }
   std::vector<const TopicRow*> ordered;
   for (const TopicRow& topic : input.topics) ordered.push_back(&topic);
@@ -93,51 +93,51 @@ std::string StatusTable(const TableInput& input) {
     topics.push_back({topic.name, topic.ready ? "yes" : "no", std::to_string(topic.partitions),
                       HumanBytes(static_cast<double>(topic.bytes)),
                       HumanBytes(topic.bytes_in_per_second) + "/s",
-                      HumanBytes(topic.bytes_out_per_second) + "/s", Lag(topic), topic.why});
+                      HumanBytes(topic.bytes_out_per_second) + "/s", Lag(topic), topic.message});
   }
   std::string text = AlignedText(clusters) + "\n" + AlignedText(topics);
   if (ordered.size() > kMaxTableTopics) {
     text += fmt::format("... and {} more topics\n", ordered.size() - kMaxTableTopics);
   }
-  if (!input.faults.empty()) text += "\n";
-  for (const std::string& fault : input.faults) text += fault + "\n";
+  if (!input.errors.empty()) text += "\n";
+  for (const std::string& error : input.errors) text += error + "\n";
   return text;
 }
 
 void ChangedLines::Add(const std::string& what, const std::string& text, std::vector<std::string>& lines) {
-  const Told now{std::hash<std::string>()(text), !text.empty(), look_};
-  const auto [told, is_new] = told_.try_emplace(what, now);
-  if (!is_new && told->second.fingerprint == now.fingerprint) {
-    told->second.look = look_;
+  const Reported now{std::hash<std::string>()(text), !text.empty(), generation_};
+  const auto [reported, is_new] = reported_.try_emplace(what, now);
+  if (!is_new && reported->second.fingerprint == now.fingerprint) {
+    reported->second.generation = generation_;
     return;
   }
-  told->second = now;
+  reported->second = now;
   lines.push_back(text.empty() ? what : what + " is " + text);
 }
 
-std::vector<std::string> ChangedLines::Of(const TableInput& input) {
-  ++look_;
+std::vector<std::string> ChangedLines::Update(const TableInput& input) {
+  ++generation_;
   std::vector<std::string> lines;
-  for (const std::string& fault : input.faults) Add(fault, "", lines);
+  for (const std::string& error : input.errors) Add(error, "", lines);
   for (const auto& [name, status] : input.clusters) {
-    const std::string why = Why(status.conditions);
+    const std::string message = AttentionMessage(status.conditions);
     Add("Cluster " + name.name,
         status.phase + (status.phase == "Ready" ? " and accepts clients at " + Bootstrap(status) : "") +
-            (why.empty() ? "" : ": " + why),
+            (message.empty() ? "" : ": " + message),
         lines);
   }
   for (const TopicRow& topic : input.topics) {
     Add("Topic " + topic.name,
         (topic.ready ? fmt::format("ready with {} partitions", topic.partitions) : "not ready") +
-            (topic.why.empty() ? "" : ": " + topic.why),
+            (topic.message.empty() ? "" : ": " + topic.message),
         lines);
   }
   std::vector<std::string> gone;
-  for (auto it = told_.begin(); it != told_.end();) {
-    const auto told = it++;
-    if (told->second.look == look_) continue;
-    if (told->second.of_resource) gone.push_back(told->first + " was deleted");
-    told_.erase(told);
+  for (auto it = reported_.begin(); it != reported_.end();) {
+    const auto reported = it++;
+    if (reported->second.generation == generation_) continue;
+    if (reported->second.is_resource) gone.push_back(reported->first + " was deleted");
+    reported_.erase(reported);
   }
   std::sort(gone.begin(), gone.end());
   lines.insert(lines.end(), gone.begin(), gone.end());

@@ -20,7 +20,7 @@ namespace dohle {
 struct TopicRow {
   std::string name;
   bool ready = false;
-  std::string why;  // The message of a condition that needs attention. It is usually empty.
+  std::string message;  // The message of a condition that needs attention. It is usually empty.
   int32_t partitions = 0;
   int64_t bytes = 0;
   double bytes_in_per_second = 0, bytes_out_per_second = 0;
@@ -32,7 +32,7 @@ struct TableInput {
   std::map<k8s::ObjectName, api::ClusterStatus> clusters;
   std::vector<TopicRow> topics;  // Sorted by name.
   // Errors in manifests, as "FILE:LINE: FIELD: message", and other problems of local mode.
-  std::vector<std::string> faults;
+  std::vector<std::string> errors;
 };
 
 // The table shows at most this many topics, starting with those that have the most traffic.
@@ -44,19 +44,19 @@ class ChangedLines {
  public:
   // Returns one line for each new error and for each resource whose description has changed since the
   // previous call, followed by one line for each resource that has disappeared.
-  std::vector<std::string> Of(const TableInput& input);
+  std::vector<std::string> Update(const TableInput& input);
 
  private:
-  struct Told {
+  struct Reported {
     size_t fingerprint = 0;  // The hash of the last reported description.
-    bool of_resource = false;
+    bool is_resource = false;
     // The number of the last call in which the entry was present.
-    uint64_t look = 0;
+    uint64_t generation = 0;
   };
   void Add(const std::string& what, const std::string& text, std::vector<std::string>& lines);
 
-  StringMap<Told> told_;
-  uint64_t look_ = 0;
+  StringMap<Reported> reported_;
+  uint64_t generation_ = 0;
 };
 
 // Formats a size, for example as "1.5 MiB" or "0 B".

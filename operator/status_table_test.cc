@@ -80,7 +80,7 @@ TEST(StatusTable, TellsWhatIsWrong) {
   api::TopicStatus broken = Topic(0);
   broken.conditions = {Condition("Ready", "False", "it is in use")};
   Set(input, "orders", broken);
-  input.faults = {"a.yaml:3: spec.partitions: too few"};
+  input.errors = {"a.yaml:3: spec.partitions: too few"};
   const std::string table = StatusTable(input);
   EXPECT_THAT(table, HasSubstr("a broker is silent"));
   EXPECT_THAT(table, HasSubstr("it is in use"));
@@ -104,21 +104,21 @@ TEST(ChangedLines, ReportsEachChangeOnce) {
   input.clusters[{"default", "quickstart"}] = Cluster();
   api::TopicStatus topic = Topic(0);
   Set(input, "orders", topic);
-  EXPECT_THAT(changed.Of(input),
+  EXPECT_THAT(changed.Update(input),
               ElementsAre("Cluster quickstart is Ready and accepts clients at localhost:9092",
                           "Topic orders is ready with 3 partitions"));
   topic.bytes = 5;
   Set(input, "orders", topic);
-  EXPECT_THAT(changed.Of(input), IsEmpty());
+  EXPECT_THAT(changed.Update(input), IsEmpty());
   topic.partitions = 5;
   Set(input, "orders", topic);
-  input.faults = {"a.yaml:3: no"};
-  EXPECT_THAT(changed.Of(input), ElementsAre("a.yaml:3: no", "Topic orders is ready with 5 partitions"));
-  EXPECT_THAT(changed.Of(input), IsEmpty());
+  input.errors = {"a.yaml:3: no"};
+  EXPECT_THAT(changed.Update(input), ElementsAre("a.yaml:3: no", "Topic orders is ready with 5 partitions"));
+  EXPECT_THAT(changed.Update(input), IsEmpty());
   input.topics.clear();
-  input.faults.clear();
-  EXPECT_THAT(changed.Of(input), ElementsAre("Topic orders was deleted"));
-  EXPECT_THAT(changed.Of(input), IsEmpty());
+  input.errors.clear();
+  EXPECT_THAT(changed.Update(input), ElementsAre("Topic orders was deleted"));
+  EXPECT_THAT(changed.Update(input), IsEmpty());
 }
 
 }  // namespace

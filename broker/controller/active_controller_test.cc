@@ -51,8 +51,8 @@ class ActiveControllerTest : public ::testing::Test {
   }
   void Sleep(int64_t ms) { world_.RunFor(absl::Milliseconds(ms)); }
   int64_t WallTimeMs() { return node_.env().clock.WallTimeMs(); }
-  int64_t DoDueWork() {
-    const auto wait = Await(controller().DoDueWork());
+  int64_t RunPeriodicTasks() {
+    const auto wait = Await(controller().RunPeriodicTasks());
     EXPECT_TRUE(wait.ok()) << wait.status();
     return absl::ToInt64Milliseconds(*wait);
   }
@@ -94,7 +94,7 @@ TEST_F(ActiveControllerTest, ServesOnlyInTheEpochThatItWasActivatedFor) {
   controller().Resign();
   EXPECT_FALSE(controller().is_active());
   EXPECT_TRUE(absl::IsUnavailable(Await(controller().CreateTopics(request)).status()));
-  EXPECT_TRUE(absl::IsUnavailable(Await(controller().DoDueWork()).status()));
+  EXPECT_TRUE(absl::IsUnavailable(Await(controller().RunPeriodicTasks()).status()));
 
   log.LoseLeadership();
   const LeaderEpoch second = log.Lead();
@@ -135,10 +135,10 @@ TEST_F(ActiveControllerTest, RegistersItselfWhenTheMetadataVersionAllowsIt) {
   Make();
   cluster.SetFeature(metadata::kMetadataVersion, 14);
   ASSERT_TRUE(Await(controller().Activate(log.Lead())).ok());
-  DoDueWork();
+  RunPeriodicTasks();
   EXPECT_TRUE(log.batches.empty());
   cluster.SetFeature(metadata::kMetadataVersion, 15);
-  DoDueWork();
+  RunPeriodicTasks();
   EXPECT_EQ(log.batches, (std::vector<size_t>{1}));
 }
 
@@ -161,20 +161,20 @@ TEST_F(ActiveControllerTest, FencesBrokersWhoseSessionsExpire) {
   cluster.AddBrokers({1, 2, 3});
   cluster.AddTopic("demo", {Ids({1, 2, 3}), Ids({2, 3, 1})});
   Begin();
-  EXPECT_EQ(DoDueWork(), 9000);  // A new controller gives every broker a full session.
+  EXPECT_EQ(RunPeriodicTasks(), 9000);  // A new controller gives every broker a full session.
   Sleep(4000);
   for (const int broker : {2, 3}) Heartbeat(broker);
-  EXPECT_EQ(DoDueWork(), 5000);
+  EXPECT_EQ(RunPeriodicTasks(), 5000);
   Sleep(4999);
-  EXPECT_EQ(DoDueWork(), 1);
+  EXPECT_EQ(RunPeriodicTasks(), 1);
   EXPECT_FALSE(Fenced(1));
   Sleep(1);
-  EXPECT_EQ(DoDueWork(), 4000);
+  EXPECT_EQ(RunPeriodicTasks(), 4000);
   EXPECT_TRUE(Fenced(1));
   EXPECT_EQ(cluster.Partition("demo", 0).leader, NodeId(2));
   EXPECT_EQ(controller().timed_out_sessions(), 1);
   Sleep(4000);
-  DoDueWork();
+  RunPeriodicTasks();
   EXPECT_TRUE(Fenced(2));
   EXPECT_TRUE(Fenced(3));
   EXPECT_EQ(controller().timed_out_sessions(), 3);
@@ -187,11 +187,12 @@ TEST_F(ActiveControllerTest, CountsSessionTimeoutOnlyAfterCommit) {
   Begin();
   Sleep(9000);
   log.has_room = false;
-  for (int i = 0; i < 3; ++i) EXPECT_TRUE(absl::IsUnavailable(Await(controller().DoDueWork()).status()));
+  for (int i = 0; i < 3; ++i)
+    EXPECT_TRUE(absl::IsUnavailable(Await(controller().RunPeriodicTasks()).status()));
   EXPECT_FALSE(Fenced(1));
   EXPECT_EQ(controller().timed_out_sessions(), 0);
   log.has_room = true;
-  DoDueWork();
+  RunPeriodicTasks();
   EXPECT_TRUE(Fenced(1));
   EXPECT_EQ(controller().timed_out_sessions(), 1);
 }
@@ -245,10 +246,10 @@ TEST_F(ActiveControllerTest, RebalancesLeadersPeriodically) {
   PartitionRegistration partition = cluster.Partition("demo");
   partition.leader = NodeId(2);
   cluster.SetPartition("demo", 0, partition);
-  EXPECT_EQ(DoDueWork(), 5000);
+  EXPECT_EQ(RunPeriodicTasks(), 5000);
   EXPECT_EQ(cluster.Partition("demo").leader, NodeId(2));
   Sleep(5000);
-  EXPECT_EQ(DoDueWork(), 4000);
+  EXPECT_EQ(RunPeriodicTasks(), 4000);
   EXPECT_EQ(cluster.Partition("demo").leader, NodeId(1));
 }
 
@@ -262,7 +263,7 @@ TEST_F(ActiveControllerTest, DoesNotRebalanceLeadersWhenDisabled) {
   partition.leader = NodeId(2);
   cluster.SetPartition("demo", 0, partition);
   Sleep(6000);
-  EXPECT_EQ(DoDueWork(), 3000);
+  EXPECT_EQ(RunPeriodicTasks(), 3000);
   EXPECT_EQ(cluster.Partition("demo").leader, NodeId(2));
 }
 
@@ -297,9 +298,9 @@ TEST_F(ActiveControllerTest, RunsUncleanElectionsPeriodically) {
   partition.isr = {};
   cluster.SetPartition("demo", 0, partition);
   Begin();
-  EXPECT_EQ(DoDueWork(), 3000);
+  EXPECT_EQ(RunPeriodicTasks(), 3000);
   Sleep(3000);
-  DoDueWork();
+  RunPeriodicTasks();
   EXPECT_EQ(cluster.Partition("demo").leader, NodeId(1));
 }
 

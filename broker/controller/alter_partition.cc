@@ -80,7 +80,7 @@ std::optional<std::string> Ineligibility(const MetadataImage& image, const IsrMe
 
 struct Refusal {
   ErrorCode code = ErrorCode::kNone;
-  std::string why;
+  std::string description;
 };
 
 // A broker with newer epochs than this controller must look for the new controller. A broker with older
@@ -142,7 +142,7 @@ class PartitionAlteration {
       : context_(context), broker_(request.broker_id), version_(version) {}
 
   // Returns the state of the partition after the change, or an error.
-  PartitionResult Alter(const TopicImage& topic, const TopicRules& rules, const PartitionData& data) {
+  PartitionResult Alter(const TopicImage& topic, const ElectionSettings& rules, const PartitionData& data) {
     PartitionResult result;
     result.partition_index = data.partition_index;
     const std::vector<IsrMember> isr = WantedIsr(data, version_);
@@ -155,7 +155,7 @@ class PartitionAlteration {
     if (refusal.code != ErrorCode::kNone) {
       if (++refusals_ <= kMaxLoggedRefusals) {
         log::LimitedInfo("controller", "Rejected the AlterPartition request of broker {} for {}-{}: {}",
-                         broker_.value(), topic.name, data.partition_index, refusal.why);
+                         broker_.value(), topic.name, data.partition_index, refusal.description);
       }
       result.error_code = kafka::ToCode(refusal.code);
       return result;
@@ -183,11 +183,11 @@ class PartitionAlteration {
     return CheckIsr(context_.image, *partition, data, isr);
   }
 
-  ErrorCode Change(const TopicImage& topic, const TopicRules& rules, const PartitionData& data,
+  ErrorCode Change(const TopicImage& topic, const ElectionSettings& rules, const PartitionData& data,
                    const std::vector<IsrMember>& isr, PartitionRegistration* after) {
     const PartitionRegistration before = *after;
     PartitionChange change =
-        ChangeOf(context_, rules, topic.id, PartitionIndex(data.partition_index), before);
+        MakePartitionChange(context_, rules, topic.id, PartitionIndex(data.partition_index), before);
     if (rules.unclean_election) change.election = Election::kUnclean;
     change.isr = Ids(isr);
     change.leader_recovery_state = static_cast<LeaderRecoveryState>(data.leader_recovery_state);
@@ -234,7 +234,8 @@ Decision<kafka::AlterPartitionResponse> AlterPartition(const DecisionContext& co
     auto& answer = decision.response.topics.emplace_back();
     answer.topic_id = wanted.topic_id;
     const TopicImage* topic = context.image.topics.Find(wanted.topic_id);
-    const TopicRules rules = topic == nullptr ? TopicRules() : RulesOf(context, *topic);
+    const ElectionSettings rules =
+        topic == nullptr ? ElectionSettings() : ElectionSettingsOf(context, *topic);
     for (const PartitionData& data : wanted.partitions) {
       if (topic != nullptr) {
         answer.partitions.push_back(alteration.Alter(*topic, rules, data));

@@ -73,8 +73,8 @@ ApiError CheckFeatures(const MetadataImage& image, const SupportedFeatures& feat
 // Returns whether the broker runs in this controller's own process and has one of its previous directories.
 // It then holds the lock on that directory, which proves that the previous process has exited. The
 // registration need not wait for the old session to expire.
-bool IsRestartOfOurs(const DecisionContext& context, const kafka::BrokerRegistrationRequest& request,
-                     const BrokerRegistration& existing) {
+bool IsRestartOfLocalBroker(const DecisionContext& context, const kafka::BrokerRegistrationRequest& request,
+                            const BrokerRegistration& existing) {
   if (existing.id != context.config.node_id) return false;
   return existing.log_dirs.empty() ||
          std::any_of(existing.log_dirs.begin(), existing.log_dirs.end(), [&](const DirectoryId& dir) {
@@ -96,7 +96,7 @@ ApiError CheckRegistration(const DecisionContext& context, const BrokerHeartbeat
                     "Too many brokers are registered. Unregister the brokers that no longer exist.");
   }
   if (existing != nullptr && existing->incarnation_id != request.incarnation_id &&
-      !IsRestartOfOurs(context, request, *existing) &&
+      !IsRestartOfLocalBroker(context, request, *existing) &&
       heartbeats.HasValidSession(existing->id, context.now_ms)) {
     return ApiError(
         ErrorCode::kDuplicateBrokerRegistration,
@@ -117,11 +117,11 @@ bool AppendShutdown(const DecisionContext& context, NodeId broker, bool clean, R
   BrokerChange change;
   if (context.image.features.elr_enabled() && !clean) {
     change.stopped_uncleanly = broker;
-    return AppendLeaderAndIsrUpdates(context, change, Concerned::kInIsr, broker, records) &&
-           AppendLeaderAndIsrUpdates(context, change, Concerned::kInElr, broker, records);
+    return AppendLeaderAndIsrUpdates(context, change, PartitionSelector::kInIsr, broker, records) &&
+           AppendLeaderAndIsrUpdates(context, change, PartitionSelector::kInElr, broker, records);
   }
   change.removed = broker;
-  return AppendLeaderAndIsrUpdates(context, change, Concerned::kInIsr, broker, records);
+  return AppendLeaderAndIsrUpdates(context, change, PartitionSelector::kInIsr, broker, records);
 }
 
 VersionedRecord FencingRecord(const BrokerRegistration& broker, bool fence) {
@@ -141,7 +141,7 @@ State CurrentState(const BrokerRegistration& broker) {
 
 // Returns whether the heartbeat reports a failed directory that the registration still lists as online. The
 // broker stays fenced until that is recorded, so that no replica in this directory is elected.
-bool TellsOfFailure(const BrokerRegistration& broker, const std::vector<DirectoryId>& offline) {
+bool ReportsNewOfflineDirectory(const BrokerRegistration& broker, const std::vector<DirectoryId>& offline) {
   return std::any_of(offline.begin(), offline.end(), [&](const DirectoryId& id) {
     return std::find(broker.log_dirs.begin(), broker.log_dirs.end(), id) != broker.log_dirs.end();
   });
@@ -153,7 +153,8 @@ State NextState(const DecisionContext& context, const BrokerHeartbeats& heartbea
   switch (CurrentState(broker)) {
     case State::kFenced:
       if (request.want_shut_down) return State::kShutdownNow;
-      if (request.want_fence || TellsOfFailure(broker, request.offline_log_dirs)) return State::kFenced;
+      if (request.want_fence || ReportsNewOfflineDirectory(broker, request.offline_log_dirs))
+        return State::kFenced;
       return Offset(request.current_metadata_offset) >= registration_offset ? State::kUnfenced
                                                                             : State::kFenced;
     case State::kUnfenced:
@@ -165,8 +166,8 @@ State NextState(const DecisionContext& context, const BrokerHeartbeats& heartbea
       break;
   }
   if (LeadsAny(context.image, broker.id)) return State::kControlledShutdown;
-  return heartbeats.MovesSeenByAll(context.image, broker.id) ? State::kShutdownNow
-                                                             : State::kControlledShutdown;
+  return heartbeats.AllBrokersPassedShutdownOffset(context.image, broker.id) ? State::kShutdownNow
+                                                                             : State::kControlledShutdown;
 }
 
 bool AppendControlledShutdown(const DecisionContext& context, const BrokerRegistration& broker,
@@ -180,14 +181,14 @@ bool AppendControlledShutdown(const DecisionContext& context, const BrokerRegist
   }
   BrokerChange change;
   change.removed = broker.id;
-  return AppendLeaderAndIsrUpdates(context, change, Concerned::kInIsr, broker.id, records);
+  return AppendLeaderAndIsrUpdates(context, change, PartitionSelector::kInIsr, broker.id, records);
 }
 
 bool AppendUnfencing(const DecisionContext& context, const BrokerRegistration& broker, RecordList* records) {
   records->push_back(FencingRecord(broker, false));
   BrokerChange change;
   change.added = broker.id;
-  return AppendLeaderAndIsrUpdates(context, change, Concerned::kLeaderless, broker.id, records);
+  return AppendLeaderAndIsrUpdates(context, change, PartitionSelector::kLeaderless, broker.id, records);
 }
 
 // Removes the replicas in failed directories from their ISRs (KIP-858). Returns false if the batch is full.
@@ -201,7 +202,7 @@ bool AppendOfflineDirectories(const DecisionContext& context, const BrokerRegist
   BrokerChange change;
   change.removed = broker.id;
   for (const auto& [id, topic] : context.image.topics.by_id) {
-    std::optional<TopicRules> rules;
+    std::optional<ElectionSettings> rules;
     for (const auto& [index, partition] : topic.partitions) {
       const DirectoryId dir = partition.DirectoryOf(broker.id);
       if (!partition.HasReplica(broker.id) || dir == kUnassignedDirectory ||
@@ -209,7 +210,7 @@ bool AppendOfflineDirectories(const DecisionContext& context, const BrokerRegist
         continue;
       }
       if (records->size() >= kMaxRecordsPerBatch) return false;
-      if (!rules.has_value()) rules = RulesOf(context, topic);
+      if (!rules.has_value()) rules = ElectionSettingsOf(context, topic);
       AppendLeaderAndIsrUpdate(context, change, *rules, id, index, partition, records);
     }
   }
@@ -258,7 +259,7 @@ void AppendTransition(const DecisionContext& context, const BrokerRegistration& 
       if (!broker.fenced) decision->more = !FenceBroker(context, broker.id, &decision->records);
       break;
     case State::kUnfenced:
-      decision->leaderless_left = !AppendUnfencing(context, broker, &decision->records);
+      decision->has_more_elections = !AppendUnfencing(context, broker, &decision->records);
       break;
     case State::kControlledShutdown:
       decision->more = !AppendControlledShutdown(context, broker, &decision->records);
@@ -302,7 +303,7 @@ bool BrokerHeartbeats::HasValidSession(NodeId broker, int64_t now_ms) const {
          now_ms < *found->second.last_contact_ms + session_timeout_ms_;
 }
 
-std::vector<NodeId> BrokerHeartbeats::Stale(const MetadataImage& image, int64_t now_ms) const {
+std::vector<NodeId> BrokerHeartbeats::ExpiredBrokers(const MetadataImage& image, int64_t now_ms) const {
   std::vector<NodeId> stale;
   for (const auto& [id, broker] : image.cluster.brokers) {
     if (!broker.fenced && !HasValidSession(id, now_ms)) stale.push_back(id);
@@ -310,7 +311,7 @@ std::vector<NodeId> BrokerHeartbeats::Stale(const MetadataImage& image, int64_t 
   return stale;
 }
 
-std::optional<int64_t> BrokerHeartbeats::NextStaleMs(const MetadataImage& image) const {
+std::optional<int64_t> BrokerHeartbeats::NextExpiryMs(const MetadataImage& image) const {
   std::optional<int64_t> next;
   for (const auto& [id, state] : brokers_) {
     const BrokerRegistration* broker = image.cluster.Broker(id);
@@ -321,9 +322,11 @@ std::optional<int64_t> BrokerHeartbeats::NextStaleMs(const MetadataImage& image)
   return next;
 }
 
-void BrokerHeartbeats::MovedLeaders(NodeId broker, Offset offset) { brokers_[broker].moved_offset = offset; }
+void BrokerHeartbeats::SetControlledShutdownOffset(NodeId broker, Offset offset) {
+  brokers_[broker].moved_offset = offset;
+}
 
-bool BrokerHeartbeats::MovesSeenByAll(const MetadataImage& image, NodeId broker) const {
+bool BrokerHeartbeats::AllBrokersPassedShutdownOffset(const MetadataImage& image, NodeId broker) const {
   const auto found = brokers_.find(broker);
   if (found == brokers_.end() || !found->second.moved_offset.has_value()) return true;
   return std::all_of(brokers_.begin(), brokers_.end(), [&](const auto& entry) {
@@ -364,7 +367,7 @@ Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext
     // unclean shutdown.
     const bool same_disk =
         existing != nullptr && existing->epoch == BrokerEpoch(request.previous_broker_epoch);
-    const bool clean = same_disk || !g_rules.unclean_stop_counts;
+    const bool clean = same_disk || !g_rules.unclean_shutdown_clears_elr;
     decision.more = !AppendShutdown(context, id, clean, &decision.records);
     if (decision.more) return decision;
     broker.epoch = BrokerEpoch(context.next_offset.value());
@@ -405,7 +408,7 @@ bool FenceBroker(const DecisionContext& context, NodeId id, RecordList* records)
   if (broker == nullptr) return true;
   BrokerChange change;
   change.removed = id;
-  if (!AppendLeaderAndIsrUpdates(context, change, Concerned::kInIsr, id, records)) return false;
+  if (!AppendLeaderAndIsrUpdates(context, change, PartitionSelector::kInIsr, id, records)) return false;
   records->push_back(FencingRecord(*broker, true));
   return true;
 }
@@ -422,8 +425,9 @@ Decision<kafka::UnregisterBrokerResponse> UnregisterBroker(const DecisionContext
   SetError(ApiError(), &decision.response);
   BrokerChange change;
   change.removed = id;
-  decision.more = !AppendLeaderAndIsrUpdates(context, change, Concerned::kInIsr, id, &decision.records) ||
-                  !AppendLeaderAndIsrUpdates(context, change, Concerned::kInElr, id, &decision.records);
+  decision.more =
+      !AppendLeaderAndIsrUpdates(context, change, PartitionSelector::kInIsr, id, &decision.records) ||
+      !AppendLeaderAndIsrUpdates(context, change, PartitionSelector::kInElr, id, &decision.records);
   if (decision.more) return decision;
   AppendEndOfPermit(context.image, id, &decision.records);
   kafka::UnregisterBrokerRecord record;

@@ -41,16 +41,16 @@ class BrokerHeartbeats {
   void EndSession(NodeId broker);
   bool HasValidSession(NodeId broker, int64_t now_ms) const;
   // Returns the brokers that are unfenced in `image` but have no valid session.
-  std::vector<NodeId> Stale(const MetadataImage& image, int64_t now_ms) const;
+  std::vector<NodeId> ExpiredBrokers(const MetadataImage& image, int64_t now_ms) const;
   // Returns the time at which the next session of an unfenced broker expires, or nullopt if there is no such
   // session.
-  std::optional<int64_t> NextStaleMs(const MetadataImage& image) const;
+  std::optional<int64_t> NextExpiryMs(const MetadataImage& image) const;
 
   // Records that a controlled shutdown has moved leaderships away from `broker`. `offset` is the last record
   // of these changes.
-  void MovedLeaders(NodeId broker, Offset offset);
+  void SetControlledShutdownOffset(NodeId broker, Offset offset);
   // Returns whether all other active brokers have applied these changes, so that `broker` may shut down.
-  bool MovesSeenByAll(const MetadataImage& image, NodeId broker) const;
+  bool AllBrokersPassedShutdownOffset(const MetadataImage& image, NodeId broker) const;
 
  private:
   struct State {
@@ -74,11 +74,11 @@ struct HeartbeatDecision {
   RecordList records;
   kafka::BrokerHeartbeatResponse response;
   bool more = false;  // Has the same meaning as Decision::more.
-  // If true, the caller must pass the offset of the last record to BrokerHeartbeats::MovedLeaders().
+  // If true, the caller must pass the offset of the last record to BrokerHeartbeats::SetControlledShutdownOffset().
   bool moves_leaders = false;
   // True if the broker was unfenced, but the resulting elections did not fit into one batch. The caller must
   // then run ElectForLeaderless().
-  bool leaderless_left = false;
+  bool has_more_elections = false;
 };
 // Decides whether a heartbeat fences, unfences or shuts down the broker, and records its offline and cordoned
 // log directories. `registration_offset` is the offset of the broker's registration record. The broker is

@@ -56,7 +56,7 @@ class BrokersTest : public ::testing::Test {
     const NodeId broker(request.broker_id);
     heartbeats.Touch(broker, request.current_metadata_offset, cluster.now_ms);
     cluster.Replay(decided.records);
-    if (decided.moves_leaders) heartbeats.MovedLeaders(broker, cluster.next_offset - 1);
+    if (decided.moves_leaders) heartbeats.SetControlledShutdownOffset(broker, cluster.next_offset - 1);
     return decided;
   }
   ErrorCode Register(const kafka::BrokerRegistrationRequest& request) {
@@ -99,7 +99,7 @@ TEST_F(BrokersTest, TheLastInSyncReplicaStaysEligible) {
   // The heartbeat that unfences the broker also elects it.
   const HeartbeatDecision decided = Heartbeat(Request(1));
   EXPECT_FALSE(decided.response.is_fenced);
-  EXPECT_FALSE(decided.leaderless_left);
+  EXPECT_FALSE(decided.has_more_elections);
   EXPECT_EQ(cluster.Partition("alone").leader, NodeId(1));
   EXPECT_EQ(cluster.Partition("alone").isr, Ids({1}));
   EXPECT_TRUE(cluster.Partition("alone").elr.empty());
@@ -338,24 +338,25 @@ TEST_F(BrokersTest, ReusedBrokerIdIsRemovedFromElr) {
 // The previous leader of the quorum was already unresponsive before the new controller was elected.
 TEST_F(BrokersTest, TheFormerControllersSessionEndsSooner) {
   heartbeats.Reset(cluster.image(), 10'000, NodeId(2), 2000);
-  EXPECT_EQ(heartbeats.Stale(cluster.image(), 10'000 + kSessionMs - 2000), (std::vector<NodeId>{NodeId(2)}));
-  EXPECT_TRUE(heartbeats.Stale(cluster.image(), 10'000 + kSessionMs - 2001).empty());
+  EXPECT_EQ(heartbeats.ExpiredBrokers(cluster.image(), 10'000 + kSessionMs - 2000),
+            (std::vector<NodeId>{NodeId(2)}));
+  EXPECT_TRUE(heartbeats.ExpiredBrokers(cluster.image(), 10'000 + kSessionMs - 2001).empty());
   heartbeats.Reset(cluster.image(), 10'000, NodeId(2), 10 * kSessionMs);
-  EXPECT_TRUE(heartbeats.Stale(cluster.image(), 10'000 + kSessionMs / 2).empty())
+  EXPECT_TRUE(heartbeats.ExpiredBrokers(cluster.image(), 10'000 + kSessionMs / 2).empty())
       << "the broker may still be alive";
 }
 
 TEST_F(BrokersTest, ReportsExpiredSessionsAndNextExpiry) {
-  EXPECT_EQ(heartbeats.NextStaleMs(cluster.image()), kSessionMs);
+  EXPECT_EQ(heartbeats.NextExpiryMs(cluster.image()), kSessionMs);
   heartbeats.Touch(NodeId(1), 0, 100);
   heartbeats.Touch(NodeId(2), 0, 200);
   heartbeats.Touch(NodeId(3), 0, 300);
-  EXPECT_EQ(heartbeats.NextStaleMs(cluster.image()), kSessionMs + 100);
-  EXPECT_TRUE(heartbeats.Stale(cluster.image(), kSessionMs + 99).empty());
-  EXPECT_EQ(heartbeats.Stale(cluster.image(), kSessionMs + 100), (std::vector<NodeId>{NodeId(1)}));
+  EXPECT_EQ(heartbeats.NextExpiryMs(cluster.image()), kSessionMs + 100);
+  EXPECT_TRUE(heartbeats.ExpiredBrokers(cluster.image(), kSessionMs + 99).empty());
+  EXPECT_EQ(heartbeats.ExpiredBrokers(cluster.image(), kSessionMs + 100), (std::vector<NodeId>{NodeId(1)}));
   Fence(1);
-  EXPECT_TRUE(heartbeats.Stale(cluster.image(), kSessionMs + 100).empty());
-  EXPECT_EQ(heartbeats.NextStaleMs(cluster.image()), kSessionMs + 200);
+  EXPECT_TRUE(heartbeats.ExpiredBrokers(cluster.image(), kSessionMs + 100).empty());
+  EXPECT_EQ(heartbeats.NextExpiryMs(cluster.image()), kSessionMs + 200);
 }
 
 }  // namespace

@@ -68,7 +68,7 @@ ApiError CheckPermitChange(const DecisionContext& context, const ConfigResource&
   return CheckPermit(context, NodeId(id), until_ms);
 }
 
-bool AsksForPermit(const RecordList& records) {
+bool RequestsPermit(const RecordList& records) {
   return std::any_of(records.begin(), records.end(), [](const VersionedRecord& change) {
     const auto* record = std::get_if<kafka::ConfigRecord>(&change.record);
     return record != nullptr && record->name.view() == kRestartPermit && record->value.has_value();
@@ -229,7 +229,7 @@ Decision<Response> ForEachResource(const DecisionContext& context, const Request
     if (error.ok() && decision.records.size() + records.size() > kMaxRecordsPerRequest)
       error = TooManyRecords();
     // A permit is checked against the image, so a second permit in the same request would not see the first.
-    if (error.ok() && AsksForPermit(records) && std::exchange(has_permit, true))
+    if (error.ok() && RequestsPermit(records) && std::exchange(has_permit, true))
       error = ApiError(ErrorCode::kInvalidRequest, "A request can acquire only one restart permit.");
     if (error.ok()) std::move(records.begin(), records.end(), std::back_inserter(decision.records));
     Respond(resource, error, &decision.response);

@@ -138,7 +138,7 @@ StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records) {
 Status CheckReplayable(const MetadataImage& image, const metadata::EncodedRecords& records) {
   if (records.empty()) return OkStatus();
   metadata::MetadataDelta trial(std::make_shared<const MetadataImage>(image));
-  trial.MarkEverything();
+  trial.MarkFullImage();
   for (const std::string& record : records) {
     const Status replayed = trial.Replay(std::string_view(record));
     if (replayed.ok()) continue;
@@ -291,8 +291,8 @@ env::Task<StatusOr<kafka::BrokerRegistrationResponse>> Controller::RegisterBroke
 env::Task<StatusOr<kafka::BrokerHeartbeatResponse>> Controller::BrokerHeartbeat(
     const kafka::BrokerHeartbeatRequest& request) {
   ControllerState* state = state_.get();
-  auto leaderless_left = std::make_shared<bool>(false);
-  ResponseDecision<kafka::BrokerHeartbeatResponse> decide = [state, leaderless_left,
+  auto has_more_elections = std::make_shared<bool>(false);
+  ResponseDecision<kafka::BrokerHeartbeatResponse> decide = [state, has_more_elections,
                                                              &request](const DecisionContext& context) {
     const NodeId broker(request.broker_id);
     const Offset offset = RegistrationOffset(*state, context.image, broker);
@@ -301,16 +301,16 @@ env::Task<StatusOr<kafka::BrokerHeartbeatResponse>> Controller::BrokerHeartbeat(
       state->heartbeats.Touch(broker, request.current_metadata_offset, context.now_ms);
       if (decided.moves_leaders) {
         const auto count = static_cast<int64_t>(decided.records.size());
-        state->heartbeats.MovedLeaders(broker, context.next_offset + (count - 1));
+        state->heartbeats.SetControlledShutdownOffset(broker, context.next_offset + (count - 1));
       }
       if (decided.response.should_shut_down && !decided.more) state->heartbeats.EndSession(broker);
-      if (decided.leaderless_left) *leaderless_left = true;
+      if (decided.has_more_elections) *has_more_elections = true;
     }
     return Decision<kafka::BrokerHeartbeatResponse>{std::move(decided.records), std::move(decided.response),
                                                     decided.more};
   };
   auto response = co_await Run<kafka::BrokerHeartbeatResponse>(state, std::move(decide));
-  if (response.ok() && *leaderless_left) co_await ElectNow(state);
+  if (response.ok() && *has_more_elections) co_await ElectNow(state);
   co_return response;
 }
 

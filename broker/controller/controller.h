@@ -198,7 +198,7 @@ class Controller {
   // preferred replicas, and elects leaders for leaderless partitions, uncleanly where that is enabled.
   // Returns the time to wait before the next call. The server calls it in a loop while this controller is
   // active.
-  env::Task<StatusOr<absl::Duration>> DoDueWork();
+  env::Task<StatusOr<absl::Duration>> RunPeriodicTasks();
 
   // Returns the number of brokers that this controller has fenced because their sessions expired. It may be
   // called from any thread.

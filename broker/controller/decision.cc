@@ -28,7 +28,7 @@ bool UncleanElectionEnabled(const DecisionContext& context, std::string_view top
   return absl::EqualsIgnoreCase(std::string(JavaTrim(value)), "true");
 }
 
-TopicRules RulesOf(const DecisionContext& context, const metadata::TopicImage& topic) {
+ElectionSettings ElectionSettingsOf(const DecisionContext& context, const metadata::TopicImage& topic) {
   const std::string value = EffectiveTopicConfig(context, topic.name, "min.insync.replicas",
                                                  std::to_string(context.config.default_min_insync_replicas));
   // The value is stored as it was typed, for example " +2". Brokers use the default if it is invalid.

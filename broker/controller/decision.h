@@ -63,11 +63,11 @@ std::string EffectiveTopicConfig(const DecisionContext& context, std::string_vie
                                  std::string_view name, std::string fallback);
 bool UncleanElectionEnabled(const DecisionContext& context, std::string_view topic);
 // The settings of a topic that affect elections. They are looked up once for all of its partitions.
-struct TopicRules {
+struct ElectionSettings {
   int32_t min_isr = 1;  // min.insync.replicas, clamped between 1 and the topic's replication factor.
   bool unclean_election = false;
 };
-TopicRules RulesOf(const DecisionContext& context, const metadata::TopicImage& topic);
+ElectionSettings ElectionSettingsOf(const DecisionContext& context, const metadata::TopicImage& topic);
 // Returns the log directory for a new replica on `broker`. If the broker has exactly one directory, that is
 // the result. If it has several, the result is kUnassignedDirectory, and the broker chooses one later. If it
 // has registered none, the result is kMigratingDirectory.

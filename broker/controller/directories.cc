@@ -19,8 +19,8 @@ ErrorCode AssignOne(const DecisionContext& context, NodeId broker, const Directo
   const PartitionRegistration* partition = topic->Partition(index);
   if (partition == nullptr) return ErrorCode::kUnknownTopicOrPartition;
   if (!partition->HasReplica(broker)) return ErrorCode::kNotLeaderOrFollower;
-  const TopicRules rules = RulesOf(context, *topic);
-  PartitionChange change = ChangeOf(context, rules, topic->id, index, *partition);
+  const ElectionSettings rules = ElectionSettingsOf(context, *topic);
+  PartitionChange change = MakePartitionChange(context, rules, topic->id, index, *partition);
   change.directory = {broker, directory};
   const bool offline = !HasOnlineDirectory(context.image, broker, directory);
   if (offline) {

@@ -19,7 +19,7 @@ struct DueWork {
 Decision<DueWork> DecideDueWork(ControllerState* state, const DecisionContext& context) {
   Decision<DueWork> decision;
   const int64_t now_ms = context.now_ms;
-  const std::vector<NodeId> stale = state->heartbeats.Stale(context.image, now_ms);
+  const std::vector<NodeId> stale = state->heartbeats.ExpiredBrokers(context.image, now_ms);
   if (!stale.empty()) {
     log::Info("controller", "Fencing broker {} because its session has timed out.", stale.front().value());
     decision.response.timed_out = FenceBroker(context, stale.front(), &decision.records);
@@ -50,14 +50,14 @@ Decision<DueWork> DecideDueWork(ControllerState* state, const DecisionContext& c
   // A session that begins during the wait cannot expire before a full session timeout has passed.
   int64_t next_ms = std::min(now_ms + context.config.session_timeout_ms, state->next_leaderless_ms);
   if (context.config.auto_leader_rebalance) next_ms = std::min(next_ms, state->next_balance_ms);
-  if (const auto next = state->heartbeats.NextStaleMs(context.image)) next_ms = std::min(next_ms, *next);
+  if (const auto next = state->heartbeats.NextExpiryMs(context.image)) next_ms = std::min(next_ms, *next);
   decision.response.wait_ms = std::max<int64_t>(1, next_ms - now_ms);
   return decision;
 }
 
 }  // namespace
 
-env::Task<StatusOr<absl::Duration>> Controller::DoDueWork() {
+env::Task<StatusOr<absl::Duration>> Controller::RunPeriodicTasks() {
   ControllerState* state = state_.get();
   for (;;) {
     ResponseDecision<DueWork> decide = [state](const DecisionContext& context) {

@@ -32,8 +32,8 @@ ApiError ElectOne(const DecisionContext& context, std::string_view topic_name, i
   if (preferred ? partition->leader == partition->preferred_leader() : partition->leader != kNoNode) {
     return ApiError(ErrorCode::kElectionNotNeeded);
   }
-  PartitionChange change =
-      ChangeOf(context, RulesOf(context, *topic), topic->id, PartitionIndex(index), *partition);
+  PartitionChange change = MakePartitionChange(context, ElectionSettingsOf(context, *topic), topic->id,
+                                               PartitionIndex(index), *partition);
   change.election = preferred ? Election::kPreferred : Election::kUnclean;
   std::optional<VersionedRecord> record = BuildPartitionChange(change);
   if (!record.has_value()) {
@@ -44,13 +44,13 @@ ApiError ElectOne(const DecisionContext& context, std::string_view topic_name, i
   return ApiError();
 }
 
-bool IsConcerned(const PartitionRegistration& partition, Concerned concerned, NodeId broker) {
-  switch (concerned) {
-    case Concerned::kInIsr:
+bool IsSelected(const PartitionRegistration& partition, PartitionSelector selector, NodeId broker) {
+  switch (selector) {
+    case PartitionSelector::kInIsr:
       return partition.InIsr(broker);
-    case Concerned::kInElr:
+    case PartitionSelector::kInElr:
       return std::find(partition.elr.begin(), partition.elr.end(), broker) != partition.elr.end();
-    case Concerned::kLeaderless:
+    case PartitionSelector::kLeaderless:
       return partition.leader == kNoNode;
   }
   return false;
@@ -59,18 +59,18 @@ bool IsConcerned(const PartitionRegistration& partition, Concerned concerned, No
 // Runs an election for every partition for which `wanted(partition)` is true. `election(rules)` returns the
 // type of the election.
 template <typename Wanted, typename ElectionOf>
-Elections ElectWherever(const DecisionContext& context, Wanted&& wanted, ElectionOf&& election) {
+Elections ElectMatching(const DecisionContext& context, Wanted&& wanted, ElectionOf&& election) {
   Elections elections;
   for (const auto& [id, topic] : context.image.topics.by_id) {
-    std::optional<TopicRules> rules;
+    std::optional<ElectionSettings> rules;
     for (const auto& [index, partition] : topic.partitions) {
       if (!wanted(partition)) continue;
       if (elections.records.size() >= kMaxElections) {
         elections.more = true;
         return elections;
       }
-      if (!rules.has_value()) rules = RulesOf(context, topic);
-      PartitionChange change = ChangeOf(context, *rules, id, index, partition);
+      if (!rules.has_value()) rules = ElectionSettingsOf(context, topic);
+      PartitionChange change = MakePartitionChange(context, *rules, id, index, partition);
       change.election = election(*rules);
       if (std::optional<VersionedRecord> record = BuildPartitionChange(change); record.has_value()) {
         elections.records.push_back(std::move(*record));
@@ -143,13 +143,13 @@ Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& contex
 }
 
 bool AppendLeaderAndIsrUpdates(const DecisionContext& context, const BrokerChange& change,
-                               Concerned concerned, NodeId broker, RecordList* records) {
+                               PartitionSelector selector, NodeId broker, RecordList* records) {
   for (const auto& [id, topic] : context.image.topics.by_id) {
-    std::optional<TopicRules> rules;
+    std::optional<ElectionSettings> rules;
     for (const auto& [index, partition] : topic.partitions) {
-      if (!IsConcerned(partition, concerned, broker)) continue;
+      if (!IsSelected(partition, selector, broker)) continue;
       if (records->size() >= kMaxRecordsPerBatch) return false;
-      if (!rules.has_value()) rules = RulesOf(context, topic);
+      if (!rules.has_value()) rules = ElectionSettingsOf(context, topic);
       AppendLeaderAndIsrUpdate(context, change, *rules, id, index, partition, records);
     }
   }
@@ -157,9 +157,9 @@ bool AppendLeaderAndIsrUpdates(const DecisionContext& context, const BrokerChang
 }
 
 void AppendLeaderAndIsrUpdate(const DecisionContext& context, const BrokerChange& broker_change,
-                              const TopicRules& rules, const TopicId& topic, PartitionIndex index,
+                              const ElectionSettings& rules, const TopicId& topic, PartitionIndex index,
                               const PartitionRegistration& partition, RecordList* records) {
-  PartitionChange change = ChangeOf(context, rules, topic, index, partition);
+  PartitionChange change = MakePartitionChange(context, rules, topic, index, partition);
   change.acceptable_leader = [&](NodeId candidate) {
     if (candidate == broker_change.removed || candidate == broker_change.stopped_uncleanly) return false;
     return (candidate == broker_change.added || context.image.cluster.IsActive(candidate)) &&
@@ -178,20 +178,20 @@ void AppendLeaderAndIsrUpdate(const DecisionContext& context, const BrokerChange
 }
 
 Elections ElectPreferred(const DecisionContext& context) {
-  return ElectWherever(
+  return ElectMatching(
       context,
       [&](const PartitionRegistration& partition) {
         const NodeId preferred = partition.preferred_leader();
         // This cheap check excludes most partitions whose preferred replica cannot lead.
         return partition.leader != preferred && context.image.cluster.IsActive(preferred);
       },
-      [](const TopicRules&) { return Election::kPreferred; });
+      [](const ElectionSettings&) { return Election::kPreferred; });
 }
 
 Elections ElectForLeaderless(const DecisionContext& context) {
-  return ElectWherever(
+  return ElectMatching(
       context, [](const PartitionRegistration& partition) { return partition.leader == kNoNode; },
-      [](const TopicRules& rules) {
+      [](const ElectionSettings& rules) {
         return rules.unclean_election ? Election::kUnclean : Election::kOnline;
       });
 }

@@ -20,15 +20,15 @@ struct BrokerChange {
 };
 // Selects the partitions to update: those with a given broker in the ISR, those with that broker among the
 // eligible leader replicas (ELR), or those without a leader.
-enum class Concerned : uint8_t { kInIsr, kInElr, kLeaderless };
-// Applies `change` to the partitions that `concerned` and `broker` select, and appends a record for each
+enum class PartitionSelector : uint8_t { kInIsr, kInElr, kLeaderless };
+// Applies `change` to the partitions that `selector` and `broker` select, and appends a record for each
 // partition that changes. Returns false if it stopped because `records` reached kMaxRecordsPerBatch. Another
 // call on the resulting image then continues with the remaining partitions.
 [[nodiscard]] bool AppendLeaderAndIsrUpdates(const DecisionContext& context, const BrokerChange& change,
-                                             Concerned concerned, NodeId broker, RecordList* records);
+                                             PartitionSelector selector, NodeId broker, RecordList* records);
 // Applies `change` to one partition, and appends a record if the partition changes.
 void AppendLeaderAndIsrUpdate(const DecisionContext& context, const BrokerChange& change,
-                              const TopicRules& rules, const TopicId& topic, PartitionIndex index,
+                              const ElectionSettings& rules, const TopicId& topic, PartitionIndex index,
                               const metadata::PartitionRegistration& partition, RecordList* records);
 
 // The result of elections that the controller starts on a timer. If `more` is true, the limit was reached,

@@ -26,13 +26,13 @@ ApiError Invalid(std::string_view feature, int16_t level, std::string_view reaso
 
 std::optional<std::string> ReasonNotSupported(const metadata::SupportedFeatures& supported,
                                               std::string_view feature, int16_t level,
-                                              const std::string& who) {
+                                              const std::string& node_name) {
   const auto found = supported.find(feature);
   const FeatureRange range = found == supported.end() ? FeatureRange{0, 0} : found->second;
   if (level >= range.min && level <= range.max) return std::nullopt;
-  if (range.max == 0) return fmt::format("{} does not support this feature.", who);
-  if (range.min == range.max) return fmt::format("{} only supports versions {}", who, range.min);
-  return fmt::format("{} only supports versions {}-{}", who, range.min, range.max);
+  if (range.max == 0) return fmt::format("{} does not support this feature.", node_name);
+  if (range.min == range.max) return fmt::format("{} only supports versions {}", node_name, range.min);
+  return fmt::format("{} only supports versions {}-{}", node_name, range.min, range.max);
 }
 
 std::optional<std::string> ReasonNotSupportedByCluster(const DecisionContext& context,
@@ -91,10 +91,10 @@ std::optional<std::string> MissingDependency(std::string_view feature, int16_t l
 ApiError CheckMetadataVersion(const DecisionContext& context, int16_t level, UpgradeType type) {
   const int16_t current = context.metadata_version();
   if (level >= current) return ApiError();
-  const auto refuse = [&](std::string_view why) {
+  const auto refuse = [&](std::string_view cause) {
     return ApiError(
         ErrorCode::kInvalidUpdateVersion,
-        fmt::format("Unsupported metadata.version downgrade from {} to {}. {}", current, level, why));
+        fmt::format("Unsupported metadata.version downgrade from {} to {}. {}", current, level, cause));
   };
   if (!metadata::MetadataChangedBetween(level, current)) return ApiError();
   if (type == UpgradeType::kUnsafeDowngrade) {
@@ -208,10 +208,10 @@ std::optional<int16_t> KraftVersionToRaise(const metadata::MetadataImage& image,
   return std::nullopt;
 }
 
-kafka::UpdateFeaturesResponse KraftVersionRefusal(int16_t level, const Status& why) {
+kafka::UpdateFeaturesResponse KraftVersionRefusal(int16_t level, const Status& cause) {
   kafka::UpdateFeaturesResponse response;
-  ApiError error = Invalid(metadata::kKraftVersion, level, Message(why));
-  if (absl::IsDeadlineExceeded(why)) error.code = ErrorCode::kRequestTimedOut;
+  ApiError error = Invalid(metadata::kKraftVersion, level, Message(cause));
+  if (absl::IsDeadlineExceeded(cause)) error.code = ErrorCode::kRequestTimedOut;
   SetError(error, &response);
   return response;
 }

@@ -23,8 +23,8 @@ Decision<kafka::UpdateFeaturesResponse> UpdateFeatures(const DecisionContext& co
 // produces no record for this feature, so the caller must use MetadataLog::RaiseKraftVersion().
 std::optional<int16_t> KraftVersionToRaise(const metadata::MetadataImage& image,
                                            const kafka::UpdateFeaturesRequest& request, int16_t version);
-// Returns the response for a request that could not raise kraft.version to `level` because of `why`.
-kafka::UpdateFeaturesResponse KraftVersionRefusal(int16_t level, const Status& why);
+// Returns the response for a request that could not raise kraft.version to `level` because of `cause`.
+kafka::UpdateFeaturesResponse KraftVersionRefusal(int16_t level, const Status& cause);
 
 // Returns the records that must precede enabling eligible leader replicas (KIP-966). They set a cluster-wide
 // min.insync.replicas and remove the per-broker overrides. The list is empty if nothing needs to change.

@@ -121,15 +121,17 @@ class Builder {
     return Contains(replicas_, id) && (Contains(isr_, id) || (isr_.empty() && Contains(elr_, id))) &&
            change_.acceptable_leader(id);
   }
-  bool GoesAway(NodeId id) const { return change_.going_away && change_.going_away(id); }
+  bool HoldsRestartPermit(NodeId id) const {
+    return change_.holds_restart_permit && change_.holds_restart_permit(id);
+  }
   Leader Choose() const {
     if (change_.election == Election::kPreferred && !replicas_.empty() && IsValid(replicas_.front()) &&
-        !GoesAway(replicas_.front())) {
+        !HoldsRestartPermit(replicas_.front())) {
       return {replicas_.front(), false};
     }
     if (IsValid(partition_.leader)) return {partition_.leader, false};
     for (const NodeId id : replicas_) {
-      if (IsValid(id) && !GoesAway(id)) return {id, false};
+      if (IsValid(id) && !HoldsRestartPermit(id)) return {id, false};
     }
     for (const NodeId id : replicas_) {
       if (IsValid(id)) return {id, false};
@@ -261,8 +263,9 @@ bool IsReassigning(const PartitionRegistration& partition) {
   return !partition.removing_replicas.empty() || !partition.adding_replicas.empty();
 }
 
-PartitionChange ChangeOf(const DecisionContext& context, const TopicRules& rules, const TopicId& topic,
-                         PartitionIndex index, const PartitionRegistration& partition) {
+PartitionChange MakePartitionChange(const DecisionContext& context, const ElectionSettings& rules,
+                                    const TopicId& topic, PartitionIndex index,
+                                    const PartitionRegistration& partition) {
   const MetadataImage& image = context.image;
   PartitionChange change{partition, topic, index};
   change.metadata_version = context.metadata_version();
@@ -271,7 +274,7 @@ PartitionChange ChangeOf(const DecisionContext& context, const TopicRules& rules
   change.acceptable_leader = [&image, &partition](NodeId broker) {
     return image.cluster.IsActive(broker) && HasOnlineDirectory(image, broker, partition.DirectoryOf(broker));
   };
-  change.going_away = [&context](NodeId broker) { return HoldsPermit(context, broker); };
+  change.holds_restart_permit = [&context](NodeId broker) { return HoldsPermit(context, broker); };
   change.default_directory = [&image](NodeId broker) { return DefaultDirectory(image, broker); };
   return change;
 }

@@ -17,7 +17,7 @@ enum class Election : uint8_t {
   kUnclean,    // Behaves like kOnline, but elects any live replica as a last resort.
 };
 
-// Describes a requested change of one partition. ChangeOf() fills in the defaults.
+// Describes a requested change of one partition. MakePartitionChange() fills in the defaults.
 struct PartitionChange {
   const metadata::PartitionRegistration& partition;
   TopicId topic_id;
@@ -31,7 +31,7 @@ struct PartitionChange {
   std::function<DirectoryId(NodeId)> default_directory;
   // Returns whether a broker may be stopped at any moment. Such a broker keeps its leadership, but is elected
   // only if no other replica can lead. An empty function means that there is no such broker.
-  std::function<bool(NodeId)> going_away;
+  std::function<bool(NodeId)> holds_restart_permit;
   Election election = Election::kOnline;
   // The requested values. Fields that are not set keep their current values.
   std::optional<metadata::Replicas> isr;
@@ -50,8 +50,9 @@ std::optional<VersionedRecord> BuildPartitionChange(const PartitionChange& chang
 // Returns a change for `partition` that requests nothing yet. As in Apache Kafka, a broker is an acceptable
 // leader if it is active and the log directory of its replica is online. `rules` are the topic's settings.
 // `context` and `partition` must outlive the result.
-PartitionChange ChangeOf(const DecisionContext& context, const TopicRules& rules, const TopicId& topic,
-                         PartitionIndex index, const metadata::PartitionRegistration& partition);
+PartitionChange MakePartitionChange(const DecisionContext& context, const ElectionSettings& rules,
+                                    const TopicId& topic, PartitionIndex index,
+                                    const metadata::PartitionRegistration& partition);
 // Returns whether a reassignment of `partition` is in progress (KIP-455).
 bool IsReassigning(const metadata::PartitionRegistration& partition);
 // Returns whether `directory` is online on `broker`. An unassigned or migrating directory counts as online.

@@ -60,8 +60,9 @@ ApiError Unknown(std::string message) {
 
 // Returns whether enough in-sync replicas remain after a cancellation. Acknowledged records may depend on the
 // replicas that the cancellation removes. Apache Kafka requires only one to remain.
-bool EnoughStay(const DecisionContext& context, const TopicRules& rules,
-                const PartitionRegistration& partition, const Replicas& replicas, const Replicas& isr) {
+bool EnoughReplicasRemainInSync(const DecisionContext& context, const ElectionSettings& rules,
+                                const PartitionRegistration& partition, const Replicas& replicas,
+                                const Replicas& isr) {
   if (!context.image.features.elr_enabled() || rules.unclean_election) return true;
   const auto min_isr = static_cast<size_t>(std::max(rules.min_isr, 1));
   return isr.size() >= std::min({min_isr, replicas.size(), partition.isr.size()});
@@ -70,7 +71,7 @@ bool EnoughStay(const DecisionContext& context, const TopicRules& rules,
 ApiError Cancel(const DecisionContext& context, const TopicImage& topic, PartitionIndex index,
                 const PartitionRegistration& partition, RecordList* records) {
   if (!IsReassigning(partition)) return ApiError(ErrorCode::kNoReassignmentInProgress);
-  const TopicRules rules = RulesOf(context, topic);
+  const ElectionSettings rules = ElectionSettingsOf(context, topic);
   const Replicas replicas = Without(partition.replicas, partition.adding_replicas);
   Replicas isr = Without(partition.isr, partition.adding_replicas);
   if (replicas.empty()) {
@@ -87,13 +88,13 @@ ApiError Cancel(const DecisionContext& context, const TopicImage& topic, Partiti
     }
     isr.push_back(replicas.front());
   }
-  if (!EnoughStay(context, rules, partition, replicas, isr)) {
+  if (!EnoughReplicasRemainInSync(context, rules, partition, replicas, isr)) {
     return ApiError(ErrorCode::kInvalidReplicaAssignment,
                     fmt::format("Unable to revert partition assignment for {}:{} because fewer than "
                                 "min.insync.replicas of the replicas that would stay are in sync.",
                                 topic.name, index.value()));
   }
-  PartitionChange change = ChangeOf(context, rules, topic.id, index, partition);
+  PartitionChange change = MakePartitionChange(context, rules, topic.id, index, partition);
   if (rules.unclean_election) change.election = Election::kUnclean;
   change.isr = std::move(isr);
   change.replicas = replicas;
@@ -118,7 +119,8 @@ ApiError Begin(const DecisionContext& context, const TopicImage& topic, Partitio
   const Replicas adding = Difference(target, partition.replicas);
   Replicas replicas = target;
   replicas.insert(replicas.end(), removing.begin(), removing.end());
-  PartitionChange change = ChangeOf(context, RulesOf(context, topic), topic.id, index, partition);
+  PartitionChange change =
+      MakePartitionChange(context, ElectionSettingsOf(context, topic), topic.id, index, partition);
   change.replicas = std::move(replicas);
   // As in Apache Kafka, a list of the previous reassignment is kept if the new list would be empty.
   if (!removing.empty()) change.removing = removing;

@@ -21,12 +21,12 @@ std::optional<int64_t> ParseMs(std::string_view text) {
   return ms;
 }
 
-ApiError Refused(std::string why) { return ApiError(ErrorCode::kPolicyViolation, std::move(why)); }
+ApiError Refused(std::string reason) { return ApiError(ErrorCode::kPolicyViolation, std::move(reason)); }
 
 // The set of nodes that are down or may be stopped at any moment, including the node that requests a permit.
-class Away {
+class UnavailableNodes {
  public:
-  Away(const DecisionContext& context, NodeId broker) : broker_(broker), image_(context.image) {
+  UnavailableNodes(const DecisionContext& context, NodeId broker) : broker_(broker), image_(context.image) {
     for (const auto& [id, registration] : context.image.cluster.brokers) {
       if (id != broker && HoldsPermit(context, id)) permits_.push_back(id);
     }
@@ -56,33 +56,34 @@ class Away {
   std::vector<NodeId> permits_;
 };
 
-ApiError CheckPartition(const Away& away, NodeId broker, const TopicRules& rules, const TopicImage& topic,
-                        PartitionIndex index, const PartitionRegistration& partition) {
+ApiError CheckPartition(const UnavailableNodes& unavailable, NodeId broker, const ElectionSettings& rules,
+                        const TopicImage& topic, PartitionIndex index,
+                        const PartitionRegistration& partition) {
   if (!partition.InIsr(broker)) return ApiError();
-  const auto left =
-      std::count_if(partition.isr.begin(), partition.isr.end(), [&](NodeId id) { return !away.Has(id); });
+  const auto left = std::count_if(partition.isr.begin(), partition.isr.end(),
+                                  [&](NodeId id) { return !unavailable.Has(id); });
   if (left >= rules.min_isr) return ApiError();
   const auto replicas = static_cast<int64_t>(partition.replicas.size());
   // This partition cannot tolerate any restart, so it is enough that no other replica is down.
-  if (replicas <= rules.min_isr && left == replicas - 1 && away.permits().empty()) return ApiError();
+  if (replicas <= rules.min_isr && left == replicas - 1 && unavailable.permits().empty()) return ApiError();
   return Refused(fmt::format(
       "Restarting {} would leave partition {}-{} with {} in-sync replica(s), but min.insync.replicas is {}.",
-      away.Text(), topic.name, index.value(), left, rules.min_isr));
+      unavailable.Text(), topic.name, index.value(), left, rules.min_isr));
 }
 
-ApiError CheckVoters(const DecisionContext& context, const Away& away, NodeId broker) {
+ApiError CheckVoters(const DecisionContext& context, const UnavailableNodes& unavailable, NodeId broker) {
   const auto is_broker = [&](const VoterState& voter) { return voter.id == broker; };
   if (std::none_of(context.voters.begin(), context.voters.end(), is_broker)) return ApiError();
   const auto left = static_cast<size_t>(
       std::count_if(context.voters.begin(), context.voters.end(),
-                    [&](const VoterState& voter) { return voter.caught_up && !away.Has(voter.id); }));
+                    [&](const VoterState& voter) { return voter.caught_up && !unavailable.Has(voter.id); }));
   const size_t voters = context.voters.size();
   if (left > voters / 2) return ApiError();
-  if (voters <= 2 && left == voters - 1 && away.permits().empty()) return ApiError();
+  if (voters <= 2 && left == voters - 1 && unavailable.permits().empty()) return ApiError();
   return Refused(
       fmt::format("Restarting {} would leave the metadata quorum without a majority: only {} of {} voters "
                   "would be available and caught up.",
-                  away.Text(), left, voters));
+                  unavailable.Text(), left, voters));
 }
 
 }  // namespace
@@ -102,20 +103,20 @@ ApiError CheckPermit(const DecisionContext& context, NodeId broker, std::string_
         fmt::format("{} must be a timestamp in milliseconds, but it is '{}'.", kRestartPermit, until_ms));
   }
   if (*until <= 0) return ApiError();  // The client releases the permit.
-  if (*until <= context.wall_ms || *until > context.wall_ms + kLongestPermitMs) {
+  if (*until <= context.wall_ms || *until > context.wall_ms + kMaxPermitMs) {
     return Refused(
         fmt::format("A restart permit must expire within the next {} s, but by the controller's clock this "
                     "one would expire in {} s. Check that the clocks are synchronized.",
-                    kLongestPermitMs / 1000, (*until - context.wall_ms) / 1000));
+                    kMaxPermitMs / 1000, (*until - context.wall_ms) / 1000));
   }
-  const Away away(context, broker);
-  DOHLE_RETURN_IF_API_ERROR(CheckVoters(context, away, broker));
+  const UnavailableNodes unavailable(context, broker);
+  DOHLE_RETURN_IF_API_ERROR(CheckVoters(context, unavailable, broker));
   for (const auto& [id, topic] : context.image.topics.by_id) {
-    std::optional<TopicRules> rules;
+    std::optional<ElectionSettings> rules;
     for (const auto& [index, partition] : topic.partitions) {
       if (!partition.InIsr(broker)) continue;
-      if (!rules.has_value()) rules = RulesOf(context, topic);
-      DOHLE_RETURN_IF_API_ERROR(CheckPartition(away, broker, *rules, topic, index, partition));
+      if (!rules.has_value()) rules = ElectionSettingsOf(context, topic);
+      DOHLE_RETURN_IF_API_ERROR(CheckPartition(unavailable, broker, *rules, topic, index, partition));
     }
   }
   return ApiError();

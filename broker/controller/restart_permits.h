@@ -19,7 +19,7 @@ namespace dohle::controller {
 // The name of the setting. Its value is the expiry time in milliseconds since the Unix epoch.
 inline constexpr std::string_view kRestartPermit = "dohle.restart.permit.until.ms";
 // The longest duration of a permit. The limit keeps a forgotten permit from blocking other restarts for long.
-inline constexpr int64_t kLongestPermitMs = 15 * 60 * 1000;
+inline constexpr int64_t kMaxPermitMs = 15 * 60 * 1000;
 // A voter does not count towards the majority if it was last caught up longer ago than this.
 inline constexpr int64_t kVoterLagLimitMs = 5'000;
 

@@ -34,14 +34,14 @@ class RestartPermitsTest : public ::testing::Test {
     config.value = kafka::Text(std::move(value));
   }
   // Requests a permit. Returns an empty string if it is granted, or else the error code and the message.
-  std::string Ask(int broker, int64_t until_ms) {
+  std::string RequestPermit(int broker, int64_t until_ms) {
     kafka::IncrementalAlterConfigsRequest request;
     Add(&request, std::to_string(broker), std::to_string(until_ms));
     const auto decision = IncrementalAlterConfigs(cluster_.Context(), request);
     cluster_.Replay(decision.records);
     return Text(decision.response.responses.at(0));
   }
-  std::string Ask(int broker) { return Ask(broker, Minute()); }
+  std::string RequestPermit(int broker) { return RequestPermit(broker, Minute()); }
   template <typename Result>
   static std::string Text(const Result& result) {
     if (result.error_code == 0) return "";
@@ -67,32 +67,32 @@ class RestartPermitsTest : public ::testing::Test {
 };
 
 TEST_F(RestartPermitsTest, GrantsOnePermitPerPartition) {
-  EXPECT_EQ(Ask(0), "");
+  EXPECT_EQ(RequestPermit(0), "");
   EXPECT_TRUE(Holds(0));
-  EXPECT_EQ(Ask(1),
+  EXPECT_EQ(RequestPermit(1),
             "POLICY_VIOLATION: Restarting broker 1 while other nodes (0) hold restart permits would leave "
             "partition t-0 with 1 in-sync replica(s), but min.insync.replicas is 2.");
   EXPECT_FALSE(Holds(1));
-  EXPECT_EQ(Ask(3), "");
-  EXPECT_EQ(Ask(0), "") << "a permit can be extended";
+  EXPECT_EQ(RequestPermit(3), "");
+  EXPECT_EQ(RequestPermit(0), "") << "a permit can be extended";
 }
 
 TEST_F(RestartPermitsTest, Expires) {
-  EXPECT_EQ(Ask(0), "");
+  EXPECT_EQ(RequestPermit(0), "");
   cluster_.wall_ms += 60'000;
   EXPECT_FALSE(Holds(0));
-  EXPECT_EQ(Ask(1), "");
+  EXPECT_EQ(RequestPermit(1), "");
 }
 
 TEST_F(RestartPermitsTest, CanBeReleased) {
-  EXPECT_EQ(Ask(0), "");
-  EXPECT_EQ(Ask(0, 0), "");
+  EXPECT_EQ(RequestPermit(0), "");
+  EXPECT_EQ(RequestPermit(0, 0), "");
   EXPECT_FALSE(Holds(0));
-  EXPECT_EQ(Ask(1), "");
+  EXPECT_EQ(RequestPermit(1), "");
 }
 
 TEST_F(RestartPermitsTest, EndsWhenNewIncarnationRegisters) {
-  EXPECT_EQ(Ask(0), "");
+  EXPECT_EQ(RequestPermit(0), "");
   kafka::BrokerRegistrationRequest request;
   request.broker_id = 0;
   request.cluster_id = std::string(cluster_.config.cluster_id);
@@ -120,62 +120,62 @@ TEST_F(RestartPermitsTest, EndsWhenNewIncarnationRegisters) {
 
 TEST_F(RestartPermitsTest, FencedBrokerCountsAsDown) {
   cluster_.SetFenced(2, true);
-  EXPECT_NE(Ask(0), "");
-  EXPECT_EQ(Ask(3), "");
+  EXPECT_NE(RequestPermit(0), "");
+  EXPECT_EQ(RequestPermit(3), "");
   // A broker that is not in the ISR can always get a permit.
   Shrink(0, {0, 1});
-  EXPECT_EQ(Ask(2), "");
+  EXPECT_EQ(RequestPermit(2), "");
 }
 
 TEST_F(RestartPermitsTest, OutOfSyncReplicaDoesNotCount) {
   Shrink(0, {0, 1});
-  EXPECT_NE(Ask(0), "");
-  EXPECT_EQ(Ask(2), "") << "the lagging broker itself may restart";
+  EXPECT_NE(RequestPermit(0), "");
+  EXPECT_EQ(RequestPermit(2), "") << "the lagging broker itself may restart";
 }
 
 TEST_F(RestartPermitsTest, PartitionWithoutRedundancyRequiresExclusivePermit) {
   cluster_.AddTopic("single", {Ids({5})});
   cluster_.AddTopic("strict", {Ids({0, 3})});
   cluster_.SetConfig(ConfigResourceType::kTopic, "strict", "min.insync.replicas", "2");
-  EXPECT_EQ(Ask(5), "");
-  EXPECT_EQ(Ask(0),
+  EXPECT_EQ(RequestPermit(5), "");
+  EXPECT_EQ(RequestPermit(0),
             "POLICY_VIOLATION: Restarting broker 0 while other nodes (5) hold restart permits would leave "
             "partition strict-0 with 1 in-sync replica(s), but min.insync.replicas is 2.");
-  EXPECT_EQ(Ask(5, 0), "");
-  EXPECT_EQ(Ask(0), "");
-  EXPECT_NE(Ask(5), "");
+  EXPECT_EQ(RequestPermit(5, 0), "");
+  EXPECT_EQ(RequestPermit(0), "");
+  EXPECT_NE(RequestPermit(5), "");
 }
 
 TEST_F(RestartPermitsTest, TheQuorumKeepsItsMajority) {
   cluster_.voters = {{NodeId(0), true}, {NodeId(3), true}, {NodeId(5), true}};
-  EXPECT_EQ(Ask(0), "");
-  EXPECT_EQ(Ask(3),
+  EXPECT_EQ(RequestPermit(0), "");
+  EXPECT_EQ(RequestPermit(3),
             "POLICY_VIOLATION: Restarting broker 3 while other nodes (0) hold restart permits would leave "
             "the metadata quorum without a majority: only 1 of 3 voters would be available and caught up.");
-  EXPECT_EQ(Ask(4), "");
+  EXPECT_EQ(RequestPermit(4), "");
   cluster_.wall_ms += 60'000;
   cluster_.voters[1].caught_up = false;
-  EXPECT_NE(Ask(5), "");
-  EXPECT_EQ(Ask(3), "") << "the majority does not depend on the lagging voter";
+  EXPECT_NE(RequestPermit(5), "");
+  EXPECT_EQ(RequestPermit(3), "") << "the majority does not depend on the lagging voter";
   cluster_.wall_ms += 60'000;
   cluster_.voters = {{NodeId(0), true}};
-  EXPECT_EQ(Ask(0), "");
+  EXPECT_EQ(RequestPermit(0), "");
 }
 
 TEST_F(RestartPermitsTest, AppliesToDedicatedControllers) {
   for (const int id : {1000, 1001, 1002}) RegisterController(id, 1);
   cluster_.voters = {{NodeId(1000), true}, {NodeId(1001), true}, {NodeId(1002), true}};
-  EXPECT_EQ(Ask(1000), "");
+  EXPECT_EQ(RequestPermit(1000), "");
   EXPECT_EQ(
-      Ask(1001),
+      RequestPermit(1001),
       "POLICY_VIOLATION: Restarting controller 1001 while other nodes (1000) hold restart permits would "
       "leave the metadata quorum without a majority: only 1 of 3 voters would be available and caught up.");
-  EXPECT_EQ(Ask(0), "") << "brokers don't vote";
+  EXPECT_EQ(RequestPermit(0), "") << "brokers don't vote";
   RegisterController(1000, 1);
   EXPECT_TRUE(Holds(1000)) << "the same process has not been restarted yet";
   RegisterController(1000, 2);
   EXPECT_FALSE(Holds(1000));
-  EXPECT_EQ(Ask(1001), "");
+  EXPECT_EQ(RequestPermit(1001), "");
 }
 
 TEST_F(RestartPermitsTest, RequestMustNameExactlyOneExistingNode) {
@@ -195,8 +195,8 @@ TEST_F(RestartPermitsTest, RequestMustNameExactlyOneExistingNode) {
 }
 
 TEST_F(RestartPermitsTest, RejectsInvalidExpiryTimes) {
-  EXPECT_NE(Ask(0, cluster_.wall_ms - 1), "");
-  EXPECT_NE(Ask(0, cluster_.wall_ms + kLongestPermitMs + 1), "");
+  EXPECT_NE(RequestPermit(0, cluster_.wall_ms - 1), "");
+  EXPECT_NE(RequestPermit(0, cluster_.wall_ms + kMaxPermitMs + 1), "");
   kafka::IncrementalAlterConfigsRequest request;
   Add(&request, "0", "soon");
   EXPECT_EQ(
@@ -205,7 +205,7 @@ TEST_F(RestartPermitsTest, RejectsInvalidExpiryTimes) {
 }
 
 TEST_F(RestartPermitsTest, AlterConfigsKeepsPermit) {
-  EXPECT_EQ(Ask(0), "");
+  EXPECT_EQ(RequestPermit(0), "");
   kafka::AlterConfigsRequest request;
   auto& resource = request.resources.emplace_back();
   resource.resource_type = 4;
@@ -222,7 +222,7 @@ TEST_F(RestartPermitsTest, PermitHolderIsElectedOnlyAsLastResort) {
   partition.leader = NodeId(1);
   cluster_.SetPartition("t", 0, partition);
   EXPECT_EQ(ElectPreferred(cluster_.Context()).records.size(), 1u);
-  EXPECT_EQ(Ask(0), "");
+  EXPECT_EQ(RequestPermit(0), "");
   EXPECT_EQ(ElectPreferred(cluster_.Context()).records.size(), 0u);
   RecordList records;
   EXPECT_TRUE(FenceBroker(cluster_.Context(), NodeId(1), &records));

@@ -9,7 +9,7 @@ struct ControllerRules {
   // Only replicas in the ISR or the ELR are elected. If there is none, the partition has no leader.
   bool elect_in_sync = true;
   // A broker that shut down uncleanly is removed from the eligible leader replicas (KIP-966).
-  bool unclean_stop_counts = true;
+  bool unclean_shutdown_clears_elr = true;
   // A broker with a stale broker epoch can neither send requests nor join an ISR (KIP-903).
   bool check_broker_epochs = true;
 };

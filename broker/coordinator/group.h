@@ -174,7 +174,7 @@ class Group {
   TimerId sync_timer = kNoTimer;
 
   GroupType type = GroupType::kClassic;
-  std::set<std::string> foreign_keys;  // The keys of the live records of another group type.
+  std::set<std::string> non_classic_record_keys;  // The keys of the live records of another group type.
 
  private:
   void CountProtocols(const Member& member, int change);

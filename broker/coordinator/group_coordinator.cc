@@ -59,7 +59,7 @@ void AddDescribeError(std::string_view group_id, ErrorCode error, kafka::Describ
 
 // Returns the response in `answer`. If the operation failed, returns `otherwise` with the error filled in.
 template <typename R>
-R Unwrap(ShardDriver::Answer answer, R otherwise) {
+R Unwrap(ShardDriver::OperationResult answer, R otherwise) {
   if (answer.error != ErrorCode::kNone) {
     Response failed = std::move(otherwise);
     MakeError(failed, answer.error);
@@ -125,7 +125,7 @@ env::Task<void> DeleteTopics(std::shared_ptr<ShardDriver> shard,
     ShardDriver::Operation operation = [&topics, &finished](GroupShard& groups, RequestId, Instant now) {
       return groups.OnTopicsDeleted(*topics, now, &finished);
     };
-    co_await shard->Tell(std::move(operation));
+    co_await shard->ExecuteWithoutResponse(std::move(operation));
     if (finished) break;
     co_await env::Sleep(absl::Milliseconds(50));
   }
@@ -150,7 +150,7 @@ env::Task<void> GroupCoordinator::OnTransactionEnded(PartitionIndex partition, P
     groups.EndTransaction(producer, commit);
     return Effects();
   };
-  co_await shard->Tell(std::move(operation));
+  co_await shard->ExecuteWithoutResponse(std::move(operation));
 }
 
 CoordinatorStats GroupCoordinator::Stats() const {
@@ -187,7 +187,8 @@ env::Task<kafka::JoinGroupResponse> GroupCoordinator::JoinGroup(RequestOrigin or
     if (on_consumed) on_consumed();
     return effects;
   };
-  ShardDriver::Answer answer = co_await ShardFor(request.group_id).AskToWrite(std::move(operation));
+  ShardDriver::OperationResult answer =
+      co_await ShardFor(request.group_id).ExecuteWrite(std::move(operation));
   co_return Unwrap(std::move(answer), kafka::JoinGroupResponse());
 }
 
@@ -206,7 +207,8 @@ env::Task<kafka::SyncGroupResponse> GroupCoordinator::SyncGroup(const kafka::Syn
     if (on_consumed) on_consumed();
     return effects;
   };
-  ShardDriver::Answer answer = co_await ShardFor(request.group_id).AskToWrite(std::move(operation));
+  ShardDriver::OperationResult answer =
+      co_await ShardFor(request.group_id).ExecuteWrite(std::move(operation));
   co_return Unwrap(std::move(answer), kafka::SyncGroupResponse());
 }
 
@@ -220,7 +222,7 @@ env::Task<kafka::HeartbeatResponse> GroupCoordinator::Heartbeat(const kafka::Hea
   ShardDriver::Operation operation = [&request, version](GroupShard& shard, RequestId id, Instant now) {
     return shard.Heartbeat({id, version, {}, {}}, request, now);
   };
-  ShardDriver::Answer answer = co_await ShardFor(request.group_id).Ask(std::move(operation));
+  ShardDriver::OperationResult answer = co_await ShardFor(request.group_id).Execute(std::move(operation));
   // Sessions do not expire while the shard is loading, so the heartbeat succeeds.
   if (answer.error == ErrorCode::kCoordinatorLoadInProgress) co_return response;
   co_return Unwrap(std::move(answer), response);
@@ -247,7 +249,7 @@ env::Task<kafka::LeaveGroupResponse> GroupCoordinator::LeaveGroup(const kafka::L
   ShardDriver::Operation operation = [&normalized, version](GroupShard& shard, RequestId id, Instant now) {
     return shard.Leave({id, version, {}, {}}, normalized, now);
   };
-  ShardDriver::Answer answer = co_await ShardFor(request.group_id).Ask(std::move(operation));
+  ShardDriver::OperationResult answer = co_await ShardFor(request.group_id).Execute(std::move(operation));
   response = Unwrap(std::move(answer), kafka::LeaveGroupResponse());
   if (version < 3 && response.error_code == 0 && !response.members.empty()) {
     response.error_code = response.members.front().error_code;
@@ -287,7 +289,7 @@ env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(
           work_bytes += kWorkBytesPerGroup + bytes;
         }
       };
-      error = co_await ShardFor(ids.front()).Look(std::move(describe));
+      error = co_await ShardFor(ids.front()).Inspect(std::move(describe));
     }
     if (error == ErrorCode::kNone) error = ErrorCode::kCoordinatorLoadInProgress;
     for (; next < ids.size(); ++next) AddDescribeError(ids[next], error, &response);
@@ -313,7 +315,7 @@ env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::L
       groups.List(filter, &response.groups);
       group_count = groups.group_count();
     };
-    const ErrorCode error = co_await shard->Look(std::move(look));
+    const ErrorCode error = co_await shard->Inspect(std::move(look));
     for (const auto& group : std::span(response.groups).subspan(listed_before)) {
       response_bytes += sizeof(group) + group.group_id.size() + group.protocol_type.size();
     }
@@ -346,7 +348,7 @@ env::Task<kafka::DeleteGroupsResponse> GroupCoordinator::DeleteGroups(
       ShardDriver::Operation operation = [&ids](GroupShard& shard, RequestId id, Instant now) {
         return shard.DeleteGroups({id, 0, {}, {}}, ids, now);
       };
-      ShardDriver::Answer answer = co_await ShardFor(ids.front()).AskToWrite(std::move(operation));
+      ShardDriver::OperationResult answer = co_await ShardFor(ids.front()).ExecuteWrite(std::move(operation));
       kafka::DeleteGroupsResponse failed;
       if (answer.error != ErrorCode::kNone) {
         for (const std::string_view id : ids) failed.results.emplace_back().group_id = Own(id);
@@ -366,7 +368,7 @@ env::Task<void> GroupCoordinator::VisitGroups(GroupVisitor visitor) {
     absl::AnyInvocable<void(const GroupShard&)> list = [&ids](const GroupShard& groups) {
       ids = groups.GroupIds();
     };
-    ErrorCode error = co_await shard->Look(std::move(list));
+    ErrorCode error = co_await shard->Inspect(std::move(list));
     for (size_t next = 0; next < ids.size() && error == ErrorCode::kNone;) {
       absl::AnyInvocable<void(const GroupShard&)> visit = [&](const GroupShard& groups) {
         for (size_t work_bytes = 0; next < ids.size() && work_bytes < kMaxBytesPerTurn; ++next) {
@@ -377,7 +379,7 @@ env::Task<void> GroupCoordinator::VisitGroups(GroupVisitor visitor) {
           });
         }
       };
-      error = co_await shard->Look(std::move(visit));
+      error = co_await shard->Inspect(std::move(visit));
       co_await env::Yield();
     }
   }

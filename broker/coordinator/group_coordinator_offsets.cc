@@ -317,7 +317,7 @@ env::Task<FetchedGroup> FetchGroup(ShardDriver& shard, const TopicLookup& topics
                                                                          Instant now) {
     return of_group.Fetch({id, version, {}, {}}, request, require_stable, now);
   };
-  ShardDriver::Answer answer = co_await shard.Ask(std::move(operation));
+  ShardDriver::OperationResult answer = co_await shard.Execute(std::move(operation));
   if (answer.error != ErrorCode::kNone) co_return GroupFailed(asked, answer.error, version);
   FetchedGroup fetched = std::get<FetchedGroup>(*std::move(answer.response));
   if (fetched.error_code != 0) {
@@ -345,7 +345,8 @@ env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
                                                                    Instant now) {
     return shard.Commit({id, version, origin.client_id, origin.client_host}, accepted, now);
   };
-  ShardDriver::Answer answer = co_await ShardFor(request.group_id).AskToWrite(std::move(operation));
+  ShardDriver::OperationResult answer =
+      co_await ShardFor(request.group_id).ExecuteWrite(std::move(operation));
   kafka::OffsetCommitResponse decided;
   if (answer.error == ErrorCode::kNone) {
     decided = std::get<kafka::OffsetCommitResponse>(*std::move(answer.response));
@@ -448,7 +449,8 @@ env::Task<kafka::OffsetDeleteResponse> GroupCoordinator::OffsetDelete(
   ShardDriver::Operation operation = [&accepted](GroupShard& shard, RequestId id, Instant now) {
     return shard.Delete({id, 0, {}, {}}, accepted, now);
   };
-  ShardDriver::Answer answer = co_await ShardFor(request.group_id).AskToWrite(std::move(operation));
+  ShardDriver::OperationResult answer =
+      co_await ShardFor(request.group_id).ExecuteWrite(std::move(operation));
   kafka::OffsetDeleteResponse response;
   if (answer.error == ErrorCode::kNone) {
     response = std::get<kafka::OffsetDeleteResponse>(*std::move(answer.response));

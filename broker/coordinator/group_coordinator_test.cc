@@ -97,7 +97,7 @@ class GroupCoordinatorTest : public testing::Test {
     Start();
   }
   ~GroupCoordinatorTest() override {
-    node_.Crash(env::SimNode::Death::kProcess);
+    node_.Crash(env::SimNode::CrashKind::kProcess);
     coordinator_.reset();
   }
 
@@ -294,7 +294,7 @@ TEST_F(GroupCoordinatorTest, LimitsQueuedWrites) {
   kafka::OffsetCommitRequest large = Commit("g", 1);
   large.topics[0].partitions[0].committed_metadata = kafka::Text(std::string(4000, 'x'));
   std::vector<std::shared_ptr<std::optional<kafka::OffsetCommitResponse>>> responses;
-  for (size_t bytes = 0; bytes < 2 * ShardDriver::kMostQueuedBytes; bytes += 4000)
+  for (size_t bytes = 0; bytes < 2 * ShardDriver::kMaxQueuedBytes; bytes += 4000)
     responses.push_back(Begin(coordinator_->OffsetCommit(large, 9, nullptr)));
   world_.RunFor(absl::Milliseconds(100));
   const auto refused = static_cast<size_t>(std::count_if(

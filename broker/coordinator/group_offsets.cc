@@ -166,11 +166,11 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
     }
   }
   if (error != ErrorCode::kNone) {
-    core_.Answer(call.id, std::move(response));
+    core_.Respond(call.id, std::move(response));
     return;
   }
   if (!records.empty()) core_.AppendRecords(std::move(records));
-  core_.AnswerWhenWritten(call.id, std::move(response));
+  core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
 void GroupOffsets::Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable) {
@@ -185,9 +185,9 @@ void GroupOffsets::Fetch(const Call& call, const FetchGroupRequest& request, boo
     FetchAll(request.group_id, offsets, require_stable, answer);
   }
   if (require_stable) {
-    core_.AnswerWhenWritten(call.id, std::move(answer));
+    core_.RespondWhenCommitted(call.id, std::move(answer));
   } else {
-    core_.Answer(call.id, std::move(answer));
+    core_.Respond(call.id, std::move(answer));
   }
 }
 
@@ -252,7 +252,7 @@ void GroupOffsets::Delete(const Call& call, const kafka::OffsetDeleteRequest& re
     response.error_code = Code(ErrorCode::kNonEmptyGroup);
   }
   if (response.error_code != 0) {
-    core_.Answer(call.id, std::move(response));
+    core_.Respond(call.id, std::move(response));
     return;
   }
   // The group is looked up only once, because its id can be long.
@@ -274,7 +274,7 @@ void GroupOffsets::Delete(const Call& call, const kafka::OffsetDeleteRequest& re
     }
   }
   Flush(tombstones);
-  core_.AnswerWhenWritten(call.id, std::move(response));
+  core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
 void GroupOffsets::EraseAll(std::string_view group_id, Tombstones& tombstones) {
@@ -308,12 +308,13 @@ void GroupOffsets::DeleteGroups(const Call& call, const std::vector<std::string_
     log::LimitedInfo(kModule, "Deleted group {} at the request of a client.", id);
     EraseAll(id, tombstones);
     // These records must be in the same write as the removal of the group.
-    for (const std::string& key : group->foreign_keys) tombstones.records.push_back({key, std::nullopt});
+    for (const std::string& key : group->non_classic_record_keys)
+      tombstones.records.push_back({key, std::nullopt});
     if (group->type == GroupType::kClassic) tombstones.records.push_back(GroupTombstone(id));
     core_.RemoveGroup(id);
     Flush(tombstones);
   }
-  core_.AnswerWhenWritten(call.id, std::move(response));
+  core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
 bool GroupOffsets::IsExpired(const CommittedOffset& offset, const Group& group) const {

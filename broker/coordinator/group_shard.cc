@@ -170,7 +170,7 @@ Effects GroupShard::OnLoaded(Instant now) {
   // Open transactions were started under Apache Kafka's transaction coordinator. Dohle has none that could
   // end them, so consumers that request stable offsets would wait forever. The transactions are therefore
   // discarded, and WriteTxnMarkers refuses to commit them.
-  core_.offsets.ForgetTransactions();
+  core_.offsets.DiscardOpenTransactions();
   for (const auto& [id, slot] : core_.groups()) core_.SettleGroup(id);
   membership_.OnLoaded();
   growth_.OnLoaded();

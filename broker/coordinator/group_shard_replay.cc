@@ -139,7 +139,7 @@ Status GroupShard::ReplayGroup(std::string_view key_bytes, std::optional<std::st
   DOHLE_RETURN_IF_ERROR(kafka::DecodeCoordinatorKey(key_bytes, &key));
   Group* existing = core_.FindGroup(key.group);
   if (!value_bytes) {
-    if (existing != nullptr && existing->foreign_keys.empty()) core_.RemoveGroup(key.group);
+    if (existing != nullptr && existing->non_classic_record_keys.empty()) core_.RemoveGroup(key.group);
     return OkStatus();
   }
   auto group = std::make_unique<Group>(std::string(key.group.view()), core_.now.wall_ms);
@@ -147,7 +147,7 @@ Status GroupShard::ReplayGroup(std::string_view key_bytes, std::optional<std::st
     ResetUnreadableGroup(key.group);
     return InGroup(key.group, restored);
   }
-  if (existing != nullptr) group->foreign_keys = std::move(existing->foreign_keys);
+  if (existing != nullptr) group->non_classic_record_keys = std::move(existing->non_classic_record_keys);
   core_.PutGroup(std::move(group));
   return OkStatus();
 }
@@ -159,7 +159,7 @@ void GroupShard::ResetUnreadableGroup(std::string_view group_id) {
   if (Group* existing = core_.FindGroup(group_id)) {
     generation = existing->generation();
     protocol_type = existing->protocol_type().value_or(protocol_type);
-    group->foreign_keys = std::move(existing->foreign_keys);
+    group->non_classic_record_keys = std::move(existing->non_classic_record_keys);
   }
   // With a protocol type and a timestamp, the retention period of the offsets starts now and not at their
   // commit. The members therefore have time to join again.
@@ -178,12 +178,12 @@ Status GroupShard::ReplayForeign(GroupType type, std::string_view key, bool tomb
   if (!tombstone) {
     if (group == nullptr) group = &core_.CreateGroup(group_id);
     if (group->IsSimple()) group->type = type;
-    group->foreign_keys.emplace(key);
+    group->non_classic_record_keys.emplace(key);
     return OkStatus();
   }
   if (group == nullptr) return OkStatus();
-  group->foreign_keys.erase(std::string(key));
-  if (!group->foreign_keys.empty() || group->type == GroupType::kClassic) return OkStatus();
+  group->non_classic_record_keys.erase(std::string(key));
+  if (!group->non_classic_record_keys.empty() || group->type == GroupType::kClassic) return OkStatus();
   // Any remaining offsets now belong to a classic group without members.
   group->type = GroupType::kClassic;
   if (!core_.offsets.HasAny(group_id)) core_.RemoveGroup(group_id);

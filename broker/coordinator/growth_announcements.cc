@@ -71,7 +71,7 @@ void GrowthAnnouncements::Announce(const Call& call, const kafka::OffsetCommitRe
     for (const auto& partition : topic.partitions)
       result.partitions.push_back({partition.partition_index, error_code});
   }
-  core_.AnswerWhenWritten(call.id, std::move(response));
+  core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
 kafka::ErrorCode GrowthAnnouncements::Store(const Call& call, const std::string& reserved_group,

@@ -14,7 +14,7 @@ using kafka::ErrorCode;
 
 // The minimum time between two checks of a group in which no member has rejoined. Clients choose their own
 // rebalance timeouts, and a timeout of 0 ms would otherwise cause a busy loop.
-constexpr int32_t kLeastRejoinWaitMs = 100;
+constexpr int32_t kMinRejoinWaitMs = 100;
 
 }  // namespace
 
@@ -84,7 +84,7 @@ void Membership::CompleteJoin(Group& group) {
   if (!group.ElectJoinedLeader() && !group.members().empty()) {
     // Only static members remain, and none has rejoined. They may rejoin until their sessions expire.
     ArmJoin(group, {TimerKind::kJoin, group.id(), ""},
-            std::max(group.RebalanceTimeoutMs(), kLeastRejoinWaitMs));
+            std::max(group.RebalanceTimeoutMs(), kMinRejoinWaitMs));
     return;
   }
   group.StartNextGeneration(core_.now.wall_ms);
@@ -104,7 +104,7 @@ void Membership::StartGeneration(Group& group) {
                    group.generation(), group.members().size());
   for (Member& member : group.members()) {
     if (const auto waiting = group.TakeAwaitingJoin(member)) {
-      core_.Answer(*waiting, CurrentGeneration(group, member, group.IsLeader(member.id)));
+      core_.Respond(*waiting, CurrentGeneration(group, member, group.IsLeader(member.id)));
     }
     RenewSession(group, member);
     member.is_new = false;
@@ -127,7 +127,7 @@ void Membership::Heartbeat(const Call& call, const kafka::HeartbeatRequest& requ
   }
   if (error != ErrorCode::kNone) {
     response.error_code = Code(error);
-    core_.Answer(call.id, response);
+    core_.Respond(call.id, response);
     return;
   }
   if (group->Is(GroupState::kEmpty)) {
@@ -138,24 +138,24 @@ void Membership::Heartbeat(const Call& call, const kafka::HeartbeatRequest& requ
       response.error_code = Code(ErrorCode::kRebalanceInProgress);
     }
   }
-  core_.AnswerWhenWritten(call.id, response);
+  core_.RespondWhenCommitted(call.id, response);
 }
 
 void Membership::Leave(const Call& call, const kafka::LeaveGroupRequest& request) {
   kafka::LeaveGroupResponse response;
   Group* group = core_.FindClassicGroup(request.group_id);
   size_t left_count = 0;
-  for (const auto& who : request.members) {
+  for (const auto& identity : request.members) {
     auto& result = response.members.emplace_back();
-    result.member_id = Own(who.member_id);
+    result.member_id = Own(identity.member_id);
     result.group_instance_id.reset();
-    if (who.group_instance_id) result.group_instance_id = Own(*who.group_instance_id);
-    const ErrorCode error = group == nullptr ? ErrorCode::kUnknownMemberId : LeaveOne(*group, who);
+    if (identity.group_instance_id) result.group_instance_id = Own(*identity.group_instance_id);
+    const ErrorCode error = group == nullptr ? ErrorCode::kUnknownMemberId : LeaveOne(*group, identity);
     result.error_code = Code(error);
     if (error == ErrorCode::kNone) ++left_count;
   }
   if (group == nullptr) {
-    core_.Answer(call.id, std::move(response));
+    core_.Respond(call.id, std::move(response));
     return;
   }
   if (left_count > 0) {
@@ -165,24 +165,25 @@ void Membership::Leave(const Call& call, const kafka::LeaveGroupRequest& request
       MaybeCompleteJoin(*group);
     }
   }
-  core_.AnswerWhenWritten(call.id, std::move(response));
+  core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
-ErrorCode Membership::LeaveOne(Group& group, const kafka::LeaveGroupRequest::MemberIdentity& who) {
-  if (who.member_id.empty()) {
+ErrorCode Membership::LeaveOne(Group& group, const kafka::LeaveGroupRequest::MemberIdentity& identity) {
+  if (identity.member_id.empty()) {
     // An administrator removes a static member by its instance ID.
-    const std::string* id = who.group_instance_id ? group.StaticMemberId(*who.group_instance_id) : nullptr;
+    const std::string* id =
+        identity.group_instance_id ? group.StaticMemberId(*identity.group_instance_id) : nullptr;
     if (id == nullptr) return ErrorCode::kUnknownMemberId;
     Remove(group, std::string(*id));
     return ErrorCode::kNone;
   }
-  if (!group.pending_joins().contains(who.member_id.view())) {
-    const ErrorCode error = group.ValidateMember(who.member_id, View(who.group_instance_id));
+  if (!group.pending_joins().contains(identity.member_id.view())) {
+    const ErrorCode error = group.ValidateMember(identity.member_id, View(identity.group_instance_id));
     if (error != ErrorCode::kNone) return error;
   }
   log::LimitedInfo(kModule, "Member {1} is leaving group {0}. Client reason: {2}", group.id(),
-                   who.member_id.view(), who.reason ? who.reason->view() : "not provided");
-  Remove(group, who.member_id);
+                   identity.member_id.view(), identity.reason ? identity.reason->view() : "not provided");
+  Remove(group, identity.member_id);
   return ErrorCode::kNone;
 }
 
@@ -195,8 +196,8 @@ void Membership::Remove(Group& group, std::string_view member_id) {
   core_.timers.Cancel(removed->heartbeat_timer);
   // UNKNOWN_MEMBER_ID makes a live client join again as a new member.
   if (removed->awaiting_join)
-    core_.Answer(*removed->awaiting_join, JoinError("", ErrorCode::kUnknownMemberId));
-  if (removed->awaiting_sync) core_.Answer(*removed->awaiting_sync, SyncError(ErrorCode::kUnknownMemberId));
+    core_.Respond(*removed->awaiting_join, JoinError("", ErrorCode::kUnknownMemberId));
+  if (removed->awaiting_sync) core_.Respond(*removed->awaiting_sync, SyncError(ErrorCode::kUnknownMemberId));
 }
 
 void Membership::OnTimer(const TimerQueue::Due& due) {
@@ -238,10 +239,10 @@ void Membership::ExpireMember(Group& group, const TimerQueue::Due& due) {
   Member* member = group.FindMember(id);
   if (member == nullptr || member->heartbeat_timer != due.id) return;
   member->heartbeat_timer = kNoTimer;
-  if (!member->HasSatisfiedHeartbeat()) RemoveSilentMember(group, id);
+  if (!member->HasSatisfiedHeartbeat()) RemoveExpiredMember(group, id);
 }
 
-void Membership::RemoveSilentMember(Group& group, std::string_view member_id) {
+void Membership::RemoveExpiredMember(Group& group, std::string_view member_id) {
   log::LimitedInfo(kModule, "Removing member {1} from group {0} because its session has timed out.",
                    group.id(), member_id);
   Remove(group, member_id);

@@ -95,9 +95,9 @@ class Membership {
   void RemovePendingSync(Group& group, std::string_view member_id);
   void ExpirePendingSyncs(Group& group, int32_t generation);
 
-  kafka::ErrorCode LeaveOne(Group& group, const kafka::LeaveGroupRequest::MemberIdentity& who);
+  kafka::ErrorCode LeaveOne(Group& group, const kafka::LeaveGroupRequest::MemberIdentity& identity);
   void ExpireMember(Group& group, const TimerQueue::Due& due);
-  void RemoveSilentMember(Group& group, std::string_view member_id);
+  void RemoveExpiredMember(Group& group, std::string_view member_id);
   // Removes the member, cancels its timer and fails its waiting requests.
   void Remove(Group& group, std::string_view member_id);
 

@@ -77,19 +77,19 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
   if (is_new_member && NewMemberIdSize(call, request) > kafka::kMaxStringBytes) {
     // The member id would fit neither into the response nor into the group's record. Apache Kafka fails to
     // encode its response and returns the same error.
-    core_.Answer(call.id, JoinError("", ErrorCode::kUnknownServerError));
+    core_.Respond(call.id, JoinError("", ErrorCode::kUnknownServerError));
     return;
   }
   std::vector<Record> records;
   Group* group = core_.FindGroup(group_id);
   if (group != nullptr && group->type != GroupType::kClassic) {
     if (group->type == GroupType::kShare) {
-      core_.Answer(call.id, JoinError("", ErrorCode::kInconsistentGroupProtocol));
+      core_.Respond(call.id, JoinError("", ErrorCode::kInconsistentGroupProtocol));
       return;
     }
     // The members of this group used a protocol that Dohle does not serve, so none of them can be active. The
     // group is converted to a classic group.
-    for (const std::string& key : group->foreign_keys) records.push_back({key, std::nullopt});
+    for (const std::string& key : group->non_classic_record_keys) records.push_back({key, std::nullopt});
     log::LimitedInfo(kModule, "Converting group {} to a classic group.", group_id);
     group = nullptr;
   }
@@ -98,7 +98,7 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
                            .member_bytes = JoinGrowthBytes(group, call, request)};
   if (is_new_group) {
     if (!is_new_member) {
-      core_.Answer(call.id, JoinError(request.member_id, ErrorCode::kUnknownMemberId));
+      core_.Respond(call.id, JoinError(request.member_id, ErrorCode::kUnknownMemberId));
       return;
     }
     const Admission admission = core_.TryCreateGroup(group_id, growth);
@@ -107,7 +107,7 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
   }
   if (!AcceptsMember(*group, request.member_id)) {
     if (!is_new_member) Remove(*group, request.member_id);
-    core_.Answer(call.id, JoinError("", ErrorCode::kGroupMaxSizeReached));
+    core_.Respond(call.id, JoinError("", ErrorCode::kGroupMaxSizeReached));
   } else {
     ReserveAndJoin(*group, call, request, growth);
   }
@@ -115,7 +115,7 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
     records.push_back(EmptyGroupRecord(*group));
     core_.AppendRecords(std::move(records), [this, id = call.id](ErrorCode error) {
       // Other errors revert the group, which fails its waiting requests. A timeout does not.
-      if (error == ErrorCode::kRequestTimedOut) core_.Answer(id, JoinError("", ToGroupError(error)));
+      if (error == ErrorCode::kRequestTimedOut) core_.Respond(id, JoinError("", ToGroupError(error)));
     });
   }
 }
@@ -139,7 +139,7 @@ void Membership::RefuseJoin(const Call& call, const kafka::JoinGroupRequest& req
   core_.admission.ReportRefusal(refusal, request.group_id, call.client_host, core_.now.monotonic);
   const ErrorCode error = refusal == Admission::kGroupFull ? ErrorCode::kGroupMaxSizeReached
                                                            : ErrorCode::kCoordinatorNotAvailable;
-  core_.Answer(call.id, JoinError(request.member_id, error));
+  core_.Respond(call.id, JoinError(request.member_id, error));
 }
 
 void Membership::EvictPendingMembers(Group& group, size_t bytes, std::string_view spared_id) {
@@ -172,7 +172,7 @@ bool Membership::AcceptsMember(Group& group, std::string_view member_id) const {
 void Membership::JoinAsNew(Group& group, Joining& joining) {
   const kafka::JoinGroupRequest& request = joining.request;
   if (!group.Supports(request.protocol_type, joining.protocols)) {
-    core_.Answer(joining.call.id, JoinError("", ErrorCode::kInconsistentGroupProtocol));
+    core_.Respond(joining.call.id, JoinError("", ErrorCode::kInconsistentGroupProtocol));
     return;
   }
   if (!request.group_instance_id) {
@@ -199,7 +199,7 @@ void Membership::RequireMemberId(Group& group, const Joining& joining, std::stri
   if (group.pending_joins().size() >= kMaxPendingMembers) EvictPendingMembers(group, 1, "");
   const TimerId timer = core_.timers.Schedule(In(joining.request.session_timeout_ms),
                                               {TimerKind::kHeartbeat, group.id(), member_id});
-  core_.Answer(joining.call.id, JoinError(member_id, ErrorCode::kMemberIdRequired));
+  core_.Respond(joining.call.id, JoinError(member_id, ErrorCode::kMemberIdRequired));
   group.AddPendingMember(std::move(member_id), timer);
 }
 
@@ -207,12 +207,12 @@ void Membership::JoinAgain(Group& group, Joining& joining) {
   const kafka::JoinGroupRequest& request = joining.request;
   const RequestId id = joining.call.id;
   if (!group.Supports(request.protocol_type, joining.protocols)) {
-    core_.Answer(id, JoinError(request.member_id, ErrorCode::kInconsistentGroupProtocol));
+    core_.Respond(id, JoinError(request.member_id, ErrorCode::kInconsistentGroupProtocol));
     return;
   }
   if (group.pending_joins().contains(request.member_id.view())) {
     if (request.group_instance_id) {
-      core_.Answer(id, JoinError("", ErrorCode::kUnknownServerError));  // A static member is never pending.
+      core_.Respond(id, JoinError("", ErrorCode::kUnknownServerError));  // A static member is never pending.
       return;
     }
     AddMember(group, joining, std::string(request.member_id.view()));
@@ -222,7 +222,7 @@ void Membership::JoinAgain(Group& group, Joining& joining) {
   if (error != ErrorCode::kNone) {
     kafka::JoinGroupResponse response = JoinError(request.member_id, error);
     response.protocol_name.reset();
-    core_.Answer(id, std::move(response));
+    core_.Respond(id, std::move(response));
     return;
   }
   Rejoin(group, *group.FindMember(request.member_id), joining);
@@ -238,7 +238,7 @@ void Membership::Rejoin(Group& group, Member& member, Joining& joining) {
     case GroupState::kCompletingRebalance:
       // The member has probably missed the response to its first attempt.
       if (same) {
-        core_.Answer(id, CurrentGeneration(group, member, group.IsLeader(member.id)));
+        core_.Respond(id, CurrentGeneration(group, member, group.IsLeader(member.id)));
       } else {
         UpdateMember(group, member, joining);
       }
@@ -247,14 +247,14 @@ void Membership::Rejoin(Group& group, Member& member, Joining& joining) {
       // The leader may need a rebalance although its subscription is unchanged, for example for new
       // partitions.
       if (same && !group.IsLeader(member.id)) {
-        core_.Answer(id, CurrentGeneration(group, member, false));
+        core_.Respond(id, CurrentGeneration(group, member, false));
       } else {
         UpdateMember(group, member, joining);
       }
       return;
     case GroupState::kEmpty:
     case GroupState::kDead:
-      core_.Answer(id, JoinError(member.id, ErrorCode::kUnknownMemberId));
+      core_.Respond(id, JoinError(member.id, ErrorCode::kUnknownMemberId));
       return;
   }
 }
@@ -311,7 +311,7 @@ void Membership::UpdateMember(Group& group, Member& member, Joining& joining) {
   member.session_timeout_ms = joining.request.session_timeout_ms;
   if (const auto earlier = group.TakeAwaitingJoin(member)) {
     // The client has abandoned its earlier request.
-    core_.Answer(*earlier, JoinError(member.id, ErrorCode::kRebalanceInProgress));
+    core_.Respond(*earlier, JoinError(member.id, ErrorCode::kRebalanceInProgress));
   }
   group.AwaitJoin(member, joining.call.id);
   RebalanceOrCompleteJoin(
@@ -324,9 +324,9 @@ void Membership::ReplaceStaticMember(Group& group, Joining& joining, std::string
   if (member.awaiting_join) {
     kafka::JoinGroupResponse fenced = JoinError(old_id, ErrorCode::kFencedInstanceId);
     fenced.protocol_name.reset();
-    core_.Answer(*member.awaiting_join, std::move(fenced));
+    core_.Respond(*member.awaiting_join, std::move(fenced));
   }
-  if (member.awaiting_sync) core_.Answer(*member.awaiting_sync, SyncError(ErrorCode::kFencedInstanceId));
+  if (member.awaiting_sync) core_.Respond(*member.awaiting_sync, SyncError(ErrorCode::kFencedInstanceId));
   core_.timers.Cancel(member.heartbeat_timer);
   const Member old = member;
   group.ReplaceStaticMember(old_id, std::move(new_id));
@@ -387,7 +387,7 @@ void Membership::OnReplacedMemberStored(Group& group, RequestId request, int16_t
   response.skip_assignment = can_skip && is_leader;
   // A client that cannot skip the assignment must not learn that it is the leader, or it would compute one.
   if (!can_skip) response.leader = Own(old_leader);
-  core_.Answer(request, std::move(response));
+  core_.Respond(request, std::move(response));
 }
 
 void Membership::RevertReplacedMember(Group& group, RequestId request, std::string_view new_id,
@@ -399,8 +399,8 @@ void Membership::RevertReplacedMember(Group& group, RequestId request, std::stri
   member->rebalance_timeout_ms = old.rebalance_timeout_ms;
   member->session_timeout_ms = old.session_timeout_ms;
   if (member->awaiting_join)
-    core_.Answer(*member->awaiting_join, JoinError(new_id, ErrorCode::kFencedInstanceId));
-  if (member->awaiting_sync) core_.Answer(*member->awaiting_sync, SyncError(ErrorCode::kFencedInstanceId));
+    core_.Respond(*member->awaiting_join, JoinError(new_id, ErrorCode::kFencedInstanceId));
+  if (member->awaiting_sync) core_.Respond(*member->awaiting_sync, SyncError(ErrorCode::kFencedInstanceId));
   core_.timers.Cancel(member->heartbeat_timer);
   kafka::JoinGroupResponse response = CurrentGeneration(group, *member, false);
   group.ReplaceStaticMember(new_id, old.id);
@@ -408,7 +408,7 @@ void Membership::RevertReplacedMember(Group& group, RequestId request, std::stri
   response.member_id = kafka::Text();
   response.leader = Own(old_leader);
   response.error_code = Code(ToGroupError(error));
-  core_.Answer(request, std::move(response));
+  core_.Respond(request, std::move(response));
 }
 
 }  // namespace dohle::coordinator

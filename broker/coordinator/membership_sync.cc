@@ -19,18 +19,18 @@ bool Differs(const std::optional<kafka::Text>& asked, const std::optional<std::s
 void Membership::Sync(const Call& call, const kafka::SyncGroupRequest& request) {
   Group* group = core_.FindClassicGroup(request.group_id);
   if (group == nullptr || group->Is(GroupState::kEmpty)) {
-    core_.Answer(call.id, SyncError(ErrorCode::kUnknownMemberId));
+    core_.Respond(call.id, SyncError(ErrorCode::kUnknownMemberId));
     return;
   }
   const ErrorCode error = ValidateSync(*group, request);
   if (error != ErrorCode::kNone) {
-    core_.Answer(call.id, SyncError(error));
+    core_.Respond(call.id, SyncError(error));
     return;
   }
   Member& member = *group->FindMember(request.member_id);
   switch (group->state()) {
     case GroupState::kPreparingRebalance:
-      core_.Answer(call.id, SyncError(ErrorCode::kRebalanceInProgress));
+      core_.Respond(call.id, SyncError(ErrorCode::kRebalanceInProgress));
       return;
     case GroupState::kCompletingRebalance:
       SyncWhileCompleting(*group, member, call, request);
@@ -41,12 +41,12 @@ void Membership::Sync(const Call& call, const kafka::SyncGroupRequest& request) 
       response.protocol_type = OwnOptional(group->protocol_type());
       response.protocol_name = OwnOptional(group->protocol_name());
       response.assignment = Own(member.assignment);
-      core_.Answer(call.id, std::move(response));
+      core_.Respond(call.id, std::move(response));
       return;
     }
     case GroupState::kEmpty:
     case GroupState::kDead:
-      core_.Answer(call.id, SyncError(ErrorCode::kCoordinatorNotAvailable));
+      core_.Respond(call.id, SyncError(ErrorCode::kCoordinatorNotAvailable));
       return;
   }
 }
@@ -68,7 +68,7 @@ void Membership::SyncWhileCompleting(Group& group, Member& member, const Call& c
                                      const kafka::SyncGroupRequest& request) {
   if (member.awaiting_sync) {
     // The client has abandoned its earlier request.
-    core_.Answer(*member.awaiting_sync, SyncError(ErrorCode::kRebalanceInProgress));
+    core_.Respond(*member.awaiting_sync, SyncError(ErrorCode::kRebalanceInProgress));
   }
   member.awaiting_sync = call.id;
   RemovePendingSync(group, member.id);
@@ -124,7 +124,7 @@ void Membership::FailSyncs(Group& group, ErrorCode error) {
     group.SetAssignment(member, "");
     const auto waiting = std::exchange(member.awaiting_sync, std::nullopt);
     if (!waiting) continue;
-    core_.Answer(*waiting, SyncError(error));
+    core_.Respond(*waiting, SyncError(error));
     RenewSession(group, member);
   }
 }
@@ -139,7 +139,7 @@ void Membership::PropagateAssignment(Group& group, const StringMap<std::string>&
     response.protocol_type = OwnOptional(group.protocol_type());
     response.protocol_name = OwnOptional(group.protocol_name());
     response.assignment = Own(member.assignment);
-    core_.Answer(*waiting, std::move(response));
+    core_.Respond(*waiting, std::move(response));
     // If the session timer fired while the member was waiting, it was ignored and has not been restarted.
     RenewSession(group, member);
   }

@@ -164,7 +164,7 @@ void OffsetStore::PutTransactional(ProducerId producer, OffsetKey key, Committed
   transactional_[producer].insert_or_assign(std::move(key), std::move(offset));
 }
 
-void OffsetStore::ForgetTransactions() {
+void OffsetStore::DiscardOpenTransactions() {
   transactional_.clear();
   open_.clear();
 }

@@ -90,7 +90,7 @@ class OffsetStore {
   void EndTransaction(ProducerId producer, bool commit);
   // Discards all open transactions, so that their offsets never take effect and stable reads do not wait for
   // them.
-  void ForgetTransactions();
+  void DiscardOpenTransactions();
   bool HasOpenTransactions(std::string_view group) const;
   bool HasOpenTransaction(std::string_view group, std::string_view topic, int32_t partition) const;
   // Returns the partitions for which `group` has offsets in open transactions.

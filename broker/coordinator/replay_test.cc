@@ -274,7 +274,7 @@ TEST(GroupRecords, FailInsteadOfTruncatingAValue) {
 
 // Runs random requests, write failures and reloads. No request may wait forever, and a replay of the log must
 // reproduce the current state.
-class RandomLife : public testing::Test {
+class RandomizedShardTest : public testing::Test {
  protected:
   std::string OneOf(std::initializer_list<const char*> of) { return std::data(of)[chance_() % of.size()]; }
   int Below(int bound) { return static_cast<int>(chance_() % static_cast<unsigned>(bound)); }
@@ -295,7 +295,7 @@ class RandomLife : public testing::Test {
   bool rough_ = false;
 };
 
-std::string RandomLife::NextCommand() {
+std::string RandomizedShardTest::NextCommand() {
   const std::string group = OneOf({"g", "h"});
   const std::string generation = std::to_string(generation_ - (Below(8) == 0 ? 1 : 0));
   switch (Below(16)) {
@@ -337,7 +337,7 @@ std::string RandomLife::NextCommand() {
   }
 }
 
-void RandomLife::Learn(const std::string& output) {
+void RandomizedShardTest::Learn(const std::string& output) {
   std::istringstream words(output);
   for (std::string word; words >> word;) {
     if (word.rfind("member=", 0) == 0 && word.size() > 7) ids_.push_back(word.substr(7));
@@ -346,7 +346,7 @@ void RandomLife::Learn(const std::string& output) {
   if (ids_.size() > 6) ids_.erase(ids_.begin(), ids_.end() - 6);
 }
 
-TEST_F(RandomLife, ReplayReproducesState) {
+TEST_F(RandomizedShardTest, ReplayReproducesState) {
   SCOPED_TRACE(testing::Message() << "DOHLE_SEED=" << seed_);
   GroupConfig config;
   config.group_initial_rebalance_delay_ms = 1000;

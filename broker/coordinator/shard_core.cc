@@ -88,13 +88,13 @@ void ShardCore::EraseOffset(std::string_view group, std::string_view topic, int3
   if (!loading_) touched_.offsets.push_back({{std::string(group), std::string(topic), partition}, 0});
 }
 
-void ShardCore::Answer(RequestId request, Response response) {
+void ShardCore::Respond(RequestId request, Response response) {
   effects_.replies.push_back({request, std::move(response)});
 }
 
-void ShardCore::AnswerWhenWritten(RequestId request, Response response) {
+void ShardCore::RespondWhenCommitted(RequestId request, Response response) {
   if (pending_.empty()) {
-    Answer(request, std::move(response));
+    Respond(request, std::move(response));
     return;
   }
   PendingWrite& last = pending_.back();
@@ -122,7 +122,7 @@ void ShardCore::AppendRecords(std::vector<Record> records, Continuation continua
   effects_.writes.push_back({write.position, std::move(records)});
 }
 
-void ShardCore::Conclude(PendingWrite& write, ErrorCode error) {
+void ShardCore::CompleteWrite(PendingWrite& write, ErrorCode error) {
   if (write.expired) return;
   if (write.continuation) write.continuation(error);
   write.continuation = nullptr;
@@ -153,7 +153,7 @@ void ShardCore::OnWritten(WritePosition position, int64_t base_offset) {
     }
     SettleGroupsOf(write.touched.offsets);
     base_offset += static_cast<int64_t>(write.record_count);
-    Conclude(write, ErrorCode::kNone);
+    CompleteWrite(write, ErrorCode::kNone);
   }
 }
 
@@ -173,7 +173,7 @@ void ShardCore::OnWriteFailed(ErrorCode error) {
   std::deque<PendingWrite> failed = std::exchange(pending_, {});
   expired_count_ = 0;
   for (const PendingWrite& write : failed) Revert(write.touched, committed_, error);
-  for (PendingWrite& write : failed) Conclude(write, error);
+  for (PendingWrite& write : failed) CompleteWrite(write, error);
 }
 
 void ShardCore::OnWritesRefused(WritePosition first, ErrorCode error) {
@@ -182,7 +182,7 @@ void ShardCore::OnWritesRefused(WritePosition first, ErrorCode error) {
   std::vector<PendingWrite> refused(std::make_move_iterator(begin), std::make_move_iterator(pending_.end()));
   pending_.erase(begin, pending_.end());
   for (const PendingWrite& write : refused) Revert(write.touched, first - 1, error);
-  for (PendingWrite& write : refused) Conclude(write, error);
+  for (PendingWrite& write : refused) CompleteWrite(write, error);
 }
 
 void ShardCore::ExpireWrites() {
@@ -192,7 +192,7 @@ void ShardCore::ExpireWrites() {
     concluded.continuation = std::exchange(write.continuation, nullptr);
     concluded.replies = std::exchange(write.replies, {});
     write.expired = true;
-    Conclude(concluded, ErrorCode::kRequestTimedOut);
+    CompleteWrite(concluded, ErrorCode::kRequestTimedOut);
   }
 }
 
@@ -204,9 +204,9 @@ env::MonotonicTime ShardCore::NextDeadline() const {
 
 void ShardCore::DropGroup(Group& group, ErrorCode error) {
   for (Member& member : group.members()) {
-    if (const auto waiting = group.TakeAwaitingJoin(member)) Answer(*waiting, JoinError(member.id, error));
+    if (const auto waiting = group.TakeAwaitingJoin(member)) Respond(*waiting, JoinError(member.id, error));
     if (const auto waiting = std::exchange(member.awaiting_sync, std::nullopt)) {
-      Answer(*waiting, SyncError(error));
+      Respond(*waiting, SyncError(error));
     }
   }
 }

@@ -86,9 +86,9 @@ class ShardCore {
   void EraseOffset(std::string_view group, std::string_view topic, int32_t partition);
 
   // Sends `response` at the end of the current operation.
-  void Answer(RequestId request, Response response);
+  void Respond(RequestId request, Response response);
   // Sends `response` when all writes so far are committed. If one of them fails, it sends an error instead.
-  void AnswerWhenWritten(RequestId request, Response response);
+  void RespondWhenCommitted(RequestId request, Response response);
   // Starts a write of `records`, which must not be empty. All changes since the previous call belong to this
   // write, and are reverted if it fails.
   void AppendRecords(std::vector<Record> records, Continuation continuation = nullptr);
@@ -139,7 +139,7 @@ class ShardCore {
   };
 
   WritePosition next_position() const { return loading_ ? kLoaded : last_position_ + 1; }
-  void Conclude(PendingWrite& write, kafka::ErrorCode error);
+  void CompleteWrite(PendingWrite& write, kafka::ErrorCode error);
   void SettleGroupsOf(const std::vector<TouchedOffset>& touched);
   // Reverts the `touched` groups and offsets to their state after the write `last`.
   void Revert(const Touched& touched, WritePosition last, kafka::ErrorCode error);

@@ -75,7 +75,7 @@ void ShardDriver::Delete() { env::Spawn(parts_.executor, RunResignation(shared_f
 
 env::Task<void> ShardDriver::RunElection(std::shared_ptr<ShardDriver> self, LeaderEpoch epoch) {
   uint64_t incarnation = 0;
-  Afterwards afterwards;
+  DeferredActions deferred;
   {
     env::LaneGuard in_lane = co_await self->lane_.Enter();
     if (self->stopped_ || epoch < self->epoch_) co_return;
@@ -84,11 +84,11 @@ env::Task<void> ShardDriver::RunElection(std::shared_ptr<ShardDriver> self, Lead
     const bool led_throughout = int64_t{epoch.value()} - self->epoch_.value() <= 1;
     self->epoch_ = epoch;
     if (led_throughout && (self->state_ == State::kActive || self->state_ == State::kLoading)) co_return;
-    afterwards = self->Unload();
+    deferred = self->Unload();
     self->state_ = State::kLoading;
     incarnation = self->incarnation_;
   }
-  self->Perform(std::move(afterwards));
+  self->Perform(std::move(deferred));
   co_await self->Load(incarnation);
 }
 
@@ -119,7 +119,7 @@ env::Task<void> ShardDriver::Load(uint64_t incarnation) {
     }
     co_await env::Sleep(delay);
   }
-  Afterwards afterwards;
+  DeferredActions deferred;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (stopped_ || incarnation_ != incarnation) co_return;
@@ -130,9 +130,9 @@ env::Task<void> ShardDriver::Load(uint64_t incarnation) {
     log::Info(kModule, "Loaded partition {} of __consumer_offsets with {} groups and {} offsets in {} ms.",
               partition_.value(), shard_->group_count(), shard_->offset_count(),
               absl::ToInt64Milliseconds(parts_.clock.Now() - start));
-    afterwards = Absorb(shard_->OnLoaded(Now()));
+    deferred = ProcessEffects(shard_->OnLoaded(Now()));
   }
-  Perform(std::move(afterwards));
+  Perform(std::move(deferred));
 }
 
 env::Task<StatusOr<std::unique_ptr<GroupShard>>> ShardDriver::ReadLog(uint64_t incarnation,
@@ -166,23 +166,23 @@ env::Task<StatusOr<std::unique_ptr<GroupShard>>> ShardDriver::ReadLog(uint64_t i
 
 env::Task<void> ShardDriver::RunResignation(std::shared_ptr<ShardDriver> self,
                                             std::optional<LeaderEpoch> epoch) {
-  Afterwards afterwards;
+  DeferredActions deferred;
   {
     env::LaneGuard in_lane = co_await self->lane_.Enter();
     if (epoch && *epoch < self->epoch_) co_return;
     self->epoch_ = epoch.value_or(kNoLeaderEpoch);
-    afterwards = self->Unload();
+    deferred = self->Unload();
   }
-  self->Perform(std::move(afterwards));
+  self->Perform(std::move(deferred));
 }
 
-ShardDriver::Afterwards ShardDriver::Unload() {
-  Afterwards afterwards;
+ShardDriver::DeferredActions ShardDriver::Unload() {
+  DeferredActions deferred;
   ++incarnation_;
   state_ = State::kInactive;
   if (shard_ != nullptr) {
     log::Info(kModule, "Unloaded partition {} of __consumer_offsets.", partition_.value());
-    Queue(shard_->OnUnloaded(), &afterwards);
+    Queue(shard_->OnUnloaded(), &deferred);
     armed_ = env::MonotonicTime::Max();
     shard_.reset();
   }
@@ -192,10 +192,11 @@ ShardDriver::Afterwards ShardDriver::Unload() {
   std::map<RequestId, Waiter> in_order(std::make_move_iterator(waiters_.begin()),
                                        std::make_move_iterator(waiters_.end()));
   for (auto& [id, waiter] : in_order) {
-    afterwards.answers.emplace_back(std::move(waiter), Answer{ErrorCode::kNotCoordinator, std::nullopt});
+    deferred.answers.emplace_back(std::move(waiter),
+                                  OperationResult{ErrorCode::kNotCoordinator, std::nullopt});
   }
   waiters_.clear();
-  return afterwards;
+  return deferred;
 }
 
 ErrorCode ShardDriver::Unavailable() const {
@@ -203,14 +204,14 @@ ErrorCode ShardDriver::Unavailable() const {
   return state_ == State::kLoading ? ErrorCode::kCoordinatorLoadInProgress : ErrorCode::kNotCoordinator;
 }
 
-env::Task<ShardDriver::Answer> ShardDriver::Ask(Operation operation, size_t most_queued_bytes) {
+env::Task<ShardDriver::OperationResult> ShardDriver::Execute(Operation operation, size_t max_queued_bytes) {
   Waiter waiter;
-  Afterwards afterwards;
-  Answer answer;
+  DeferredActions deferred;
+  OperationResult answer;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     answer.error = Unavailable();
-    if (answer.error == ErrorCode::kNone && queued_bytes_ >= most_queued_bytes)
+    if (answer.error == ErrorCode::kNone && queued_bytes_ >= max_queued_bytes)
       answer.error = ErrorCode::kCoordinatorNotAvailable;
     if (answer.error != ErrorCode::kNone) co_return answer;
     const RequestId id = ++last_request_;
@@ -219,52 +220,52 @@ env::Task<ShardDriver::Answer> ShardDriver::Ask(Operation operation, size_t most
       if (reply.request == id && !answer.response) answer.response = std::move(reply.response);
     }
     if (!answer.response) {
-      waiter = std::make_shared<env::OneShot<Answer>>();
+      waiter = std::make_shared<env::OneShot<OperationResult>>();
       waiters_.emplace(id, waiter);
     }
-    afterwards = Absorb(std::move(effects));
+    deferred = ProcessEffects(std::move(effects));
   }
-  Perform(std::move(afterwards));
+  Perform(std::move(deferred));
   if (waiter == nullptr) co_return answer;
-  std::optional<Answer> waited = co_await waiter->WaitForever();
+  std::optional<OperationResult> waited = co_await waiter->WaitForever();
   co_return *std::move(waited);
 }
 
-env::Task<bool> ShardDriver::Tell(Operation operation) {
-  Afterwards afterwards;
+env::Task<bool> ShardDriver::ExecuteWithoutResponse(Operation operation) {
+  DeferredActions deferred;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (stopped_ || state_ != State::kActive) co_return false;
-    afterwards = Absorb(operation(*shard_, ++last_request_, Now()));
+    deferred = ProcessEffects(operation(*shard_, ++last_request_, Now()));
   }
-  Perform(std::move(afterwards));
+  Perform(std::move(deferred));
   co_return true;
 }
 
-env::Task<ErrorCode> ShardDriver::Look(absl::AnyInvocable<void(const GroupShard&)> look) {
+env::Task<ErrorCode> ShardDriver::Inspect(absl::AnyInvocable<void(const GroupShard&)> look) {
   env::LaneGuard in_lane = co_await lane_.Enter();
   const ErrorCode error = Unavailable();
   if (error == ErrorCode::kNone) look(*shard_);
   co_return error;
 }
 
-ShardDriver::Afterwards ShardDriver::Absorb(Effects effects) {
-  Afterwards afterwards;
-  Queue(std::move(effects), &afterwards);
-  if (!appending_) afterwards.batch = TakeBatch();
+ShardDriver::DeferredActions ShardDriver::ProcessEffects(Effects effects) {
+  DeferredActions deferred;
+  Queue(std::move(effects), &deferred);
+  if (!appending_) deferred.batch = TakeBatch();
   if (const env::MonotonicTime next = shard_->NextDeadline(); next < armed_) {
     armed_ = next;
-    afterwards.timer = next;
+    deferred.timer = next;
   }
-  return afterwards;
+  return deferred;
 }
 
-void ShardDriver::Queue(Effects effects, Afterwards* afterwards) {
+void ShardDriver::Queue(Effects effects, DeferredActions* deferred) {
   for (Reply& reply : effects.replies) {
     const auto waiter = waiters_.find(reply.request);
     if (waiter == waiters_.end()) continue;
-    afterwards->answers.emplace_back(std::move(waiter->second),
-                                     Answer{ErrorCode::kNone, std::move(reply.response)});
+    deferred->answers.emplace_back(std::move(waiter->second),
+                                   OperationResult{ErrorCode::kNone, std::move(reply.response)});
     waiters_.erase(waiter);
   }
   for (Write& write : effects.writes) {
@@ -274,7 +275,7 @@ void ShardDriver::Queue(Effects effects, Afterwards* afterwards) {
     // The write is refused here because a failed append would also fail the queued writes of all other
     // groups.
     if (const ErrorCode error = CheckWrite(queued); error != ErrorCode::kNone) {
-      return Queue(shard_->OnWritesRefused(position, error, Now()), afterwards);
+      return Queue(shard_->OnWritesRefused(position, error, Now()), deferred);
     }
     queued_bytes_ += queued.size;
     writes_.push_back(std::move(queued));
@@ -284,7 +285,7 @@ void ShardDriver::Queue(Effects effects, Afterwards* afterwards) {
 ErrorCode ShardDriver::CheckWrite(const QueuedWrite& queued) {
   const bool encoded = std::ranges::none_of(queued.write.records, &Record::encoding_failed);
   if (encoded && FitsIntoABatch(queued)) {
-    const bool must_wait = queued.size > kLargeWriteBytes && queued_bytes_ >= kMostQueuedBytes / 2;
+    const bool must_wait = queued.size > kLargeWriteBytes && queued_bytes_ >= kMaxQueuedBytes / 2;
     return must_wait ? ErrorCode::kCoordinatorNotAvailable : ErrorCode::kNone;
   }
   if (const env::MonotonicTime now = parts_.clock.Now(); now >= next_write_warning_) {
@@ -301,11 +302,11 @@ ErrorCode ShardDriver::CheckWrite(const QueuedWrite& queued) {
 }
 
 bool ShardDriver::FitsIntoABatch(const QueuedWrite& queued) const {
-  const size_t most_bytes = parts_.log.MaxBatchBytes(partition_);
+  const size_t max_batch_bytes = parts_.log.MaxBatchBytes(partition_);
   // A limit of 0 means that the partition was just removed. The append will report that.
-  if (most_bytes == 0 || kafka::kBatchHeaderSize + queued.size <= most_bytes) return true;
-  if (queued.size > std::max(2 * most_bytes, kMaxCompressibleWriteBytes)) return false;
-  return Encode(queued.write.records).size() <= most_bytes;
+  if (max_batch_bytes == 0 || kafka::kBatchHeaderSize + queued.size <= max_batch_bytes) return true;
+  if (queued.size > std::max(2 * max_batch_bytes, kMaxCompressibleWriteBytes)) return false;
+  return Encode(queued.write.records).size() <= max_batch_bytes;
 }
 
 std::string ShardDriver::Encode(const std::vector<Record>& records) const {
@@ -328,11 +329,11 @@ std::optional<ShardDriver::Batch> ShardDriver::TakeBatch() {
   batch.incarnation = incarnation_;
   std::vector<Record> records;
   size_t size = kafka::kBatchHeaderSize;
-  const size_t most_bytes = parts_.log.MaxBatchBytes(partition_);
+  const size_t max_batch_bytes = parts_.log.MaxBatchBytes(partition_);
   while (!writes_.empty()) {
     Write& write = writes_.front().write;
     size += writes_.front().size;
-    if (!records.empty() && size > most_bytes) break;
+    if (!records.empty() && size > max_batch_bytes) break;
     queued_bytes_ -= writes_.front().size;
     records.insert(records.end(), std::make_move_iterator(write.records.begin()),
                    std::make_move_iterator(write.records.end()));
@@ -343,58 +344,59 @@ std::optional<ShardDriver::Batch> ShardDriver::TakeBatch() {
   return batch;
 }
 
-void ShardDriver::Perform(Afterwards afterwards) {
-  for (auto& [waiter, answer] : afterwards.answers) waiter->Set(std::move(answer));
-  if (afterwards.timer) {
-    parts_.executor.Post([self = shared_from_this(), deadline = *afterwards.timer] {
+void ShardDriver::Perform(DeferredActions deferred) {
+  for (auto& [waiter, answer] : deferred.answers) waiter->Set(std::move(answer));
+  if (deferred.timer) {
+    parts_.executor.Post([self = shared_from_this(), deadline = *deferred.timer] {
       const absl::Duration delay = std::max(deadline - self->parts_.clock.Now(), absl::ZeroDuration());
       self->parts_.executor.RunAfter(delay, [self, deadline] {
         if (!self->stopped_) env::Spawn(self->parts_.executor, Tick(self, deadline));
       });
     });
   }
-  if (afterwards.batch) {
+  if (deferred.batch) {
     env::Executor* here = env::Executor::Current();
     DOHLE_CHECK(here != nullptr);
-    env::Spawn(*here, Flush(shared_from_this(), *std::move(afterwards.batch)));
+    env::Spawn(*here, Flush(shared_from_this(), *std::move(deferred.batch)));
   }
 }
 
 env::Task<void> ShardDriver::Tick(std::shared_ptr<ShardDriver> self, env::MonotonicTime deadline) {
-  Afterwards afterwards;
+  DeferredActions deferred;
   {
     env::LaneGuard in_lane = co_await self->lane_.Enter();
     // This timer has been replaced. If it scheduled a successor too, the number of timers would keep growing.
     if (self->armed_ != deadline) co_return;
     self->armed_ = env::MonotonicTime::Max();
     if (self->stopped_ || self->state_ != State::kActive) co_return;
-    afterwards = self->Absorb(self->shard_->Advance(self->Now()));
+    deferred = self->ProcessEffects(self->shard_->Advance(self->Now()));
   }
-  self->Perform(std::move(afterwards));
+  self->Perform(std::move(deferred));
 }
 
 env::Task<void> ShardDriver::Flush(std::shared_ptr<ShardDriver> self, Batch batch) {
   for (std::optional<Batch> next = std::move(batch); next && !self->stopped_;) {
     const StatusOr<Offset> appended =
         co_await self->parts_.log.Append(self->partition_, std::move(next->bytes));
-    Afterwards afterwards;
+    DeferredActions deferred;
     {
       env::LaneGuard in_lane = co_await self->lane_.Enter();
       if (self->stopped_ || self->incarnation_ != next->incarnation) co_return;
       self->appending_ = false;
       if (appended.ok()) {
-        afterwards = self->Absorb(self->shard_->OnWritten(next->last, *appended, self->Now()));
+        deferred = self->ProcessEffects(self->shard_->OnWritten(next->last, *appended, self->Now()));
       } else {
         log::LimitedWarning(kModule, "Cannot append to partition {} of __consumer_offsets: {}",
                             self->partition_.value(), Message(appended.status()));
         // The queued writes depend on the state of the failed write, so they fail too.
         self->ForgetQueued();
-        afterwards = self->Absorb(self->shard_->OnWriteFailed(FromAppend(appended.status()), self->Now()));
+        deferred =
+            self->ProcessEffects(self->shard_->OnWriteFailed(FromAppend(appended.status()), self->Now()));
       }
-      next = std::move(afterwards.batch);
-      afterwards.batch.reset();
+      next = std::move(deferred.batch);
+      deferred.batch.reset();
     }
-    self->Perform(std::move(afterwards));
+    self->Perform(std::move(deferred));
   }
 }
 

@@ -63,22 +63,24 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
   void Stop() { stopped_ = true; }
 
   // The result of an operation: either a response, or the error that prevented it from running or finishing.
-  struct Answer {
+  struct OperationResult {
     kafka::ErrorCode error = kafka::ErrorCode::kNone;
     std::optional<Response> response;
   };
   using Operation = absl::AnyInvocable<Effects(GroupShard&, RequestId, Instant)>;
   // Runs `operation` in the lane, and waits outside the lane for its response.
-  env::Task<Answer> Ask(Operation operation) { return Ask(std::move(operation), SIZE_MAX); }
+  env::Task<OperationResult> Execute(Operation operation) { return Execute(std::move(operation), SIZE_MAX); }
   // Does the same for an operation that is likely to write. It fails with COORDINATOR_NOT_AVAILABLE while
-  // kMostQueuedBytes or more are queued, which happens when the partition has too few in-sync replicas.
-  env::Task<Answer> AskToWrite(Operation operation) { return Ask(std::move(operation), kMostQueuedBytes); }
-  static constexpr size_t kMostQueuedBytes = size_t{4} << 20;
+  // kMaxQueuedBytes or more are queued, which happens when the partition has too few in-sync replicas.
+  env::Task<OperationResult> ExecuteWrite(Operation operation) {
+    return Execute(std::move(operation), kMaxQueuedBytes);
+  }
+  static constexpr size_t kMaxQueuedBytes = size_t{4} << 20;
   // Runs `operation` without waiting for a response. Returns false if the shard is not loaded.
-  env::Task<bool> Tell(Operation operation);
+  env::Task<bool> ExecuteWithoutResponse(Operation operation);
   // Calls `look` in the lane with read-only access to the shard, and returns kNone. If the shard is not
   // loaded, returns COORDINATOR_LOAD_IN_PROGRESS or NOT_COORDINATOR instead.
-  env::Task<kafka::ErrorCode> Look(absl::AnyInvocable<void(const GroupShard&)> look);
+  env::Task<kafka::ErrorCode> Inspect(absl::AnyInvocable<void(const GroupShard&)> look);
 
   PartitionIndex partition() const { return partition_; }
   // Returns the number of records that all completed loads have skipped. Any thread may call it.
@@ -86,7 +88,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
 
  private:
   enum class State : uint8_t { kInactive, kLoading, kActive, kFailed };
-  using Waiter = std::shared_ptr<env::OneShot<Answer>>;
+  using Waiter = std::shared_ptr<env::OneShot<OperationResult>>;
   struct QueuedWrite {
     Write write;
     size_t size;  // An upper bound on the size of the records in a batch.
@@ -97,8 +99,8 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
     uint64_t incarnation = 0;
   };
   // The work that Perform() does after the lane has been left.
-  struct Afterwards {
-    std::vector<std::pair<Waiter, Answer>> answers;
+  struct DeferredActions {
+    std::vector<std::pair<Waiter, OperationResult>> answers;
     std::optional<Batch> batch;
     std::optional<env::MonotonicTime> timer;
   };
@@ -115,14 +117,14 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
   env::Task<StatusOr<std::unique_ptr<GroupShard>>> ReadLog(uint64_t incarnation,
                                                            UnreadableRecords* unreadable);
 
-  env::Task<Answer> Ask(Operation operation, size_t most_queued_bytes);
+  env::Task<OperationResult> Execute(Operation operation, size_t max_queued_bytes);
 
   // The following methods must be called inside the lane.
   //
   // Drops the shard and its queued writes, cancels a load, and fails all waiting requests.
-  Afterwards Unload();
-  Afterwards Absorb(Effects effects);
-  void Queue(Effects effects, Afterwards* afterwards);
+  DeferredActions Unload();
+  DeferredActions ProcessEffects(Effects effects);
+  void Queue(Effects effects, DeferredActions* deferred);
   // Returns the error with which the write must be refused, or kNone if it can be queued.
   kafka::ErrorCode CheckWrite(const QueuedWrite& queued);
   bool FitsIntoABatch(const QueuedWrite& queued) const;
@@ -133,7 +135,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
   Instant Now() const { return {parts_.clock.WallTimeMs(), parts_.clock.Now()}; }
 
   // This method must be called outside the lane.
-  void Perform(Afterwards afterwards);
+  void Perform(DeferredActions deferred);
 
   const PartitionIndex partition_;
   const GroupConfig config_;

@@ -22,7 +22,7 @@ bool ControlHistory::TruncateTo(Offset offset) {
   return states_.size() != before;
 }
 
-void ControlHistory::ForgetBelow(Offset offset) {
+void ControlHistory::DiscardBefore(Offset offset) {
   while (states_.size() > 1 && states_[1].offset < offset) states_.erase(states_.begin());
 }
 

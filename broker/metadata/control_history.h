@@ -21,7 +21,7 @@ class ControlHistory {
   // Removes the states of all records at or after `offset`. Returns whether any state was removed.
   bool TruncateTo(Offset offset);
   // Discards the states that were superseded before `offset`. The state that applies at `offset` is kept.
-  void ForgetBelow(Offset offset);
+  void DiscardBefore(Offset offset);
 
   const ControlState& Latest() const { return states_.back().state; }
   // Returns the offset of the record that set the latest state, or kNoOffset if that state comes from a

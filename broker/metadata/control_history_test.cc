@@ -27,7 +27,7 @@ TEST(ControlHistory, ReturnsStateAtEachOffset) {
   EXPECT_FALSE(history.TruncateTo(Offset(21)));
   EXPECT_TRUE(history.TruncateTo(Offset(20)));
   EXPECT_EQ(history.Latest(), Voters(2));
-  history.ForgetBelow(Offset(15));
+  history.DiscardBefore(Offset(15));
   EXPECT_EQ(history.At(Offset(5)), Voters(2)) << "older entries are discarded";
   EXPECT_FALSE(history.TruncateTo(Offset(0))) << "the initial state does not come from this log";
 }

@@ -128,7 +128,7 @@ class RecordReplay {
     }
     partition.leader_recovery_state = static_cast<LeaderRecoveryState>(record.leader_recovery_state);
     topic->partitions.Set(PartitionIndex(record.partition_id), std::move(partition));
-    NotePartition(record.topic_id, record.partition_id);
+    MarkPartitionChanged(record.topic_id, record.partition_id);
     return OkStatus();
   }
 
@@ -140,9 +140,9 @@ class RecordReplay {
       return Contradiction(
           fmt::format("the record changes the unknown partition {}-{}", topic->name, record.partition_id));
     }
-    if (!changes_.everything) NoteElection(record, *partition);
+    if (!changes_.everything) CountElection(record, *partition);
     DOHLE_RETURN_IF_ERROR(Apply(record, partition));
-    NotePartition(record.topic_id, record.partition_id);
+    MarkPartitionChanged(record.topic_id, record.partition_id);
     return OkStatus();
   }
 
@@ -306,11 +306,11 @@ class RecordReplay {
 
  private:
   // A snapshot can contain millions of partitions, and publishers ignore the list in that case.
-  void NotePartition(const TopicId& topic, int32_t partition) {
+  void MarkPartitionChanged(const TopicId& topic, int32_t partition) {
     if (!changes_.everything) changes_.partitions[topic].insert(PartitionIndex(partition));
   }
   // Classifies the election with the same criteria as Kafka's TopicDelta.
-  void NoteElection(const kafka::PartitionChangeRecord& record, const PartitionRegistration& before) {
+  void CountElection(const kafka::PartitionChangeRecord& record, const PartitionRegistration& before) {
     if (record.leader_recovery_state == static_cast<int8_t>(LeaderRecoveryState::kRecovering))
       ++changes_.unclean_elections;
     if (std::find(before.elr.begin(), before.elr.end(), NodeId(record.leader)) != before.elr.end())

@@ -69,7 +69,7 @@ class MetadataDelta {
   // handle.
   void SetKraftVersion(int16_t level);
   // Sets ImageChanges::everything, so that later changes need not be listed individually.
-  void MarkEverything() { changes_.everything = true; }
+  void MarkFullImage() { changes_.everything = true; }
 
   const MetadataImage& image() const { return image_; }
   const ImageChanges& changes() const { return changes_; }

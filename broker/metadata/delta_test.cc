@@ -114,7 +114,7 @@ TEST(MetadataDelta, CountsUncleanAndElrElections) {
   EXPECT_EQ(update.changes.elections_from_elr, 1u);
   EXPECT_EQ(delta.changes().unclean_elections, 0u);
   // Elections in a snapshot happened earlier and are not counted.
-  delta.MarkEverything();
+  delta.MarkFullImage();
   elect(2, 1, {});
   EXPECT_EQ(delta.changes().unclean_elections, 0u);
 }

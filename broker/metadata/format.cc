@@ -173,11 +173,13 @@ StatusOr<std::vector<std::string>> FormatStorage(env::FileSystem& file_system, e
                                 : metadata               ? "metadata directory"
                                                          : "data directory",
                                 dir, MetadataVersionName(options.metadata_version)));
-    DOHLE_RETURN_IF_ERROR(file_system.WriteWhole(env::JoinPath(dir, kBootstrapCheckpoint), bootstrap));
+    DOHLE_RETURN_IF_ERROR(
+        file_system.WriteFileAtomically(env::JoinPath(dir, kBootstrapCheckpoint), bootstrap));
     DOHLE_RETURN_IF_ERROR(WriteVoters(file_system, dir, voters, clock.WallTimeMs()));
     // meta.properties is written last, because its presence marks the directory as formatted.
-    DOHLE_RETURN_IF_ERROR(file_system.WriteWhole(env::JoinPath(dir, storage::kMetaPropertiesFile),
-                                                 storage::EncodeMetaProperties(meta, clock.WallTimeMs())));
+    DOHLE_RETURN_IF_ERROR(
+        file_system.WriteFileAtomically(env::JoinPath(dir, storage::kMetaPropertiesFile),
+                                        storage::EncodeMetaProperties(meta, clock.WallTimeMs())));
   }
   return lines;
 }
@@ -235,7 +237,7 @@ StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_sy
                                                         const std::string& log_dir) {
   const std::string path = env::JoinPath(log_dir, kBootstrapCheckpoint);
   if (!file_system.Exists(path)) return FeatureRecords(DefaultFeatureLevels(kLatestMetadataVersion));
-  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, file_system.ReadWhole(path));
+  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, file_system.ReadFileToString(path));
   std::vector<std::string> records;
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
@@ -257,15 +259,16 @@ StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_sy
 }
 
 BrokerEpoch ReadCleanShutdownEpoch(env::FileSystem& file_system, const std::string& log_dir) {
-  const StatusOr<std::string> text = file_system.ReadWhole(env::JoinPath(log_dir, kCleanShutdown), 4096);
+  const StatusOr<std::string> text =
+      file_system.ReadFileToString(env::JoinPath(log_dir, kCleanShutdown), 4096);
   if (!text.ok()) return BrokerEpoch(-1);
   const StatusOr<raft::FlatJson> json = raft::FlatJson::Parse(*text);
   return BrokerEpoch(json.ok() ? json->Int("brokerEpoch").value_or(-1) : -1);
 }
 
 Status WriteCleanShutdown(env::FileSystem& file_system, const std::string& log_dir, BrokerEpoch epoch) {
-  return file_system.WriteWhole(env::JoinPath(log_dir, kCleanShutdown),
-                                fmt::format(R"({{"version":0,"brokerEpoch":{}}})", epoch.value()));
+  return file_system.WriteFileAtomically(env::JoinPath(log_dir, kCleanShutdown),
+                                         fmt::format(R"({{"version":0,"brokerEpoch":{}}})", epoch.value()));
 }
 
 }  // namespace dohle::metadata

@@ -18,7 +18,7 @@ const std::string& NoOp() {
   static const std::string record = kafka::EncodeMetadataRecord(kafka::NoOpRecord(), 0);
   return record;
 }
-constexpr absl::Duration kNoRoomRetry = absl::Seconds(1);
+constexpr absl::Duration kDiskFullRetryDelay = absl::Seconds(1);
 constexpr absl::Duration kDrainTimeout = absl::Milliseconds(300);
 
 int64_t Us(absl::Duration duration) { return absl::ToInt64Microseconds(duration); }
@@ -27,7 +27,7 @@ int64_t Us(absl::Duration duration) { return absl::ToInt64Microseconds(duration)
 
 // ---- Methods that run inside the lane
 
-Status KraftLog::Refusal() const {
+Status KraftLog::CheckWritable() const {
   if (!failure_.ok())
     return MakeStatus(StatusCode::kUnavailable, "the metadata log failed: {}", Message(failure_));
   if (stopped_) return MakeStatus(StatusCode::kUnavailable, "the metadata log is stopped");
@@ -36,8 +36,8 @@ Status KraftLog::Refusal() const {
 
 // A leader with a full disk still answers fetches, so its followers would never start an election. It cannot
 // change any metadata or fence any broker, however, so it has to step down on its own.
-env::Task<void> KraftLog::HandOver(const Status& why) {
-  member_.TellNoRoom(why);
+env::Task<void> KraftLog::StepDownIfOthersCanLead(const Status& cause) {
+  member_.LogDiskFull(cause);
   // Voters that are caught up evidently have disk space. They must form a majority without this node, which
   // may be unable to store its vote.
   const int64_t now_ms = member_.NowMs();
@@ -57,8 +57,8 @@ void KraftLog::OnFailure(const Status& status) {
   log::Error(kModule, "The metadata log has failed and no longer accepts writes: {}", Message(status));
   OnStepped();
   FailWaiters(MakeStatus(StatusCode::kUnavailable, "the metadata log failed: {}", Message(status)));
-  for (CatchUp& waiting : std::exchange(catching_up_, {})) waiting.done->Set(Refusal());
-  TellDrained();
+  for (CatchUp& waiting : std::exchange(catching_up_, {})) waiting.done->Set(CheckWritable());
+  NotifyIfDrained();
   if (options_.on_fatal) options_.on_fatal(status);
 }
 
@@ -105,11 +105,11 @@ void KraftLog::FailWaiters(const Status& status) {
   for (const std::shared_ptr<Done>& done : TakeWaiters(Offset(INT64_MAX))) done->Set(status);
 }
 
-void KraftLog::NoteCommitLatency(Offset committed_end) {
+void KraftLog::RecordCommitLatency(Offset committed_end) {
   const env::MonotonicTime now = options_.clock->Now();
   for (Waiter& waiter : waiters_) {
     if (!waiter.appended_at || waiter.end_offset > committed_end) continue;
-    commit_latency_.Note(NowMs(), absl::ToDoubleMilliseconds(now - *waiter.appended_at));
+    commit_latency_.RecordSample(NowMs(), absl::ToDoubleMilliseconds(now - *waiter.appended_at));
     waiter.appended_at.reset();
   }
 }
@@ -129,7 +129,7 @@ env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
     const env::LaneGuard in_lane = co_await lane_.Enter();
     const env::MonotonicTime began = options_.clock->Now();
     options_.metrics.queue_time_us.Record(Us(began - arrived));
-    if (Status refusal = Refusal(); !refusal.ok()) co_return refusal;
+    if (Status refusal = CheckWritable(); !refusal.ok()) co_return refusal;
     if (!member_.raft().is_leader())
       co_return MakeStatus(StatusCode::kUnavailable, "this node is not the active controller");
     const WriteContext context{replay_.image(), log().log_end_offset(), member_.raft().epoch(), NowMs()};
@@ -138,14 +138,14 @@ env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
       raft::Effects effects;
       const Status appended = AppendRecords(records, &effects);
       // The log is unchanged, and there may be space for the next write.
-      if (MayPass(appended)) {
-        co_await HandOver(appended);
+      if (IsTransientDiskError(appended)) {
+        co_await StepDownIfOthersCanLead(appended);
         co_return MakeStatus(StatusCode::kUnavailable, "the metadata log cannot be written: {}",
                              Message(appended));
       }
       if (!appended.ok()) {
         member_.Fail(appended);
-        co_return Refusal();
+        co_return CheckWritable();
       }
       if (!effects.empty()) (void)co_await member_.Perform(std::move(effects));
     }
@@ -171,13 +171,13 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
       const env::LaneGuard in_lane = co_await lane_.Enter();
       if (!member_.store().unflushed() || !failure_.ok() || !member_.raft().is_leader()) {
         syncing_ = false;
-        TellDrained();
+        NotifyIfDrained();
         co_return;
       }
       StatusOr<storage::FlushPlan> planned = log().PlanFlush();
       status = planned.status();
-      no_room = MayPass(status) && !stopped_;
-      if (no_room) co_await HandOver(status);
+      no_room = IsTransientDiskError(status) && !stopped_;
+      if (no_room) co_await StepDownIfOthersCanLead(status);
       if (status.ok()) {
         plan = std::move(*planned);
         // The update ends here, because records that are appended during the sync belong to the next round.
@@ -187,7 +187,7 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
     if (no_room) {
       // The records are already appended. If this node remains the leader, they are committed once there is
       // space.
-      (void)co_await stop_.SleepFor(kNoRoomRetry);
+      (void)co_await stop_.SleepFor(kDiskFullRetryDelay);
       continue;
     }
     if (status.ok() && !plan.files.empty()) {
@@ -233,7 +233,7 @@ env::Task<Status> KraftLog::Start() {
   Decide nothing = [](const WriteContext&) { return EncodedRecords(); };
   const StatusOr<Offset> committed = co_await Write(std::move(nothing));
   if (!committed.ok()) co_return committed.status();
-  co_await WaitUntilTold();
+  co_await WaitUntilListenersNotified();
   co_return OkStatus();
 }
 
@@ -251,9 +251,9 @@ env::Task<Status> KraftLog::Stop() {
   if (started_) co_await member_.Stop();
   {
     const env::LaneGuard in_lane = co_await lane_.Enter();
-    FailWaiters(Refusal());
+    FailWaiters(CheckWritable());
   }
-  co_await member_.tasks().WaitForNone();
+  co_await member_.tasks().WaitUntilIdle();
   const env::LaneGuard in_lane = co_await lane_.Enter();
   if (!failure_.ok()) co_return failure_;
   const Status closed = log().Close();
@@ -275,7 +275,7 @@ env::Task<bool> KraftLog::Drain() {
   co_return in_time.has_value();
 }
 
-void KraftLog::TellDrained() {
+void KraftLog::NotifyIfDrained() {
   if (drained_ != nullptr && waiters_.empty() && !syncing_ && !publishing_ && !taking_snapshot_)
     drained_->Set(true);
 }

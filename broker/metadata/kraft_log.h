@@ -75,35 +75,35 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   void OnFailure(const Status& status) override;
 
   // ---- Methods that must be called inside the lane
-  Status Refusal() const;
+  Status CheckWritable() const;
   Status AppendRecords(const EncodedRecords& records, raft::Effects* effects);
   std::shared_ptr<Done> WaitFor(Offset end_offset, bool appended);
   void StartSyncing();
   void StartPublishing();
-  void NoteCommitLatency(Offset committed_end);
+  void RecordCommitLatency(Offset committed_end);
   std::vector<std::shared_ptr<Done>> TakeWaiters(Offset end_offset);
   void FailWaiters(const Status& status);
   // Called when the disk is full or read-only. Steps down as leader if the other voters that are caught up
   // form a majority.
-  env::Task<void> HandOver(const Status& why);
+  env::Task<void> StepDownIfOthersCanLead(const Status& cause);
   Offset replayed_end() const { return replay_.provenance().end_offset(); }
   Status ReplayTo(Offset end, uint64_t max_bytes);
   void RestartReplay();
   void Seal();
   StatusOr<std::optional<Update>> NextUpdate();
-  void NotePublished(const Update& update);
+  void OnPublished(const Update& update);
   void CheckCaughtUp();
   void Announce(raft::KnownLeader leader, bool is_local);
   bool SnapshotDue() const;
-  void TellDrained();
+  void NotifyIfDrained();
 
   // ---- Methods that must be called outside the lane
   env::Task<void> SyncLoop(Hold);
   env::Task<void> PublishInBackground(Hold);
   env::Task<void> PublishCommitted();
   env::Task<void> Publish(MetadataUpdate update);
-  env::Task<void> TellListeners(Hold);
-  env::Task<void> WaitUntilTold();
+  env::Task<void> NotifyListeners(Hold);
+  env::Task<void> WaitUntilListenersNotified();
   env::Task<void> NoOpLoop(Hold);
   env::Task<void> SnapshotLoop(Hold);
   env::Task<void> SnapshotInBackground(Hold);
@@ -128,8 +128,8 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   LogReplay loaded_;
   // The image of the last update that was passed to the publishers. It is reset to null when a fetched
   // snapshot is installed.
-  ImagePtr taken_;
-  ImagePtr given_;  // The same image as above, but it is kept when a snapshot is installed.
+  ImagePtr replay_base_image_;
+  ImagePtr last_published_image_;  // The same image as above, but it is kept when a snapshot is installed.
   // The updates that wait to be committed, oldest first.
   std::deque<Update> sealed_;
   // True if the next update must be marked as a complete image.
@@ -153,10 +153,10 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   // The first offset of this node's epoch, while its leadership has not been announced. The announcement
   // waits until the record at this offset has been published.
   std::optional<Offset> own_epoch_start_;
-  std::deque<QuorumLeader> leaders_to_tell_;
+  std::deque<QuorumLeader> pending_leader_changes_;
   QuorumLeader last_leader_;
-  bool telling_ = false;
-  std::shared_ptr<env::OneShot<bool>> told_;
+  bool notifying_ = false;
+  std::shared_ptr<env::OneShot<bool>> listeners_notified_;
 
   Published<QuorumDescription> description_;
   Published<QuorumLeader> leader_;

@@ -14,20 +14,20 @@ namespace {
 
 using testing::TestQuorum;
 using testing::TestQuorumOptions;
-using Death = env::SimNode::Death;
+using CrashKind = env::SimNode::CrashKind;
 
 TEST(KraftLogCluster, ThreeVotersElectReplicateAndFailOver) {
   env::SimWorld world(1);
   TestQuorum quorum(world, {.voters = 3, .observers = 1});
   quorum.StartAll();
-  ASSERT_TRUE(quorum.RunUntilLed(absl::Seconds(3)));
+  ASSERT_TRUE(quorum.RunUntilLeaderElected(absl::Seconds(3)));
   const size_t first = *quorum.Leader();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(20));
   ASSERT_TRUE(quorum.RunUntilCaughtUp(absl::Seconds(2))) << "observers must catch up too";
 
   const env::MonotonicTime killed = world.now();
-  quorum.Crash(first, Death::kProcess);
-  ASSERT_TRUE(quorum.RunUntilLed());
+  quorum.Crash(first, CrashKind::kProcess);
+  ASSERT_TRUE(quorum.RunUntilLeaderElected());
   EXPECT_LT(world.now() - killed, absl::Milliseconds(300)) << "the refused connection reveals the failure";
   EXPECT_NE(*quorum.Leader(), first);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(20));
@@ -67,8 +67,8 @@ TEST(KraftLogCluster, DetectsVanishedHostByTimeout) {
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(5));
   const size_t first = *quorum.Leader();
-  quorum.Crash(first, Death::kPower);
-  ASSERT_TRUE(quorum.RunUntilLed(absl::Seconds(10)));
+  quorum.Crash(first, CrashKind::kPower);
+  ASSERT_TRUE(quorum.RunUntilLeaderElected(absl::Seconds(10)));
   ASSERT_TRUE(quorum.RunUntilAcknowledged(5));
   quorum.Start(first);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
@@ -141,11 +141,11 @@ TEST(KraftLogCluster, LaggingNodeFetchesSnapshot) {
   quorum.Start(3);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   // The fetched snapshot is sufficient for the node to become the leader.
-  quorum.Crash(*quorum.Leader(), Death::kPower);
+  quorum.Crash(*quorum.Leader(), CrashKind::kPower);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(5));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   for (size_t i = 2; i < 4; ++i) {
-    quorum.Crash(i, Death::kPower);
+    quorum.Crash(i, CrashKind::kPower);
     quorum.Start(i);
   }
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
@@ -156,7 +156,7 @@ TEST(KraftLogCluster, StaticVoters) {
   TestQuorum quorum(world, {.voters = 3, .static_voters = true});
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
-  quorum.Crash(*quorum.Leader(), Death::kProcess);
+  quorum.Crash(*quorum.Leader(), CrashKind::kProcess);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
@@ -180,7 +180,7 @@ TEST(KraftLogCluster, StaticVotersBecomeDynamicOnes) {
       << "the followers have not reported their directory ids";
   EXPECT_EQ(VotersWithDirectories(quorum), 0u);
   // The voters must report their directory IDs to each new leader.
-  quorum.Crash(*quorum.Leader(), Death::kProcess);
+  quorum.Crash(*quorum.Leader(), CrashKind::kProcess);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   quorum.StartAll();
   Status possible = MakeStatus(StatusCode::kUnavailable, "not tried");
@@ -198,7 +198,7 @@ TEST(KraftLogCluster, StaticVotersBecomeDynamicOnes) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   for (size_t i = 0; i < 4; ++i) EXPECT_EQ(quorum.log(i).cache().Current()->features.kraft_version, 1) << i;
   // The voter set is now in the log, which takes precedence over the configuration.
-  for (size_t i = 0; i < 4; ++i) quorum.Crash(i, Death::kPower);
+  for (size_t i = 0; i < 4; ++i) quorum.Crash(i, CrashKind::kPower);
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
@@ -206,7 +206,7 @@ TEST(KraftLogCluster, StaticVotersBecomeDynamicOnes) {
   EXPECT_EQ(quorum.AddVoter(*quorum.Leader(), 3), 0);
   const size_t removed = *quorum.Leader() == 0 ? 1 : 0;
   EXPECT_EQ(quorum.RemoveVoter(*quorum.Leader(), removed), 0);
-  quorum.Crash(*quorum.Leader(), Death::kProcess);
+  quorum.Crash(*quorum.Leader(), CrashKind::kProcess);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
 }
 
@@ -236,7 +236,7 @@ TEST(KraftLogCluster, ControllersJoinAutomatically) {
   ASSERT_TRUE(world.RunUntil(votes_again, absl::Seconds(30)));
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
-  quorum.Crash(*quorum.Leader(), Death::kProcess);
+  quorum.Crash(*quorum.Leader(), CrashKind::kProcess);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10)) << "the new voter counts toward the majority";
 }
 
@@ -246,7 +246,7 @@ TEST(KraftLogCluster, FiveVotersSurviveTwoFailures) {
   quorum.StartAll();
   for (int i = 0; i < 2; ++i) {
     ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
-    quorum.Crash(*quorum.Leader(), i == 0 ? Death::kProcess : Death::kPower);
+    quorum.Crash(*quorum.Leader(), i == 0 ? CrashKind::kProcess : CrashKind::kPower);
   }
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   quorum.StartAll();
@@ -259,7 +259,7 @@ TEST(KraftLogCluster, RecoversAfterAllNodesLosePower) {
   for (int life = 0; life < 3; ++life) {
     quorum.StartAll();
     ASSERT_TRUE(quorum.RunUntilAcknowledged(20));
-    for (size_t i = 0; i < quorum.size(); ++i) quorum.Crash(i, Death::kPower);
+    for (size_t i = 0; i < quorum.size(); ++i) quorum.Crash(i, CrashKind::kPower);
   }
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
@@ -289,7 +289,7 @@ TEST(KraftLogCluster, VotersAreAddedAndRemoved) {
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   EXPECT_EQ(quorum.log(*quorum.Leader()).Describe().voter_set.voters.size(), 2u);
   // The changes are in the log, so they survive a crash of all nodes.
-  for (size_t i = 0; i < 3; ++i) quorum.Crash(i, Death::kPower);
+  for (size_t i = 0; i < 3; ++i) quorum.Crash(i, CrashKind::kPower);
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
@@ -308,14 +308,14 @@ TEST(KraftLogCluster, VoterReportsNewEndpointToLeader) {
   };
   // Each voter changes its port in turn, including the leader.
   for (size_t i = 0; i < 3; ++i) {
-    quorum.Crash(i, Death::kProcess);
+    quorum.Crash(i, CrashKind::kProcess);
     quorum.set_port(i, 10'001);
     quorum.Start(i);
     ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
     ASSERT_TRUE(world.RunUntil([&] { return quorum.Leader() && port_of(i) == 10'001; }, absl::Seconds(10)))
         << i;
   }
-  quorum.Crash(*quorum.Leader(), Death::kProcess);
+  quorum.Crash(*quorum.Leader(), CrashKind::kProcess);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
 }
 
@@ -328,7 +328,7 @@ TEST(KraftLogCluster, NewLeaderAbortsOpenTransaction) {
   EXPECT_FALSE(quorum.LeaveTransactionOpen(first, "half").ok());
   EXPECT_TRUE(quorum.log(first).Describe().failed);
   world.RunFor(absl::Milliseconds(100));
-  quorum.Crash(first, Death::kProcess);
+  quorum.Crash(first, CrashKind::kProcess);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   quorum.Start(first);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
@@ -344,7 +344,7 @@ TEST(KraftLogCluster, FormerLeaderWithoutCommitsPublishesCompleteFirstImage) {
   quorum.set_writing(false);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   const LeaderEpoch before = quorum.log(0).Describe().leader_epoch;
-  for (size_t i = 0; i < 3; ++i) quorum.Crash(i, Death::kProcess);
+  for (size_t i = 0; i < 3; ++i) quorum.Crash(i, CrashKind::kProcess);
 
   quorum.Start(0);
   quorum.Start(1);
@@ -354,7 +354,7 @@ TEST(KraftLogCluster, FormerLeaderWithoutCommitsPublishesCompleteFirstImage) {
   };
   ASSERT_TRUE(world.RunUntil([&] { return leads(0) || leads(1); }, absl::Seconds(5)));
   const size_t first = leads(0) ? 0 : 1;
-  quorum.Crash(1 - first, Death::kProcess);
+  quorum.Crash(1 - first, CrashKind::kProcess);
   ASSERT_TRUE(world.RunUntil([&] { return !leads(first); }, absl::Seconds(10)))
       << "the leader has no majority";
   EXPECT_EQ(quorum.log(first).applied_offset(), Offset(-1));
@@ -363,7 +363,7 @@ TEST(KraftLogCluster, FormerLeaderWithoutCommitsPublishesCompleteFirstImage) {
     if (i != first) world.network().CutBothWays(quorum.name(first), quorum.name(i));
   }
   quorum.StartAll();
-  ASSERT_TRUE(quorum.RunUntilLed());
+  ASSERT_TRUE(quorum.RunUntilLeaderElected());
   ASSERT_NE(*quorum.Leader(), first);
   world.network().HealAll();
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
@@ -383,7 +383,7 @@ void RunFaults(uint64_t seed) {
   options.writers = 1 + static_cast<int>(random.Below(4));
   TestQuorum quorum(world, options);
   if (random.Chance(0.3)) world.network().set_loss_chance(0.02);
-  quorum.NoteCut();
+  quorum.MarkNetworkCut();
   quorum.set_pause(absl::Milliseconds(static_cast<int64_t>(5 + random.Below(40))));
   quorum.StartAll();
   for (int fault = 0; fault < 12; ++fault) {
@@ -393,7 +393,7 @@ void RunFaults(uint64_t seed) {
     switch (random.Below(9)) {
       case 0:
       case 1:
-        if (quorum.running(i)) quorum.Crash(i, random.Chance(0.5) ? Death::kPower : Death::kProcess);
+        if (quorum.running(i)) quorum.Crash(i, random.Chance(0.5) ? CrashKind::kPower : CrashKind::kProcess);
         break;
       case 2:
         if (i != j) world.network().CutBothWays(quorum.name(i), quorum.name(j));

@@ -85,7 +85,7 @@ void RunSeed(uint64_t seed) {
     EXPECT_GT(log->Describe().leader_epoch, last_epoch);
     last_epoch = log->Describe().leader_epoch;
     world.RunFor(absl::Microseconds(static_cast<int64_t>(world.random().Below(200'000))));
-    node.Crash(env::SimNode::Death::kPower);
+    node.Crash(env::SimNode::CrashKind::kPower);
     log.reset();
     node.Restart();
   }

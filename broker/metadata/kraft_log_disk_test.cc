@@ -8,7 +8,7 @@ namespace {
 
 using testing::TestQuorum;
 using testing::TestQuorumOptions;
-using Death = env::SimNode::Death;
+using CrashKind = env::SimNode::CrashKind;
 
 TEST(KraftLogDisk, VoterWithFullDiskVotesAgainWhenSpaceIsFreed) {
   env::SimWorld world(16);
@@ -19,7 +19,7 @@ TEST(KraftLogDisk, VoterWithFullDiskVotesAgainWhenSpaceIsFreed) {
   const size_t full = (first + 1) % 3;
   env::SimDisk& disk = quorum.node(full).disk();
   disk.set_capacity(disk.used_bytes());
-  quorum.Crash(first, Death::kProcess);
+  quorum.Crash(first, CrashKind::kProcess);
   world.RunFor(absl::Seconds(10));
   EXPECT_FALSE(quorum.Leader()) << "one of the two voters can neither vote nor lead";
   EXPECT_FALSE(quorum.log(full).Describe().failed);
@@ -33,7 +33,7 @@ TEST(KraftLogDisk, VoterWithFullDiskVotesAgainWhenSpaceIsFreed) {
 
   disk.set_capacity(uint64_t{1} << 40);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
-  quorum.Crash(*quorum.Leader(), Death::kProcess);
+  quorum.Crash(*quorum.Leader(), CrashKind::kProcess);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10)) << "the node's vote is needed";
 }
 
@@ -53,7 +53,7 @@ TEST(KraftLogDisk, ElectedVoterWithFullDiskStepsDown) {
     quorum.node(i).disk().AddFault(
         {.pattern = "*.log", .op = env::DiskOp::kWrite, .kind = env::DiskFaultKind::kNoSpace});
   }
-  quorum.Crash(*quorum.Leader(), Death::kProcess);
+  quorum.Crash(*quorum.Leader(), CrashKind::kProcess);
   quorum.set_writing(true);
   world.RunFor(absl::Seconds(5));
   for (const size_t i : full) {
@@ -108,7 +108,7 @@ TEST(KraftLogDisk, OnlyVoterLeadsWhenSpaceIsFreed) {
   TestQuorum quorum(world, {.voters = 1});
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
-  quorum.Crash(0, Death::kProcess);
+  quorum.Crash(0, CrashKind::kProcess);
   quorum.node(0).Restart();
   quorum.node(0).disk().AddFault(
       {.pattern = "*quorum-state*", .op = env::DiskOp::kWrite, .kind = env::DiskFaultKind::kNoSpace});
@@ -133,7 +133,7 @@ TEST(KraftLogDisk, BrokerOnlyNodeDoesNotSyncLog) {
   quorum.node(3).disk().RemoveFault(fault);
   // The broker fetches the records that it loses in a power failure again.
   quorum.set_writing(false);
-  quorum.Crash(3, Death::kPower);
+  quorum.Crash(3, CrashKind::kPower);
   quorum.Start(3);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }

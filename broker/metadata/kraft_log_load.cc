@@ -26,7 +26,7 @@ KraftLog::KraftLog(MetadataLogOptions options)
       lane_(member_.lane()),
       replay_(std::make_shared<const MetadataImage>()),
       loaded_(replay_) {
-  replay_.MarkEverything();
+  replay_.MarkFullImage();
 }
 
 Status KraftLog::Load() {

@@ -33,15 +33,15 @@ Status KraftLog::ReplayTo(Offset end, uint64_t max_bytes) {
 // Resets the replay to the last published image, because the uncommitted records may be truncated.
 void KraftLog::RestartReplay() {
   sealed_.clear();
-  if (taken_ == nullptr) {
+  if (replay_base_image_ == nullptr) {
     replay_ = loaded_;
     // The complete image may have been sealed already, but it was never published.
     everything_pending_ = true;
     return;
   }
-  replay_ = LogReplay(taken_);
-  replay_.Advance(taken_->provenance);
-  replay_.set_control(member_.control().At(taken_->provenance.end_offset()));
+  replay_ = LogReplay(replay_base_image_);
+  replay_.Advance(replay_base_image_->provenance);
+  replay_.set_control(member_.control().At(replay_base_image_->provenance.end_offset()));
 }
 
 Status KraftLog::OnBecomeLeader(raft::Effects* effects) {
@@ -73,7 +73,7 @@ void KraftLog::OnLeaderChange(raft::KnownLeader leader, bool led) {
     FailWaiters(MakeStatus(StatusCode::kUnavailable,
                            "this node is no longer the leader of the metadata quorum, so the change may or "
                            "may not have been committed"));
-    TellDrained();
+    NotifyIfDrained();
   }
   Announce(std::move(leader), false);
   StartPublishing();
@@ -83,7 +83,7 @@ void KraftLog::OnSnapshotFetched(LogReplay replay) {
   sealed_.clear();
   loaded_ = replay;
   replay_ = std::move(replay);
-  taken_ = nullptr;
+  replay_base_image_ = nullptr;
   everything_pending_ = true;
   bytes_since_snapshot_ = 0;
 }
@@ -91,7 +91,7 @@ void KraftLog::OnSnapshotFetched(LogReplay replay) {
 // ---- Publishing
 
 void KraftLog::OnHighWatermark() {
-  NoteCommitLatency(member_.raft().high_watermark());
+  RecordCommitLatency(member_.raft().high_watermark());
   StartPublishing();
 }
 
@@ -103,15 +103,16 @@ void KraftLog::StartPublishing() {
 env::Task<void> KraftLog::PublishInBackground(Hold) { co_await PublishCommitted(); }
 
 void KraftLog::Seal() {
-  const Offset sealed_end = sealed_.empty()
-                                ? (taken_ == nullptr ? Offset(-1) : taken_->provenance.end_offset())
-                                : sealed_.back().end;
+  const Offset sealed_end =
+      sealed_.empty()
+          ? (replay_base_image_ == nullptr ? Offset(-1) : replay_base_image_->provenance.end_offset())
+          : sealed_.back().end;
   if (!everything_pending_ && sealed_end == replayed_end()) return;
   const bool everything = std::exchange(everything_pending_, false);
-  if (everything) replay_.MarkEverything();
+  if (everything) replay_.MarkFullImage();
   MetadataUpdate update = replay_.Take();
   // After a fetched snapshot, publishers must compare the new image with the last one that they received.
-  if (everything && given_ != nullptr) update.before = given_;
+  if (everything && last_published_image_ != nullptr) update.before = last_published_image_;
   sealed_.push_back({std::move(update), replayed_end()});
 }
 
@@ -133,7 +134,7 @@ StatusOr<std::optional<KraftLog::Update>> KraftLog::NextUpdate() {
   if (sealed_.empty() || sealed_.front().end > committed) return next;
   next = std::move(sealed_.front());
   sealed_.pop_front();
-  taken_ = given_ = next->update.after;
+  replay_base_image_ = last_published_image_ = next->update.after;
   return next;
 }
 
@@ -149,7 +150,7 @@ env::Task<void> KraftLog::PublishCommitted() {
       if (update.ok()) next = std::move(*update);
       if (!next) {
         publishing_ = false;
-        TellDrained();
+        NotifyIfDrained();
         co_return;
       }
     }
@@ -195,7 +196,7 @@ env::Task<Status> KraftLog::WaitUntilCaughtUp() {
   auto done = std::make_shared<Done>();
   {
     const env::LaneGuard in_lane = co_await lane_.Enter();
-    if (!failure_.ok()) co_return Refusal();
+    if (!failure_.ok()) co_return CheckWritable();
     if (stopped_) co_return MakeStatus(StatusCode::kCancelled, "the metadata log is stopped");
     catching_up_.push_back({std::nullopt, done});
     CheckCaughtUp();
@@ -211,35 +212,35 @@ void KraftLog::Announce(raft::KnownLeader known, bool is_local) {
   if (leader == last_leader_) return;
   last_leader_ = leader;
   leader_.Set(std::make_shared<const QuorumLeader>(leader));
-  leaders_to_tell_.push_back(std::move(leader));
-  if (std::exchange(telling_, true)) return;
-  env::Spawn(*options_.executor, TellListeners(member_.tasks().Take()));
+  pending_leader_changes_.push_back(std::move(leader));
+  if (std::exchange(notifying_, true)) return;
+  env::Spawn(*options_.executor, NotifyListeners(member_.tasks().Take()));
 }
 
-env::Task<void> KraftLog::TellListeners(Hold) {
+env::Task<void> KraftLog::NotifyListeners(Hold) {
   for (;;) {
     QuorumLeader leader;
     {
       const env::LaneGuard in_lane = co_await lane_.Enter();
-      if (leaders_to_tell_.empty()) {
-        telling_ = false;
-        if (told_ != nullptr) told_->Set(true);
+      if (pending_leader_changes_.empty()) {
+        notifying_ = false;
+        if (listeners_notified_ != nullptr) listeners_notified_->Set(true);
         co_return;
       }
-      leader = std::move(leaders_to_tell_.front());
-      leaders_to_tell_.pop_front();
+      leader = std::move(pending_leader_changes_.front());
+      pending_leader_changes_.pop_front();
     }
     for (QuorumListener* listener : listeners_) co_await listener->OnLeaderChange(leader);
   }
 }
 
-env::Task<void> KraftLog::WaitUntilTold() {
+env::Task<void> KraftLog::WaitUntilListenersNotified() {
   {
     const env::LaneGuard in_lane = co_await lane_.Enter();
-    if (!telling_) co_return;
-    told_ = std::make_shared<env::OneShot<bool>>();
+    if (!notifying_) co_return;
+    listeners_notified_ = std::make_shared<env::OneShot<bool>>();
   }
-  (void)co_await told_->WaitForever();
+  (void)co_await listeners_notified_->WaitForever();
 }
 
 // ---- Describing the quorum

@@ -42,7 +42,7 @@ env::Task<StatusOr<raft::OffsetAndEpoch>> KraftLog::TakeSnapshot() {
   ControlState control;
   {
     const env::LaneGuard in_lane = co_await lane_.Enter();
-    if (Status refusal = Refusal(); !refusal.ok()) co_return refusal;
+    if (Status refusal = CheckWritable(); !refusal.ok()) co_return refusal;
     if (taking_snapshot_) co_return MakeStatus(StatusCode::kUnavailable, "another snapshot is being written");
     image = cache_.Current();
     if (published_end_ <= Offset(0) || image->provenance.end_offset() < log().log_start_offset())
@@ -67,13 +67,13 @@ env::Task<StatusOr<raft::OffsetAndEpoch>> KraftLog::TakeSnapshot() {
   {
     const env::LaneGuard in_lane = co_await lane_.Enter();
     taking_snapshot_ = false;
-    TellDrained();
+    NotifyIfDrained();
     if (!snapshots.ok()) co_return snapshots.status();
-    member_.store().NoteSnapshot(id);
+    member_.store().AddSnapshot(id);
     const Status deleted =
         member_.store().DeleteOld(*snapshots, options_.config, member_.raft().high_watermark(), NowMs());
     if (!deleted.ok()) co_return deleted;
-    member_.control().ForgetBelow(log().log_start_offset());
+    member_.control().DiscardBefore(log().log_start_offset());
   }
   log::Info("metadata", "Wrote a metadata snapshot up to offset {}.", id.offset.value());
   co_return id;

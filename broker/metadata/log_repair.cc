@@ -68,9 +68,9 @@ Status LogRepair::CheckAndPrepare() {
     log::Error(kModule, "{}. Moving the metadata log to {} and fetching it again from the quorum.", damage,
                PathOf(kDamagedDirectory));
     DOHLE_RETURN_IF_ERROR(file_system.RemoveRecursively(PathOf(kDamagedDirectory)));
-    DOHLE_RETURN_IF_ERROR(file_system.WriteWhole(PathOf(kRepairFile), damage));
+    DOHLE_RETURN_IF_ERROR(file_system.WriteFileAtomically(PathOf(kRepairFile), damage));
   }
-  DOHLE_RETURN_IF_ERROR(SetFilesAside());
+  DOHLE_RETURN_IF_ERROR(MoveFilesToDamagedDirectory());
   checkpoint_ = {};
   in_progress_ = true;
   log::Warning(
@@ -87,7 +87,7 @@ Status LogRepair::CheckAndPrepare() {
 Status LogRepair::ReadCheckpoint() {
   const std::string path = PathOf(kCheckpointFile);
   if (!options_.file_system->Exists(path)) return OkStatus();
-  DOHLE_ASSIGN_OR_RETURN(const std::string text, options_.file_system->ReadWhole(path));
+  DOHLE_ASSIGN_OR_RETURN(const std::string text, options_.file_system->ReadFileToString(path));
   const StatusOr<raft::FlatJson> json = raft::FlatJson::Parse(text);
   if (!json.ok()) {
     log::Warning(kModule, "Ignoring {} because it is not valid JSON. It will be written again.", path);
@@ -131,7 +131,7 @@ bool LogRepair::CanFetchAgain() const {
   return static_voters - 1 > static_voters / 2;
 }
 
-Status LogRepair::SetFilesAside() {
+Status LogRepair::MoveFilesToDamagedDirectory() {
   env::FileSystem& file_system = *options_.file_system;
   const std::string damaged = PathOf(kDamagedDirectory);
   DOHLE_RETURN_IF_ERROR(file_system.CreateDirectories(damaged));
@@ -162,7 +162,7 @@ Status LogRepair::Record(const Checkpoint& checkpoint) {
       checkpoint.committed_offset <= checkpoint_.committed_offset) {
     return OkStatus();
   }
-  DOHLE_RETURN_IF_ERROR(options_.file_system->WriteWhole(
+  DOHLE_RETURN_IF_ERROR(options_.file_system->WriteFileAtomically(
       PathOf(kCheckpointFile),
       fmt::format(R"({{"committedOffset":{},"voters":{},"otherVoters":{}}})",
                   checkpoint.committed_offset.value(), checkpoint.voters, checkpoint.other_voters)));

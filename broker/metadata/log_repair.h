@@ -57,7 +57,7 @@ class LogRepair {
   // Returns a description of the first damage, or an empty string.
   StatusOr<std::string> FindDamage() const;
   bool CanFetchAgain() const;
-  Status SetFilesAside();
+  Status MoveFilesToDamagedDirectory();
 
   const MetadataLogOptions& options_;
   const std::string directory_;

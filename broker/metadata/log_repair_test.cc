@@ -20,11 +20,11 @@ env::FileSystem& FilesOf(testing::TestQuorum& quorum, size_t i) { return quorum.
 // Stops a member cleanly, flips a bit in the middle of the file at `path`, and returns the damaged content.
 std::string StopAndDamage(testing::TestQuorum& quorum, size_t i, const std::string& path) {
   EXPECT_EQ(quorum.Stop(i), OkStatus());
-  quorum.Crash(i, env::SimNode::Death::kProcess);
+  quorum.Crash(i, env::SimNode::CrashKind::kProcess);
   quorum.node(i).Restart();
-  std::string content = *FilesOf(quorum, i).ReadWhole(path);
+  std::string content = *FilesOf(quorum, i).ReadFileToString(path);
   content[content.size() / 2] ^= 1;
-  EXPECT_TRUE(FilesOf(quorum, i).WriteWhole(path, content).ok());
+  EXPECT_TRUE(FilesOf(quorum, i).WriteFileAtomically(path, content).ok());
   return content;
 }
 
@@ -37,10 +37,10 @@ TEST(LogRepairTest, ADamagedVoterVotesOnlyAfterItHasCaughtUp) {
     const size_t leader = *quorum.Leader();
     const size_t damaged = (leader + 1) % 3;
     // Only the leader and the damaged voter have the next records.
-    quorum.Crash((leader + 2) % 3, env::SimNode::Death::kProcess);
+    quorum.Crash((leader + 2) % 3, env::SimNode::CrashKind::kProcess);
     ASSERT_TRUE(quorum.RunUntilAcknowledged(100));
     StopAndDamage(quorum, damaged, kFirstSegment);
-    quorum.Crash(leader, env::SimNode::Death::kProcess);
+    quorum.Crash(leader, env::SimNode::CrashKind::kProcess);
     quorum.Start(damaged);
     quorum.Start((leader + 2) % 3);
     world.RunFor(absl::Seconds(10));
@@ -51,7 +51,7 @@ TEST(LogRepairTest, ADamagedVoterVotesOnlyAfterItHasCaughtUp) {
     ASSERT_TRUE(
         world.RunUntil([&] { return !FilesOf(quorum, damaged).Exists(kRepairMarker); }, absl::Seconds(10)));
     ASSERT_TRUE(quorum.RunUntilCaughtUp());
-    quorum.Crash(*quorum.Leader(), env::SimNode::Death::kProcess);
+    quorum.Crash(*quorum.Leader(), env::SimNode::CrashKind::kProcess);
     EXPECT_TRUE(quorum.RunUntilAcknowledged(10)) << "the repaired voter is needed for a majority";
   }
 }
@@ -86,7 +86,7 @@ TEST(LogRepairTest, TheOnlyCopyIsLeftAsItIs) {
   const Status status = LogRepair(options).CheckAndPrepare();
   EXPECT_TRUE(absl::IsDataLoss(status)) << status;
   EXPECT_NE(Message(status).find(kFirstSegment), std::string::npos) << status;
-  EXPECT_EQ(*FilesOf(quorum, 0).ReadWhole(kFirstSegment), content);
+  EXPECT_EQ(*FilesOf(quorum, 0).ReadFileToString(kFirstSegment), content);
 }
 
 }  // namespace

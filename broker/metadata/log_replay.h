@@ -40,7 +40,7 @@ class LogReplay {
 
   // Returns the changes that were applied since the previous call. No transaction may be open.
   MetadataUpdate Take();
-  void MarkEverything() { delta_.MarkEverything(); }
+  void MarkFullImage() { delta_.MarkFullImage(); }
 
  private:
   MetadataDelta delta_;

@@ -25,7 +25,7 @@ std::shared_ptr<const storage::LogConfig> LogConfigOf(const MetadataLogConfig& c
 
 }  // namespace
 
-bool MayPass(const Status& status) {
+bool IsTransientDiskError(const Status& status) {
   return absl::IsResourceExhausted(status) || absl::IsPermissionDenied(status);
 }
 
@@ -42,20 +42,20 @@ Status MetadataStore::Open(const MetadataLogConfig& config, int64_t now_ms) {
   open.config = LogConfigOf(config);
   open.now_ms = now_ms;
   DOHLE_ASSIGN_OR_RETURN(log_, storage::Log::Open(open));
-  DOHLE_RETURN_IF_ERROR(FitToSnapshot());
+  DOHLE_RETURN_IF_ERROR(AlignLogWithSnapshot());
   const std::string partition_metadata = env::JoinPath(directory_, kPartitionMetadata);
   if (file_system_.Exists(partition_metadata)) return OkStatus();
-  return file_system_.WriteWhole(partition_metadata,
-                                 fmt::format("version: 0\ntopic_id: {}", ToString(kMetadataTopicId)));
+  return file_system_.WriteFileAtomically(
+      partition_metadata, fmt::format("version: 0\ntopic_id: {}", ToString(kMetadataTopicId)));
 }
 
-Status MetadataStore::FitToSnapshot() {
+Status MetadataStore::AlignLogWithSnapshot() {
   const raft::OffsetAndEpoch latest = LatestSnapshot().value_or(raft::OffsetAndEpoch());
   const bool empty = log_->log_start_offset() == log_->log_end_offset();
   // The snapshot was fetched or copied, and the log is older or has diverged from it. The log must restart at
   // the end of the snapshot.
   if (log_->log_end_offset() < latest.offset || (!empty && log_->latest_epoch() < latest.epoch)) {
-    DOHLE_RETURN_IF_ERROR(RestartBehindSnapshot());
+    DOHLE_RETURN_IF_ERROR(ResetLogToLatestSnapshot());
   } else if (empty && !snapshots_.empty()) {
     DOHLE_RETURN_IF_ERROR(log_->AssignEpochStart(latest.epoch, latest.offset));
   }
@@ -140,7 +140,7 @@ bool MetadataStore::HasSnapshot(const raft::OffsetAndEpoch& id) const {
   return std::find(snapshots_.begin(), snapshots_.end(), id) != snapshots_.end();
 }
 
-void MetadataStore::NoteSnapshot(const raft::OffsetAndEpoch& id) {
+void MetadataStore::AddSnapshot(const raft::OffsetAndEpoch& id) {
   if (snapshots_.empty() || snapshots_.back() < id) snapshots_.push_back(id);
 }
 
@@ -148,12 +148,12 @@ std::string MetadataStore::SnapshotPath(const raft::OffsetAndEpoch& id) const {
   return env::JoinPath(directory_, SnapshotFileName(id));
 }
 
-Status MetadataStore::RestartBehindSnapshot() {
+Status MetadataStore::ResetLogToLatestSnapshot() {
   const raft::OffsetAndEpoch& latest = snapshots_.back();
   const Status restarted = log_->TruncateFullyAndStartAt(latest.offset);
   const bool is_there = log_->log_start_offset() == latest.offset && log_->log_end_offset() == latest.offset;
   // If there was no space for the new files, the next append creates them.
-  if (!restarted.ok() && !(is_there && MayPass(restarted))) return restarted;
+  if (!restarted.ok() && !(is_there && IsTransientDiskError(restarted))) return restarted;
   return log_->AssignEpochStart(latest.epoch, latest.offset);
 }
 
@@ -188,7 +188,7 @@ Status MetadataStore::DeleteOld(const std::vector<SnapshotFile>& snapshots, cons
 StatusOr<raft::ElectionState> MetadataStore::ReadElection() {
   const std::string path = env::JoinPath(directory_, kQuorumState);
   if (!file_system_.Exists(path)) return raft::ElectionState();
-  DOHLE_ASSIGN_OR_RETURN(const std::string content, file_system_.ReadWhole(path));
+  DOHLE_ASSIGN_OR_RETURN(const std::string content, file_system_.ReadFileToString(path));
   StatusOr<raft::ElectionState> state = raft::ParseQuorumState(content);
   if (state.ok()) return state;
   return MakeStatus(
@@ -199,8 +199,8 @@ StatusOr<raft::ElectionState> MetadataStore::ReadElection() {
 }
 
 Status MetadataStore::WriteElection(const raft::ElectionState& state, int16_t kraft_version) {
-  return file_system_.WriteWhole(env::JoinPath(directory_, kQuorumState),
-                                 raft::FormatQuorumState(state, kraft_version));
+  return file_system_.WriteFileAtomically(env::JoinPath(directory_, kQuorumState),
+                                          raft::FormatQuorumState(state, kraft_version));
 }
 
 }  // namespace dohle::metadata

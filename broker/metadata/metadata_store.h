@@ -24,7 +24,7 @@ struct MetadataLogConfig;
 
 // Returns whether `status` is a temporary disk error, which means that the disk is full or read-only. Such an
 // error leaves the stored data intact, and the operation may be retried.
-bool MayPass(const Status& status);
+bool IsTransientDiskError(const Status& status);
 
 class MetadataStore final : public raft::LogView {
  public:
@@ -63,10 +63,10 @@ class MetadataStore final : public raft::LogView {
   std::string SnapshotPath(const raft::OffsetAndEpoch& id) const;
   // Registers the snapshot `id`, whose file must already have its final name. Does nothing unless `id` is
   // newer than all known snapshots.
-  void NoteSnapshot(const raft::OffsetAndEpoch& id);
+  void AddSnapshot(const raft::OffsetAndEpoch& id);
   // Discards all records and restarts the log at the end of the newest snapshot. If the disk is full, a later
   // append creates the segment files. It must run on an I/O thread.
-  Status RestartBehindSnapshot();
+  Status ResetLogToLatestSnapshot();
   // Deletes the snapshots that exceed the retention limits in `config`, and the log segments before the
   // oldest remaining snapshot. The newest snapshot is always kept. `snapshots` must be sorted oldest first.
   // This method blocks on the disk.
@@ -78,7 +78,7 @@ class MetadataStore final : public raft::LogView {
   Status WriteElection(const raft::ElectionState& state, int16_t kraft_version);
 
  private:
-  Status FitToSnapshot();
+  Status AlignLogWithSnapshot();
 
   env::FileSystem& file_system_;
   const std::string directory_;

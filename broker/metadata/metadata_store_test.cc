@@ -18,10 +18,10 @@ TEST(MetadataStoreTest, IgnoresSnapshotsOlderThanFetchedSnapshot) {
   MetadataStore store(files, "/data/__cluster_metadata-0");
   ASSERT_TRUE(store.Open(MetadataLogConfig(), 0).ok());
   const raft::OffsetAndEpoch own{Offset(10), LeaderEpoch(3)}, fetched{Offset(30), LeaderEpoch(6)};
-  store.NoteSnapshot(own);
+  store.AddSnapshot(own);
   EXPECT_EQ(store.EarliestSnapshot(), own);
-  store.NoteSnapshot(fetched);
-  ASSERT_TRUE(store.RestartBehindSnapshot().ok());
+  store.AddSnapshot(fetched);
+  ASSERT_TRUE(store.ResetLogToLatestSnapshot().ok());
   EXPECT_EQ(store.StartOffset(), fetched.offset);
   EXPECT_EQ(store.EarliestSnapshot(), fetched);
   const raft::FetchPosition next = CheckFetchPosition(store, fetched.offset, fetched.epoch);

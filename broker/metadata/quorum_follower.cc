@@ -16,7 +16,7 @@ namespace dohle::metadata {
 namespace {
 
 constexpr std::string_view kModule = "metadata";
-constexpr int32_t kSnapshotPieceBytes = 1 << 20;    // controller.quorum.fetch.snapshot.max.bytes
+constexpr int32_t kSnapshotChunkBytes = 1 << 20;    // controller.quorum.fetch.snapshot.max.bytes
 constexpr int16_t kFirstVersionWithoutWaiting = 1;  // A version of AddRaftVoter (KIP-1186).
 // A snapshot is verified in memory. This size is enough for several million partitions.
 constexpr int64_t kMaxSnapshotBytes = int64_t{1} << 30;
@@ -53,7 +53,7 @@ env::Task<void> QuorumFollower::Run(env::RunningTasks::Hold) {
     {
       const env::LaneGuard in_lane = co_await member_.lane().Enter();
       if (ended()) co_return;
-      unflushed = Acknowledges() && member_.store().unflushed();
+      unflushed = MustSyncBeforeFetch() && member_.store().unflushed();
       if (!unflushed && member_.repair().in_progress()) co_await member_.FinishRepairIfCaughtUp();
       if (!unflushed) plan = MakePlan();
     }
@@ -66,7 +66,7 @@ env::Task<void> QuorumFollower::Run(env::RunningTasks::Hold) {
       co_await member_.fetch_bell().WaitFor(absl::Hours(1));
       continue;
     }
-    if (plan->change) co_await AskForChange(*plan);
+    if (plan->change) co_await RequestVoterChange(*plan);
     const bool at_once = co_await Fetch(*plan);
     if (!at_once) co_await member_.fetch_bell().WaitFor(backoff);
   }
@@ -75,7 +75,7 @@ env::Task<void> QuorumFollower::Run(env::RunningTasks::Hold) {
 // A controller that is an observer may become a voter, and its earlier fetch offsets then count towards
 // commits. A node that is only a broker can fetch lost records again, so it leaves the writeback to the
 // operating system, as Apache Kafka does.
-bool QuorumFollower::Acknowledges() const {
+bool QuorumFollower::MustSyncBeforeFetch() const {
   const bool may_vote = member_.options().is_controller || member_.raft().is_voter();
   return may_vote && !member_.raft().is_leader();
 }
@@ -93,7 +93,7 @@ std::optional<QuorumFollower::Plan> QuorumFollower::MakePlan() {
   plan.log_end = member_.store().End();
   plan.request = {member_.local(), plan.target.epoch, plan.log_end.offset, plan.log_end.epoch};
   plan.high_watermark = member_.raft().high_watermark();
-  if (!member_.repair().in_progress()) plan.change = member_.raft().TakeOwnChange(member_.NowMs());
+  if (!member_.repair().in_progress()) plan.change = member_.raft().TakeSelfVoterChange(member_.NowMs());
   return plan;
 }
 
@@ -114,7 +114,7 @@ std::optional<env::Endpoint> QuorumFollower::NextBootstrapServer(NodeId* id) {
   return std::nullopt;
 }
 
-bool QuorumFollower::Holds(const Plan& plan) {
+bool QuorumFollower::IsStillValid(const Plan& plan) {
   return !ended() && member_.raft().fetch_target() == plan.target && member_.store().End() == plan.log_end;
 }
 
@@ -147,8 +147,8 @@ env::Task<StatusOr<RawResponse>> QuorumFollower::CallRaw(const Plan& plan, AnyRe
   auto outcome = std::make_shared<Outcome>();
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
-    if (!Holds(plan)) co_return MakeStatus(StatusCode::kCancelled, "the leader has changed");
-    member_.set_fetch_under_way(wake);
+    if (!IsStillValid(plan)) co_return MakeStatus(StatusCode::kCancelled, "the leader has changed");
+    member_.set_fetch_in_progress(wake);
   }
   env::Spawn(*member_.options().executor, Exchange(member_.peers(), plan.endpoint, std::move(request),
                                                    versions, wake, outcome, member_.tasks().Take()));
@@ -168,18 +168,18 @@ env::Task<bool> QuorumFollower::Fetch(const Plan& plan) {
   auto answer = co_await Call<kafka::FetchResponse>(plan, std::move(request));
   if (absl::IsCancelled(answer.status())) co_return true;
   if (!answer.ok()) {
-    co_await TellFailure(plan, answer.status());
+    co_await ReportFailure(plan, answer.status());
     co_return false;
   }
-  co_return co_await TakeAnswer(plan, answer->message);
+  co_return co_await HandleFetchResponse(plan, answer->message);
 }
 
-env::Task<bool> QuorumFollower::TakeAnswer(const Plan& plan, const kafka::FetchResponse& message) {
+env::Task<bool> QuorumFollower::HandleFetchResponse(const Plan& plan, const kafka::FetchResponse& message) {
   std::optional<raft::FetchResponse> response = FromWire(message, member_.names());
   if (!response) {
     log::Warning(kModule, "The node at {} rejected a fetch of the metadata log with error code {}.",
                  env::ToString(plan.endpoint), message.error_code);
-    co_await TellFailure(
+    co_await ReportFailure(
         plan, MakeStatus(StatusCode::kInvalidArgument, "the response has error code {}", message.error_code));
     co_return false;
   }
@@ -188,18 +188,18 @@ env::Task<bool> QuorumFollower::TakeAnswer(const Plan& plan, const kafka::FetchR
   bool refused = false;
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
-    if (!Holds(plan)) co_return true;
-    member_.NoteCommittedInLane(*response);
+    if (!IsStillValid(plan)) co_return true;
+    member_.RecordCommittedInLane(*response);
     refused = response->error != raft::RaftError::kNone;
-    raft::Input input = raft::FetchAnswered{plan.from, *std::move(response)};
+    raft::Input input = raft::FetchResponseReceived{plan.from, *std::move(response)};
     const Status performed = co_await member_.Perform(member_.Step(input), &fetched);
-    appended = performed.ok() && !fetched.malformed;
+    appended = performed.ok() && !fetched.append_failed;
   }
   if (fetched.snapshot) co_return co_await FetchSnapshot(plan, *fetched.snapshot);
   co_return appended && !refused;
 }
 
-env::Task<void> QuorumFollower::TellFailure(const Plan& plan, Status status) {
+env::Task<void> QuorumFollower::ReportFailure(const Plan& plan, Status status) {
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
     if (ended()) co_return;
@@ -208,24 +208,25 @@ env::Task<void> QuorumFollower::TellFailure(const Plan& plan, Status status) {
   // A broken connection suggests that the peer's process has ended. A refused new connection confirms it, so
   // that an election can start without waiting for the fetch timeout.
   bool gone = absl::IsUnavailable(status);
-  if (absl::IsAborted(status)) gone = co_await member_.peers()->Refuses(plan.endpoint, Traffic::kFetch);
+  if (absl::IsAborted(status))
+    gone = co_await member_.peers()->RefusesConnections(plan.endpoint, Traffic::kFetch);
   if (!gone || plan.from == kNoNode) co_return;
   const env::LaneGuard in_lane = co_await member_.lane().Enter();
   if (ended()) co_return;
-  (void)co_await member_.Perform(member_.Step(raft::PeerGone{plan.from}));
+  (void)co_await member_.Perform(member_.Step(raft::PeerDied{plan.from}));
 }
 
 template <typename Response, typename Request>
-env::Task<std::optional<ErrorCode>> QuorumFollower::Ask(const Plan& plan, Request request,
-                                                        kafka::VersionRange versions) {
+env::Task<std::optional<ErrorCode>> QuorumFollower::SendRequest(const Plan& plan, Request request,
+                                                                kafka::VersionRange versions) {
   const auto answer = co_await Call<Response>(plan, std::move(request), versions);
   if (absl::IsUnimplemented(answer.status())) co_return ErrorCode::kUnsupportedVersion;
   if (!answer.ok()) co_return std::nullopt;
   co_return static_cast<ErrorCode>(answer->message.error_code);
 }
 
-env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
-  using Kind = raft::Raft::OwnChange::Kind;
+env::Task<void> QuorumFollower::RequestVoterChange(const Plan& plan) {
+  using Kind = raft::Raft::SelfVoterChange::Kind;
   const raft::Voter& voter = plan.change->voter;
   std::optional<ErrorCode> error;
   std::string_view what;
@@ -233,7 +234,8 @@ env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
     case Kind::kUpdate: {
       what = "update this voter's endpoints";
       kafka::UpdateRaftVoterRequest request = ToWire(voter, plan.target.epoch, member_.names());
-      error = co_await Ask<kafka::UpdateRaftVoterResponse>(plan, std::move(request), request.kVersions);
+      error =
+          co_await SendRequest<kafka::UpdateRaftVoterResponse>(plan, std::move(request), request.kVersions);
       break;
     }
     case Kind::kAdd: {
@@ -242,13 +244,14 @@ env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
       // The response must not wait for the commit, because the commit may depend on this node's next fetch.
       kafka::VersionRange versions = kafka::AddRaftVoterRequest::kVersions;
       versions.min = kFirstVersionWithoutWaiting;
-      error = co_await Ask<kafka::AddRaftVoterResponse>(plan, std::move(request), versions);
+      error = co_await SendRequest<kafka::AddRaftVoterResponse>(plan, std::move(request), versions);
       break;
     }
     case Kind::kRemove: {
       what = "remove the voter that has this node's id and an old directory id";
       kafka::RemoveRaftVoterRequest request = RemovalToWire(voter.key, member_.names());
-      error = co_await Ask<kafka::RemoveRaftVoterResponse>(plan, std::move(request), request.kVersions);
+      error =
+          co_await SendRequest<kafka::RemoveRaftVoterResponse>(plan, std::move(request), request.kVersions);
       break;
     }
   }
@@ -259,7 +262,7 @@ env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
   if (plan.change->kind == Kind::kUpdate &&
       (done || (is_static && *error == ErrorCode::kUnsupportedVersion))) {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
-    member_.raft().OwnUpdateTaken(plan.target.epoch);
+    member_.raft().OnSelfUpdateAccepted(plan.target.epoch);
   }
   if (is_static) co_return;
   if (done) {
@@ -275,7 +278,7 @@ env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
 env::Task<bool> QuorumFollower::FetchSnapshot(const Plan& plan, raft::OffsetAndEpoch id) {
   log::Info(kModule, "Fetching the metadata snapshot that ends at offset {}.", id.offset.value());
   Download download{id, member_.store().SnapshotPath(id) + ".part"};
-  Status status = co_await FetchPieces(plan, &download);
+  Status status = co_await FetchChunks(plan, &download);
   if (status.ok()) status = co_await Install(plan, &download);
   if (status.ok()) co_return true;
   env::FileSystem* file_system = member_.options().file_system;
@@ -292,81 +295,82 @@ env::Task<bool> QuorumFollower::FetchSnapshot(const Plan& plan, raft::OffsetAndE
     const int64_t pause_ms = member_.options().timeouts.fetch_timeout_ms / 4;
     co_await member_.fetch_bell().WaitFor(absl::Milliseconds(pause_ms));
   } else {
-    co_await TellFailure(plan, status);
+    co_await ReportFailure(plan, status);
   }
   co_return false;
 }
 
-env::Task<Status> QuorumFollower::FetchPieces(const Plan& plan, Download* download) {
+env::Task<Status> QuorumFollower::FetchChunks(const Plan& plan, Download* download) {
   while (!download->complete) {
     raft::FetchSnapshotRequest asked{member_.local(), plan.target.epoch, download->id};
     kafka::FetchSnapshotRequest request =
-        ToWire(asked, download->position, kSnapshotPieceBytes, member_.names());
+        ToWire(asked, download->position, kSnapshotChunkBytes, member_.names());
     auto answer = co_await Call<kafka::FetchSnapshotResponse>(plan, std::move(request));
     if (!answer.ok()) co_return answer.status();
-    StatusOr<std::string> piece = co_await TakePiece(plan, answer->message, download);
-    if (!piece.ok()) co_return piece.status();
+    StatusOr<std::string> chunk = co_await HandleChunk(plan, answer->message, download);
+    if (!chunk.ok()) co_return chunk.status();
     env::FileSystem* file_system = member_.options().file_system;
-    absl::AnyInvocable<Status()> write = [file_system, download, &piece]() -> Status {
+    absl::AnyInvocable<Status()> write = [file_system, download, &chunk]() -> Status {
       if (download->file == nullptr) {
         DOHLE_RETURN_IF_ERROR(file_system->Remove(download->path));
         DOHLE_ASSIGN_OR_RETURN(download->file, file_system->Open(download->path, env::OpenMode::kCreate));
       }
-      DOHLE_RETURN_IF_ERROR(download->file->WriteAt(download->position, *piece));
+      DOHLE_RETURN_IF_ERROR(download->file->WriteAt(download->position, *chunk));
       return download->complete ? download->file->Sync() : OkStatus();
     };
-    const Status written = co_await RunInTouch(plan, download->id, std::move(write));
+    const Status written = co_await RunWithKeepAlive(plan, download->id, std::move(write));
     if (!written.ok()) co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(written));
-    download->position += piece->size();
+    download->position += chunk->size();
   }
   co_return OkStatus();
 }
 
-env::Task<StatusOr<std::string>> QuorumFollower::TakePiece(const Plan& plan,
-                                                           const kafka::FetchSnapshotResponse& message,
-                                                           Download* download) {
+env::Task<StatusOr<std::string>> QuorumFollower::HandleChunk(const Plan& plan,
+                                                             const kafka::FetchSnapshotResponse& message,
+                                                             Download* download) {
   const std::optional<raft::FetchResponse> response = FromWire(message, member_.names());
   if (!response)
     co_return MakeStatus(StatusCode::kInvalidArgument, "the response has error code {}", message.error_code);
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
-    if (!Holds(plan)) co_return MakeStatus(StatusCode::kCancelled, "the leader has changed");
-    raft::Input input = raft::FetchSnapshotAnswered{plan.from, response->error, response->leader};
+    if (!IsStillValid(plan)) co_return MakeStatus(StatusCode::kCancelled, "the leader has changed");
+    raft::Input input = raft::FetchSnapshotResponseReceived{plan.from, response->error, response->leader};
     const Status performed = co_await member_.Perform(member_.Step(input));
     if (!performed.ok()) co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(performed));
   }
-  const auto& piece = message.topics[0].partitions[0];
+  const auto& chunk = message.topics[0].partitions[0];
   if (response->error != raft::RaftError::kNone)
-    co_return MakeStatus(StatusCode::kFailedPrecondition, "the response has error code {}", piece.error_code);
-  const std::string_view bytes = piece.unaligned_records.contiguous();
+    co_return MakeStatus(StatusCode::kFailedPrecondition, "the response has error code {}", chunk.error_code);
+  const std::string_view bytes = chunk.unaligned_records.contiguous();
   const uint64_t end = download->position + bytes.size();
-  const raft::OffsetAndEpoch id{Offset(piece.snapshot_id.end_offset), LeaderEpoch(piece.snapshot_id.epoch)};
-  if (piece.size > kMaxSnapshotBytes) {
+  const raft::OffsetAndEpoch id{Offset(chunk.snapshot_id.end_offset), LeaderEpoch(chunk.snapshot_id.epoch)};
+  if (chunk.size > kMaxSnapshotBytes) {
     co_return MakeStatus(StatusCode::kFailedPrecondition,
-                         "the snapshot has {} bytes, and the limit is {} bytes", piece.size,
+                         "the snapshot has {} bytes, and the limit is {} bytes", chunk.size,
                          kMaxSnapshotBytes);
   }
-  if (id != download->id || piece.position != static_cast<int64_t>(download->position) || bytes.empty() ||
-      piece.size < static_cast<int64_t>(end)) {
+  if (id != download->id || chunk.position != static_cast<int64_t>(download->position) || bytes.empty() ||
+      chunk.size < static_cast<int64_t>(end)) {
     co_return MakeStatus(StatusCode::kFailedPrecondition,
                          "the leader sent an unexpected chunk of {} bytes (snapshot size {}, position {})",
-                         bytes.size(), piece.size, piece.position);
+                         bytes.size(), chunk.size, chunk.position);
   }
-  download->complete = piece.size == static_cast<int64_t>(end);
+  download->complete = chunk.size == static_cast<int64_t>(end);
   co_return std::string(bytes);
 }
 
-env::Task<Status> QuorumFollower::RunInTouch(const Plan& plan, raft::OffsetAndEpoch snapshot,
-                                             absl::AnyInvocable<Status()> work) {
+env::Task<Status> QuorumFollower::RunWithKeepAlive(const Plan& plan, raft::OffsetAndEpoch snapshot,
+                                                   absl::AnyInvocable<Status()> work) {
   const auto done = std::make_shared<env::StopSignal>();
-  env::Spawn(*member_.options().executor, StayInTouch(plan, snapshot, done, member_.tasks().Take()));
+  env::Spawn(*member_.options().executor, KeepAliveLoop(plan, snapshot, done, member_.tasks().Take()));
   Status status = co_await env::RunBlocking<Status>(*member_.options().blocking_pool, std::move(work));
   done->Stop();
   co_return status;
 }
 
-env::Task<void> QuorumFollower::StayInTouch(Plan plan, raft::OffsetAndEpoch snapshot,
-                                            std::shared_ptr<env::StopSignal> done, env::RunningTasks::Hold) {
+env::Task<void> QuorumFollower::KeepAliveLoop(Plan plan, raft::OffsetAndEpoch snapshot,
+                                              std::shared_ptr<env::StopSignal> done,
+                                              env::RunningTasks::Hold) {
   const absl::Duration pause = absl::Milliseconds(member_.options().timeouts.fetch_timeout_ms / 4);
   while (!co_await done->SleepFor(pause)) {
     const raft::FetchSnapshotRequest asked{member_.local(), plan.target.epoch, snapshot};
@@ -379,8 +383,8 @@ env::Task<void> QuorumFollower::StayInTouch(Plan plan, raft::OffsetAndEpoch snap
     // This request only proves that the leader is alive. A deleted snapshot is noticed with the next chunk.
     const bool there = response->error != raft::RaftError::kSnapshotNotFound;
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
-    if (!Holds(plan)) co_return;
-    raft::Input input = raft::FetchSnapshotAnswered{
+    if (!IsStillValid(plan)) co_return;
+    raft::Input input = raft::FetchSnapshotResponseReceived{
         plan.from, there ? response->error : raft::RaftError::kNone, response->leader};
     (void)co_await member_.Perform(member_.Step(input));
   }
@@ -389,15 +393,15 @@ env::Task<void> QuorumFollower::StayInTouch(Plan plan, raft::OffsetAndEpoch snap
 env::Task<Status> QuorumFollower::Install(const Plan& plan, Download* download) {
   env::FileSystem* file_system = member_.options().file_system;
   LogReplay replay(std::make_shared<const MetadataImage>());
-  replay.MarkEverything();
+  replay.MarkFullImage();
   absl::AnyInvocable<Status()> read = [file_system, download, &replay] {
     return ReadSnapshot(*file_system, {download->id, download->path, download->position}, &replay);
   };
-  Status status = co_await RunInTouch(plan, download->id, std::move(read));
+  Status status = co_await RunWithKeepAlive(plan, download->id, std::move(read));
   if (!status.ok()) co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(status));
 
   const env::LaneGuard in_lane = co_await member_.lane().Enter();
-  if (!Holds(plan)) co_return MakeStatus(StatusCode::kCancelled, "the leader has changed");
+  if (!IsStillValid(plan)) co_return MakeStatus(StatusCode::kCancelled, "the leader has changed");
   MetadataStore& store = member_.store();
   absl::AnyInvocable<Status()> name = [file_system, download, &store]() -> Status {
     DOHLE_RETURN_IF_ERROR(file_system->MakeReadOnly(download->path));
@@ -405,11 +409,12 @@ env::Task<Status> QuorumFollower::Install(const Plan& plan, Download* download) 
   };
   status = co_await env::RunBlocking<Status>(*member_.options().blocking_pool, std::move(name));
   // The log is unchanged, so the snapshot can simply be fetched again.
-  if (MayPass(status)) co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(status));
+  if (IsTransientDiskError(status))
+    co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(status));
   absl::AnyInvocable<Status()> take = [file_system, download, &store]() -> Status {
     DOHLE_RETURN_IF_ERROR(file_system->SyncDirectory(store.directory()));
-    store.NoteSnapshot(download->id);
-    return store.RestartBehindSnapshot();
+    store.AddSnapshot(download->id);
+    return store.ResetLogToLatestSnapshot();
   };
   if (status.ok())
     status = co_await env::RunBlocking<Status>(*member_.options().blocking_pool, std::move(take));
@@ -417,7 +422,7 @@ env::Task<Status> QuorumFollower::Install(const Plan& plan, Download* download) 
     member_.Fail(status);
     co_return status;
   }
-  co_return co_await member_.RestartBehind(std::move(replay));
+  co_return co_await member_.OnSnapshotInstalled(std::move(replay));
 }
 
 }  // namespace dohle::metadata

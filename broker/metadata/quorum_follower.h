@@ -34,48 +34,48 @@ class QuorumFollower {
     Offset high_watermark;
     raft::OffsetAndEpoch log_end;
     // A voter change to request from the leader before the fetch.
-    std::optional<raft::Raft::OwnChange> change;
+    std::optional<raft::Raft::SelfVoterChange> change;
   };
   struct Download;
 
   bool ended() const { return member_.stopping() || member_.failed(); }
   // Returns whether this node's fetch offset can count towards a commit, so that its log must be synced
   // first.
-  bool Acknowledges() const;
+  bool MustSyncBeforeFetch() const;
   std::optional<Plan> MakePlan();
   std::optional<env::Endpoint> NextBootstrapServer(NodeId* id);
   // Returns whether `plan` is still valid: the member runs, and the fetch target and the log end are
   // unchanged.
-  bool Holds(const Plan& plan);
+  bool IsStillValid(const Plan& plan);
 
   env::Task<Status> Flush();
   // Sends one fetch and processes its response. Returns true if the next fetch may follow without a backoff.
   env::Task<bool> Fetch(const Plan& plan);
-  env::Task<bool> TakeAnswer(const Plan& plan, const kafka::FetchResponse& message);
-  env::Task<void> TellFailure(const Plan& plan, Status status);
+  env::Task<bool> HandleFetchResponse(const Plan& plan, const kafka::FetchResponse& message);
+  env::Task<void> ReportFailure(const Plan& plan, Status status);
   // Requests `plan.change` from the leader. If that fails, the Raft state machine requests the change again.
-  env::Task<void> AskForChange(const Plan& plan);
+  env::Task<void> RequestVoterChange(const Plan& plan);
   // Sends `request` and returns the error code of the response. Returns nullopt if there is no response or if
   // the plan is no longer valid.
   template <typename Response, typename Request>
-  env::Task<std::optional<kafka::ErrorCode>> Ask(const Plan& plan, Request request,
-                                                 kafka::VersionRange versions);
+  env::Task<std::optional<kafka::ErrorCode>> SendRequest(const Plan& plan, Request request,
+                                                         kafka::VersionRange versions);
   env::Task<bool> FetchSnapshot(const Plan& plan, raft::OffsetAndEpoch id);
-  env::Task<Status> FetchPieces(const Plan& plan, Download* download);
-  env::Task<StatusOr<std::string>> TakePiece(const Plan& plan, const kafka::FetchSnapshotResponse& message,
-                                             Download* download);
+  env::Task<Status> FetchChunks(const Plan& plan, Download* download);
+  env::Task<StatusOr<std::string>> HandleChunk(const Plan& plan, const kafka::FetchSnapshotResponse& message,
+                                               Download* download);
   env::Task<Status> Install(const Plan& plan, Download* download);
   // Runs `work` on an I/O thread, and sends small FetchSnapshot requests to the leader in the meantime.
   // Without them, a slow disk could let the fetch timeout expire, and the download would start again.
-  env::Task<Status> RunInTouch(const Plan& plan, raft::OffsetAndEpoch snapshot,
-                               absl::AnyInvocable<Status()> work);
-  env::Task<void> StayInTouch(Plan plan, raft::OffsetAndEpoch snapshot, std::shared_ptr<env::StopSignal> done,
-                              env::RunningTasks::Hold);
+  env::Task<Status> RunWithKeepAlive(const Plan& plan, raft::OffsetAndEpoch snapshot,
+                                     absl::AnyInvocable<Status()> work);
+  env::Task<void> KeepAliveLoop(Plan plan, raft::OffsetAndEpoch snapshot,
+                                std::shared_ptr<env::StopSignal> done, env::RunningTasks::Hold);
 
   // Sends `request` and waits for the response. Returns kCancelled if the plan becomes invalid in the
   // meantime.
   template <typename Response, typename Request>
-  env::Task<StatusOr<kafka::client::Answer<Response>>> Call(
+  env::Task<StatusOr<kafka::client::DecodedResponse<Response>>> Call(
       const Plan& plan, Request request, kafka::VersionRange versions = Request::kVersions) {
     return kafka::client::AwaitResponse<Response>(
         CallRaw(plan, kafka::client::AnyRequest(std::move(request)), versions));

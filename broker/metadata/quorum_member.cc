@@ -14,7 +14,7 @@ namespace {
 
 constexpr int16_t kFirstVersionWithPreVote = 2;
 constexpr int64_t kLongestTimerMs = 3'600'000;
-constexpr int64_t kNoRoomLogMs = 10'000;
+constexpr int64_t kDiskFullLogIntervalMs = 10'000;
 constexpr absl::Duration kHandOverTimeout = absl::Milliseconds(400);
 
 }  // namespace
@@ -54,18 +54,21 @@ raft::KnownLeader QuorumMember::LeaderInLane() const {
 
 std::optional<Offset> QuorumMember::CommittedInLane() const {
   if (!raft_->is_leader()) {
-    if (!told_ || told_->leader != raft_->leader_id() || told_->epoch != raft_->epoch()) return std::nullopt;
-    return told_->committed;
+    if (!reported_high_watermark_ || reported_high_watermark_->leader != raft_->leader_id() ||
+        reported_high_watermark_->epoch != raft_->epoch())
+      return std::nullopt;
+    return reported_high_watermark_->committed;
   }
   // A new leader does not know the high watermark until it has committed a record of its own epoch.
   if (raft_->high_watermark() <= raft_->epoch_start_offset()) return std::nullopt;
   return raft_->high_watermark();
 }
 
-void QuorumMember::NoteCommittedInLane(const raft::FetchResponse& response) {
+void QuorumMember::RecordCommittedInLane(const raft::FetchResponse& response) {
   if (response.error == raft::RaftError::kNone && response.high_watermark != kNoOffset)
-    told_ = Told{response.leader.id, response.leader.epoch, response.high_watermark,
-                 !response.diverging && !response.snapshot};
+    reported_high_watermark_ =
+        ReportedHighWatermark{response.leader.id, response.leader.epoch, response.high_watermark,
+                              !response.diverging && !response.snapshot};
 }
 
 Status QuorumMember::MakeRaft() {
@@ -149,7 +152,7 @@ env::Task<Status> QuorumMember::Perform(raft::Effects effects, Fetched* fetched)
       // A candidate has voted for itself, and it must store that vote before it asks for others.
       if (stored) stored = co_await StoreElection();
       if (stored) {
-        SpawnAsk(*vote);
+        SpawnRequest(*vote);
       } else {
         Append(Step(raft::RequestFailed{vote->to.id}), &effects);
       }
@@ -174,17 +177,17 @@ env::Task<bool> QuorumMember::StoreElection() {
     unstored_.reset();
     co_return true;
   }
-  if (MayPass(written)) {
-    TellNoRoom(written);  // The node can follow a leader without storing the state.
+  if (IsTransientDiskError(written)) {
+    LogDiskFull(written);  // The node can follow a leader without storing the state.
   } else {
     Fail(written);
   }
   co_return false;
 }
 
-void QuorumMember::TellNoRoom(const Status& status) {
-  if (NowMs() - no_room_told_ms_ < kNoRoomLogMs) return;
-  no_room_told_ms_ = NowMs();
+void QuorumMember::LogDiskFull(const Status& status) {
+  if (NowMs() - disk_full_logged_ms_ < kDiskFullLogIntervalMs) return;
+  disk_full_logged_ms_ = NowMs();
   log::Error(kModule, "The metadata log accepts no records until its disk is writable again: {}",
              Message(status));
 }
@@ -207,17 +210,17 @@ Status QuorumMember::PerformAtOnce(const raft::Effect& effect, Fetched* fetched,
     return BeginToLead(*change, more);
   } else if (const auto* voters = std::get_if<raft::AppendVoters>(&effect)) {
     const Status appended = AppendVotersBatch(*voters, more);
-    if (!MayPass(appended)) return appended;
-    TellNoRoom(appended);  // The voter change will time out.
+    if (!IsTransientDiskError(appended)) return appended;
+    LogDiskFull(appended);  // The voter change will time out.
   } else if (std::holds_alternative<raft::AdvanceHighWatermark>(effect)) {
     handler_.OnHighWatermark();
     WakeFetchers();
   } else if (const auto* vote = std::get_if<raft::SendVote>(&effect)) {
-    SpawnAsk(*vote);
+    SpawnRequest(*vote);
   } else if (const auto* begin = std::get_if<raft::SendBeginQuorumEpoch>(&effect)) {
-    SpawnAsk(*begin);
+    SpawnRequest(*begin);
   } else if (const auto* end = std::get_if<raft::SendEndQuorumEpoch>(&effect)) {
-    SpawnAsk(*end);
+    SpawnRequest(*end);
   } else if (std::holds_alternative<raft::AcceptRecords>(effect)) {
     if (fetched != nullptr) return AppendFetched(fetched, more);
   } else if (const auto* snapshot = std::get_if<raft::FetchSnapshot>(&effect)) {
@@ -233,7 +236,7 @@ void QuorumMember::AfterSteps() {
   raft::Raft::FetchTarget target = raft_->fetch_target();
   if (target != fetch_target_) {
     fetch_target_ = std::move(target);
-    if (fetch_under_way_ != nullptr) fetch_under_way_->Set(false);
+    if (fetch_in_progress_ != nullptr) fetch_in_progress_->Set(false);
     fetch_bell_.Ring();
   }
   handler_.OnStepped();
@@ -254,7 +257,7 @@ ControlState QuorumMember::WithStaticVoters(ControlState state) const {
 
 // ---- Waiting fetches
 
-QuorumMember::Wake QuorumMember::AwaitInLane(const Awaited& awaited) {
+QuorumMember::Wake QuorumMember::AwaitInLane(const AwaitedPosition& awaited) {
   auto wake = std::make_shared<env::OneShot<bool>>();
   std::erase_if(polls_, [](const Poll& poll) { return poll.wake->settled(); });
   polls_.push_back({awaited, wake});
@@ -266,7 +269,7 @@ void QuorumMember::WakeFetchers() {
   const bool answerable = raft_->is_leader() && !failed_ && !stopping_;
   std::erase_if(polls_, [&](const Poll& poll) {
     if (answerable && store_.end_offset() <= poll.awaited.log_end &&
-        !IsNews(raft_->high_watermark(), poll.awaited.high_watermark)) {
+        !MustReportHighWatermark(raft_->high_watermark(), poll.awaited.high_watermark)) {
       return false;
     }
     poll.wake->Set(true);
@@ -281,9 +284,9 @@ QuorumMember::VoterChange QuorumMember::AwaitVoterChangeInLane() {
 
 // ---- Timers
 
-void QuorumMember::StartTimers() { env::Spawn(*options_.executor, KeepTime(tasks_.Take())); }
+void QuorumMember::StartTimers() { env::Spawn(*options_.executor, TimerLoop(tasks_.Take())); }
 
-env::Task<void> QuorumMember::KeepTime(Hold) {
+env::Task<void> QuorumMember::TimerLoop(Hold) {
   for (;;) {
     int64_t wait_ms = 0;
     {
@@ -291,7 +294,7 @@ env::Task<void> QuorumMember::KeepTime(Hold) {
       if (stopping_ || failed_) co_return;
       if (raft_->deadline_ms() <= NowMs()) {
         timer_due_ms_ = INT64_MAX;
-        (void)co_await Perform(Step(raft::TimePassed{}));
+        (void)co_await Perform(Step(raft::TimerExpired{}));
       }
       (void)co_await StoreElection();
       timer_due_ms_ = raft_->deadline_ms();
@@ -306,16 +309,16 @@ env::Task<void> QuorumMember::KeepTime(Hold) {
 // ---- Requests
 
 template <typename Send>
-void QuorumMember::SpawnAsk(const Send& send) {
+void QuorumMember::SpawnRequest(const Send& send) {
   const raft::Voter* voter = raft_->voters().Find(send.to.id);
   if (voter == nullptr || peers_ == nullptr) return;
   std::optional<env::Endpoint> endpoint = EndpointOf(voter->endpoints);
   if (!endpoint) return;
-  if constexpr (std::is_same_v<Send, raft::SendEndQuorumEpoch>) ++end_epochs_under_way_;
-  env::Spawn(*options_.executor, Ask(send, *std::move(endpoint), tasks_.Take()));
+  if constexpr (std::is_same_v<Send, raft::SendEndQuorumEpoch>) ++end_epochs_in_flight_;
+  env::Spawn(*options_.executor, SendRequest(send, *std::move(endpoint), tasks_.Take()));
 }
 
-env::Task<void> QuorumMember::Ask(raft::SendVote send, env::Endpoint to, Hold) {
+env::Task<void> QuorumMember::SendRequest(raft::SendVote send, env::Endpoint to, Hold) {
   kafka::VoteRequest request = ToWire(send.request, names_);
   kafka::VersionRange versions = kafka::VoteRequest::kVersions;
   if (send.request.pre_vote) versions.min = kFirstVersionWithPreVote;
@@ -326,40 +329,40 @@ env::Task<void> QuorumMember::Ask(raft::SendVote send, env::Endpoint to, Hold) {
   if (send.request.pre_vote && absl::IsUnimplemented(answer.status()))
     response = raft::VoteResponse{raft::RaftError::kUnsupportedVersion, {}, false};
   std::optional<raft::Input> input;
-  if (response) input = raft::VoteAnswered{send.to, send.request, *std::move(response)};
-  co_await Answered(send.to.id, std::move(input), answer.status());
+  if (response) input = raft::VoteResponseReceived{send.to, send.request, *std::move(response)};
+  co_await OnResponse(send.to.id, std::move(input), answer.status());
 }
 
-env::Task<void> QuorumMember::Ask(raft::SendBeginQuorumEpoch send, env::Endpoint to, Hold) {
+env::Task<void> QuorumMember::SendRequest(raft::SendBeginQuorumEpoch send, env::Endpoint to, Hold) {
   kafka::BeginQuorumEpochRequest request = ToWire(send.request, names_);
   const auto answer = co_await peers_->Call<kafka::BeginQuorumEpochResponse>(
       std::move(to), Traffic::kElection, std::move(request));
   std::optional<raft::QuorumEpochResponse> response;
   if (answer.ok()) response = EpochFromWire(answer->message, names_);
   std::optional<raft::Input> input;
-  if (response) input = raft::BeginQuorumEpochAnswered{send.to, *std::move(response)};
-  co_await Answered(send.to.id, std::move(input), answer.status());
+  if (response) input = raft::BeginQuorumEpochResponseReceived{send.to, *std::move(response)};
+  co_await OnResponse(send.to.id, std::move(input), answer.status());
 }
 
-env::Task<void> QuorumMember::Ask(raft::SendEndQuorumEpoch send, env::Endpoint to, Hold) {
+env::Task<void> QuorumMember::SendRequest(raft::SendEndQuorumEpoch send, env::Endpoint to, Hold) {
   kafka::EndQuorumEpochRequest request = ToWire(send.request, names_);
   const auto answer = co_await peers_->Call<kafka::EndQuorumEpochResponse>(std::move(to), Traffic::kElection,
                                                                            std::move(request));
   std::optional<raft::QuorumEpochResponse> response;
   if (answer.ok()) response = EpochFromWire(answer->message, names_);
   std::optional<raft::Input> input;
-  if (response) input = raft::EndQuorumEpochAnswered{send.to, *std::move(response)};
-  co_await Answered(send.to.id, std::move(input), answer.status());
+  if (response) input = raft::EndQuorumEpochResponseReceived{send.to, *std::move(response)};
+  co_await OnResponse(send.to.id, std::move(input), answer.status());
   const env::LaneGuard in_lane = co_await lane_.Enter();
-  if (--end_epochs_under_way_ == 0 && end_epochs_answered_ != nullptr) end_epochs_answered_->Set(true);
+  if (--end_epochs_in_flight_ == 0 && end_epochs_done_ != nullptr) end_epochs_done_->Set(true);
 }
 
-env::Task<void> QuorumMember::Answered(NodeId from, std::optional<raft::Input> input, Status status) {
+env::Task<void> QuorumMember::OnResponse(NodeId from, std::optional<raft::Input> input, Status status) {
   const env::LaneGuard in_lane = co_await lane_.Enter();
   if (stopping_ || failed_) co_return;
   raft::Effects effects = Step(input ? *std::move(input) : raft::Input(raft::RequestFailed{from}));
   // kUnavailable means that nothing listens at the peer's address.
-  if (absl::IsUnavailable(status)) Append(Step(raft::PeerGone{from}), &effects);
+  if (absl::IsUnavailable(status)) Append(Step(raft::PeerDied{from}), &effects);
   (void)co_await Perform(std::move(effects));
 }
 
@@ -371,8 +374,7 @@ env::Task<void> QuorumMember::Stop() {
     const env::LaneGuard in_lane = co_await lane_.Enter();
     if (raft_->is_leader() && raft_->voters().voters.size() > 1 && !failed_) {
       (void)co_await Perform(Step(raft::Resign{}));
-      if (end_epochs_under_way_ > 0)
-        handed_over = end_epochs_answered_ = std::make_shared<env::OneShot<bool>>();
+      if (end_epochs_in_flight_ > 0) handed_over = end_epochs_done_ = std::make_shared<env::OneShot<bool>>();
     }
   }
   if (handed_over != nullptr) (void)co_await handed_over->WaitFor(kHandOverTimeout);
@@ -380,7 +382,7 @@ env::Task<void> QuorumMember::Stop() {
     const env::LaneGuard in_lane = co_await lane_.Enter();
     stopping_ = true;
     WakeFetchers();
-    if (fetch_under_way_ != nullptr) fetch_under_way_->Set(false);
+    if (fetch_in_progress_ != nullptr) fetch_in_progress_->Set(false);
     if (voter_change_ != nullptr)
       std::exchange(voter_change_, nullptr)->Set(raft::RaftError::kBrokerNotAvailable);
   }

@@ -53,7 +53,7 @@ class QuorumHandler {
 struct Fetched {
   std::string_view records;
   std::optional<raft::OffsetAndEpoch> snapshot;  // Output: a snapshot that must be fetched first.
-  bool malformed = false;  // Output: true if the log could not be appended to or truncated.
+  bool append_failed = false;  // Output: true if the log could not be appended to or truncated.
 };
 
 class QuorumMember {
@@ -83,7 +83,7 @@ class QuorumMember {
   // of the local log.
   std::optional<Offset> CommittedInLane() const;
   // Remembers the leader's high watermark. Call it before `response` is passed to the state machine.
-  void NoteCommittedInLane(const raft::FetchResponse& response);
+  void RecordCommittedInLane(const raft::FetchResponse& response);
 
   // Creates the state machine. The store must be open, and control() must reflect the contents of the log.
   Status MakeRaft();
@@ -102,14 +102,14 @@ class QuorumMember {
   // effects to `effects`, and returns the number of bytes appended. `idle` is true for a batch that contains
   // only a NoOp record.
   StatusOr<uint64_t> AppendAsLeader(std::string batch, raft::Effects* effects, bool idle = false);
-  // Returns whether a fetcher that knows the high watermark `told` must be informed of `high_watermark`
+  // Returns whether a fetcher that knows the high watermark `reported` must be informed of `high_watermark`
   // immediately (KIP-1166). If only NoOp batches were committed, the next response reports them.
-  bool IsNews(Offset high_watermark, Offset told) const {
-    return std::min(high_watermark, idle_from_) > told;
+  bool MustReportHighWatermark(Offset high_watermark, Offset reported) const {
+    return std::min(high_watermark, idle_from_) > reported;
   }
   // Resets the control state and the state machine after the log has been restarted at the end of a snapshot.
   // `replay` holds the snapshot's state.
-  env::Task<Status> RestartBehind(LogReplay replay);
+  env::Task<Status> OnSnapshotInstalled(LogReplay replay);
   // Lets this node take part in elections again if a repair has restored all committed records. The log of a
   // controller must be synced.
   env::Task<void> FinishRepairIfCaughtUp();
@@ -125,20 +125,20 @@ class QuorumMember {
   // Marks the member as permanently failed and notifies the handler.
   void Fail(const Status& status);
   // Logs that a write failed because the disk is full or read-only. The message is rate-limited.
-  void TellNoRoom(const Status& status);
+  void LogDiskFull(const Status& status);
   // Wakes the waiting fetches that can now be answered.
   void WakeFetchers();
 
   // ---- Long polling and lifecycle
   //
   // The state that a waiting fetch already knows. The fetch is woken when either offset is exceeded.
-  struct Awaited {
+  struct AwaitedPosition {
     Offset log_end;
     Offset high_watermark;
   };
   using Wake = std::shared_ptr<env::OneShot<bool>>;
   // Registers a waiting fetch. The caller waits on the result after it has left the lane.
-  Wake AwaitInLane(const Awaited& awaited);
+  Wake AwaitInLane(const AwaitedPosition& awaited);
 
   // Starts the task that delivers timeouts to the state machine until Stop() is called.
   void StartTimers();
@@ -150,7 +150,7 @@ class QuorumMember {
   env::Doorbell& fetch_bell() { return fetch_bell_; }
   // Registers the fetch that is in progress. `fetch` is set to false if the fetch target changes or the
   // member stops.
-  void set_fetch_under_way(Wake fetch) { fetch_under_way_ = std::move(fetch); }
+  void set_fetch_in_progress(Wake fetch) { fetch_in_progress_ = std::move(fetch); }
 
   // ---- Voter changes
   using VoterChange = std::shared_ptr<env::OneShot<raft::RaftError>>;
@@ -161,11 +161,11 @@ class QuorumMember {
   static constexpr std::string_view kModule = "metadata";
 
   struct Poll {
-    Awaited awaited;
+    AwaitedPosition awaited;
     Wake wake;
   };
   // The high watermark that a leader last reported. It is only valid for that leader and epoch.
-  struct Told {
+  struct ReportedHighWatermark {
     NodeId leader;
     LeaderEpoch epoch;
     Offset committed;
@@ -183,20 +183,20 @@ class QuorumMember {
   raft::VotersChanged VotersSince(Offset offset) const;
   Status AppendFetched(Fetched* fetched, raft::Effects* more);
   env::Task<Status> Truncate(Offset offset, Fetched* fetched, raft::Effects* more);
-  Status NoteControlRecords(const kafka::RecordBatchView& batch, raft::Effects* more);
+  Status TrackControlRecords(const kafka::RecordBatchView& batch, raft::Effects* more);
   void AfterSteps();
 
   using Hold = env::RunningTasks::Hold;
-  env::Task<void> KeepTime(Hold);
-  env::Task<void> Ask(raft::SendVote send, env::Endpoint to, Hold);
-  env::Task<void> Ask(raft::SendBeginQuorumEpoch send, env::Endpoint to, Hold);
-  env::Task<void> Ask(raft::SendEndQuorumEpoch send, env::Endpoint to, Hold);
+  env::Task<void> TimerLoop(Hold);
+  env::Task<void> SendRequest(raft::SendVote send, env::Endpoint to, Hold);
+  env::Task<void> SendRequest(raft::SendBeginQuorumEpoch send, env::Endpoint to, Hold);
+  env::Task<void> SendRequest(raft::SendEndQuorumEpoch send, env::Endpoint to, Hold);
   env::Task<void> CloseConnections(Hold);
   // Passes the response of a peer to the state machine. If `input` is empty, the request failed with
   // `status`.
-  env::Task<void> Answered(NodeId from, std::optional<raft::Input> input, Status status);
+  env::Task<void> OnResponse(NodeId from, std::optional<raft::Input> input, Status status);
   template <typename Send>
-  void SpawnAsk(const Send& send);
+  void SpawnRequest(const Send& send);
 
   const MetadataLogOptions& options_;
   QuorumHandler& handler_;
@@ -211,19 +211,19 @@ class QuorumMember {
   ControlHistory control_;
   std::optional<raft::Raft> raft_;
   std::optional<raft::ElectionState> unstored_;  // The newest election state, if it is not on disk yet.
-  int64_t no_room_told_ms_ = INT64_MIN / 2;
+  int64_t disk_full_logged_ms_ = INT64_MIN / 2;
   bool failed_ = false;
   bool stopping_ = false;
   bool leading_ = false;
-  std::optional<Told> told_;
+  std::optional<ReportedHighWatermark> reported_high_watermark_;
   std::vector<Poll> polls_;
   // On the leader, the offset from which the log contains only NoOp batches.
   Offset idle_from_{INT64_MAX};
   raft::Raft::FetchTarget fetch_target_;
-  Wake fetch_under_way_;
+  Wake fetch_in_progress_;
   int64_t timer_due_ms_ = INT64_MAX;
-  int end_epochs_under_way_ = 0;
-  Wake end_epochs_answered_;
+  int end_epochs_in_flight_ = 0;
+  Wake end_epochs_done_;
   VoterChange voter_change_;
 
   env::Doorbell timer_bell_;

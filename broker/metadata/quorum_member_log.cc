@@ -38,9 +38,9 @@ Status QuorumMember::BeginToLead(const raft::AppendLeaderChange& change, raft::E
     log::Info(kModule, "This node has become the leader of the metadata quorum in epoch {} at offset {}.",
               change.epoch.value(), begin.value());
   }
-  if (!MayPass(status)) return status;
+  if (!IsTransientDiskError(status)) return status;
   // Another voter may have disk space. Otherwise, this node is elected again and retries.
-  TellNoRoom(status);
+  LogDiskFull(status);
   Append(Step(raft::StepDown{}), more);
   Append(Step(VotersSince(control_.latest_offset())), more);
   return OkStatus();
@@ -101,11 +101,11 @@ Status QuorumMember::AppendFetched(Fetched* fetched, raft::Effects* more) {
   if (status.ok()) status = store_.log().MaybeRoll(now_ms);
   if (status.ok()) status = store_.log().AppendReplicated(*records, now_ms).status();
   if (!status.ok()) {
-    fetched->malformed = true;
+    fetched->append_failed = true;
     // Neither invalid data from the leader nor a full disk means that the local disk has failed.
     if (env::IsDeviceFailure(status)) return status;
-    if (MayPass(status)) {
-      TellNoRoom(status);
+    if (IsTransientDiskError(status)) {
+      LogDiskFull(status);
     } else {
       log::Warning(kModule, "Cannot append the metadata records that the leader sent for offset {}: {}",
                    before.value(), Message(status));
@@ -114,13 +114,13 @@ Status QuorumMember::AppendFetched(Fetched* fetched, raft::Effects* more) {
   }
   kafka::BatchCursor batches(*records);
   while (const std::optional<kafka::RecordBatchView> batch = batches.Next()) {
-    if (batch->is_control()) DOHLE_RETURN_IF_ERROR(NoteControlRecords(*batch, more));
+    if (batch->is_control()) DOHLE_RETURN_IF_ERROR(TrackControlRecords(*batch, more));
   }
   Append(Step(raft::Appended{store_.End()}), more);
   return OkStatus();
 }
 
-Status QuorumMember::NoteControlRecords(const kafka::RecordBatchView& batch, raft::Effects* more) {
+Status QuorumMember::TrackControlRecords(const kafka::RecordBatchView& batch, raft::Effects* more) {
   ControlState state = control_.Latest();
   DOHLE_ASSIGN_OR_RETURN(const bool changed, ApplyControlBatch(batch, &state));
   if (!changed) return OkStatus();
@@ -133,10 +133,10 @@ env::Task<Status> QuorumMember::Truncate(Offset offset, Fetched* fetched, raft::
   const Offset before = store_.end_offset();
   absl::AnyInvocable<Status()> cut = [this, offset] { return store_.log().TruncateTo(offset); };
   Status status = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(cut));
-  if (MayPass(status)) {
+  if (IsTransientDiskError(status)) {
     // The next fetch response will request the same truncation again.
-    TellNoRoom(status);
-    if (fetched != nullptr) fetched->malformed = true;
+    LogDiskFull(status);
+    if (fetched != nullptr) fetched->append_failed = true;
     co_return OkStatus();
   }
   if (!status.ok()) co_return status;
@@ -147,7 +147,7 @@ env::Task<Status> QuorumMember::Truncate(Offset offset, Fetched* fetched, raft::
   co_return status;
 }
 
-env::Task<Status> QuorumMember::RestartBehind(LogReplay replay) {
+env::Task<Status> QuorumMember::OnSnapshotInstalled(LogReplay replay) {
   control_.Reset(WithStaticVoters(replay.control()));
   handler_.OnSnapshotFetched(std::move(replay));
   raft::Effects effects = Step(raft::Truncated{store_.End()});
@@ -158,13 +158,15 @@ env::Task<Status> QuorumMember::RestartBehind(LogReplay replay) {
 env::Task<void> QuorumMember::FinishRepairIfCaughtUp() {
   // Once the leader has accepted a fetch position, it no longer counts what this node acknowledged earlier.
   const std::optional<Offset> committed = CommittedInLane();
-  if (!committed || !told_ || !told_->position_accepted || raft_->high_watermark() < *committed) co_return;
+  if (!committed || !reported_high_watermark_ || !reported_high_watermark_->position_accepted ||
+      raft_->high_watermark() < *committed)
+    co_return;
   absl::AnyInvocable<Status()> finish = [this] { return repair_.Finish(); };
   const Status finished = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(finish));
   if (finished.ok()) {
     (void)co_await Perform(Step(VotersSince(control_.latest_offset())));
-  } else if (MayPass(finished)) {
-    TellNoRoom(finished);
+  } else if (IsTransientDiskError(finished)) {
+    LogDiskFull(finished);
   } else {
     Fail(finished);
   }

@@ -20,7 +20,7 @@ Message Sent(const Message& message, int16_t version) {
   kafka::Encode(message, version, writer);
   kept.push_back(writer.Finish().bytes);
   Message out;
-  EXPECT_TRUE(kafka::DecodeWhole(kept.back(), version, &out).ok());
+  EXPECT_TRUE(kafka::DecodeFromBytes(kept.back(), version, &out).ok());
   return out;
 }
 

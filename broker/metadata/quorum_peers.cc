@@ -40,14 +40,15 @@ env::Task<StatusOr<kafka::client::RawResponse>> QuorumPeers::CallRaw(env::Endpoi
 }
 
 StatusOr<int16_t> QuorumPeers::Choose(const Link& link, kafka::ApiKey key, kafka::VersionRange wanted) {
-  const auto spoken = link.versions.find(static_cast<int16_t>(key));
-  const kafka::VersionRange theirs = spoken == link.versions.end() ? kafka::VersionRange() : spoken->second;
-  const int16_t best = std::min(wanted.max, theirs.max);
-  if (best >= std::max(wanted.min, theirs.min)) return best;
+  const auto advertised = link.versions.find(static_cast<int16_t>(key));
+  const kafka::VersionRange peer_versions =
+      advertised == link.versions.end() ? kafka::VersionRange() : advertised->second;
+  const int16_t best = std::min(wanted.max, peer_versions.max);
+  if (best >= std::max(wanted.min, peer_versions.min)) return best;
   return MakeStatus(
       StatusCode::kUnimplemented,
-      "the peer supports versions {}-{} of API {}, but this node needs one of the versions {}-{}", theirs.min,
-      theirs.max, static_cast<int>(key), wanted.min, wanted.max);
+      "the peer supports versions {}-{} of API {}, but this node needs one of the versions {}-{}",
+      peer_versions.min, peer_versions.max, static_cast<int>(key), wanted.min, wanted.max);
 }
 
 env::Task<QuorumPeers::Opened> QuorumPeers::Dial(env::Endpoint to) {
@@ -110,7 +111,7 @@ env::Task<StatusOr<kafka::VersionRange>> QuorumPeers::SupportedFeature(env::Endp
   co_return found == (*link)->features.end() ? kafka::VersionRange{0, 0} : found->second;
 }
 
-env::Task<bool> QuorumPeers::Refuses(env::Endpoint endpoint, Traffic traffic) {
+env::Task<bool> QuorumPeers::RefusesConnections(env::Endpoint endpoint, Traffic traffic) {
   links_.erase({env::ToString(endpoint), traffic});
   const StatusOr<LinkPtr> link = co_await Connect(std::move(endpoint), traffic);
   co_return !closed_ && absl::IsUnavailable(link.status());

@@ -31,7 +31,7 @@ class QuorumPeers {
   // kUnavailable if the peer cannot be reached, kAborted if the connection broke, kDeadlineExceeded after the
   // request timeout, and kUnimplemented if the peer supports none of `versions`.
   template <typename Response, typename Request>
-  env::Task<StatusOr<kafka::client::Answer<Response>>> Call(
+  env::Task<StatusOr<kafka::client::DecodedResponse<Response>>> Call(
       env::Endpoint to, Traffic traffic, Request request, kafka::VersionRange versions = Request::kVersions) {
     return kafka::client::AwaitResponse<Response>(
         CallRaw(std::move(to), traffic, kafka::client::AnyRequest(std::move(request)), versions));
@@ -44,7 +44,7 @@ class QuorumPeers {
   // does not list the feature. The leader uses this to check a new voter.
   env::Task<StatusOr<kafka::VersionRange>> SupportedFeature(env::Endpoint of, std::string feature);
   // Drops the existing connection and connects again. Returns true if nothing listens at `endpoint`.
-  env::Task<bool> Refuses(env::Endpoint endpoint, Traffic traffic);
+  env::Task<bool> RefusesConnections(env::Endpoint endpoint, Traffic traffic);
 
   // Closes all connections. The calls in progress and all later calls fail.
   void Close();

@@ -44,7 +44,7 @@ env::Task<kafka::VoteResponse> QuorumServer::Vote(const kafka::VoteRequest& requ
   const env::LaneGuard in_lane = co_await member_.lane().Enter();
   // A node that is repairing its log cannot judge whether the candidate has all committed records.
   if (ended() || member_.repair().in_progress()) co_return Refused<Response>(ErrorCode::kBrokerNotAvailable);
-  raft::Answered<raft::VoteResponse> answered = member_.raft().Vote(*asked, member_.NowMs());
+  raft::ResponseWithEffects<raft::VoteResponse> answered = member_.raft().Vote(*asked, member_.NowMs());
   const Status performed = co_await member_.Perform(std::move(answered.effects));
   if (!performed.ok()) co_return Refused<Response>(ErrorCode::kUnknownServerError);
   if (answered.response.granted && !asked->pre_vote) {
@@ -115,7 +115,7 @@ env::Task<QuorumServer::FetchOutcome> QuorumServer::TryFetch(const kafka::FetchR
     outcome.decision.error = RaftError::kBrokerNotAvailable;
     co_return outcome;
   }
-  raft::Answered<raft::FetchDecision> answered = member_.raft().Fetch(asked, member_.NowMs());
+  raft::ResponseWithEffects<raft::FetchDecision> answered = member_.raft().Fetch(asked, member_.NowMs());
   outcome.decision = std::move(answered.response);
   raft::FetchDecision& decision = outcome.decision;
   const Status performed = co_await member_.Perform(std::move(answered.effects));
@@ -148,9 +148,9 @@ env::Task<QuorumServer::FetchOutcome> QuorumServer::TryFetch(const kafka::FetchR
     }
     co_return outcome;
   }
-  const Offset told(partition.high_watermark);
-  if (may_wait && !member_.IsNews(decision.high_watermark, told))
-    outcome.wake = member_.AwaitInLane({asked.fetch_offset, told});
+  const Offset reported(partition.high_watermark);
+  if (may_wait && !member_.MustReportHighWatermark(decision.high_watermark, reported))
+    outcome.wake = member_.AwaitInLane({asked.fetch_offset, reported});
   co_return outcome;
 }
 
@@ -169,7 +169,7 @@ env::Task<kafka::FetchSnapshotResponse> QuorumServer::FetchSnapshot(
   if (known && request.topics[0].partitions[0].partition == 0) {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
     if (ended()) co_return Refused<Response>(ErrorCode::kBrokerNotAvailable);
-    decision = member_.raft().FetchSnapshotAllowed(*asked, member_.NowMs());
+    decision = member_.raft().ValidateFetchSnapshot(*asked, member_.NowMs());
     // The initial snapshot that `storage format` writes is local to each member and is never served.
     const bool there =
         member_.store().HasSnapshot(asked->snapshot) && asked->snapshot != raft::OffsetAndEpoch();
@@ -183,10 +183,10 @@ env::Task<kafka::FetchSnapshotResponse> QuorumServer::FetchSnapshot(
 
   uint64_t size = 0;
   const int64_t position = request.topics[0].partitions[0].position;
-  StatusOr<std::string> piece =
-      co_await ReadPiece(std::move(path), position, std::clamp(request.max_bytes, 1, kMaxFetchBytes), &size);
-  if (!piece.ok()) {
-    partition.error_code = Code(absl::IsOutOfRange(piece.status()) ? ErrorCode::kPositionOutOfRange
+  StatusOr<std::string> chunk =
+      co_await ReadChunk(std::move(path), position, std::clamp(request.max_bytes, 1, kMaxFetchBytes), &size);
+  if (!chunk.ok()) {
+    partition.error_code = Code(absl::IsOutOfRange(chunk.status()) ? ErrorCode::kPositionOutOfRange
                                                                    : ErrorCode::kSnapshotNotFound);
     co_return response;
   }
@@ -194,11 +194,11 @@ env::Task<kafka::FetchSnapshotResponse> QuorumServer::FetchSnapshot(
   partition.snapshot_id.epoch = asked->snapshot.epoch.value();
   partition.size = static_cast<int64_t>(size);
   partition.position = position;
-  partition.unaligned_records = kafka::Records(*std::move(piece));
+  partition.unaligned_records = kafka::Records(*std::move(chunk));
   co_return response;
 }
 
-env::Task<StatusOr<std::string>> QuorumServer::ReadPiece(std::string path, int64_t position,
+env::Task<StatusOr<std::string>> QuorumServer::ReadChunk(std::string path, int64_t position,
                                                          int32_t max_bytes, uint64_t* size) {
   env::FileSystem* file_system = member_.options().file_system;
   absl::AnyInvocable<StatusOr<std::string>()> read = [&]() -> StatusOr<std::string> {

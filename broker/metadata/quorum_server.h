@@ -40,7 +40,7 @@ class QuorumServer final : public QuorumApi {
     std::string records;
     QuorumMember::Wake wake;  // Set if there is nothing to return yet and the fetch should wait.
   };
-  struct Verdict {
+  struct CheckResult {
     raft::RaftError error = raft::RaftError::kNone;
     std::string message;
   };
@@ -49,12 +49,13 @@ class QuorumServer final : public QuorumApi {
   bool IsOurCluster(const std::optional<kafka::Text>& cluster_id) const;
   env::Task<FetchOutcome> TryFetch(const kafka::FetchRequest& request, raft::FetchRequest asked,
                                    bool may_wait);
-  env::Task<StatusOr<std::string>> ReadPiece(std::string path, int64_t position, int32_t max_bytes,
+  env::Task<StatusOr<std::string>> ReadChunk(std::string path, int64_t position, int32_t max_bytes,
                                              uint64_t* size);
   // Checks that `voter` is not a voter yet, is reachable, and supports the current kraft.version.
-  env::Task<Verdict> CheckNewVoter(const raft::Voter& voter);
+  env::Task<CheckResult> CheckNewVoter(const raft::Voter& voter);
   // Starts a voter change. If `until_committed` is true, waits up to `timeout_ms` for the change to commit.
-  using Change = absl::AnyInvocable<raft::Answered<raft::RaftError>(raft::Raft& raft, int64_t now_ms)>;
+  using Change =
+      absl::AnyInvocable<raft::ResponseWithEffects<raft::RaftError>(raft::Raft& raft, int64_t now_ms)>;
   env::Task<raft::RaftError> ChangeVoters(Change change, bool until_committed, int32_t timeout_ms);
 
   QuorumMember& member_;

@@ -19,8 +19,8 @@ constexpr int32_t kChangeTimeoutMs = 30'000;
 
 using Checked = env::OneShot<StatusOr<kafka::VersionRange>>;
 
-env::Task<void> AskForKraftVersion(QuorumPeers* peers, env::Endpoint of, std::shared_ptr<Checked> checked,
-                                   env::RunningTasks::Hold) {
+env::Task<void> RequestKraftVersion(QuorumPeers* peers, env::Endpoint of, std::shared_ptr<Checked> checked,
+                                    env::RunningTasks::Hold) {
   StatusOr<kafka::VersionRange> range =
       co_await peers->SupportedFeature(std::move(of), std::string(kKraftVersion));
   checked->Set(std::move(range));
@@ -60,23 +60,23 @@ std::string WrongCluster(const kafka::Text& given, std::string_view own) {
 
 }  // namespace
 
-env::Task<QuorumServer::Verdict> QuorumServer::CheckNewVoter(const raft::Voter& voter) {
+env::Task<QuorumServer::CheckResult> QuorumServer::CheckNewVoter(const raft::Voter& voter) {
   int16_t kraft_version = 0;
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
-    if (ended() || !member_.raft().is_leader()) co_return Verdict{RaftError::kNotLeaderOrFollower, ""};
+    if (ended() || !member_.raft().is_leader()) co_return CheckResult{RaftError::kNotLeaderOrFollower, ""};
     if (member_.raft().voters().Find(voter.key.id) != nullptr)
-      co_return Verdict{RaftError::kDuplicateVoter, ""};
+      co_return CheckResult{RaftError::kDuplicateVoter, ""};
     kraft_version = member_.control().Latest().kraft_version;
-    if (kraft_version < 1) co_return Verdict{RaftError::kUnsupportedVersion, ""};
+    if (kraft_version < 1) co_return CheckResult{RaftError::kUnsupportedVersion, ""};
   }
   const std::optional<env::Endpoint> endpoint = member_.EndpointOf(voter.endpoints);
-  if (!endpoint || member_.peers() == nullptr) co_return Verdict{RaftError::kInvalidRequest, ""};
+  if (!endpoint || member_.peers() == nullptr) co_return CheckResult{RaftError::kInvalidRequest, ""};
   auto checked = std::make_shared<Checked>();
   env::Spawn(*member_.options().executor,
-             AskForKraftVersion(member_.peers(), *endpoint, checked, member_.tasks().Take()));
+             RequestKraftVersion(member_.peers(), *endpoint, checked, member_.tasks().Take()));
   const auto range = co_await checked->WaitForever();
-  Verdict verdict;
+  CheckResult verdict;
   if (!(*range).ok()) {
     verdict = {RaftError::kRequestTimedOut,
                fmt::format("Aborted add voter operation since the ApiVersions request to {} failed: {}",
@@ -95,7 +95,7 @@ env::Task<RaftError> QuorumServer::ChangeVoters(Change change, bool until_commit
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
     if (ended()) co_return RaftError::kBrokerNotAvailable;
-    raft::Answered<RaftError> begun = change(member_.raft(), member_.NowMs());
+    raft::ResponseWithEffects<RaftError> begun = change(member_.raft(), member_.NowMs());
     if (begun.response == RaftError::kNone) done = member_.AwaitVoterChangeInLane();
     const Status performed = co_await member_.Perform(std::move(begun.effects));
     if (!performed.ok()) co_return RaftError::kUnknownServerError;
@@ -120,7 +120,7 @@ env::Task<kafka::AddRaftVoterResponse> QuorumServer::AddRaftVoter(const kafka::A
                                "Add voter request didn't include a valid voter with an endpoint for the "
                                "controllers' listener");
   }
-  Verdict verdict = co_await CheckNewVoter(*voter);
+  CheckResult verdict = co_await CheckNewVoter(*voter);
   if (verdict.error == RaftError::kNone) {
     const int32_t timeout_ms = request.timeout_ms > 0 ? request.timeout_ms : kChangeTimeoutMs;
     Change add = [&voter](raft::Raft& raft, int64_t now_ms) { return raft.AddVoter(*voter, now_ms); };

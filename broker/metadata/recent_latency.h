@@ -12,20 +12,20 @@ namespace dohle::metadata {
 
 class RecentLatency {
  public:
-  void Note(int64_t now_ms, double latency_ms) {
-    MoveOn(now_ms);
+  void RecordSample(int64_t now_ms, double latency_ms) {
+    AdvanceWindow(now_ms);
     Window& window = windows_[0];
     ++window.count;
     window.sum_ms += latency_ms;
     window.max_ms = std::max(window.max_ms, latency_ms);
   }
   double average_ms(int64_t now_ms) {
-    MoveOn(now_ms);
+    AdvanceWindow(now_ms);
     const int64_t count = windows_[0].count + windows_[1].count;
     return count == 0 ? kNothing : (windows_[0].sum_ms + windows_[1].sum_ms) / static_cast<double>(count);
   }
   double max_ms(int64_t now_ms) {
-    MoveOn(now_ms);
+    AdvanceWindow(now_ms);
     const int64_t count = windows_[0].count + windows_[1].count;
     return count == 0 ? kNothing : std::max(windows_[0].max_ms, windows_[1].max_ms);
   }
@@ -41,7 +41,7 @@ class RecentLatency {
 
   // Starts a new window if the current one has ended. If the wall clock jumps back, the current window stays
   // open.
-  void MoveOn(int64_t now_ms) {
+  void AdvanceWindow(int64_t now_ms) {
     if (now_ms - begin_ms_ < kWindowMs) return;
     windows_[1] = now_ms - begin_ms_ < 2 * kWindowMs ? windows_[0] : Window();
     windows_[0] = Window();

@@ -15,11 +15,11 @@ TEST(RecentLatencyTest, ReturnsNanWithoutSamples) {
 
 TEST(RecentLatencyTest, LooksBackThirtyToSixtySeconds) {
   RecentLatency latency;
-  latency.Note(1'000'000, 10);
-  latency.Note(1'000'100, 20);
+  latency.RecordSample(1'000'000, 10);
+  latency.RecordSample(1'000'100, 20);
   EXPECT_EQ(latency.average_ms(1'010'000), 15);
   EXPECT_EQ(latency.max_ms(1'010'000), 20);
-  latency.Note(1'035'000, 3);
+  latency.RecordSample(1'035'000, 3);
   EXPECT_EQ(latency.average_ms(1'040'000), 11);
   EXPECT_EQ(latency.max_ms(1'040'000), 20);
   EXPECT_EQ(latency.average_ms(1'066'000), 3) << "the first window is over";

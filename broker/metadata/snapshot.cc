@@ -100,7 +100,7 @@ Status RemoveUnfinishedSnapshots(env::FileSystem& file_system, const std::string
 }
 
 Status ReadSnapshot(env::FileSystem& file_system, const SnapshotFile& file, LogReplay* replay) {
-  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, file_system.ReadWhole(file.path, kMaxSnapshotBytes));
+  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, file_system.ReadFileToString(file.path, kMaxSnapshotBytes));
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
     if (replay->saw_footer())
@@ -146,7 +146,7 @@ Status WriteSnapshot(env::FileSystem& file_system, const std::string& directory,
 }
 
 Status WriteSnapshotFile(env::FileSystem& file_system, const std::string& path, std::string_view bytes) {
-  DOHLE_RETURN_IF_ERROR(file_system.WriteWhole(path, bytes));
+  DOHLE_RETURN_IF_ERROR(file_system.WriteFileAtomically(path, bytes));
   return file_system.MakeReadOnly(path);
 }
 

@@ -68,15 +68,15 @@ TEST_F(SnapshotTest, RoundTripsAndRefusesDamage) {
   EXPECT_EQ(replay.provenance().end_offset(), Offset(42));
   EXPECT_EQ(replay.provenance().last_contained_log_time_ms, 1234);
 
-  const std::string whole = *file_system.ReadWhole(files->front().path);
+  const std::string whole = *file_system.ReadFileToString(files->front().path);
   for (const size_t size : {whole.size() - 1, whole.size() - 75, size_t{61}, size_t{10}, size_t{0}}) {
-    ASSERT_TRUE(file_system.WriteWhole(files->front().path, whole.substr(0, size)).ok());
+    ASSERT_TRUE(file_system.WriteFileAtomically(files->front().path, whole.substr(0, size)).ok());
     LogReplay cut(std::make_shared<const MetadataImage>());
     EXPECT_EQ(ReadSnapshot(file_system, files->front(), &cut).code(), StatusCode::kDataLoss) << size;
   }
   std::string flipped = whole;
   flipped[61 + 10] ^= 1;  // The checksum covers this byte.
-  ASSERT_TRUE(file_system.WriteWhole(files->front().path, flipped).ok());
+  ASSERT_TRUE(file_system.WriteFileAtomically(files->front().path, flipped).ok());
   LogReplay broken(std::make_shared<const MetadataImage>());
   EXPECT_FALSE(ReadSnapshot(file_system, files->front(), &broken).ok());
 }
@@ -152,7 +152,8 @@ TEST_F(SnapshotTest, FormatsMembersOfAQuorum) {
 TEST_F(SnapshotTest, CleanShutdownFileMatchesKafkaFormat) {
   EXPECT_EQ(ReadCleanShutdownEpoch(file_system, dir), BrokerEpoch(-1));
   ASSERT_TRUE(WriteCleanShutdown(file_system, dir, BrokerEpoch(13)).ok());
-  EXPECT_EQ(*file_system.ReadWhole(dir + "/.kafka_cleanshutdown"), R"({"version":0,"brokerEpoch":13})");
+  EXPECT_EQ(*file_system.ReadFileToString(dir + "/.kafka_cleanshutdown"),
+            R"({"version":0,"brokerEpoch":13})");
   EXPECT_EQ(ReadCleanShutdownEpoch(file_system, dir), BrokerEpoch(13));
 }
 

@@ -42,7 +42,7 @@ template <typename Response>
 std::string Encoded(const Response& response, int16_t version) {
   kafka::Writer writer(kafka::EncodedSize(response, version));
   kafka::Encode(response, version, writer);
-  return kafka::EncodeWhole(response, version);
+  return kafka::EncodeToBytes(response, version);
 }
 
 template <typename Request, typename Response>
@@ -50,7 +50,7 @@ env::Task<std::string> Answer(QuorumApi* api,
                               env::Task<Response> (QuorumApi::*serve)(const Request&, int16_t),
                               std::string_view body, int16_t version) {
   Request request;
-  const Status decoded = kafka::DecodeWhole(body, version, &request);
+  const Status decoded = kafka::DecodeFromBytes(body, version, &request);
   DOHLE_CHECK(decoded.ok());
   const Response response = co_await (api->*serve)(request, version);
   co_return Encoded(response, version);
@@ -135,7 +135,7 @@ env::Task<void> QuorumPort::Serve(QuorumApi* api, std::unique_ptr<env::Connectio
         co_await Dispatch(api, key, std::string_view(frame).substr(reader.position()), version);
     kafka::ResponseHeader response;
     response.correlation_id = header.correlation_id;
-    const std::string head = kafka::EncodeWhole(response, kafka::ResponseHeaderVersion(key, version));
+    const std::string head = kafka::EncodeToBytes(response, kafka::ResponseHeaderVersion(key, version));
     std::string bytes(4, '\0');
     kafka::StoreBigEndian<int32_t>(bytes.data(), static_cast<int32_t>(head.size() + body.size()));
     bytes += head + body;
@@ -229,7 +229,7 @@ void TestQuorum::Format(Member& member, raft::VoterSet initial_controllers) {
 
 void TestQuorum::ReplaceDisk(size_t i) {
   Member& member = *members_[i];
-  if (running(i)) Crash(i, Death::kPower);
+  if (running(i)) Crash(i, CrashKind::kPower);
   member.node->Restart();
   member.directory += "-new";
   Format(member, {});
@@ -244,7 +244,7 @@ Status TestQuorum::RaiseKraftVersion(bool validate_only) {
 
 TestQuorum::~TestQuorum() {
   for (size_t i = 0; i < size(); ++i) {
-    if (running(i)) Crash(i, Death::kProcess);
+    if (running(i)) Crash(i, CrashKind::kProcess);
   }
 }
 
@@ -286,7 +286,7 @@ void TestQuorum::Start(size_t i) {
   member.log->AddQuorumListener(member.watch.get());
   member.port =
       std::make_unique<QuorumPort>(member.node->env(), member.controller_port, *member.log->quorum_api());
-  env::Spawn(*member.node->env().executors[0], Live(this, member.log.get()));
+  env::Spawn(*member.node->env().executors[0], RunNode(this, member.log.get()));
   for (int writer = 1; writer < options_.writers; ++writer)
     env::Spawn(*member.node->env().executors[0], WriteTopics(this, member.log.get()));
 }
@@ -297,7 +297,7 @@ void TestQuorum::StartAll() {
   }
 }
 
-void TestQuorum::Crash(size_t i, Death death) {
+void TestQuorum::Crash(size_t i, CrashKind death) {
   Member& member = *members_[i];
   member.node->Crash(death);
   member.port.reset();
@@ -305,7 +305,7 @@ void TestQuorum::Crash(size_t i, Death death) {
   member.watch.reset();
 }
 
-env::Task<void> TestQuorum::Live(TestQuorum* quorum, MetadataLog* log) {
+env::Task<void> TestQuorum::RunNode(TestQuorum* quorum, MetadataLog* log) {
   const Status started = co_await log->Start();
   EXPECT_TRUE(started.ok()) << started;
   const std::set<std::string> acknowledged = quorum->acknowledged_;
@@ -422,7 +422,7 @@ std::optional<size_t> TestQuorum::Leader() const {
   return leader;
 }
 
-bool TestQuorum::RunUntilLed(absl::Duration limit) {
+bool TestQuorum::RunUntilLeaderElected(absl::Duration limit) {
   return world_.RunUntil([&] { return Leader().has_value(); }, limit);
 }
 

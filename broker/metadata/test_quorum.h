@@ -44,7 +44,7 @@ struct TestQuorumOptions {
 
 class TestQuorum {
  public:
-  using Death = env::SimNode::Death;
+  using CrashKind = env::SimNode::CrashKind;
 
   TestQuorum(env::SimWorld& world, TestQuorumOptions options);
   ~TestQuorum();
@@ -58,11 +58,11 @@ class TestQuorum {
 
   void Start(size_t i);
   void StartAll();
-  void Crash(size_t i, Death death);
+  void Crash(size_t i, CrashKind death);
   // Cuts node `i` off from all other nodes until the network is healed.
   void Isolate(size_t i);
   // Declares that the test partitions the network, which disables the checks that a stale leader would fail.
-  void NoteCut() { cut_ = true; }
+  void MarkNetworkCut() { cut_ = true; }
   // Stops node `i` cleanly. Returns nullopt if that takes longer than `limit`.
   std::optional<Status> Stop(size_t i, absl::Duration limit = absl::Seconds(10));
   StatusOr<raft::OffsetAndEpoch> TakeSnapshot(size_t i);
@@ -87,7 +87,7 @@ class TestQuorum {
   // Returns the node that considers itself the leader. If there are several, returns the one with the newest
   // epoch.
   std::optional<size_t> Leader() const;
-  bool RunUntilLed(absl::Duration limit = absl::Seconds(30));
+  bool RunUntilLeaderElected(absl::Duration limit = absl::Seconds(30));
   // Pauses the writers and runs until every running node has published all acknowledged topics.
   bool RunUntilCaughtUp(absl::Duration limit = absl::Seconds(30));
   bool RunUntilAcknowledged(size_t more, absl::Duration limit = absl::Seconds(30));
@@ -110,7 +110,7 @@ class TestQuorum {
 
   static void Format(Member& member, raft::VoterSet initial_controllers);
   MetadataLogOptions OptionsOf(Member& member);
-  static env::Task<void> Live(TestQuorum* quorum, MetadataLog* log);
+  static env::Task<void> RunNode(TestQuorum* quorum, MetadataLog* log);
   static env::Task<void> WriteTopics(TestQuorum* quorum, MetadataLog* log);
   // Runs `task` on node `i` and returns its result, or nullopt if it does not finish within `limit`.
   template <typename T>

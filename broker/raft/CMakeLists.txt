@@ -1,6 +1,6 @@
 dohle_library(broker_raft
-  SRCS divergence.cc election.cc epoch_limit.cc flat_json.cc machine.cc machine_answers.cc machine_requests.cc
-       machine_roles.cc machine_voters.cc raft.cc replicas.cc types.cc
+  SRCS divergence.cc election.cc epoch_limit.cc flat_json.cc machine.cc machine_responses.cc machine_requests.cc
+       machine_roles.cc machine_voters.cc raft.cc replica_tracker.cc types.cc
   DEPS base)
 
 dohle_library(broker_raft_sim

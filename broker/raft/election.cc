@@ -8,12 +8,12 @@ bool IsVoteFor(const ReplicaKey& voted, const ReplicaKey& candidate) {
          (voted.directory_id.is_zero() || voted.directory_id == candidate.directory_id);
 }
 
-bool GrantsPreVote(const Electorate& electorate, bool up_to_date) {
-  switch (electorate.role) {
+bool GrantsPreVote(const VotingState& voting_state, bool up_to_date) {
+  switch (voting_state.role) {
     case Role::kLeader:
       return false;
     case Role::kFollower:
-      return !electorate.leader_heard && up_to_date;
+      return !voting_state.fetched_from_leader && up_to_date;
     case Role::kUnattached:
     case Role::kProspective:
     case Role::kCandidate:
@@ -30,37 +30,37 @@ bool IsUpToDate(const OffsetAndEpoch& log_end, const OffsetAndEpoch& other) {
   return log_end.offset >= other.offset;
 }
 
-bool GrantsVote(const Electorate& electorate, const VoteRequest& request, const RaftRules& rules) {
-  const bool up_to_date = !rules.log_up_to_date || IsUpToDate(request.log_end, electorate.log_end);
-  if (request.pre_vote) return GrantsPreVote(electorate, up_to_date);
-  const bool may_vote = electorate.role == Role::kUnattached || electorate.role == Role::kProspective;
-  if (!rules.one_vote_an_epoch) {
-    return up_to_date && electorate.role != Role::kLeader && electorate.role != Role::kResigned;
+bool GrantsVote(const VotingState& voting_state, const VoteRequest& request, const RaftRules& rules) {
+  const bool up_to_date = !rules.log_up_to_date || IsUpToDate(request.log_end, voting_state.log_end);
+  if (request.pre_vote) return GrantsPreVote(voting_state, up_to_date);
+  const bool may_vote = voting_state.role == Role::kUnattached || voting_state.role == Role::kProspective;
+  if (!rules.one_vote_per_epoch) {
+    return up_to_date && voting_state.role != Role::kLeader && voting_state.role != Role::kResigned;
   }
   if (!may_vote) return false;
   // A vote is granted again to the same candidate, but only if the candidate's log is still up to date. The
   // candidate may have crashed since its first request and lost the end of its log.
-  if (electorate.voted.has_value()) return up_to_date && IsVoteFor(*electorate.voted, request.candidate);
-  return !electorate.leader_known && up_to_date;
+  if (voting_state.voted.has_value()) return up_to_date && IsVoteFor(*voting_state.voted, request.candidate);
+  return !voting_state.leader_known && up_to_date;
 }
 
-void Ballot::Begin(NodeId self) {
+void VoteTally::Begin(NodeId self) {
   granted_ = {self};
   rejected_.clear();
 }
 
-void Ballot::Record(NodeId voter, bool granted) {
+void VoteTally::Record(NodeId voter, bool granted) {
   if (granted_.contains(voter) || rejected_.contains(voter)) return;
   (granted ? granted_ : rejected_).insert(voter);
 }
 
-bool Ballot::IsWon(const VoterSet& voters, size_t needed) const {
+bool VoteTally::IsWon(const VoterSet& voters, size_t needed) const {
   size_t votes = 0;
   for (const Voter& voter : voters.voters) votes += granted_.contains(voter.key.id) ? 1 : 0;
   return votes >= needed;
 }
 
-bool Ballot::IsLost(const VoterSet& voters, size_t needed) const {
+bool VoteTally::IsLost(const VoterSet& voters, size_t needed) const {
   size_t possible = 0;
   for (const Voter& voter : voters.voters) {
     possible += rejected_.contains(voter.key.id) ? 0 : 1;

@@ -17,25 +17,25 @@ namespace dohle::raft {
 enum class Role : uint8_t { kUnattached, kProspective, kCandidate, kLeader, kResigned, kFollower };
 
 // The state of the replica that is asked for its vote, in the epoch of the request.
-struct Electorate {
+struct VotingState {
   Role role = Role::kUnattached;
   bool leader_known = false;
   // True if this replica is a follower that has fetched from its leader, and has no sign that the leader has
   // resigned or died since.
-  bool leader_heard = false;
+  bool fetched_from_leader = false;
   std::optional<ReplicaKey> voted;  // The candidate that it already voted for in this epoch.
   OffsetAndEpoch log_end;
 };
 
-// Returns whether a replica in the state `electorate` grants the vote or pre-vote in `request`.
-bool GrantsVote(const Electorate& electorate, const VoteRequest& request, const RaftRules& rules);
+// Returns whether a replica in the state `voting_state` grants the vote or pre-vote in `request`.
+bool GrantsVote(const VotingState& voting_state, const VoteRequest& request, const RaftRules& rules);
 
 // Returns whether a log that ends at `log_end` is at least as up to date as a log that ends at `other`.
 // Epochs are compared first, then offsets (Raft, section 5.4.1).
 bool IsUpToDate(const OffsetAndEpoch& log_end, const OffsetAndEpoch& other);
 
 // Counts the votes of one election or pre-vote round. The class is not thread-safe.
-class Ballot {
+class VoteTally {
  public:
   // Starts a new round, in which `self` votes for itself.
   void Begin(NodeId self);

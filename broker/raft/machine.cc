@@ -51,8 +51,8 @@ Effects Raft::Machine::Step(const Input& input, int64_t now_ms) {
         using T = std::decay_t<decltype(in)>;
         if constexpr (std::is_same_v<T, Started>) {
           Start();
-        } else if constexpr (std::is_same_v<T, TimePassed>) {
-          OnTimePassed();
+        } else if constexpr (std::is_same_v<T, TimerExpired>) {
+          OnTimerExpired();
         } else if constexpr (std::is_same_v<T, Resign>) {
           OnResign();
         } else {
@@ -72,7 +72,7 @@ void Raft::Machine::Start() {
     BecomeProspective();
     return;
   }
-  role_deadline_ms_ = now_ms_ + PromptDelayMs();
+  role_deadline_ms_ = now_ms_ + FastElectionDelayMs();
   if (election_.leader_id == config_.local.id) {
     // The restart may have lost records of this epoch, so this node must not lead the same epoch again.
     BecomeResigned({});
@@ -88,7 +88,7 @@ void Raft::Machine::Start() {
   // fastest way to discover the leader.
 }
 
-void Raft::Machine::OnTimePassed() {
+void Raft::Machine::OnTimerExpired() {
   if (leads()) return OnLeaderTime();
   if (now_ms_ < role_deadline_ms_) return;
   switch (role_) {
@@ -106,16 +106,16 @@ void Raft::Machine::OnTimePassed() {
       break;
   }
   if (may_elect()) {
-    if (now_ms_ >= stands_again_ms_) return BecomeProspective();
-    role_deadline_ms_ = stands_again_ms_;
+    if (now_ms_ >= next_election_allowed_ms_) return BecomeProspective();
+    role_deadline_ms_ = next_election_allowed_ms_;
   } else {
     role_deadline_ms_ = role_ == Role::kFollower ? now_ms_ + config_.fetch_timeout_ms : INT64_MAX;
   }
-  ask_bootstrap_ = true;
+  use_bootstrap_servers_ = true;
 }
 
 void Raft::Machine::OnLeaderTime() {
-  Leading& leading = *leading_;
+  LeaderState& leading = *leading_;
   if (now_ms_ >= leading.replicas.majority_deadline_ms(voters_)) {
     return BecomeResigned(leading.replicas.Successors(voters_));
   }
@@ -123,11 +123,11 @@ void Raft::Machine::OnLeaderTime() {
   if (now_ms_ < leading.begin_quorum_ms) return;
   const int64_t silent_since = now_ms_ - config_.fetch_timeout_ms / 2;
   for (const Voter& voter : voters_.voters) {
-    if (voter.key.id == config_.local.id || unanswered_.contains(voter.key.id)) continue;
+    if (voter.key.id == config_.local.id || pending_requests_.contains(voter.key.id)) continue;
     const int64_t last_fetch_ms = leading.replicas.LastFetchMs(voters_, voter.key);
-    if (last_fetch_ms < 0 || last_fetch_ms <= silent_since) unanswered_[voter.key.id].due_ms = now_ms_;
+    if (last_fetch_ms < 0 || last_fetch_ms <= silent_since) pending_requests_[voter.key.id].due_ms = now_ms_;
   }
-  leading.replicas.ForgetSilent(voters_, now_ms_);
+  leading.replicas.RemoveInactiveObservers(voters_, now_ms_);
   leading.begin_quorum_ms = now_ms_ + config_.fetch_timeout_ms / 2;
 }
 
@@ -157,17 +157,18 @@ void Raft::Machine::On(const VotersChanged& changed) {
   config_.kraft_version = changed.kraft_version;
   if (changed.offset != kNoOffset) voters_in_log_ = true;
   if (leads()) {
-    if (was_alone) leading_->replicas.ExpectMajority(now_ms_);
-    leading_->replicas.TakeDirectories(voters_);
+    if (was_alone) leading_->replicas.ResetCheckQuorumTimer(now_ms_);
+    leading_->replicas.AssignDirectoryIds(voters_);
     if (change_.has_value() && change_->offset == kNoOffset) change_->offset = changed.offset;
-    std::erase_if(unanswered_, [this](const auto& entry) { return voters_.Find(entry.first) == nullptr; });
+    std::erase_if(pending_requests_,
+                  [this](const auto& entry) { return voters_.Find(entry.first) == nullptr; });
     UpdateLeaderHighWatermark();
     return;
   }
   const bool electing = role_ == Role::kProspective || role_ == Role::kCandidate;
   if (electing && !may_elect()) {
     role_ = Role::kUnattached;
-    unanswered_.clear();
+    pending_requests_.clear();
   }
   if (role_ == Role::kUnattached && is_voter() && role_deadline_ms_ == INT64_MAX) {
     role_deadline_ms_ = now_ms_ + RandomElectionTimeoutMs();
@@ -175,17 +176,17 @@ void Raft::Machine::On(const VotersChanged& changed) {
 }
 
 void Raft::Machine::On(const RequestFailed& failed) {
-  const auto found = unanswered_.find(failed.to);
-  if (found != unanswered_.end() && found->second.due_ms == INT64_MAX) {
+  const auto found = pending_requests_.find(failed.to);
+  if (found != pending_requests_.end() && found->second.due_ms == INT64_MAX) {
     const int doublings = std::min(found->second.failures++, kMaxResendDoublings);
     found->second.due_ms = now_ms_ + (config_.retry_backoff_ms << doublings);
   }
-  if (role_ == Role::kFollower && failed.to == election_.leader_id) ask_bootstrap_ = true;
+  if (role_ == Role::kFollower && failed.to == election_.leader_id) use_bootstrap_servers_ = true;
 }
 
-void Raft::Machine::On(const PeerGone& gone) {
+void Raft::Machine::On(const PeerDied& gone) {
   if (gone.id == config_.local.id) return;
-  gone_.insert(gone.id);
+  dead_nodes_.insert(gone.id);
   switch (role_) {
     case Role::kFollower:
       if (election_.leader_id == gone.id) LeaderLost();
@@ -194,17 +195,17 @@ void Raft::Machine::On(const PeerGone& gone) {
       // If the leader or the candidate that this node voted for is dead, waiting for it is pointless.
       if (election_.leader_id == gone.id || (election_.voted.has_value() && election_.voted->id == gone.id)) {
         leader_lost_ = true;
-        if (may_elect()) role_deadline_ms_ = std::min(role_deadline_ms_, now_ms_ + PromptDelayMs());
+        if (may_elect()) role_deadline_ms_ = std::min(role_deadline_ms_, now_ms_ + FastElectionDelayMs());
       }
       return;
     case Role::kProspective:
     case Role::kCandidate:
       if (election_.leader_id == gone.id) leader_lost_ = true;
-      unanswered_.erase(gone.id);
-      ballot_.Record(gone.id, false);
-      return GoOnIfDecided();
+      pending_requests_.erase(gone.id);
+      vote_tally_.Record(gone.id, false);
+      return AdvanceElectionIfDecided();
     case Role::kResigned:
-      unanswered_.erase(gone.id);
+      pending_requests_.erase(gone.id);
       return;
     case Role::kLeader:
       return;
@@ -214,7 +215,7 @@ void Raft::Machine::On(const PeerGone& gone) {
 void Raft::Machine::On(const StepDown& /*step_down*/) {
   if (!leads()) return;
   // If no voter can write, leadership would rotate as fast as the network allows without this delay.
-  stands_again_ms_ = now_ms_ + config_.election_timeout_ms;
+  next_election_allowed_ms_ = now_ms_ + config_.election_timeout_ms;
   BecomeResigned(leading_->replicas.Successors(voters_));
 }
 
@@ -230,16 +231,16 @@ void Raft::Machine::OnResign() {
 }
 
 void Raft::Machine::SendToAll() {
-  unanswered_.clear();
+  pending_requests_.clear();
   for (const Voter& voter : voters_.voters) {
-    if (voter.key.id != config_.local.id) unanswered_[voter.key.id].due_ms = now_ms_;
+    if (voter.key.id != config_.local.id) pending_requests_[voter.key.id].due_ms = now_ms_;
   }
 }
 
 void Raft::Machine::SendDue() {
-  for (auto& [id, unanswered] : unanswered_) {
-    if (unanswered.due_ms > now_ms_) continue;
-    unanswered.due_ms = INT64_MAX;
+  for (auto& [id, pending] : pending_requests_) {
+    if (pending.due_ms > now_ms_) continue;
+    pending.due_ms = INT64_MAX;
     if (const Voter* voter = voters_.Find(id); voter != nullptr) Send(voter->key);
   }
 }
@@ -271,16 +272,16 @@ int64_t Raft::Machine::deadline_ms() const {
     if (!voters_.IsOnlyVoter(config_.local)) deadline = std::min(deadline, leading_->begin_quorum_ms);
     if (change_.has_value()) deadline = std::min(deadline, change_->deadline_ms);
   }
-  for (const auto& [id, unanswered] : unanswered_) deadline = std::min(deadline, unanswered.due_ms);
+  for (const auto& [id, pending] : pending_requests_) deadline = std::min(deadline, pending.due_ms);
   return deadline;
 }
 
 Raft::FetchTarget Raft::Machine::fetch_target() const {
   using Kind = FetchTarget::Kind;
-  if (role_ == Role::kUnattached || (role_ == Role::kFollower && ask_bootstrap_)) {
+  if (role_ == Role::kUnattached || (role_ == Role::kFollower && use_bootstrap_servers_)) {
     return {Kind::kBootstrapServer, kNoNode, election_.epoch, {}};
   }
-  if (role_ != Role::kFollower) return {Kind::kNobody, kNoNode, election_.epoch, {}};
+  if (role_ != Role::kFollower) return {Kind::kNoTarget, kNoNode, election_.epoch, {}};
   return {Kind::kLeader, election_.leader_id, election_.epoch, leader_endpoints_};
 }
 

@@ -5,7 +5,7 @@
 //   machine.cc           inputs and timers
 //   machine_roles.cc     transitions between roles
 //   machine_requests.cc  requests from other nodes
-//   machine_answers.cc   responses from other nodes
+//   machine_responses.cc   responses from other nodes
 //   machine_voters.cc    changes of the voter set
 #pragma once
 
@@ -24,17 +24,19 @@ class Raft::Machine {
   explicit Machine(RaftConfig config);
 
   Effects Step(const Input& input, int64_t now_ms);
-  Answered<VoteResponse> Vote(const VoteRequest& request, int64_t now_ms);
-  Answered<QuorumEpochResponse> BeginQuorumEpoch(const BeginQuorumEpochRequest& request, int64_t now_ms);
-  Answered<QuorumEpochResponse> EndQuorumEpoch(const EndQuorumEpochRequest& request, int64_t now_ms);
-  Answered<FetchDecision> Fetch(const FetchRequest& request, int64_t now_ms);
-  FetchDecision FetchSnapshotAllowed(const FetchSnapshotRequest& request, int64_t now_ms);
-  Answered<RaftError> AddVoter(const Voter& voter, int64_t now_ms);
-  Answered<RaftError> RemoveVoter(const ReplicaKey& voter, int64_t now_ms);
-  Answered<RaftError> UpdateVoter(const Voter& voter, int64_t now_ms);
-  Answered<RaftError> RaiseKraftVersion(int16_t level, bool validate_only, int64_t now_ms);
-  std::optional<OwnChange> TakeOwnChange(int64_t now_ms);
-  void OwnUpdateTaken(LeaderEpoch epoch);
+  ResponseWithEffects<VoteResponse> Vote(const VoteRequest& request, int64_t now_ms);
+  ResponseWithEffects<QuorumEpochResponse> BeginQuorumEpoch(const BeginQuorumEpochRequest& request,
+                                                            int64_t now_ms);
+  ResponseWithEffects<QuorumEpochResponse> EndQuorumEpoch(const EndQuorumEpochRequest& request,
+                                                          int64_t now_ms);
+  ResponseWithEffects<FetchDecision> Fetch(const FetchRequest& request, int64_t now_ms);
+  FetchDecision ValidateFetchSnapshot(const FetchSnapshotRequest& request, int64_t now_ms);
+  ResponseWithEffects<RaftError> AddVoter(const Voter& voter, int64_t now_ms);
+  ResponseWithEffects<RaftError> RemoveVoter(const ReplicaKey& voter, int64_t now_ms);
+  ResponseWithEffects<RaftError> UpdateVoter(const Voter& voter, int64_t now_ms);
+  ResponseWithEffects<RaftError> RaiseKraftVersion(int16_t level, bool validate_only, int64_t now_ms);
+  std::optional<SelfVoterChange> TakeSelfVoterChange(int64_t now_ms);
+  void OnSelfUpdateAccepted(LeaderEpoch epoch);
 
   int64_t deadline_ms() const;
   FetchTarget fetch_target() const;
@@ -51,9 +53,9 @@ class Raft::Machine {
 
  private:
   // The state that exists only while this node is the leader.
-  struct Leading {
+  struct LeaderState {
     Offset epoch_start;
-    Replicas replicas;
+    ReplicaTracker replicas;
     // The next time at which BeginQuorumEpoch is resent to voters that have not fetched recently.
     int64_t begin_quorum_ms = 0;
     // True once a record of this epoch is committed, which also commits all earlier records. Until then the
@@ -61,11 +63,11 @@ class Raft::Machine {
     bool established = false;
     // With kraft.version 0, the details that each voter has reported with UpdateRaftVoter. A voter's
     // directory id is zero until the voter has reported.
-    VoterSet told;
+    VoterSet reported_voters;
   };
   // The retry state of a request that must reach a voter. The current role determines whether the request is
   // Vote, BeginQuorumEpoch or EndQuorumEpoch.
-  struct Unanswered {
+  struct PendingRequest {
     int failures = 0;
     int64_t due_ms = 0;  // The time of the next attempt, or INT64_MAX while the request is in flight.
   };
@@ -79,7 +81,7 @@ class Raft::Machine {
   Effects Take() { return std::exchange(effects_, {}); }
   bool leads() const { return role_ == Role::kLeader; }
   bool knows_leader() const { return election_.leader_id != kNoNode; }
-  bool may_elect() const { return (is_voter() || asked_as_voter_) && !stopping_; }
+  bool may_elect() const { return (is_voter() || addressed_as_voter_) && !stopping_; }
   // Returns the number of voters that must agree to elect a leader or to commit a record.
   size_t needed() const;
   OffsetAndEpoch log_end() const { return config_.log->End(); }
@@ -89,14 +91,14 @@ class Raft::Machine {
 
   // ---- Inputs and timers (machine.cc)
   void Start();
-  void OnTimePassed();
+  void OnTimerExpired();
   void OnLeaderTime();
   void On(const Appended& appended);
   void On(const Flushed& flushed);
   void On(const Truncated& truncated);
   void On(const VotersChanged& changed);
   void On(const RequestFailed& failed);
-  void On(const PeerGone& gone);
+  void On(const PeerDied& gone);
   void On(const StepDown& step_down);
   void OnResign();
   void SendDue();
@@ -110,10 +112,10 @@ class Raft::Machine {
   void BecomeCandidate();
   void BecomeLeader();
   void BecomeResigned(std::vector<ReplicaKey> successors);
-  VoterSet AsTold() const;
-  void LeaveLeading();
+  VoterSet InitialReportedVoters() const;
+  void ClearRoleState();
   // Moves on to the next role if the current election or pre-vote round is won or lost.
-  void GoOnIfDecided();
+  void AdvanceElectionIfDecided();
   void LosePreVote();
   void LeaderLost();
   // Replaces the election state, and emits PersistElection if it changed.
@@ -125,14 +127,14 @@ class Raft::Machine {
   void UpdateFollowerHighWatermark();
   int64_t RandomElectionTimeoutMs();
   int64_t stagger_ms() const;
-  int64_t PromptDelayMs();
+  int64_t FastElectionDelayMs();
   int64_t BackoffMs();
 
   // ---- Requests from other nodes (machine_requests.cc)
   RaftError CheckLeaderOnly(LeaderEpoch current_leader_epoch) const;
-  bool IsMeantForUs(const std::optional<ReplicaKey>& voter) const;
-  void HeardFrom(NodeId id);
-  bool Learn(const KnownLeader& leader);
+  bool IsAddressedToSelf(const std::optional<ReplicaKey>& voter) const;
+  void MarkAlive(NodeId id);
+  bool UpdateLeaderAndEpoch(const KnownLeader& leader);
   // Returns whether this node is the leader, or was the leader or fetched from one within the fetch timeout.
   bool HasRecentLeader() const;
   // Returns whether a request names this node with its directory id, which senders learn from a voter set.
@@ -144,26 +146,26 @@ class Raft::Machine {
   VoteResponse DecideVote(const VoteRequest& request);
   void VoteFor(const ReplicaKey& candidate);
   // Schedules an election if this node is not a voter, but has rejected a candidate with an older log that
-  // regards it as one. See `asked_as_voter_`.
-  void StandIfNeeded(const VoteRequest& refused);
+  // regards it as one. See `addressed_as_voter_`.
+  void ScheduleElectionAsRemovedVoter(const VoteRequest& refused);
 
-  // ---- Responses from other nodes (machine_answers.cc)
+  // ---- Responses from other nodes (machine_responses.cc)
   // Applies the leader and epoch that every response carries, and returns whether the caller should process
   // the rest of the response. Returns false if the response is an error or belongs to another epoch.
-  bool Consider(NodeId from, RaftError error, const KnownLeader& leader);
-  void On(const VoteAnswered& answered);
-  void On(const BeginQuorumEpochAnswered& answered);
-  void On(const EndQuorumEpochAnswered& answered);
-  void On(const FetchAnswered& answered);
-  void On(const FetchSnapshotAnswered& answered);
+  bool ApplyResponseHeader(NodeId from, RaftError error, const KnownLeader& leader);
+  void On(const VoteResponseReceived& answered);
+  void On(const BeginQuorumEpochResponseReceived& answered);
+  void On(const EndQuorumEpochResponseReceived& answered);
+  void On(const FetchResponseReceived& answered);
+  void On(const FetchSnapshotResponseReceived& answered);
   void LeaderAlive();
 
   // ---- Changes of the voter set (machine_voters.cc)
   RaftError CheckVoterChange();
   bool Supports(const Voter& voter) const;
-  Answered<RaftError> NoteStaticVoter(const Voter& voter);
+  ResponseWithEffects<RaftError> RecordStaticVoter(const Voter& voter);
   void CorrectStaticDirectory(const ReplicaKey& fetching);
-  Answered<RaftError> Change(VoterSet voters);
+  ResponseWithEffects<RaftError> Change(VoterSet voters);
   void EndChange(RaftError error);
   void OnCommitted();
 
@@ -183,28 +185,29 @@ class Raft::Machine {
   // timeout.
   bool leader_lost_ = false;
   // True if this node is a follower and a fetch from its leader has succeeded.
-  bool leader_heard_ = false;
+  bool fetched_from_leader_ = false;
   // True if this follower should fetch from a bootstrap server to discover the current leader.
-  bool ask_bootstrap_ = false;
-  // The earliest time at which TakeOwnChange() returns the next request.
+  bool use_bootstrap_servers_ = false;
+  // The earliest time at which TakeSelfVoterChange() returns the next request.
   int64_t own_change_ms_ = 0;
-  LeaderEpoch taken_by_ = kNoLeaderEpoch;  // The epoch whose leader accepted this node's UpdateRaftVoter.
+  LeaderEpoch self_update_accepted_epoch_ =
+      kNoLeaderEpoch;  // The epoch whose leader accepted this node's UpdateRaftVoter.
   bool stopping_ = false;
   // After a StepDown, this node starts no election before this time. That gives voters that can still write a
   // chance to become the leader.
-  int64_t stands_again_ms_ = 0;
+  int64_t next_election_allowed_ms_ = 0;
   // True if this node must run for election although its own log has removed it from the voter set. Voters
   // that lack the removal record need this node's vote, but cannot get it, because its log is ahead of theirs
   // (Ongaro's dissertation, section 4.2.2).
-  bool asked_as_voter_ = false;
+  bool addressed_as_voter_ = false;
   // The last time that this node was the leader or fetched from one.
   std::optional<int64_t> leader_contact_ms_;
   EpochLimit epoch_limit_;
-  std::set<NodeId> gone_;  // The nodes whose processes are known to be dead.
-  Ballot ballot_;
-  std::map<NodeId, Unanswered> unanswered_;
+  std::set<NodeId> dead_nodes_;  // The nodes whose processes are known to be dead.
+  VoteTally vote_tally_;
+  std::map<NodeId, PendingRequest> pending_requests_;
   std::vector<ReplicaKey> successors_;  // The preferred next leaders, after this node has resigned.
-  std::optional<Leading> leading_;
+  std::optional<LeaderState> leading_;
   std::optional<PendingChange> change_;
 
   Offset flushed_{0};

@@ -6,9 +6,9 @@
 
 namespace dohle::raft {
 
-void Raft::Machine::HeardFrom(NodeId id) { gone_.erase(id); }
+void Raft::Machine::MarkAlive(NodeId id) { dead_nodes_.erase(id); }
 
-bool Raft::Machine::IsMeantForUs(const std::optional<ReplicaKey>& voter) const {
+bool Raft::Machine::IsAddressedToSelf(const std::optional<ReplicaKey>& voter) const {
   if (!voter.has_value()) return true;
   if (voter->id != config_.local.id) return false;
   return voter->directory_id.is_zero() || voter->directory_id == config_.local.directory_id;
@@ -43,13 +43,13 @@ RaftError Raft::Machine::LearnFromRequest(KnownLeader leader, const std::optiona
   // A request must not redirect fetches away from a configured address or from an address that works.
   const bool is_configured = config_.kraft_version == 0 && voters_.Find(leader.id) != nullptr;
   if (is_configured || (is_current && HasRecentLeader())) leader.endpoints.clear();
-  HeardFrom(leader.id);
-  return Learn(leader) ? RaftError::kNone : RaftError::kInvalidRequest;
+  MarkAlive(leader.id);
+  return UpdateLeaderAndEpoch(leader) ? RaftError::kNone : RaftError::kInvalidRequest;
 }
 
 // Updates the epoch and role from the leader that another node reported. Returns false if the report
 // contradicts what this node knows, because an epoch has at most one leader.
-bool Raft::Machine::Learn(const KnownLeader& leader) {
+bool Raft::Machine::UpdateLeaderAndEpoch(const KnownLeader& leader) {
   if (leader.epoch < election_.epoch) return true;
   if (leader.id == config_.local.id) {
     if (leader.epoch == election_.epoch) return leads();
@@ -74,7 +74,7 @@ bool Raft::Machine::Learn(const KnownLeader& leader) {
   return true;
 }
 
-Answered<VoteResponse> Raft::Machine::Vote(const VoteRequest& request, int64_t now_ms) {
+ResponseWithEffects<VoteResponse> Raft::Machine::Vote(const VoteRequest& request, int64_t now_ms) {
   now_ms_ = now_ms;
   VoteResponse response = DecideVote(request);
   response.leader = Known();
@@ -103,36 +103,36 @@ VoteResponse Raft::Machine::DecideVote(const VoteRequest& request) {
   if (!epoch_limit_.AdmitRequest(election_.epoch, request.epoch, now_ms_)) {
     return refuse(RaftError::kInvalidRequest);
   }
-  HeardFrom(request.candidate.id);
+  MarkAlive(request.candidate.id);
   const bool newer = request.epoch > election_.epoch;
   const bool leaves = config_.rules.leave_older_epoch;
   if (newer && leaves) BecomeUnattached(request.epoch, kNoNode);
-  if (!IsMeantForUs(request.voter)) return refuse(RaftError::kInvalidVoterKey);
+  if (!IsAddressedToSelf(request.voter)) return refuse(RaftError::kInvalidVoterKey);
 
-  Electorate electorate{role_, knows_leader(), leader_heard_, election_.voted, log_end()};
-  if (newer && !leaves) electorate = {Role::kUnattached, false, false, std::nullopt, log_end()};
+  VotingState voting_state{role_, knows_leader(), fetched_from_leader_, election_.voted, log_end()};
+  if (newer && !leaves) voting_state = {Role::kUnattached, false, false, std::nullopt, log_end()};
   // A voter that this node does not know can only have been added by a record that this node lacks.
   const bool may_be_voter = voters_.Contains(request.candidate) || !IsUpToDate(log_end(), request.log_end);
-  response.granted = accepted && may_be_voter && GrantsVote(electorate, request, config_.rules);
-  if (!response.granted) StandIfNeeded(request);
+  response.granted = accepted && may_be_voter && GrantsVote(voting_state, request, config_.rules);
+  if (!response.granted) ScheduleElectionAsRemovedVoter(request);
   if (!response.granted || request.pre_vote || (newer && !leaves)) return response;
   if (election_.voted != request.candidate) VoteFor(request.candidate);
   return response;
 }
 
-void Raft::Machine::StandIfNeeded(const VoteRequest& refused) {
+void Raft::Machine::ScheduleElectionAsRemovedVoter(const VoteRequest& refused) {
   if (is_voter() || stopping_ || !refused.voter.has_value()) return;
   if (IsUpToDate(refused.log_end, log_end())) return;
-  const bool leaderless = role_ == Role::kUnattached || (role_ == Role::kFollower && !leader_heard_);
+  const bool leaderless = role_ == Role::kUnattached || (role_ == Role::kFollower && !fetched_from_leader_);
   if (!leaderless) return;
-  asked_as_voter_ = true;
-  role_deadline_ms_ = std::min(role_deadline_ms_, now_ms_ + PromptDelayMs());
+  addressed_as_voter_ = true;
+  role_deadline_ms_ = std::min(role_deadline_ms_, now_ms_ + FastElectionDelayMs());
 }
 
 void Raft::Machine::VoteFor(const ReplicaKey& candidate) {
   // Restart the election timer, so that this node does not compete with the candidate that it supports.
   role_ = Role::kUnattached;
-  unanswered_.clear();
+  pending_requests_.clear();
   role_deadline_ms_ = may_elect() ? now_ms_ + RandomElectionTimeoutMs() : INT64_MAX;
   election_.voted = candidate;
   if (!config_.rules.persist_votes) return;
@@ -147,13 +147,13 @@ void Raft::Machine::VoteFor(const ReplicaKey& candidate) {
   effects_.push_back(PersistElection{election_});
 }
 
-Answered<QuorumEpochResponse> Raft::Machine::BeginQuorumEpoch(const BeginQuorumEpochRequest& request,
-                                                              int64_t now_ms) {
+ResponseWithEffects<QuorumEpochResponse> Raft::Machine::BeginQuorumEpoch(
+    const BeginQuorumEpochRequest& request, int64_t now_ms) {
   now_ms_ = now_ms;
   RaftError error = LearnFromRequest(request.leader, request.voter);
   if (error == RaftError::kNone) {
     LeaderAlive();
-    if (!IsMeantForUs(request.voter)) error = RaftError::kInvalidVoterKey;
+    if (!IsAddressedToSelf(request.voter)) error = RaftError::kInvalidVoterKey;
   }
   QuorumEpochResponse response{error, Known()};
   SendDue();
@@ -168,12 +168,12 @@ void Raft::Machine::LeaderAlive() {
   }
   if (role_ != Role::kFollower || !leader_lost_) return;
   leader_lost_ = false;
-  ask_bootstrap_ = false;
+  use_bootstrap_servers_ = false;
   if (!stopping_) role_deadline_ms_ = now_ms_ + config_.fetch_timeout_ms;
 }
 
-Answered<QuorumEpochResponse> Raft::Machine::EndQuorumEpoch(const EndQuorumEpochRequest& request,
-                                                            int64_t now_ms) {
+ResponseWithEffects<QuorumEpochResponse> Raft::Machine::EndQuorumEpoch(const EndQuorumEpochRequest& request,
+                                                                       int64_t now_ms) {
   now_ms_ = now_ms;
   KnownLeader resigning{request.leader, request.epoch, request.leader_endpoints};
   // A node that could not follow this leader has no use for its address now.
@@ -183,7 +183,7 @@ Answered<QuorumEpochResponse> Raft::Machine::EndQuorumEpoch(const EndQuorumEpoch
   if (error == RaftError::kNone && role_ == Role::kFollower && election_.leader_id == request.leader) {
     size_t position = 0;
     while (position < request.preferred_successors.size() &&
-           !IsMeantForUs(request.preferred_successors[position])) {
+           !IsAddressedToSelf(request.preferred_successors[position])) {
       ++position;
     }
     LeaderLost();
@@ -196,7 +196,7 @@ Answered<QuorumEpochResponse> Raft::Machine::EndQuorumEpoch(const EndQuorumEpoch
       const size_t halvings = std::min<size_t>(count - std::min(position, count), 20);
       delay_ms = std::min(longest_ms >> halvings, static_cast<int64_t>(position) * 5 * stagger_ms());
     } else if (count == 0) {
-      delay_ms = PromptDelayMs();
+      delay_ms = FastElectionDelayMs();
     }
     if (may_elect()) role_deadline_ms_ = now_ms_ + delay_ms;
   }
@@ -212,10 +212,10 @@ RaftError Raft::Machine::CheckLeaderOnly(LeaderEpoch current_leader_epoch) const
   return RaftError::kNone;
 }
 
-Answered<FetchDecision> Raft::Machine::Fetch(const FetchRequest& request, int64_t now_ms) {
+ResponseWithEffects<FetchDecision> Raft::Machine::Fetch(const FetchRequest& request, int64_t now_ms) {
   now_ms_ = now_ms;
   FetchDecision decision;
-  HeardFrom(request.replica.id);
+  MarkAlive(request.replica.id);
   const bool epoch_fits = request.current_leader_epoch == kNoLeaderEpoch ||
                           request.last_fetched_epoch <= request.current_leader_epoch;
   if (request.fetch_offset < Offset(0) || request.last_fetched_epoch < LeaderEpoch(0) || !epoch_fits ||
@@ -230,7 +230,8 @@ Answered<FetchDecision> Raft::Machine::Fetch(const FetchRequest& request, int64_
     if (!position.diverging.has_value() && !position.snapshot.has_value()) {
       leading_->replicas.Fetched(voters_, request.replica, request.fetch_offset, log_end().offset, now_ms);
       CorrectStaticDirectory(request.replica);
-      unanswered_.erase(request.replica.id);  // The replica knows its leader and needs no BeginQuorumEpoch.
+      pending_requests_.erase(
+          request.replica.id);  // The replica knows its leader and needs no BeginQuorumEpoch.
       UpdateLeaderHighWatermark();
     }
     decision.diverging = position.diverging;
@@ -244,12 +245,12 @@ Answered<FetchDecision> Raft::Machine::Fetch(const FetchRequest& request, int64_
   return {std::move(decision), Take()};
 }
 
-FetchDecision Raft::Machine::FetchSnapshotAllowed(const FetchSnapshotRequest& request, int64_t now_ms) {
+FetchDecision Raft::Machine::ValidateFetchSnapshot(const FetchSnapshotRequest& request, int64_t now_ms) {
   FetchDecision decision;
-  HeardFrom(request.replica.id);
+  MarkAlive(request.replica.id);
   decision.error = CheckLeaderOnly(request.current_leader_epoch);
   if (decision.error == RaftError::kNone) {
-    leading_->replicas.Heard(voters_, request.replica, now_ms);
+    leading_->replicas.RecordContact(voters_, request.replica, now_ms);
     if (leading_->established) decision.high_watermark = high_watermark_;
   }
   decision.leader = Known();

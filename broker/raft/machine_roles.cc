@@ -26,11 +26,11 @@ int64_t Raft::Machine::stagger_ms() const {
 // Returns the delay before an election when the leader is known to have resigned or died. All voters learn
 // this at about the same time. Each voter therefore gets its own time slot, so that the first can win before
 // the next starts.
-int64_t Raft::Machine::PromptDelayMs() {
+int64_t Raft::Machine::FastElectionDelayMs() {
   int64_t turn = 0;
   for (const Voter& voter : voters_.voters) {
     const NodeId id = voter.key.id;
-    if (id < config_.local.id && id != election_.leader_id && !gone_.contains(id)) ++turn;
+    if (id < config_.local.id && id != election_.leader_id && !dead_nodes_.contains(id)) ++turn;
   }
   return turn * stagger_ms() + chance_.Below(stagger_ms());
 }
@@ -55,12 +55,12 @@ void Raft::Machine::ReportLeader() {
 }
 
 // Clears all state that belongs to the current role, whether or not that role is the leader.
-void Raft::Machine::LeaveLeading() {
-  unanswered_.clear();
+void Raft::Machine::ClearRoleState() {
+  pending_requests_.clear();
   snapshot_end_ = kNoOffset;
   leader_high_watermark_ = kNoOffset;
-  leader_heard_ = false;
-  ask_bootstrap_ = false;
+  fetched_from_leader_ = false;
+  use_bootstrap_servers_ = false;
   if (!leads()) return;
   leader_contact_ms_ = now_ms_;
   EndChange(RaftError::kNotLeaderOrFollower);
@@ -73,7 +73,7 @@ void Raft::Machine::BecomeUnattached(LeaderEpoch epoch, NodeId leader) {
   const bool keeps_timer = had_election_timer || leader_lost_;
   int64_t deadline = now_ms_ + RandomElectionTimeoutMs();
   if (keeps_timer && role_deadline_ms_ > now_ms_) deadline = std::min(deadline, role_deadline_ms_);
-  LeaveLeading();
+  ClearRoleState();
   const bool same_epoch = epoch == election_.epoch;
   role_ = Role::kUnattached;
   leader_endpoints_.clear();
@@ -90,17 +90,17 @@ void Raft::Machine::BecomeFollower(const KnownLeader& leader) {
   const bool same_epoch = leader.epoch == election_.epoch;
   // A new leader rejects voter changes until a majority has fetched from it, so delay the first request.
   if (!same_epoch || election_.leader_id == kNoNode) own_change_ms_ = now_ms_ + config_.fetch_timeout_ms;
-  LeaveLeading();
+  ClearRoleState();
   role_ = Role::kFollower;
   leader_endpoints_ = endpoints;
   leader_lost_ = false;
-  asked_as_voter_ = false;
+  addressed_as_voter_ = false;
   role_deadline_ms_ = stopping_ ? INT64_MAX : now_ms_ + config_.fetch_timeout_ms;
   AdoptElection({leader.epoch, leader.id, same_epoch ? election_.voted : std::nullopt});
   ReportLeader();
   if (!same_epoch) {
-    gone_.erase(leader.id);  // The node was elected in a newer epoch, so it has restarted.
-  } else if (gone_.contains(leader.id)) {
+    dead_nodes_.erase(leader.id);  // The node was elected in a newer epoch, so it has restarted.
+  } else if (dead_nodes_.contains(leader.id)) {
     LeaderLost();  // The sender has not yet noticed that this leader is dead.
   }
 }
@@ -108,38 +108,38 @@ void Raft::Machine::BecomeFollower(const KnownLeader& leader) {
 // Handles a follower's discovery that its leader has resigned or died, by bringing the next election forward.
 void Raft::Machine::LeaderLost() {
   leader_lost_ = true;
-  leader_heard_ = false;
-  ask_bootstrap_ = true;
+  fetched_from_leader_ = false;
+  use_bootstrap_servers_ = true;
   if (!may_elect()) return;
-  const int64_t delay_ms = attempts_ == 0 ? PromptDelayMs() : BackoffMs();
+  const int64_t delay_ms = attempts_ == 0 ? FastElectionDelayMs() : BackoffMs();
   role_deadline_ms_ = std::min(role_deadline_ms_, now_ms_ + delay_ms);
 }
 
 void Raft::Machine::BecomeProspective() {
   DOHLE_CHECK(may_elect() && !leads());
-  LeaveLeading();
+  ClearRoleState();
   // A pre-vote is not binding, so the epoch and the persisted state do not change.
   role_ = Role::kProspective;
-  ballot_.Begin(config_.local.id);
+  vote_tally_.Begin(config_.local.id);
   // A prospective node does not fetch. If there is no leader, use a short timeout so that it retries soon.
   role_deadline_ms_ = now_ms_ + (leader_lost_ || !knows_leader()
                                      ? config_.election_timeout_ms / kProbesInElectionTimeout + stagger_ms()
                                      : RandomElectionTimeoutMs());
   SendToAll();
-  GoOnIfDecided();
+  AdvanceElectionIfDecided();
 }
 
 void Raft::Machine::LosePreVote() {
   ++attempts_;
-  asked_as_voter_ = false;
-  unanswered_.clear();
+  addressed_as_voter_ = false;
+  pending_requests_.clear();
   if (!knows_leader() || leader_endpoints_.empty() || election_.leader_id == config_.local.id) {
     role_ = Role::kUnattached;
     role_deadline_ms_ = now_ms_ + (leader_lost_ || !knows_leader() ? BackoffMs() : RandomElectionTimeoutMs());
     return;
   }
   role_ = Role::kFollower;
-  leader_heard_ = false;
+  fetched_from_leader_ = false;
   role_deadline_ms_ = now_ms_ + config_.fetch_timeout_ms;
   if (leader_lost_) LeaderLost();
 }
@@ -148,38 +148,38 @@ void Raft::Machine::BecomeCandidate() {
   if (election_.epoch == kLastEpoch) return LosePreVote();
   role_ = Role::kCandidate;
   leader_endpoints_.clear();
-  ballot_.Begin(config_.local.id);
+  vote_tally_.Begin(config_.local.id);
   role_deadline_ms_ = now_ms_ + RandomElectionTimeoutMs();
   const ElectionState election{election_.epoch + 1, kNoNode, config_.local};
   AdoptElection(election);
   ReportLeader();
   SendToAll();
-  GoOnIfDecided();
+  AdvanceElectionIfDecided();
 }
 
-void Raft::Machine::GoOnIfDecided() {
-  if (ballot_.IsWon(voters_, needed())) {
+void Raft::Machine::AdvanceElectionIfDecided() {
+  if (vote_tally_.IsWon(voters_, needed())) {
     return role_ == Role::kProspective ? BecomeCandidate() : BecomeLeader();
   }
-  if (!ballot_.IsLost(voters_, needed())) return;
+  if (!vote_tally_.IsLost(voters_, needed())) return;
   if (role_ == Role::kProspective) return LosePreVote();
   ++attempts_;
   role_deadline_ms_ = std::min(role_deadline_ms_, now_ms_ + BackoffMs());
 }
 
 // Returns the initial view that a new leader has of a static voter set. It knows only its own directory id.
-VoterSet Raft::Machine::AsTold() const {
-  VoterSet told = voters_;
-  for (Voter& voter : told.voters) {
+VoterSet Raft::Machine::InitialReportedVoters() const {
+  VoterSet reported_voters = voters_;
+  for (Voter& voter : reported_voters.voters) {
     voter.key.directory_id = {};
     if (voter.key.id != config_.local.id) continue;
     voter = {config_.local, config_.local_endpoints.empty() ? voter.endpoints : config_.local_endpoints};
   }
-  return told;
+  return reported_voters;
 }
 
 void Raft::Machine::BecomeLeader() {
-  LeaveLeading();
+  ClearRoleState();
   role_ = Role::kLeader;
   attempts_ = 0;
   leader_lost_ = false;
@@ -189,13 +189,13 @@ void Raft::Machine::BecomeLeader() {
   effects_.push_back(raft::BecomeLeader{election_.epoch});
   // Like Kafka, use 1.5 times the fetch timeout to allow for slow networks and disks.
   const int64_t majority_timeout_ms = config_.fetch_timeout_ms + config_.fetch_timeout_ms / 2;
-  leading_.emplace(Leading{log_end().offset,
-                           Replicas(config_.local, majority_timeout_ms, now_ms_),
-                           now_ms_ + config_.fetch_timeout_ms / 2,
-                           false,
-                           {}});
+  leading_.emplace(LeaderState{log_end().offset,
+                               ReplicaTracker(config_.local, majority_timeout_ms, now_ms_),
+                               now_ms_ + config_.fetch_timeout_ms / 2,
+                               false,
+                               {}});
 
-  AppendLeaderChange change{election_.epoch, {}, ballot_.granting(), false};
+  AppendLeaderChange change{election_.epoch, {}, vote_tally_.granting(), false};
   for (Voter& voter : voters_.voters) {
     change.voters.push_back(voter.key.id);
     if (voter.key.id != config_.local.id || config_.local_endpoints.empty()) continue;
@@ -203,7 +203,7 @@ void Raft::Machine::BecomeLeader() {
     voter.endpoints = config_.local_endpoints;
     change.with_voters = true;
   }
-  if (config_.kraft_version == 0) leading_->told = AsTold();
+  if (config_.kraft_version == 0) leading_->reported_voters = InitialReportedVoters();
   if (!voters_in_log_ && config_.kraft_version > 0) change.with_voters = true;
   effects_.push_back(std::move(change));
   SendToAll();
@@ -211,7 +211,7 @@ void Raft::Machine::BecomeLeader() {
 }
 
 void Raft::Machine::BecomeResigned(std::vector<ReplicaKey> successors) {
-  LeaveLeading();
+  ClearRoleState();
   role_ = Role::kResigned;
   leader_endpoints_.clear();
   successors_ = std::move(successors);
@@ -232,7 +232,7 @@ void Raft::Machine::UpdateFollowerHighWatermark() {
 }
 
 void Raft::Machine::UpdateLeaderHighWatermark() {
-  Leading& leading = *leading_;
+  LeaderState& leading = *leading_;
   const Offset end = log_end().offset;
   const Offset own = config_.rules.count_own_flushed_only ? std::min(flushed_, end) : end;
   const Offset replicated = leading.replicas.ReplicatedTo(voters_, needed(), own);

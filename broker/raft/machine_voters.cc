@@ -26,7 +26,7 @@ bool Raft::Machine::Supports(const Voter& voter) const {
   return voter.min_kraft_version <= config_.kraft_version && voter.max_kraft_version >= config_.kraft_version;
 }
 
-Answered<RaftError> Raft::Machine::Change(VoterSet voters) {
+ResponseWithEffects<RaftError> Raft::Machine::Change(VoterSet voters) {
   std::sort(voters.voters.begin(), voters.voters.end(),
             [](const Voter& a, const Voter& b) { return a.key < b.key; });
   change_ = PendingChange{kNoOffset, now_ms_ + config_.request_timeout_ms};
@@ -34,7 +34,7 @@ Answered<RaftError> Raft::Machine::Change(VoterSet voters) {
   return {RaftError::kNone, Take()};
 }
 
-Answered<RaftError> Raft::Machine::AddVoter(const Voter& voter, int64_t now_ms) {
+ResponseWithEffects<RaftError> Raft::Machine::AddVoter(const Voter& voter, int64_t now_ms) {
   now_ms_ = now_ms;
   if (const RaftError error = CheckVoterChange(); error != RaftError::kNone) return {error, Take()};
   if (config_.kraft_version < 1) return {RaftError::kUnsupportedVersion, Take()};
@@ -51,7 +51,7 @@ Answered<RaftError> Raft::Machine::AddVoter(const Voter& voter, int64_t now_ms) 
   return Change(std::move(changed));
 }
 
-Answered<RaftError> Raft::Machine::RemoveVoter(const ReplicaKey& voter, int64_t now_ms) {
+ResponseWithEffects<RaftError> Raft::Machine::RemoveVoter(const ReplicaKey& voter, int64_t now_ms) {
   now_ms_ = now_ms;
   if (const RaftError error = CheckVoterChange(); error != RaftError::kNone) return {error, Take()};
   if (config_.kraft_version < 1) return {RaftError::kUnsupportedVersion, Take()};
@@ -63,13 +63,13 @@ Answered<RaftError> Raft::Machine::RemoveVoter(const ReplicaKey& voter, int64_t 
   return Change(std::move(changed));
 }
 
-Answered<RaftError> Raft::Machine::UpdateVoter(const Voter& voter, int64_t now_ms) {
+ResponseWithEffects<RaftError> Raft::Machine::UpdateVoter(const Voter& voter, int64_t now_ms) {
   now_ms_ = now_ms;
   if (const RaftError error = CheckVoterChange(); error != RaftError::kNone) return {error, Take()};
   if (voter.endpoints.empty() || !Supports(voter)) return {RaftError::kInvalidRequest, Take()};
   // The leader knows its own endpoints and never sends this request.
   if (voter.key.id == config_.local.id) return {RaftError::kInvalidRequest, Take()};
-  if (config_.kraft_version < 1) return NoteStaticVoter(voter);
+  if (config_.kraft_version < 1) return RecordStaticVoter(voter);
   VoterSet changed = voters_;
   const auto found = std::find_if(changed.voters.begin(), changed.voters.end(),
                                   [&](const Voter& v) { return v.key == voter.key; });
@@ -80,13 +80,13 @@ Answered<RaftError> Raft::Machine::UpdateVoter(const Voter& voter, int64_t now_m
 
 // Static voters report their details to each new leader (KAFKA-16538). The leader keeps them in memory,
 // because the log cannot hold a voter set before kraft.version 1.
-Answered<RaftError> Raft::Machine::NoteStaticVoter(const Voter& voter) {
-  std::vector<Voter>& told = leading_->told.voters;
-  const auto found =
-      std::find_if(told.begin(), told.end(), [&](const Voter& v) { return v.key.id == voter.key.id; });
-  if (found == told.end()) return {RaftError::kVoterNotFound, Take()};
+ResponseWithEffects<RaftError> Raft::Machine::RecordStaticVoter(const Voter& voter) {
+  std::vector<Voter>& reported_voters = leading_->reported_voters.voters;
+  const auto found = std::find_if(reported_voters.begin(), reported_voters.end(),
+                                  [&](const Voter& v) { return v.key.id == voter.key.id; });
+  if (found == reported_voters.end()) return {RaftError::kVoterNotFound, Take()};
   *found = voter;
-  leading_->replicas.Heard(voters_, voter.key, now_ms_);
+  leading_->replicas.RecordContact(voters_, voter.key, now_ms_);
   effects_.push_back(VoterChangeDone{RaftError::kNone});
   return {RaftError::kNone, Take()};
 }
@@ -95,12 +95,13 @@ Answered<RaftError> Raft::Machine::NoteStaticVoter(const Voter& voter) {
 // majority forever. A voter reports its id only once per epoch, but it repeats the id in every fetch.
 void Raft::Machine::CorrectStaticDirectory(const ReplicaKey& fetching) {
   if (config_.kraft_version > 0 || fetching.directory_id.is_zero()) return;
-  for (Voter& voter : leading_->told.voters) {
+  for (Voter& voter : leading_->reported_voters.voters) {
     if (voter.key.id == fetching.id && !voter.key.directory_id.is_zero()) voter.key = fetching;
   }
 }
 
-Answered<RaftError> Raft::Machine::RaiseKraftVersion(int16_t level, bool validate_only, int64_t now_ms) {
+ResponseWithEffects<RaftError> Raft::Machine::RaiseKraftVersion(int16_t level, bool validate_only,
+                                                                int64_t now_ms) {
   now_ms_ = now_ms;
   if (const RaftError error = CheckVoterChange(); error != RaftError::kNone) return {error, Take()};
   if (level == config_.kraft_version) {
@@ -108,7 +109,7 @@ Answered<RaftError> Raft::Machine::RaiseKraftVersion(int16_t level, bool validat
     return {RaftError::kNone, Take()};
   }
   if (config_.kraft_version != 0 || level != 1) return {RaftError::kUnsupportedVersion, Take()};
-  for (const Voter& voter : leading_->told.voters) {
+  for (const Voter& voter : leading_->reported_voters.voters) {
     if (voter.key.directory_id.is_zero()) return {RaftError::kVoterNotFound, Take()};
     if (voter.max_kraft_version < level) return {RaftError::kUnsupportedVersion, Take()};
   }
@@ -116,30 +117,31 @@ Answered<RaftError> Raft::Machine::RaiseKraftVersion(int16_t level, bool validat
     effects_.push_back(VoterChangeDone{RaftError::kNone});
     return {RaftError::kNone, Take()};
   }
-  Answered<RaftError> begun = Change(leading_->told);
+  ResponseWithEffects<RaftError> begun = Change(leading_->reported_voters);
   std::get<AppendVoters>(begun.effects.back()).kraft_version = level;
   return begun;
 }
 
-std::optional<Raft::OwnChange> Raft::Machine::TakeOwnChange(int64_t now_ms) {
-  using Kind = OwnChange::Kind;
-  const bool asks = role_ == Role::kFollower && !ask_bootstrap_ && !stopping_;
+std::optional<Raft::SelfVoterChange> Raft::Machine::TakeSelfVoterChange(int64_t now_ms) {
+  using Kind = SelfVoterChange::Kind;
+  const bool asks = role_ == Role::kFollower && !use_bootstrap_servers_ && !stopping_;
   if (!asks || now_ms < own_change_ms_ || config_.local_endpoints.empty()) return std::nullopt;
   const Voter self{config_.local, config_.local_endpoints};
   const Voter* known = voters_.Find(config_.local.id);
-  std::optional<OwnChange> change;
+  std::optional<SelfVoterChange> change;
   if (is_voter()) {
-    const bool taken = config_.kraft_version < 1 ? taken_by_ == election_.epoch : *known == self;
-    if (!taken) change = OwnChange{Kind::kUpdate, self};
+    const bool taken =
+        config_.kraft_version < 1 ? self_update_accepted_epoch_ == election_.epoch : *known == self;
+    if (!taken) change = SelfVoterChange{Kind::kUpdate, self};
   } else if (config_.auto_join && config_.kraft_version >= 1 && !voters_.voters.empty()) {
-    change = known == nullptr ? OwnChange{Kind::kAdd, self} : OwnChange{Kind::kRemove, *known};
+    change = known == nullptr ? SelfVoterChange{Kind::kAdd, self} : SelfVoterChange{Kind::kRemove, *known};
   }
   if (change) own_change_ms_ = now_ms + config_.fetch_timeout_ms;
   return change;
 }
 
-void Raft::Machine::OwnUpdateTaken(LeaderEpoch epoch) {
-  if (epoch == election_.epoch) taken_by_ = epoch;
+void Raft::Machine::OnSelfUpdateAccepted(LeaderEpoch epoch) {
+  if (epoch == election_.epoch) self_update_accepted_epoch_ = epoch;
 }
 
 void Raft::Machine::EndChange(RaftError error) {

@@ -24,33 +24,37 @@ Raft::~Raft() = default;
 
 Effects Raft::Step(const Input& input, int64_t now_ms) { return machine_->Step(input, now_ms); }
 
-Answered<VoteResponse> Raft::Vote(const VoteRequest& request, int64_t now_ms) {
+ResponseWithEffects<VoteResponse> Raft::Vote(const VoteRequest& request, int64_t now_ms) {
   return machine_->Vote(request, now_ms);
 }
-Answered<QuorumEpochResponse> Raft::BeginQuorumEpoch(const BeginQuorumEpochRequest& request, int64_t now_ms) {
+ResponseWithEffects<QuorumEpochResponse> Raft::BeginQuorumEpoch(const BeginQuorumEpochRequest& request,
+                                                                int64_t now_ms) {
   return machine_->BeginQuorumEpoch(request, now_ms);
 }
-Answered<QuorumEpochResponse> Raft::EndQuorumEpoch(const EndQuorumEpochRequest& request, int64_t now_ms) {
+ResponseWithEffects<QuorumEpochResponse> Raft::EndQuorumEpoch(const EndQuorumEpochRequest& request,
+                                                              int64_t now_ms) {
   return machine_->EndQuorumEpoch(request, now_ms);
 }
-Answered<FetchDecision> Raft::Fetch(const FetchRequest& request, int64_t now_ms) {
+ResponseWithEffects<FetchDecision> Raft::Fetch(const FetchRequest& request, int64_t now_ms) {
   return machine_->Fetch(request, now_ms);
 }
-FetchDecision Raft::FetchSnapshotAllowed(const FetchSnapshotRequest& request, int64_t now_ms) {
-  return machine_->FetchSnapshotAllowed(request, now_ms);
+FetchDecision Raft::ValidateFetchSnapshot(const FetchSnapshotRequest& request, int64_t now_ms) {
+  return machine_->ValidateFetchSnapshot(request, now_ms);
 }
-Answered<RaftError> Raft::AddVoter(const Voter& voter, int64_t now_ms) {
+ResponseWithEffects<RaftError> Raft::AddVoter(const Voter& voter, int64_t now_ms) {
   return machine_->AddVoter(voter, now_ms);
 }
-Answered<RaftError> Raft::RemoveVoter(const ReplicaKey& voter, int64_t now_ms) {
+ResponseWithEffects<RaftError> Raft::RemoveVoter(const ReplicaKey& voter, int64_t now_ms) {
   return machine_->RemoveVoter(voter, now_ms);
 }
-Answered<RaftError> Raft::UpdateVoter(const Voter& voter, int64_t now_ms) {
+ResponseWithEffects<RaftError> Raft::UpdateVoter(const Voter& voter, int64_t now_ms) {
   return machine_->UpdateVoter(voter, now_ms);
 }
-std::optional<Raft::OwnChange> Raft::TakeOwnChange(int64_t now_ms) { return machine_->TakeOwnChange(now_ms); }
-void Raft::OwnUpdateTaken(LeaderEpoch epoch) { machine_->OwnUpdateTaken(epoch); }
-Answered<RaftError> Raft::RaiseKraftVersion(int16_t level, bool validate_only, int64_t now_ms) {
+std::optional<Raft::SelfVoterChange> Raft::TakeSelfVoterChange(int64_t now_ms) {
+  return machine_->TakeSelfVoterChange(now_ms);
+}
+void Raft::OnSelfUpdateAccepted(LeaderEpoch epoch) { machine_->OnSelfUpdateAccepted(epoch); }
+ResponseWithEffects<RaftError> Raft::RaiseKraftVersion(int16_t level, bool validate_only, int64_t now_ms) {
   return machine_->RaiseKraftVersion(level, validate_only, now_ms);
 }
 

@@ -31,7 +31,7 @@
 #include "broker/raft/election.h"
 #include "broker/raft/log_view.h"
 #include "broker/raft/messages.h"
-#include "broker/raft/replicas.h"
+#include "broker/raft/replica_tracker.h"
 #include "broker/raft/rules.h"
 #include "broker/raft/types.h"
 
@@ -42,7 +42,7 @@ namespace dohle::raft {
 // The log has been recovered. This must be the first input, and it must be passed only once.
 struct Started {};
 // The time that deadline_ms() returned has been reached.
-struct TimePassed {};
+struct TimerExpired {};
 // Records were appended to the local log, either as the leader or as a follower. They may not be on disk yet.
 struct Appended {
   OffsetAndEpoch log_end;
@@ -66,29 +66,29 @@ struct VotersChanged {
 };
 // A voter has responded to `request`, which was sent for a SendVote effect. The error kUnsupportedVersion
 // means that the voter does not support pre-votes (KIP-996).
-struct VoteAnswered {
+struct VoteResponseReceived {
   ReplicaKey from;
   VoteRequest request;
   VoteResponse response;
 };
-struct BeginQuorumEpochAnswered {
+struct BeginQuorumEpochResponseReceived {
   ReplicaKey from;
   QuorumEpochResponse response;
 };
-struct EndQuorumEpochAnswered {
+struct EndQuorumEpochResponseReceived {
   ReplicaKey from;
   QuorumEpochResponse response;
 };
 // A fetch response has arrived. The driver may append its records only after an AcceptRecords effect. `from`
 // is kNoNode if the response came from a bootstrap server with an unknown id. The driver must discard the
 // response instead if the log no longer ends at the fetch offset.
-struct FetchAnswered {
+struct FetchResponseReceived {
   NodeId from;
   FetchResponse response;
 };
 // A chunk of the snapshot that FetchSnapshot requested has arrived, or an error instead of it. Each chunk
 // shows that the leader is alive and resets the fetch timeout.
-struct FetchSnapshotAnswered {
+struct FetchSnapshotResponseReceived {
   NodeId from;
   RaftError error = RaftError::kNone;
   KnownLeader leader;
@@ -99,7 +99,7 @@ struct RequestFailed {
 };
 // The process of node `id` is known to be dead, because its connections were reset and new ones are refused.
 // If that node was the leader, a follower starts an election without waiting for the fetch timeout.
-struct PeerGone {
+struct PeerDied {
   NodeId id;
 };
 // This node is shutting down. A leader resigns with EndQuorumEpoch, and the node starts no further elections.
@@ -107,9 +107,10 @@ struct Resign {};
 // The leader currently cannot append to its log. It resigns, and may run again after an election timeout.
 struct StepDown {};
 
-using Input = std::variant<Started, TimePassed, Appended, Flushed, Truncated, VotersChanged, VoteAnswered,
-                           BeginQuorumEpochAnswered, EndQuorumEpochAnswered, FetchAnswered,
-                           FetchSnapshotAnswered, RequestFailed, PeerGone, Resign, StepDown>;
+using Input =
+    std::variant<Started, TimerExpired, Appended, Flushed, Truncated, VotersChanged, VoteResponseReceived,
+                 BeginQuorumEpochResponseReceived, EndQuorumEpochResponseReceived, FetchResponseReceived,
+                 FetchSnapshotResponseReceived, RequestFailed, PeerDied, Resign, StepDown>;
 
 // ---- Effects, which the driver must perform
 
@@ -187,7 +188,7 @@ using Effects = std::vector<Effect>;
 
 // The result of handling a request.
 template <typename Response>
-struct Answered {
+struct ResponseWithEffects {
   Response response;
   Effects effects;  // The driver must perform these before it sends the response.
 };
@@ -228,27 +229,29 @@ class Raft {
 
   // ---- Handlers for requests from other nodes. The leader also uses fetches to verify that it still has a
   // majority (check-quorum).
-  Answered<VoteResponse> Vote(const VoteRequest& request, int64_t now_ms);
-  Answered<QuorumEpochResponse> BeginQuorumEpoch(const BeginQuorumEpochRequest& request, int64_t now_ms);
-  Answered<QuorumEpochResponse> EndQuorumEpoch(const EndQuorumEpochRequest& request, int64_t now_ms);
-  Answered<FetchDecision> Fetch(const FetchRequest& request, int64_t now_ms);
+  ResponseWithEffects<VoteResponse> Vote(const VoteRequest& request, int64_t now_ms);
+  ResponseWithEffects<QuorumEpochResponse> BeginQuorumEpoch(const BeginQuorumEpochRequest& request,
+                                                            int64_t now_ms);
+  ResponseWithEffects<QuorumEpochResponse> EndQuorumEpoch(const EndQuorumEpochRequest& request,
+                                                          int64_t now_ms);
+  ResponseWithEffects<FetchDecision> Fetch(const FetchRequest& request, int64_t now_ms);
   // Returns a decision without an error if this node may serve the FetchSnapshot request. It does not check
   // that the snapshot exists. The request counts as contact with the replica for check-quorum.
-  FetchDecision FetchSnapshotAllowed(const FetchSnapshotRequest& request, int64_t now_ms);
+  FetchDecision ValidateFetchSnapshot(const FetchSnapshotRequest& request, int64_t now_ms);
 
   // ---- Changes of the voter set (KIP-853). Only the leader accepts them, and only one at a time. If the
   // response is kNone, the change has started, and a VoterChangeDone effect reports its outcome. Otherwise
   // nothing was changed. Before AddVoter(), the driver must check that the new voter is reachable.
-  Answered<RaftError> AddVoter(const Voter& voter, int64_t now_ms);
-  Answered<RaftError> RemoveVoter(const ReplicaKey& voter, int64_t now_ms);
+  ResponseWithEffects<RaftError> AddVoter(const Voter& voter, int64_t now_ms);
+  ResponseWithEffects<RaftError> RemoveVoter(const ReplicaKey& voter, int64_t now_ms);
   // Updates the endpoints and supported versions of a voter. With kraft.version 0 nothing is written to the
   // log, and the leader only remembers the details for RaiseKraftVersion().
-  Answered<RaftError> UpdateVoter(const Voter& voter, int64_t now_ms);
+  ResponseWithEffects<RaftError> UpdateVoter(const Voter& voter, int64_t now_ms);
   // Upgrades from kraft.version 0 (static voters) to 1 (voters stored in the log). Every other voter must
   // first have reported to this leader through UpdateVoter(), or the response is kVoterNotFound. The response
   // is kUnsupportedVersion if a voter does not support `level`, or if `level` is not a valid upgrade. If
   // `validate_only` is true, only the checks are performed.
-  Answered<RaftError> RaiseKraftVersion(int16_t level, bool validate_only, int64_t now_ms);
+  ResponseWithEffects<RaftError> RaiseKraftVersion(int16_t level, bool validate_only, int64_t now_ms);
 
   // A request that a follower sends to the leader to change its own entry in the voter set (KIP-853):
   //   - kUpdate: The voter's endpoints or supported versions differ from the stored ones. With kraft.version
@@ -256,24 +259,24 @@ class Raft {
   //   - kAdd: An observer with `auto_join` asks to become a voter.
   //   - kRemove: An observer with `auto_join` first removes a voter that has the same node id but another
   //     directory id, because that directory is lost.
-  struct OwnChange {
+  struct SelfVoterChange {
     enum class Kind : uint8_t { kUpdate, kAdd, kRemove };
     Kind kind = Kind::kUpdate;
     Voter voter;
   };
   // Returns the request that the driver should send to the leader now, if any. The request is returned again
   // after each fetch timeout for as long as it is still needed.
-  std::optional<OwnChange> TakeOwnChange(int64_t now_ms);
+  std::optional<SelfVoterChange> TakeSelfVoterChange(int64_t now_ms);
   // Reports that the leader of `epoch` has accepted this node's kUpdate request or does not need it.
-  void OwnUpdateTaken(LeaderEpoch epoch);
+  void OnSelfUpdateAccepted(LeaderEpoch epoch);
 
-  // Returns the time at which the driver must pass TimePassed, or INT64_MAX if no timer is pending.
+  // Returns the time at which the driver must pass TimerExpired, or INT64_MAX if no timer is pending.
   int64_t deadline_ms() const;
   // The node from which the driver should currently fetch.
   struct FetchTarget {
     // A fetch from a bootstrap server only serves to discover the leader.
-    enum class Kind : uint8_t { kNobody, kLeader, kBootstrapServer };
-    Kind kind = Kind::kNobody;
+    enum class Kind : uint8_t { kNoTarget, kLeader, kBootstrapServer };
+    Kind kind = Kind::kNoTarget;
     NodeId leader = kNoNode;
     LeaderEpoch epoch{0};
     std::vector<VoterEndpoint> endpoints;  // The endpoints of the leader.

@@ -106,7 +106,7 @@ TEST_P(RaftFailoverTime, AfterLeaderIsKilledAndOneFollowerNoticesLate) {
     cluster.Kill(failover->killed);
     cluster.RunFor(100);
     cluster.Heal();
-    cluster.FalseAlarm(late, failover->killed);
+    cluster.ReportPeerDeath(late, failover->killed);
     return 100 + failover->MeasureMs();
   });
   Print("one late", times);

@@ -9,14 +9,14 @@ namespace {
 // ---- The leader
 
 TEST(RaftLeader, CommitsRecordsReplicatedToMajority) {
-  One one(Voters({1, 2, 3, 4, 5}), {LeaderEpoch(1), kNoNode, std::nullopt}, {1});
+  TestRaftNode one(Voters({1, 2, 3, 4, 5}), {LeaderEpoch(1), kNoNode, std::nullopt}, {1});
   one.config.persisted.epoch = LeaderEpoch(1);
   one.Start();
   one.PassTo(one.raft->deadline_ms());
   for (const bool pre_vote : {true, false}) {
     for (const int voter : {2, 3}) {
       const VoteRequest request{one.config.local, one.raft->epoch(), one.log.End(), pre_vote, {}};
-      one.Step(VoteAnswered{
+      one.Step(VoteResponseReceived{
           VoterOf(voter).key, request, {RaftError::kNone, {kNoNode, one.raft->epoch(), {}}, true}});
     }
   }
@@ -27,7 +27,7 @@ TEST(RaftLeader, CommitsRecordsReplicatedToMajority) {
   one.FetchBy(2, 2, 2);
   // A majority has the record of epoch 1, but that alone does not commit it.
   EXPECT_TRUE(one.FetchBy(3, 1, 1).effects.empty());
-  const Answered<FetchDecision> last = one.FetchBy(4, 2, 2);
+  const ResponseWithEffects<FetchDecision> last = one.FetchBy(4, 2, 2);
   EXPECT_TRUE(last.effects.empty());  // The leader is the third replica, and it has not flushed yet.
   EXPECT_EQ(last.response.high_watermark, kNoOffset);
   EXPECT_EQ(Of<AdvanceHighWatermark>(one.Step(Flushed{Offset(2)}))[0].offset, Offset(2));
@@ -35,7 +35,7 @@ TEST(RaftLeader, CommitsRecordsReplicatedToMajority) {
 }
 
 TEST(RaftLeader, ReportsDivergenceOrSnapshotInFetchResponse) {
-  One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {1, 1, 3});
+  TestRaftNode one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {1, 1, 3});
   one.Lead();
   const OffsetAndEpoch end_of_1{Offset(2), LeaderEpoch(1)};
   EXPECT_FALSE(one.FetchBy(2, 2, 1).response.diverging.has_value());
@@ -58,7 +58,7 @@ TEST(RaftLeader, ReportsDivergenceOrSnapshotInFetchResponse) {
 }
 
 TEST(RaftLeader, ResignsWithoutItsMajority) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   const int64_t began = one.now;
   one.now += 2000;
@@ -71,7 +71,7 @@ TEST(RaftLeader, ResignsWithoutItsMajority) {
 }
 
 TEST(RaftLeader, StepsDownOnNewerEpoch) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   EXPECT_TRUE(one.Votes(2, 9, false, one.log.End()));
   EXPECT_EQ(one.raft->role(), Role::kUnattached);
@@ -81,11 +81,13 @@ TEST(RaftLeader, StepsDownOnNewerEpoch) {
 // ---- Followers
 
 TEST(RaftFollower, AppendsTruncatesOrFetchesSnapshotAsLeaderDirects) {
-  One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {1, 1, 2, 3});
+  TestRaftNode one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {1, 1, 2, 3});
   one.Start();
   one.Follow(2, 4);
   const KnownLeader leader{NodeId(2), LeaderEpoch(4), {}};
-  const auto answered = [&](FetchResponse response) { return one.Step(FetchAnswered{NodeId(2), response}); };
+  const auto answered = [&](FetchResponse response) {
+    return one.Step(FetchResponseReceived{NodeId(2), response});
+  };
   const Effects records = answered({RaftError::kNone, leader, Offset(2), {}, {}});
   EXPECT_EQ(Of<AcceptRecords>(records).size(), 1u);
   EXPECT_EQ(Of<AdvanceHighWatermark>(records)[0].offset, Offset(2));
@@ -105,12 +107,12 @@ TEST(RaftFollower, AppendsTruncatesOrFetchesSnapshotAsLeaderDirects) {
 }
 
 TEST(RaftFollower, ObserverDiscoversLeaderAndNeverStartsElection) {
-  One one(Voters({2, 3, 4}));
+  TestRaftNode one(Voters({2, 3, 4}));
   one.Start();
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kBootstrapServer);
   EXPECT_TRUE(one.PassTo(kNow + 100'000).empty());
   const KnownLeader leader{NodeId(3), LeaderEpoch(2), VoterOf(3).endpoints};
-  one.Step(FetchAnswered{kNoNode, {RaftError::kFencedLeaderEpoch, leader, kNoOffset, {}, {}}});
+  one.Step(FetchResponseReceived{kNoNode, {RaftError::kFencedLeaderEpoch, leader, kNoOffset, {}, {}}});
   EXPECT_EQ(one.raft->fetch_target().leader, NodeId(3));
   one.PassTo(kNow + 200'000);
   EXPECT_EQ(one.raft->role(), Role::kFollower);
@@ -120,7 +122,7 @@ TEST(RaftFollower, ObserverDiscoversLeaderAndNeverStartsElection) {
 // ---- Changes of the voter set
 
 TEST(RaftVoters, AreAddedWhenCaughtUpOneAtATime) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   const auto add = [&](int id) { return one.raft->AddVoter(VoterOf(id), one.now); };
   EXPECT_EQ(add(4).response, RaftError::kRequestTimedOut);  // There is no high watermark yet.
@@ -128,7 +130,7 @@ TEST(RaftVoters, AreAddedWhenCaughtUpOneAtATime) {
   EXPECT_EQ(add(3).response, RaftError::kDuplicateVoter);
   EXPECT_EQ(add(4).response, RaftError::kRequestTimedOut);  // Node 4 has never fetched.
   one.FetchBy(4, 1, 1);
-  const Answered<RaftError> added = add(4);
+  const ResponseWithEffects<RaftError> added = add(4);
   EXPECT_EQ(added.response, RaftError::kNone);
   ASSERT_EQ(Of<AppendVoters>(added.effects)[0].voters, Voters({1, 2, 3, 4}));
   EXPECT_EQ(one.raft->RemoveVoter(VoterOf(2).key, one.now).response, RaftError::kRequestTimedOut);
@@ -143,7 +145,7 @@ TEST(RaftVoters, AreAddedWhenCaughtUpOneAtATime) {
 }
 
 TEST(RaftVoters, RejectsAddingReplacedDirectory) {
-  One one(Voters({1, 2}));
+  TestRaftNode one(Voters({1, 2}));
   one.Lead();
   one.FetchBy(2, 1, 1);
   one.FetchBy(4, 1, 1);
@@ -159,7 +161,7 @@ TEST(RaftVoters, RejectsAddingReplacedDirectory) {
 
 // Kafka's leader starts this timer before the second voter joins (LeaderState.timeUntilCheckQuorumExpires).
 TEST(RaftVoters, CheckQuorumTimerRestartsWhenSecondVoterJoins) {
-  One one(Voters({1}));
+  TestRaftNode one(Voters({1}));
   one.Start();
   one.log.Append({LeaderEpoch(1), 0, std::nullopt});
   one.Step(Appended{one.log.End()});
@@ -183,7 +185,7 @@ TEST(RaftVoters, CheckQuorumTimerRestartsWhenSecondVoterJoins) {
 }
 
 TEST(RaftVoters, RemovedLeaderIsNotCountedAndResignsAfterCommit) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   one.FetchBy(2, 1, 1);
   EXPECT_EQ(one.raft->RemoveVoter({NodeId(2), DirectoryId(9, 9)}, one.now).response,
@@ -205,25 +207,25 @@ TEST(RaftVoters, RemovedLeaderIsNotCountedAndResignsAfterCommit) {
 }
 
 TEST(RaftVoters, AreStaticWithVersion0) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.config.kraft_version = 0;
   one.Lead();
   one.FetchBy(2, 1, 1);
   EXPECT_EQ(one.raft->AddVoter(VoterOf(4), one.now).response, RaftError::kUnsupportedVersion);
   EXPECT_EQ(one.raft->RemoveVoter(VoterOf(2).key, one.now).response, RaftError::kUnsupportedVersion);
-  const Answered<RaftError> told = one.raft->UpdateVoter(VoterOf(2), one.now);
+  const ResponseWithEffects<RaftError> told = one.raft->UpdateVoter(VoterOf(2), one.now);
   EXPECT_EQ(told.response, RaftError::kNone);
   EXPECT_TRUE(Of<AppendVoters>(told.effects).empty());
   EXPECT_EQ(Of<VoterChangeDone>(told.effects).size(), 1u);
 }
 
 TEST(RaftVoters, AreUpdatedInPlace) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   one.FetchBy(2, 1, 1);
   Voter moved = VoterOf(2);
   moved.endpoints[0].host = "elsewhere";
-  const Answered<RaftError> updated = one.raft->UpdateVoter(moved, one.now);
+  const ResponseWithEffects<RaftError> updated = one.raft->UpdateVoter(moved, one.now);
   EXPECT_EQ(updated.response, RaftError::kNone);
   EXPECT_EQ(Of<AppendVoters>(updated.effects)[0].voters.voters[1], moved);
 }

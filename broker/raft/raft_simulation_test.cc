@@ -41,7 +41,7 @@ class Run {
     const int64_t end_ms = cluster_.now_ms() + run_ms_;
     while (cluster_.now_ms() < end_ms && !cluster_.violation().has_value()) {
       cluster_.RunFor(cluster_.Random(1, pause_ms_));
-      Something();
+      InjectRandomEvent();
     }
     if (!cluster_.violation().has_value()) Heal();
     if (cluster_.violation().has_value()) return cluster_.violation();
@@ -64,7 +64,7 @@ class Run {
  private:
   static SimOptions Drawn(SimOptions options) {
     Chance chance(~options.seed);
-    options.tells_gone = chance.Below(4) != 0;
+    options.reports_peer_death = chance.Below(4) != 0;
     if (options.nodes > 0) return options;
     options.nodes = 1 + static_cast<int>(chance.Below(7));
     options.voters = 1 + static_cast<int>(chance.Below(std::min(options.nodes, 5)));
@@ -95,7 +95,7 @@ class Run {
     return cluster_.leader();
   }
 
-  void Something() {
+  void InjectRandomEvent() {
     const int64_t what = cluster_.Random(0, 99);
     if (what < 34) {
       const int64_t records = cluster_.Random(1, 5);
@@ -116,7 +116,7 @@ class Run {
     } else if (what < 78) {
       cluster_.Heal();
     } else if (what < 80) {
-      cluster_.FalseAlarm(Any(), Any());
+      cluster_.ReportPeerDeath(Any(), Any());
     } else if (what < 84) {
       cluster_.TakeSnapshot(Any());
     } else {
@@ -234,13 +234,13 @@ TEST(RaftSimulation, InvariantsHoldUnderRandomFaults) {
 }
 
 // Disables one safety rule. The simulation must then find a violation, which shows that it can detect bugs.
-struct Lack {
+struct DisabledRule {
   const char* of;
   int voters;  // 0 selects a random cluster, which may include observers.
   void (*apply)(SimOptions*);
 };
 
-class RaftRulesAreNeeded : public testing::TestWithParam<Lack> {};
+class RaftRulesAreNeeded : public testing::TestWithParam<DisabledRule> {};
 
 TEST_P(RaftRulesAreNeeded, SimulationFindsViolationWithoutRule) {
   SimOptions options;
@@ -254,16 +254,17 @@ TEST_P(RaftRulesAreNeeded, SimulationFindsViolationWithoutRule) {
 
 INSTANTIATE_TEST_SUITE_P(
     Rules, RaftRulesAreNeeded,
-    testing::Values(Lack{"PersistVotes", 3, [](SimOptions* o) { o->rules.persist_votes = false; }},
-                    Lack{"LogUpToDate", 3, [](SimOptions* o) { o->rules.log_up_to_date = false; }},
-                    Lack{"CommitOwnEpoch", 3, [](SimOptions* o) { o->rules.commit_own_epoch = false; }},
-                    Lack{"OneVoteAnEpoch", 3, [](SimOptions* o) { o->rules.one_vote_an_epoch = false; }},
-                    Lack{"Majority", 4, [](SimOptions* o) { o->rules.majority = false; }},
-                    Lack{"LeaveOlderEpoch", 3, [](SimOptions* o) { o->rules.leave_older_epoch = false; }},
-                    Lack{"OneChangeAtATime", 0, [](SimOptions* o) { o->rules.one_change_at_a_time = false; }},
-                    Lack{"CountOwnFlushedOnly", 3,
-                         [](SimOptions* o) { o->rules.count_own_flushed_only = false; }},
-                    Lack{"FlushBeforeAck", 3, [](SimOptions* o) { o->flush_before_ack = false; }}),
+    testing::Values(
+        DisabledRule{"PersistVotes", 3, [](SimOptions* o) { o->rules.persist_votes = false; }},
+        DisabledRule{"LogUpToDate", 3, [](SimOptions* o) { o->rules.log_up_to_date = false; }},
+        DisabledRule{"CommitOwnEpoch", 3, [](SimOptions* o) { o->rules.commit_own_epoch = false; }},
+        DisabledRule{"OneVoteAnEpoch", 3, [](SimOptions* o) { o->rules.one_vote_per_epoch = false; }},
+        DisabledRule{"Majority", 4, [](SimOptions* o) { o->rules.majority = false; }},
+        DisabledRule{"LeaveOlderEpoch", 3, [](SimOptions* o) { o->rules.leave_older_epoch = false; }},
+        DisabledRule{"OneChangeAtATime", 0, [](SimOptions* o) { o->rules.one_change_at_a_time = false; }},
+        DisabledRule{"CountOwnFlushedOnly", 3,
+                     [](SimOptions* o) { o->rules.count_own_flushed_only = false; }},
+        DisabledRule{"FlushBeforeAck", 3, [](SimOptions* o) { o->flush_before_ack = false; }}),
     [](const auto& rule) { return std::string(rule.param.of); });
 
 }  // namespace

@@ -10,7 +10,7 @@ namespace {
 // ---- A quorum with a single voter
 
 TEST(RaftOfOne, ElectsItselfInTheNextEpoch) {
-  One one(Voters({1}), {LeaderEpoch(4), NodeId(1), std::nullopt}, {4, 4});
+  TestRaftNode one(Voters({1}), {LeaderEpoch(4), NodeId(1), std::nullopt}, {4, 4});
   const Effects effects = one.Start();
   ASSERT_EQ(effects.size(), 4u);
   const ElectionState voted{LeaderEpoch(5), kNoNode, one.config.local};
@@ -26,20 +26,20 @@ TEST(RaftOfOne, ElectsItselfInTheNextEpoch) {
 }
 
 TEST(RaftOfOne, TheFirstLeaderCopiesTheVotersIntoTheLog) {
-  One one(Voters({1}));
+  TestRaftNode one(Voters({1}));
   one.config.voters_in_log = false;
   EXPECT_TRUE(std::get<AppendLeaderChange>(one.Start().back()).with_voters);
 }
 
 TEST(RaftOfOne, WritesItsNewEndpoints) {
-  One one(Voters({1}));
+  TestRaftNode one(Voters({1}));
   one.config.local_endpoints = {{"CONTROLLER", "elsewhere", 9093}};
   EXPECT_TRUE(std::get<AppendLeaderChange>(one.Start().back()).with_voters);
   EXPECT_EQ(one.raft->voters().voters[0].endpoints, one.config.local_endpoints);
 }
 
 TEST(RaftOfOne, CommitsNothingBeforeARecordOfItsOwnEpochIsOnDisk) {
-  One one(Voters({1}), {LeaderEpoch(1), kNoNode, std::nullopt}, {1, 1});
+  TestRaftNode one(Voters({1}), {LeaderEpoch(1), kNoNode, std::nullopt}, {1, 1});
   one.Start();
   EXPECT_TRUE(one.Step(Flushed{Offset(2)}).empty());
   one.log.Append({LeaderEpoch(2), 0, std::nullopt});
@@ -50,13 +50,13 @@ TEST(RaftOfOne, CommitsNothingBeforeARecordOfItsOwnEpochIsOnDisk) {
 }
 
 TEST(RaftOfOne, RejectsPersistedEpochBehindLog) {
-  One one(Voters({1}), {LeaderEpoch(2), kNoNode, std::nullopt}, {3});
+  TestRaftNode one(Voters({1}), {LeaderEpoch(2), kNoNode, std::nullopt}, {3});
   EXPECT_EQ(Raft::Create(one.config).status().code(), StatusCode::kFailedPrecondition);
 }
 
 TEST(RaftOfOne, PropertyHighWatermarkIsMonotonicAndOnDisk) {
   EXPECT_TRUE(rc::check("high watermark", [] {
-    One one(Voters({1}));
+    TestRaftNode one(Voters({1}));
     one.Start();
     int64_t flushed = 0, high_watermark = -1;
     const auto steps = *rc::gen::container<std::vector<std::pair<bool, uint8_t>>>(
@@ -86,7 +86,7 @@ TEST(RaftOfOne, PropertyHighWatermarkIsMonotonicAndOnDisk) {
 // ---- Elections
 
 TEST(RaftElection, AsksForPreVotesThenForVotes) {
-  One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {2, 3});
+  TestRaftNode one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {2, 3});
   EXPECT_TRUE(one.Start().empty());
   const Effects asked = one.PassTo(one.raft->deadline_ms());
   EXPECT_EQ(one.raft->role(), Role::kProspective);
@@ -98,8 +98,8 @@ TEST(RaftElection, AsksForPreVotesThenForVotes) {
   EXPECT_EQ(pre_vote.request.log_end, (OffsetAndEpoch{Offset(2), LeaderEpoch(3)}));
   EXPECT_EQ(pre_vote.request.voter, VoterOf(2).key);
 
-  const Effects stood = one.Step(
-      VoteAnswered{pre_vote.to, pre_vote.request, {RaftError::kNone, {kNoNode, LeaderEpoch(3), {}}, true}});
+  const Effects stood = one.Step(VoteResponseReceived{
+      pre_vote.to, pre_vote.request, {RaftError::kNone, {kNoNode, LeaderEpoch(3), {}}, true}});
   EXPECT_EQ(one.raft->role(), Role::kCandidate);
   const ElectionState voted{LeaderEpoch(4), kNoNode, one.config.local};
   EXPECT_EQ(std::get<PersistElection>(stood[0]).state, voted);
@@ -107,8 +107,8 @@ TEST(RaftElection, AsksForPreVotesThenForVotes) {
   const SendVote vote = Of<SendVote>(stood)[1];
   EXPECT_FALSE(vote.request.pre_vote);
 
-  const Effects won =
-      one.Step(VoteAnswered{vote.to, vote.request, {RaftError::kNone, {kNoNode, LeaderEpoch(4), {}}, true}});
+  const Effects won = one.Step(
+      VoteResponseReceived{vote.to, vote.request, {RaftError::kNone, {kNoNode, LeaderEpoch(4), {}}, true}});
   EXPECT_TRUE(one.raft->is_leader());
   const std::vector<NodeId> granting{NodeId(1), NodeId(3)};
   EXPECT_EQ(Of<AppendLeaderChange>(won)[0].granting_voters, granting);
@@ -116,29 +116,31 @@ TEST(RaftElection, AsksForPreVotesThenForVotes) {
 }
 
 TEST(RaftElection, SkipsPreVoteWhenVoterDoesNotSupportIt) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   const SendVote asked = Of<SendVote>(one.PassTo(one.raft->deadline_ms()))[0];
-  one.Step(VoteAnswered{asked.to, asked.request, {RaftError::kUnsupportedVersion, {}, false}});
+  one.Step(VoteResponseReceived{asked.to, asked.request, {RaftError::kUnsupportedVersion, {}, false}});
   EXPECT_EQ(one.raft->role(), Role::kCandidate);
 }
 
 TEST(RaftElection, LostPreVoteDoesNotChangeEpoch) {
-  One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
+  TestRaftNode one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
   one.Start();
   for (const SendVote& asked : Of<SendVote>(one.PassTo(one.raft->deadline_ms()))) {
-    one.Step(VoteAnswered{asked.to, asked.request, {RaftError::kNone, {kNoNode, LeaderEpoch(3), {}}, false}});
+    one.Step(VoteResponseReceived{
+        asked.to, asked.request, {RaftError::kNone, {kNoNode, LeaderEpoch(3), {}}, false}});
   }
   EXPECT_EQ(one.raft->role(), Role::kUnattached);
   EXPECT_EQ(one.raft->epoch(), LeaderEpoch(3));
 }
 
 TEST(RaftElection, FollowsLeaderNamedInVoteResponse) {
-  One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
+  TestRaftNode one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
   one.Start();
   const SendVote asked = Of<SendVote>(one.PassTo(one.raft->deadline_ms()))[0];
   const KnownLeader leader{NodeId(3), LeaderEpoch(3), VoterOf(3).endpoints};
-  const Effects effects = one.Step(VoteAnswered{asked.to, asked.request, {RaftError::kNone, leader, false}});
+  const Effects effects =
+      one.Step(VoteResponseReceived{asked.to, asked.request, {RaftError::kNone, leader, false}});
   EXPECT_EQ(one.raft->role(), Role::kFollower);
   EXPECT_EQ(Of<PersistElection>(effects)[0].state.leader_id, NodeId(3));
   EXPECT_EQ(Of<LeaderChanged>(effects)[0].leader, NodeId(3));
@@ -146,9 +148,9 @@ TEST(RaftElection, FollowsLeaderNamedInVoteResponse) {
 }
 
 TEST(RaftVote, IsPersistedWithDirectoryIdAndGrantedOncePerEpoch) {
-  One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
+  TestRaftNode one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
   one.Start();
-  const Answered<VoteResponse> given =
+  const ResponseWithEffects<VoteResponse> given =
       one.raft->Vote({VoterOf(2).key, LeaderEpoch(4), {}, false, one.config.local}, kNow);
   EXPECT_TRUE(given.response.granted);
   const ElectionState voted{LeaderEpoch(4), kNoNode, VoterOf(2).key};
@@ -161,7 +163,7 @@ TEST(RaftVote, IsPersistedWithDirectoryIdAndGrantedOncePerEpoch) {
 }
 
 TEST(RaftVote, IsRefusedToALogThatIsBehind) {
-  One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {2, 3, 3});
+  TestRaftNode one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {2, 3, 3});
   one.Start();
   EXPECT_FALSE(one.Votes(2, 4, true, {Offset(9), LeaderEpoch(2)}));
   EXPECT_FALSE(one.Votes(2, 4, false, {Offset(2), LeaderEpoch(3)}));
@@ -170,7 +172,7 @@ TEST(RaftVote, IsRefusedToALogThatIsBehind) {
 }
 
 TEST(RaftVote, RejectsInvalidRequests) {
-  One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
+  TestRaftNode one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
   one.Start();
   const auto error = [&](VoteRequest request) { return one.raft->Vote(request, kNow).response.error; };
   const ReplicaKey other{NodeId(1), DirectoryId(8, 8)};
@@ -183,27 +185,27 @@ TEST(RaftVote, RejectsInvalidRequests) {
 }
 
 TEST(RaftVote, AFollowerGrantsPreVotesOnlyWithoutAFetchFromItsLeader) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 1);
   EXPECT_TRUE(one.Votes(2, 1, true));
   EXPECT_FALSE(one.Votes(2, 1, false));  // The epoch already has a leader.
   one.FetchFromLeader();
   EXPECT_FALSE(one.Votes(2, 1, true));
-  one.Step(PeerGone{NodeId(3)});
+  one.Step(PeerDied{NodeId(3)});
   EXPECT_TRUE(one.Votes(2, 1, true));
 }
 
 TEST(RaftVote, RolesAfterARestart) {
-  One led(Voters({1, 2, 3}), {LeaderEpoch(3), NodeId(1), std::nullopt});
+  TestRaftNode led(Voters({1, 2, 3}), {LeaderEpoch(3), NodeId(1), std::nullopt});
   EXPECT_EQ(Of<SendEndQuorumEpoch>(led.Start()).size(), 2u);
   EXPECT_EQ(led.raft->role(), Role::kResigned);
   EXPECT_FALSE(led.Votes(2, 3, false));
   EXPECT_TRUE(led.Votes(2, 3, true));
-  One stood(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, VoterOf(1).key});
+  TestRaftNode stood(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, VoterOf(1).key});
   EXPECT_TRUE(Of<SendVote>(stood.Start()).empty());  // The former candidate may have lost records.
   EXPECT_FALSE(stood.Votes(2, 3, false));
-  One followed(Voters({1, 2, 3}), {LeaderEpoch(3), NodeId(2), VoterOf(3).key});
+  TestRaftNode followed(Voters({1, 2, 3}), {LeaderEpoch(3), NodeId(2), VoterOf(3).key});
   followed.Start();
   EXPECT_EQ(followed.raft->role(), Role::kFollower);
   EXPECT_EQ(followed.raft->election().voted, VoterOf(3).key);
@@ -212,71 +214,71 @@ TEST(RaftVote, RolesAfterARestart) {
 // ---- Leader failover
 
 TEST(RaftFailover, FollowerStartsElectionSoonAfterLeaderDies) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 1);
   one.FetchFromLeader();
   EXPECT_GE(one.raft->deadline_ms(), kNow + 2000);
-  one.Step(PeerGone{NodeId(2)});
+  one.Step(PeerDied{NodeId(2)});
   EXPECT_GE(one.raft->deadline_ms(), kNow + 2000);
-  one.Step(PeerGone{NodeId(3)});
+  one.Step(PeerDied{NodeId(3)});
   EXPECT_LT(one.raft->deadline_ms(), kNow + 50);
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kBootstrapServer);
   const std::vector<SendVote> asked = Of<SendVote>(one.PassTo(one.raft->deadline_ms()));
   ASSERT_EQ(asked.size(), 2u);  // A node that seemed dead may have restarted, so it is asked too.
-  one.Step(PeerGone{NodeId(3)});
+  one.Step(PeerDied{NodeId(3)});
   EXPECT_EQ(one.raft->role(), Role::kProspective);
   // Node 2 has not noticed the failure, so the pre-vote is lost. Node 1 retries soon.
   const KnownLeader leader{NodeId(3), LeaderEpoch(1), VoterOf(3).endpoints};
-  one.Step(VoteAnswered{asked[0].to, asked[0].request, {RaftError::kNone, leader, false}});
+  one.Step(VoteResponseReceived{asked[0].to, asked[0].request, {RaftError::kNone, leader, false}});
   EXPECT_EQ(one.raft->role(), Role::kFollower);
   EXPECT_LT(one.raft->deadline_ms(), one.now + 200);
   EXPECT_EQ(one.raft->epoch(), LeaderEpoch(1));
 }
 
 TEST(RaftFailover, MessageFromLeaderCancelsFalseFailureReport) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 1);
-  one.Step(PeerGone{NodeId(3)});
+  one.Step(PeerDied{NodeId(3)});
   one.Follow(3, 1);
   EXPECT_GE(one.raft->deadline_ms(), kNow + 2000);
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kLeader);
 }
 
 TEST(RaftFailover, CountsPreVoteOfResignedLeaderThatNamesItself) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 1);
   (void)one.raft->EndQuorumEpoch({NodeId(3), LeaderEpoch(1), {VoterOf(1).key}, {}}, kNow);
   const std::vector<SendVote> asked = Of<SendVote>(one.PassTo(kNow));
   const KnownLeader itself{NodeId(3), LeaderEpoch(1), VoterOf(3).endpoints};
-  one.Step(VoteAnswered{asked[1].to, asked[1].request, {RaftError::kNone, itself, true}});
+  one.Step(VoteResponseReceived{asked[1].to, asked[1].request, {RaftError::kNone, itself, true}});
   EXPECT_EQ(one.raft->role(), Role::kCandidate);
 }
 
 TEST(RaftFailover, AsksBootstrapServerOnceAfterFailedFetch) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 1);
   one.Step(RequestFailed{NodeId(3)});
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kBootstrapServer);
   const KnownLeader leader{NodeId(3), LeaderEpoch(1), VoterOf(3).endpoints};
-  one.Step(FetchAnswered{NodeId(2), {RaftError::kNotLeaderOrFollower, leader, kNoOffset, {}, {}}});
+  one.Step(FetchResponseReceived{NodeId(2), {RaftError::kNotLeaderOrFollower, leader, kNoOffset, {}, {}}});
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kLeader);
   // The leader itself responds that it is no longer the leader.
-  one.Step(FetchAnswered{NodeId(3), {RaftError::kNotLeaderOrFollower, leader, kNoOffset, {}, {}}});
+  one.Step(FetchResponseReceived{NodeId(3), {RaftError::kNotLeaderOrFollower, leader, kNoOffset, {}, {}}});
   EXPECT_LT(one.raft->deadline_ms(), kNow + 50);
 }
 
 TEST(RaftFailover, PreferredSuccessorStartsElectionImmediately) {
-  One first(Voters({1, 2, 3}));
+  TestRaftNode first(Voters({1, 2, 3}));
   first.Start();
   first.Follow(3, 1);
   first.FetchFromLeader();
   (void)first.raft->EndQuorumEpoch({NodeId(3), LeaderEpoch(1), {VoterOf(1).key, VoterOf(2).key}, {}}, kNow);
   EXPECT_EQ(first.raft->deadline_ms(), kNow);
-  One second(Voters({1, 2, 3}));
+  TestRaftNode second(Voters({1, 2, 3}));
   second.Start();
   second.Follow(3, 1);
   second.FetchFromLeader();
@@ -287,7 +289,7 @@ TEST(RaftFailover, PreferredSuccessorStartsElectionImmediately) {
 }
 
 TEST(RaftFailover, StoppingLeaderOrdersSuccessorsByLogEndOffset) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   one.FetchBy(2, 0, 0);
   one.FetchBy(3, 1, 1);
@@ -300,7 +302,7 @@ TEST(RaftFailover, StoppingLeaderOrdersSuccessorsByLogEndOffset) {
 }
 
 TEST(RaftFailover, ALeaderThatCantWriteStepsDownAndMayLeadAgain) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   const LeaderEpoch first = one.raft->epoch();
   const Effects effects = one.Step(StepDown{});
@@ -315,7 +317,7 @@ TEST(RaftFailover, ALeaderThatCantWriteStepsDownAndMayLeadAgain) {
 }
 
 TEST(RaftFailover, LeaderThatSteppedDownDelaysItsNextElection) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   one.Step(StepDown{});
   // The successor cannot write either, and names node 1 as its preferred successor.
@@ -328,7 +330,7 @@ TEST(RaftFailover, LeaderThatSteppedDownDelaysItsNextElection) {
 }
 
 TEST(RaftOfOne, RetriesWritingVotersAfterFailedAppend) {
-  One one(Voters({1}));
+  TestRaftNode one(Voters({1}));
   one.config.voters_in_log = false;
   ASSERT_TRUE(std::get<AppendLeaderChange>(one.Start().back()).with_voters);
   one.Step(StepDown{});

@@ -7,7 +7,7 @@
 namespace dohle::raft {
 namespace {
 
-using Kind = Raft::OwnChange::Kind;
+using Kind = Raft::SelfVoterChange::Kind;
 
 VoterSet StaticVoters() {
   VoterSet voters = Voters({1, 2, 3});
@@ -16,8 +16,8 @@ VoterSet StaticVoters() {
 }
 
 // The leader of a quorum with static voters.
-struct StaticLeader : One {
-  StaticLeader() : One(StaticVoters()) {
+struct StaticLeader : TestRaftNode {
+  StaticLeader() : TestRaftNode(StaticVoters()) {
     config.kraft_version = 0;
     Lead();
   }
@@ -47,7 +47,7 @@ TEST(RaftUpgrade, WritesVotersAsReportedByUpdateVoter) {
   StaticLeader one;
   one.FetchBy(2, 1, 1);
   for (const int id : {2, 3}) one.raft->UpdateVoter(VoterOf(id), one.now);
-  const Answered<RaftError> raised = one.raft->RaiseKraftVersion(1, false, one.now);
+  const ResponseWithEffects<RaftError> raised = one.raft->RaiseKraftVersion(1, false, one.now);
   ASSERT_EQ(raised.response, RaftError::kNone);
   const auto appended = Of<AppendVoters>(raised.effects);
   ASSERT_EQ(appended.size(), 1u);
@@ -71,7 +71,7 @@ TEST(RaftUpgrade, WritesVotersAsReportedByUpdateVoter) {
 }
 
 TEST(RaftUpgrade, IsRevertedWhenItsRecordIsTruncated) {
-  One one(StaticVoters());
+  TestRaftNode one(StaticVoters());
   one.config.kraft_version = 0;
   one.Start();
   one.Follow(2, 1);
@@ -80,41 +80,41 @@ TEST(RaftUpgrade, IsRevertedWhenItsRecordIsTruncated) {
   one.Step(VotersChanged{StaticVoters(), kNoOffset, 0});
   EXPECT_TRUE(one.raft->is_voter());
   one.now += one.config.fetch_timeout_ms;
-  EXPECT_TRUE(one.raft->TakeOwnChange(one.now).has_value());
+  EXPECT_TRUE(one.raft->TakeSelfVoterChange(one.now).has_value());
 }
 
 TEST(RaftOwnChange, StaticVoterReportsToEachLeaderOnce) {
-  One one(StaticVoters());
+  TestRaftNode one(StaticVoters());
   one.config.kraft_version = 0;
   one.Start();
-  EXPECT_FALSE(one.raft->TakeOwnChange(one.now + 100'000)) << "there is no leader";
+  EXPECT_FALSE(one.raft->TakeSelfVoterChange(one.now + 100'000)) << "there is no leader";
   for (const int epoch : {1, 2}) {
     one.Follow(2, epoch);
-    EXPECT_FALSE(one.raft->TakeOwnChange(one.now)) << "the leader does not accept changes yet";
+    EXPECT_FALSE(one.raft->TakeSelfVoterChange(one.now)) << "the leader does not accept changes yet";
     one.now += one.config.fetch_timeout_ms;
-    const auto change = one.raft->TakeOwnChange(one.now);
+    const auto change = one.raft->TakeSelfVoterChange(one.now);
     ASSERT_TRUE(change.has_value());
     EXPECT_EQ(change->kind, Kind::kUpdate);
     EXPECT_EQ(change->voter, VoterOf(1));
-    EXPECT_FALSE(one.raft->TakeOwnChange(one.now)) << "the change is in progress";
+    EXPECT_FALSE(one.raft->TakeSelfVoterChange(one.now)) << "the change is in progress";
     one.now += one.config.fetch_timeout_ms;
-    EXPECT_TRUE(one.raft->TakeOwnChange(one.now).has_value()) << "the earlier request had no effect";
-    one.raft->OwnUpdateTaken(LeaderEpoch(epoch));
+    EXPECT_TRUE(one.raft->TakeSelfVoterChange(one.now).has_value()) << "the earlier request had no effect";
+    one.raft->OnSelfUpdateAccepted(LeaderEpoch(epoch));
     one.now += one.config.fetch_timeout_ms;
-    EXPECT_FALSE(one.raft->TakeOwnChange(one.now));
+    EXPECT_FALSE(one.raft->TakeSelfVoterChange(one.now));
   }
 }
 
 // Returns the request that node 1 sends to the leader, node 2, when its log contains `voters`.
-std::optional<Raft::OwnChange> Asked(const VoterSet& voters, bool auto_join,
-                                     std::vector<VoterEndpoint> endpoints = VoterOf(1).endpoints) {
-  One one(voters);
+std::optional<Raft::SelfVoterChange> Asked(const VoterSet& voters, bool auto_join,
+                                           std::vector<VoterEndpoint> endpoints = VoterOf(1).endpoints) {
+  TestRaftNode one(voters);
   one.config.auto_join = auto_join;
   one.config.local_endpoints = std::move(endpoints);
   one.Start();
   one.Follow(2, 1);
   one.now += one.config.fetch_timeout_ms;
-  return one.raft->TakeOwnChange(one.now);
+  return one.raft->TakeSelfVoterChange(one.now);
 }
 
 TEST(RaftOwnChange, VoterReportsChangedEndpoints) {

@@ -12,14 +12,14 @@ constexpr OffsetAndEpoch kLongLog{Offset(100), LeaderEpoch(1)};
 
 KnownLeader Leader(int id, int epoch) { return {NodeId(id), LeaderEpoch(epoch), VoterOf(id).endpoints}; }
 
-Effects Redirect(One& one, int leader, int epoch) {
-  return one.Step(
-      FetchAnswered{NodeId(2), {RaftError::kFencedLeaderEpoch, Leader(leader, epoch), kNoOffset, {}, {}}});
+Effects Redirect(TestRaftNode& one, int leader, int epoch) {
+  return one.Step(FetchResponseReceived{
+      NodeId(2), {RaftError::kFencedLeaderEpoch, Leader(leader, epoch), kNoOffset, {}, {}}});
 }
 
 TEST(RaftValidation, NoMessageMovesTheEpochFarAhead) {
   for (const int epoch : {kLast, kLast - 1, kLast - 1'000'000}) {
-    One one(Voters({1, 2, 3}));
+    TestRaftNode one(Voters({1, 2, 3}));
     one.Lead();
     const ElectionState before = one.raft->election();
     EXPECT_FALSE(one.Votes(2, epoch, false, kLongLog));
@@ -33,7 +33,7 @@ TEST(RaftValidation, NoMessageMovesTheEpochFarAhead) {
 }
 
 TEST(RaftValidation, RepeatedRequestsRaiseTheEpochByOnePerSecond) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   for (int i = 0; i < 10'000; ++i, ++one.now) {
     for (const int step : {1'000'000, 1000, 10, 1}) one.Follow(2, one.raft->epoch().value() + step);
@@ -43,7 +43,7 @@ TEST(RaftValidation, RepeatedRequestsRaiseTheEpochByOnePerSecond) {
 }
 
 TEST(RaftValidation, RepeatedResponsesLeaveTheReserve) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   Redirect(one, 2, kFirstReservedEpoch.value());
   for (int i = 0; i < 1000; ++i) Redirect(one, 2, one.raft->epoch().value() + 100'000);
@@ -51,7 +51,7 @@ TEST(RaftValidation, RepeatedResponsesLeaveTheReserve) {
 }
 
 TEST(RaftValidation, ANodeThatWasAwayLearnsTheEpochFromAResponse) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 50'000'000);
   EXPECT_EQ(one.raft->epoch(), LeaderEpoch(0));
@@ -62,7 +62,7 @@ TEST(RaftValidation, ANodeThatWasAwayLearnsTheEpochFromAResponse) {
 
 TEST(RaftValidation, TheLastEpochDoesNotOverflow) {
   for (const VoterSet& voters : {Voters({1}), Voters({1, 2, 3})}) {
-    One one(voters, {kLastEpoch, NodeId(1), std::nullopt});
+    TestRaftNode one(voters, {kLastEpoch, NodeId(1), std::nullopt});
     one.Start();
     for (int i = 0; i < 10; ++i) one.PassTo(one.now + 5000);
     EXPECT_EQ(one.raft->epoch(), kLastEpoch);
@@ -71,7 +71,7 @@ TEST(RaftValidation, TheLastEpochDoesNotOverflow) {
 }
 
 TEST(RaftValidation, ANonVoterCannotDisturbAQuorumThatHasALeader) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(2, 1);
   one.FetchFromLeader();
@@ -86,7 +86,7 @@ TEST(RaftValidation, ANonVoterCannotDisturbAQuorumThatHasALeader) {
 }
 
 TEST(RaftValidation, AVoterThatWasAddedUnnoticedCanBeElected) {
-  One one(Voters({1, 2, 3}), {LeaderEpoch(1), kNoNode, std::nullopt}, {1});
+  TestRaftNode one(Voters({1, 2, 3}), {LeaderEpoch(1), kNoNode, std::nullopt}, {1});
   one.Start();
   const VoteRequest without_directory{VoterOf(4).key, LeaderEpoch(2), kLongLog, false, {}};
   EXPECT_FALSE(one.raft->Vote(without_directory, one.now).response.granted);
@@ -101,7 +101,7 @@ TEST(RaftValidation, AVoterThatWasAddedUnnoticedCanBeElected) {
 TEST(RaftValidation, ARequestCannotRedirectFetches) {
   const std::vector<VoterEndpoint> elsewhere{{"CONTROLLER", "elsewhere", 1}, {"OTHER", "elsewhere", 2}};
   for (const bool static_voters : {true, false}) {
-    One one(Voters({1, 2, 3}));
+    TestRaftNode one(Voters({1, 2, 3}));
     one.config.kraft_version = static_voters ? 0 : 1;
     one.Start();
     one.Follow(2, 1);
@@ -113,7 +113,7 @@ TEST(RaftValidation, ARequestCannotRedirectFetches) {
 }
 
 TEST(RaftValidation, TheRealLeaderCorrectsAForgedOne) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 1);
   Redirect(one, 2, 1);
@@ -121,14 +121,14 @@ TEST(RaftValidation, TheRealLeaderCorrectsAForgedOne) {
 }
 
 TEST(RaftValidation, AnImpossibleSnapshotIsNotFetched) {
-  One one(Voters({1, 2, 3}), {LeaderEpoch(1), kNoNode, std::nullopt}, {1, 1, 1});
+  TestRaftNode one(Voters({1, 2, 3}), {LeaderEpoch(1), kNoNode, std::nullopt}, {1, 1, 1});
   one.Start();
   one.Follow(2, 2);
-  one.Step(FetchAnswered{NodeId(2), {RaftError::kNone, Leader(2, 2), Offset(3), {}, {}}});
+  one.Step(FetchResponseReceived{NodeId(2), {RaftError::kNone, Leader(2, 2), Offset(3), {}, {}}});
   const auto fetches = [&](int64_t offset, int epoch) {
     const OffsetAndEpoch snapshot{Offset(offset), LeaderEpoch(epoch)};
     const FetchResponse response{RaftError::kNone, Leader(2, 2), Offset(3), {}, snapshot};
-    return !Of<FetchSnapshot>(one.Step(FetchAnswered{NodeId(2), response})).empty();
+    return !Of<FetchSnapshot>(one.Step(FetchResponseReceived{NodeId(2), response})).empty();
   };
   EXPECT_FALSE(fetches(2, 1)) << "it lacks a committed record";
   EXPECT_FALSE(fetches(10, 3)) << "its epoch is newer than the leader's";
@@ -137,7 +137,7 @@ TEST(RaftValidation, AnImpossibleSnapshotIsNotFetched) {
 }
 
 TEST(RaftValidation, AnOffsetBeyondTheLogEndCommitsNothing) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   for (const int64_t offset : {int64_t{2}, INT64_MAX}) {
     EXPECT_TRUE(one.FetchBy(2, offset, 1).response.diverging.has_value());
@@ -147,7 +147,7 @@ TEST(RaftValidation, AnOffsetBeyondTheLogEndCommitsNothing) {
 }
 
 TEST(RaftValidation, TheNumberOfObserversIsBounded) {
-  One one(Voters({1, 2, 3}));
+  TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   one.FetchBy(2, 1, 1);
   for (int id = 100; id < 2200; ++id) one.FetchBy(id, 1, 1);
@@ -158,7 +158,7 @@ TEST(RaftValidation, TheNumberOfObserversIsBounded) {
 TEST(RaftValidation, AForgedDirectoryOfAStaticVoterIsNotStored) {
   VoterSet configured = Voters({1, 2});
   for (Voter& voter : configured.voters) voter.key.directory_id = {};
-  One one(configured);
+  TestRaftNode one(configured);
   one.config.kraft_version = 0;
   one.Lead();
   one.FetchBy(2, 1, 1);

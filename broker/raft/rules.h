@@ -12,7 +12,7 @@ struct RaftRules {
   // The leader counts replicas only to commit records of its own epoch.
   bool commit_own_epoch = true;
   // A voter votes for at most one candidate in each epoch.
-  bool one_vote_an_epoch = true;
+  bool one_vote_per_epoch = true;
   // Elections and commits need more than half of the voters. If false, half of them are enough.
   bool majority = true;
   // A voter that votes in a newer epoch stops following the leader of an older epoch.

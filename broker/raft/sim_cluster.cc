@@ -140,7 +140,7 @@ void SimCluster::Kill(NodeId id) {
                     node.log.End().offset.value()));
   node.log.TruncateTo(kept);
   node.log.Flush(kept);
-  TellGone(id);
+  NotifyPeerDeath(id);
 }
 
 void SimCluster::Stop(NodeId id) {
@@ -152,20 +152,20 @@ void SimCluster::Stop(NodeId id) {
   After(Random(1, 500), node, [this](Node& n) { Kill(n.id); });
 }
 
-void SimCluster::TellGone(NodeId id) {
-  if (!options_.tells_gone) return;
+void SimCluster::NotifyPeerDeath(NodeId id) {
+  if (!options_.reports_peer_death) return;
   for (const auto& [other, node] : nodes_) {
     if (other == id || !node->raft.has_value() || cut_.contains({id, other})) continue;
     After(Delay(), *node, [this, id](Node& n) {
-      if (!At(id).raft.has_value()) Step(n, PeerGone{id});
+      if (!At(id).raft.has_value()) Step(n, PeerDied{id});
     });
   }
 }
 
-void SimCluster::FalseAlarm(NodeId at, NodeId gone) {
+void SimCluster::ReportPeerDeath(NodeId at, NodeId gone) {
   Node& node = At(at);
   if (!node.raft.has_value()) return;
-  Step(node, PeerGone{gone});
+  Step(node, PeerDied{gone});
   Settle(node);
 }
 
@@ -199,7 +199,7 @@ void SimCluster::PerformOne(Node& node, const Effect& effect) {
   } else if (const auto* voters = std::get_if<AppendVoters>(&effect)) {
     if (voters->kraft_version) ++raised_;
     Append(node, {node.raft->epoch(), next_value_++, voters->voters});
-    TellVoters(node);
+    NotifyVotersChanged(node);
     Step(node, Appended{node.log.End()});
     StartFlush(node);
   } else if (const auto* advance = std::get_if<AdvanceHighWatermark>(&effect)) {
@@ -215,7 +215,7 @@ void SimCluster::PerformOne(Node& node, const Effect& effect) {
     const bool has_voters = std::any_of(node.brought.begin(), node.brought.end(),
                                         [](const SimRecord& record) { return record.voters.has_value(); });
     for (const SimRecord& record : node.brought) Append(node, record);
-    if (has_voters) TellVoters(node);
+    if (has_voters) NotifyVotersChanged(node);
     if (!node.brought.empty()) Step(node, Appended{node.log.End()});
   } else if (const auto* truncate = std::get_if<TruncateTo>(&effect)) {
     ++truncations_;
@@ -224,7 +224,7 @@ void SimCluster::PerformOne(Node& node, const Effect& effect) {
     node.log.TruncateTo(truncate->offset);
     node.flush_target = std::min(node.flush_target, truncate->offset);
     Step(node, Truncated{node.log.End()});
-    TellVoters(node);
+    NotifyVotersChanged(node);
   } else if (const auto* snapshot = std::get_if<FetchSnapshot>(&effect)) {
     FetchSnapshotFrom(node, snapshot->id);
   } else if (const auto* done = std::get_if<VoterChangeDone>(&effect)) {
@@ -236,7 +236,7 @@ void SimCluster::OnBecomeLeader(Node& node, const AppendLeaderChange& change) {
   Append(node, {change.epoch, next_value_++, std::nullopt});
   if (change.with_voters) {
     Append(node, {change.epoch, next_value_++, node.raft->voters()});
-    TellVoters(node);
+    NotifyVotersChanged(node);
   }
   Step(node, Appended{node.log.End()});
   StartFlush(node);
@@ -247,7 +247,7 @@ void SimCluster::Append(Node& node, SimRecord record) {
   checks_.OnAppend(node.id, node.log);
 }
 
-void SimCluster::TellVoters(Node& node) {
+void SimCluster::NotifyVotersChanged(Node& node) {
   const auto [voters, offset] = node.log.VotersBefore(node.log.End().offset);
   Step(node, VotersChanged{voters, offset, KraftVersionOf(voters)});
 }
@@ -266,7 +266,7 @@ void SimCluster::Write(NodeId id) {
   Settle(node);
 }
 
-RaftError SimCluster::ChangeVoters(Node& node, Answered<RaftError> answered) {
+RaftError SimCluster::ChangeVoters(Node& node, ResponseWithEffects<RaftError> answered) {
   Perform(node, std::move(answered.effects));
   return answered.response;
 }
@@ -360,7 +360,7 @@ void SimCluster::Settle(Node& node) {
     After(std::max<int64_t>(deadline_ms - now_ms_, 0), node, [this, deadline_ms](Node& n) {
       if (n.timer_ms != deadline_ms) return;
       n.timer_ms = INT64_MAX;
-      if (n.raft->deadline_ms() <= now_ms_) Step(n, TimePassed{});
+      if (n.raft->deadline_ms() <= now_ms_) Step(n, TimerExpired{});
     });
   }
   Fetch(node);

@@ -28,7 +28,7 @@ struct SimOptions {
   bool auto_join = false;      // Whether observers add themselves to the voter set.
   RaftRules rules;
   bool flush_before_ack = true;
-  bool tells_gone = true;  // Whether the other nodes get PeerGone when a process dies.
+  bool reports_peer_death = true;  // Whether the other nodes get PeerDied when a process dies.
   int64_t fetch_wait_ms = 50;
   bool traced = false;
 };
@@ -61,7 +61,7 @@ class SimCluster {
   void Cut(NodeId from, NodeId to) { cut_.insert({from, to}); }
   void Heal() { cut_.clear(); }
   // Tells node `at` that node `gone` is dead, whether or not that is true.
-  void FalseAlarm(NodeId at, NodeId gone);
+  void ReportPeerDeath(NodeId at, NodeId gone);
   // Appends a client record on node `id` if that node considers itself the leader.
   void Write(NodeId id);
   RaftError AddVoter(NodeId leader, NodeId added);
@@ -124,11 +124,11 @@ class SimCluster {
     bool performing = false;
     std::string traced;
   };
-  struct FetchAnswer {
+  struct SimFetchResponse {
     FetchResponse response;
     std::vector<SimRecord> records;
   };
-  struct SnapshotAnswer {
+  struct SimSnapshotResponse {
     RaftError error;
     KnownLeader leader;
     std::optional<SimSnapshot> snapshot;
@@ -162,14 +162,14 @@ class SimCluster {
   void OnFlushed(Node& node, Offset target);
   void Fetch(Node& node);
   void FetchFrom(Node& node, NodeId from);
-  void OnFetchAnswer(Node& node, NodeId from, uint64_t fetch, const FetchAnswer& answer);
+  void OnFetchResponse(Node& node, NodeId from, uint64_t fetch, const SimFetchResponse& answer);
   void FetchSnapshotFrom(Node& node, const OffsetAndEpoch& id);
-  void OnSnapshotAnswer(Node& node, NodeId from, uint64_t fetch, const SnapshotAnswer& answer);
-  void TellVoters(Node& node);
+  void OnSnapshotResponse(Node& node, NodeId from, uint64_t fetch, const SimSnapshotResponse& answer);
+  void NotifyVotersChanged(Node& node);
   static int16_t KraftVersionOf(const VoterSet& voters);
-  void AskForOwnChange(Node& node);
-  RaftError ChangeVoters(Node& node, Answered<RaftError> answered);
-  void TellGone(NodeId id);
+  void RequestSelfVoterChange(Node& node);
+  RaftError ChangeVoters(Node& node, ResponseWithEffects<RaftError> answered);
+  void NotifyPeerDeath(NodeId id);
   int64_t Delay();
   void TraceRole(Node& node);
   void Trace(const std::string& line);

@@ -38,7 +38,7 @@ void SimCluster::Call(Node& from, NodeId to, int64_t extra_ms, std::function<Ans
         return answer_to(Delay(), [this, to, once, failed](Node& n) {
           if (!once()) return;
           failed(n);
-          if (options_.tells_gone && !At(to).raft.has_value()) Step(n, PeerGone{to});
+          if (options_.reports_peer_death && !At(to).raft.has_value()) Step(n, PeerDied{to});
         });
       }
       target.sync_ms = 0;
@@ -60,7 +60,7 @@ void SimCluster::Send(Node& node, const SendVote& send) {
   Call<VoteResponse>(
       node, to.id, node.sync_ms,
       [this, request](Node& n) {
-        Answered<VoteResponse> answered = n.raft->Vote(request, now_ms_);
+        ResponseWithEffects<VoteResponse> answered = n.raft->Vote(request, now_ms_);
         if (answered.response.granted && !request.pre_vote) {
           checks_.OnVote(n.self().key, request.epoch, request.candidate);
         }
@@ -71,7 +71,7 @@ void SimCluster::Send(Node& node, const SendVote& send) {
         return answered.response;
       },
       [this, to, request](Node& n, const VoteResponse& response) {
-        Step(n, VoteAnswered{to, request, response});
+        Step(n, VoteResponseReceived{to, request, response});
       },
       [this, to](Node& n) { Step(n, RequestFailed{to.id}); });
 }
@@ -81,12 +81,12 @@ void SimCluster::Send(Node& node, const SendBeginQuorumEpoch& send) {
   Call<QuorumEpochResponse>(
       node, to.id, node.sync_ms,
       [this, request = send.request](Node& n) {
-        Answered<QuorumEpochResponse> answered = n.raft->BeginQuorumEpoch(request, now_ms_);
+        ResponseWithEffects<QuorumEpochResponse> answered = n.raft->BeginQuorumEpoch(request, now_ms_);
         Perform(n, std::move(answered.effects));
         return answered.response;
       },
       [this, to](Node& n, const QuorumEpochResponse& response) {
-        Step(n, BeginQuorumEpochAnswered{to, response});
+        Step(n, BeginQuorumEpochResponseReceived{to, response});
       },
       [this, to](Node& n) { Step(n, RequestFailed{to.id}); });
 }
@@ -96,12 +96,12 @@ void SimCluster::Send(Node& node, const SendEndQuorumEpoch& send) {
   Call<QuorumEpochResponse>(
       node, to.id, node.sync_ms,
       [this, request = send.request](Node& n) {
-        Answered<QuorumEpochResponse> answered = n.raft->EndQuorumEpoch(request, now_ms_);
+        ResponseWithEffects<QuorumEpochResponse> answered = n.raft->EndQuorumEpoch(request, now_ms_);
         Perform(n, std::move(answered.effects));
         return answered.response;
       },
       [this, to](Node& n, const QuorumEpochResponse& response) {
-        Step(n, EndQuorumEpochAnswered{to, response});
+        Step(n, EndQuorumEpochResponseReceived{to, response});
       },
       [this, to](Node& n) { Step(n, RequestFailed{to.id}); });
 }
@@ -109,8 +109,8 @@ void SimCluster::Send(Node& node, const SendEndQuorumEpoch& send) {
 void SimCluster::Fetch(Node& node) {
   const Raft::FetchTarget target = node.raft->fetch_target();
   if (node.fetching && target != node.fetching_from) node.fetching = false;
-  if (node.fetching || target.kind == Raft::FetchTarget::Kind::kNobody) return;
-  AskForOwnChange(node);
+  if (node.fetching || target.kind == Raft::FetchTarget::Kind::kNoTarget) return;
+  RequestSelfVoterChange(node);
   const bool on_disk = node.log.flushed() == node.log.End().offset;
   if (options_.flush_before_ack && !on_disk) return StartFlush(node);
   node.fetching = true;
@@ -125,9 +125,9 @@ void SimCluster::Fetch(Node& node) {
   });
 }
 
-void SimCluster::AskForOwnChange(Node& node) {
-  using Kind = Raft::OwnChange::Kind;
-  const std::optional<Raft::OwnChange> change = node.raft->TakeOwnChange(now_ms_);
+void SimCluster::RequestSelfVoterChange(Node& node) {
+  using Kind = Raft::SelfVoterChange::Kind;
+  const std::optional<Raft::SelfVoterChange> change = node.raft->TakeSelfVoterChange(now_ms_);
   if (!change.has_value()) return;
   const LeaderEpoch epoch = node.raft->epoch();
   Call<RaftError>(
@@ -139,7 +139,7 @@ void SimCluster::AskForOwnChange(Node& node) {
         return ChangeVoters(n, n.raft->UpdateVoter(change->voter, now_ms_));
       },
       [change, epoch](Node& n, const RaftError& error) {
-        if (error == RaftError::kNone && change->kind == Kind::kUpdate) n.raft->OwnUpdateTaken(epoch);
+        if (error == RaftError::kNone && change->kind == Kind::kUpdate) n.raft->OnSelfUpdateAccepted(epoch);
       },
       [](Node&) {});
 }
@@ -148,13 +148,13 @@ void SimCluster::FetchFrom(Node& node, NodeId from) {
   const OffsetAndEpoch end = node.log.End();
   const FetchRequest request{node.self().key, node.raft->epoch(), end.offset, end.epoch};
   const uint64_t fetch = node.fetch;
-  Call<FetchAnswer>(
+  Call<SimFetchResponse>(
       node, from, 0,
       [this, request](Node& n) {
-        Answered<FetchDecision> answered = n.raft->Fetch(request, now_ms_);
+        ResponseWithEffects<FetchDecision> answered = n.raft->Fetch(request, now_ms_);
         Perform(n, std::move(answered.effects));
         const FetchDecision& decision = answered.response;
-        FetchAnswer answer{
+        SimFetchResponse answer{
             {decision.error, decision.leader, decision.high_watermark, decision.diverging, decision.snapshot},
             {}};
         if (decision.error != RaftError::kNone || decision.diverging || decision.snapshot) return answer;
@@ -164,9 +164,9 @@ void SimCluster::FetchFrom(Node& node, NodeId from) {
         }
         return answer;
       },
-      [this, from, fetch, end](Node& n, const FetchAnswer& answer) {
+      [this, from, fetch, end](Node& n, const SimFetchResponse& answer) {
         if (n.fetch != fetch || !n.fetching || n.log.End() != end) return;
-        OnFetchAnswer(n, from, fetch, answer);
+        OnFetchResponse(n, from, fetch, answer);
       },
       [this, from, fetch](Node& n) {
         if (n.fetch != fetch) return;
@@ -177,9 +177,9 @@ void SimCluster::FetchFrom(Node& node, NodeId from) {
       });
 }
 
-void SimCluster::OnFetchAnswer(Node& node, NodeId from, uint64_t fetch, const FetchAnswer& answer) {
+void SimCluster::OnFetchResponse(Node& node, NodeId from, uint64_t fetch, const SimFetchResponse& answer) {
   node.brought = answer.records;
-  Step(node, FetchAnswered{from, answer.response});
+  Step(node, FetchResponseReceived{from, answer.response});
   node.brought.clear();
   if (node.fetch != fetch) return;  // The response has started a snapshot fetch.
   const bool more = !answer.records.empty() || answer.response.diverging.has_value();
@@ -194,28 +194,29 @@ void SimCluster::FetchSnapshotFrom(Node& node, const OffsetAndEpoch& id) {
   const uint64_t fetch = ++node.fetch;
   node.fetching = true;
   node.fetching_from = node.raft->fetch_target();
-  Call<SnapshotAnswer>(
+  Call<SimSnapshotResponse>(
       node, from, Random(0, 200),
       [this, request](Node& n) {
-        const FetchDecision decision = n.raft->FetchSnapshotAllowed(request, now_ms_);
-        SnapshotAnswer answer{decision.error, decision.leader, std::nullopt};
+        const FetchDecision decision = n.raft->ValidateFetchSnapshot(request, now_ms_);
+        SimSnapshotResponse answer{decision.error, decision.leader, std::nullopt};
         if (answer.error == RaftError::kNone && n.log.snapshot().id != request.snapshot) {
           answer.error = RaftError::kSnapshotNotFound;
         }
         if (answer.error == RaftError::kNone) answer.snapshot = n.log.snapshot();
         return answer;
       },
-      [this, from, fetch](Node& n, const SnapshotAnswer& answer) {
+      [this, from, fetch](Node& n, const SimSnapshotResponse& answer) {
         if (n.fetch != fetch || !n.fetching) return;
-        OnSnapshotAnswer(n, from, fetch, answer);
+        OnSnapshotResponse(n, from, fetch, answer);
       },
       [fetch](Node& n) {
         if (n.fetch == fetch) n.fetching = false;
       });
 }
 
-void SimCluster::OnSnapshotAnswer(Node& node, NodeId from, uint64_t fetch, const SnapshotAnswer& answer) {
-  Step(node, FetchSnapshotAnswered{from, answer.error, answer.leader});
+void SimCluster::OnSnapshotResponse(Node& node, NodeId from, uint64_t fetch,
+                                    const SimSnapshotResponse& answer) {
+  Step(node, FetchSnapshotResponseReceived{from, answer.error, answer.leader});
   if (node.fetch != fetch) return;
   node.fetching = false;
   if (!answer.snapshot.has_value() || node.raft->fetch_target() != node.fetching_from) return;
@@ -224,7 +225,7 @@ void SimCluster::OnSnapshotAnswer(Node& node, NodeId from, uint64_t fetch, const
   node.flush_target = node.log.End().offset;
   ++snapshots_fetched_;
   Step(node, Truncated{node.log.End()});
-  TellVoters(node);
+  NotifyVotersChanged(node);
 }
 
 }  // namespace dohle::raft

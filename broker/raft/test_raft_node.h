@@ -36,8 +36,9 @@ std::vector<T> Of(const Effects& effects) {
 }
 
 // The node under test, which has the id 1. Its log starts with one record for each element of `epochs`.
-struct One {
-  explicit One(VoterSet voters, ElectionState persisted = {}, std::vector<int> epochs = {}) : log(voters) {
+struct TestRaftNode {
+  explicit TestRaftNode(VoterSet voters, ElectionState persisted = {}, std::vector<int> epochs = {})
+      : log(voters) {
     for (const int epoch : epochs) log.Append({LeaderEpoch(epoch), 0, std::nullopt});
     config.local = VoterOf(1).key;
     config.voters = std::move(voters);
@@ -55,7 +56,7 @@ struct One {
   Effects Step(const Input& input) { return raft->Step(input, now); }
   Effects PassTo(int64_t ms) {
     now = ms;
-    return raft->Step(TimePassed{}, now);
+    return raft->Step(TimerExpired{}, now);
   }
   // Starts the node, makes it the leader of the next epoch with node 2's vote, and flushes its first record.
   void Lead() {
@@ -64,7 +65,8 @@ struct One {
     while (!raft->is_leader()) {
       const VoteRequest request{
           config.local, raft->epoch(), log.End(), raft->role() == Role::kProspective, {}};
-      Step(VoteAnswered{VoterOf(2).key, request, {RaftError::kNone, {kNoNode, raft->epoch(), {}}, true}});
+      Step(VoteResponseReceived{
+          VoterOf(2).key, request, {RaftError::kNone, {kNoNode, raft->epoch(), {}}, true}});
     }
     log.Append({raft->epoch(), 0, std::nullopt});
     Step(Appended{log.End()});
@@ -74,14 +76,14 @@ struct One {
     (void)raft->BeginQuorumEpoch({{NodeId(leader), LeaderEpoch(epoch), VoterOf(leader).endpoints}, {}}, now);
   }
   void FetchFromLeader() {
-    Step(FetchAnswered{raft->leader_id(),
-                       {RaftError::kNone, {raft->leader_id(), raft->epoch(), {}}, Offset(0), {}, {}}});
+    Step(FetchResponseReceived{
+        raft->leader_id(), {RaftError::kNone, {raft->leader_id(), raft->epoch(), {}}, Offset(0), {}, {}}});
   }
   bool Votes(int candidate, int epoch, bool pre_vote, OffsetAndEpoch log_end = {}) {
     return raft->Vote({VoterOf(candidate).key, LeaderEpoch(epoch), log_end, pre_vote, config.local}, now)
         .response.granted;
   }
-  Answered<FetchDecision> FetchBy(int replica, int64_t offset, int epoch_of_last) {
+  ResponseWithEffects<FetchDecision> FetchBy(int replica, int64_t offset, int epoch_of_last) {
     return raft->Fetch({VoterOf(replica).key, raft->epoch(), Offset(offset), LeaderEpoch(epoch_of_last)},
                        now);
   }

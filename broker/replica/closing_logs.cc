@@ -16,7 +16,7 @@ using storage::LogDirectory;
 constexpr size_t kFewLogs = 16;
 
 // Returns the directories that have enough logs to justify a sync of their whole file system.
-std::map<const LogDirectory*, std::shared_ptr<env::WholeFileSystem>> SyncedTogether(
+std::map<const LogDirectory*, std::shared_ptr<env::FileSystemSyncer>> SyncedTogether(
     const std::vector<ClosingLog>& logs) {
   std::map<const LogDirectory*, size_t> unflushed;
   for (const ClosingLog& closing : logs) {
@@ -24,7 +24,7 @@ std::map<const LogDirectory*, std::shared_ptr<env::WholeFileSystem>> SyncedToget
     if (closing.directory != nullptr && (closing.log->needs_flush() || closing.log->size_bytes() > 0))
       ++unflushed[closing.directory];
   }
-  std::map<const LogDirectory*, std::shared_ptr<env::WholeFileSystem>> together;
+  std::map<const LogDirectory*, std::shared_ptr<env::FileSystemSyncer>> together;
   for (const auto& [directory, count] : unflushed) {
     if (count >= kFewLogs && directory->whole_file_system() != nullptr)
       together[directory] = directory->whole_file_system();
@@ -34,7 +34,7 @@ std::map<const LogDirectory*, std::shared_ptr<env::WholeFileSystem>> SyncedToget
 
 struct Work {
   std::vector<ClosingLog>& logs;
-  std::map<const LogDirectory*, std::shared_ptr<env::WholeFileSystem>> together;
+  std::map<const LogDirectory*, std::shared_ptr<env::FileSystemSyncer>> together;
   // The plans of the logs that wait for the sync of their file system.
   std::vector<std::optional<FlushPlan>> plans;
   std::atomic<size_t> next{0};
@@ -52,7 +52,7 @@ struct Work {
   // them.
   bool SyncTogether() {
     for (const auto& [directory, whole] : together) {
-      const Status synced = FlushPlan::Judge(whole->Sync());
+      const Status synced = FlushPlan::ClassifySyncResult(whole->Sync());
       for (size_t i = 0; i < logs.size(); ++i) {
         if (logs[i].directory != directory || !plans[i]) continue;
         logs[i].closed = synced;

@@ -56,7 +56,7 @@ class ClosingLogsTest : public testing::Test {
   }
   void ExpectAllThereAfterAPowerCut(std::vector<ClosingLog>& logs) {
     const size_t count = logs.size();
-    node_.Crash(env::SimNode::Death::kPower);
+    node_.Crash(env::SimNode::CrashKind::kPower);
     logs.clear();
     directory_.reset();
     node_.Restart();

@@ -18,30 +18,32 @@ constexpr int64_t kFirstRetryDelayMs = 500;
 constexpr int64_t kMaxRetryDelayMs = 8000;
 
 // Returns the request to verify the batch at `offset`.
-Suspicion SuspicionAt(Offset offset) { return {.from = offset, .max_bytes = 1}; }
+VerificationRequest SuspicionAt(Offset offset) { return {.from = offset, .max_bytes = 1}; }
 
 }  // namespace
 
 void DamageTracker::Load(const storage::LoadFindings& findings) {
   for (const Damage& damage : findings.missing) Add(damage);
-  for (const Offset offset : findings.suspects) Suspect(SuspicionAt(offset));
+  for (const Offset offset : findings.suspects) RequestVerification(SuspicionAt(offset));
   for (const Damage& damage : findings.checkpointed) {
     // An entry whose verification did not fit into the queue would stay in the checkpoint forever.
-    if (std::ranges::count(suspicions_, SuspicionAt(damage.first_offset)) > 0) unverified_.push_back(damage);
+    if (std::ranges::count(verification_requests_, SuspicionAt(damage.first_offset)) > 0)
+      unverified_.push_back(damage);
   }
   checkpoint_outdated_ = checkpoint_outdated_ || findings.has_damage_checkpoint;
 }
 
-void DamageTracker::Suspect(Suspicion suspicion) {
-  if (suspicions_.size() < kMaxEntries && std::ranges::find(suspicions_, suspicion) == suspicions_.end())
-    suspicions_.push_back(suspicion);
+void DamageTracker::RequestVerification(VerificationRequest verification) {
+  if (verification_requests_.size() < kMaxEntries &&
+      std::ranges::find(verification_requests_, verification) == verification_requests_.end())
+    verification_requests_.push_back(verification);
 }
 
 bool DamageTracker::RecordRepeatedFetch(RecentFetch& recent, uint64_t bytes, int64_t now_ms) {
   if (recent.check_after_ms == kNever) recent.check_after_ms = now_ms + kRepeatedFetchDelayMs;
   if (now_ms < recent.check_after_ms) return false;
   recent.check_after_ms = now_ms + kRepeatedFetchIntervalMs;
-  Suspect({.from = recent.offset, .max_bytes = bytes});
+  RequestVerification({.from = recent.offset, .max_bytes = bytes});
   return true;
 }
 
@@ -51,7 +53,7 @@ bool DamageTracker::Add(const Damage& damage) {
   });
   if (known || entries_.size() >= kMaxEntries) return false;
   const bool recurs = std::ranges::count(repaired_offsets_, damage.first_offset) >= kMaxRepairsOfOneOffset;
-  entries_.push_back({.damage = damage, .state = recurs ? State::kAbandoned : State::kWithheld});
+  entries_.push_back({.damage = damage, .state = recurs ? State::kAbandoned : State::kRepairPending});
   checkpoint_outdated_ = true;
   return true;
 }
@@ -70,12 +72,13 @@ void DamageTracker::Trim(Offset log_start_offset, Offset log_end_offset) {
 ReadDecision DamageTracker::DecideRead(Offset offset, bool has_peers) const {
   ReadDecision decision;
   for (const Entry& entry : entries_) {
-    const bool withheld = has_peers && entry.state == State::kWithheld;
+    const bool repair_pending = has_peers && entry.state == State::kRepairPending;
     // Without a repair, a client can still use the records behind a gap and those with a wrong epoch.
-    if (offset >= entry.damage.end_offset || (!withheld && entry.damage.kind != Damage::Kind::kUnreadable))
+    if (offset >= entry.damage.end_offset ||
+        (!repair_pending && entry.damage.kind != Damage::Kind::kUnreadable))
       continue;
     if (offset >= entry.damage.first_offset)
-      return {withheld ? ReadDecision::Action::kRetry : ReadDecision::Action::kCorrupt};
+      return {repair_pending ? ReadDecision::Action::kRetry : ReadDecision::Action::kCorrupt};
     decision.upper_bound = std::min(decision.upper_bound, entry.damage.first_offset);
   }
   return decision;
@@ -83,25 +86,27 @@ ReadDecision DamageTracker::DecideRead(Offset offset, bool has_peers) const {
 
 bool DamageTracker::ExpectsRepair() const {
   if (entries_.empty()) return !unexplained_failure_;
-  return std::ranges::any_of(entries_, [](const Entry& entry) { return entry.state == State::kWithheld; });
+  return std::ranges::any_of(entries_,
+                             [](const Entry& entry) { return entry.state == State::kRepairPending; });
 }
 
 bool DamageTracker::HasRepairableDamage() const {
   return std::ranges::any_of(entries_, [](const Entry& entry) { return entry.state != State::kAbandoned; });
 }
 
-std::optional<Suspicion> DamageTracker::TakeSuspicion(int64_t now_ms) {
-  if (suspicions_.empty() || now_ms < next_check_ms_) return std::nullopt;
-  const Suspicion first = suspicions_.front();
-  suspicions_.erase(suspicions_.begin());
+std::optional<VerificationRequest> DamageTracker::TakeVerificationRequest(int64_t now_ms) {
+  if (verification_requests_.empty() || now_ms < next_check_ms_) return std::nullopt;
+  const VerificationRequest first = verification_requests_.front();
+  verification_requests_.erase(verification_requests_.begin());
   return first;
 }
 
-void DamageTracker::FinishCheck(const Suspicion& suspicion, int64_t started_ms, int64_t now_ms) {
+void DamageTracker::FinishVerification(const VerificationRequest& verification, int64_t started_ms,
+                                       int64_t now_ms) {
   next_check_ms_ = now_ms + std::max(kMinCheckPauseMs, kCheckPauseFactor * (now_ms - started_ms));
-  if (suspicion.read_failed) unexplained_failure_ = entries_.empty();
+  if (verification.read_failed) unexplained_failure_ = entries_.empty();
   const auto is_verified = [&](const Damage& damage) {
-    return SuspicionAt(damage.first_offset) == suspicion;
+    return SuspicionAt(damage.first_offset) == verification;
   };
   if (std::erase_if(unverified_, is_verified) > 0) checkpoint_outdated_ = true;
 }
@@ -122,7 +127,8 @@ void DamageTracker::RecordRepair(const Damage& damage, Offset base_offset, Offse
       entry.damage.first_offset = std::max(entry.damage.first_offset, end_offset);
   }
   Trim(Offset(0), Offset(INT64_MAX));
-  std::erase_if(suspicions_, [](const Suspicion& suspicion) { return suspicion.read_failed; });
+  std::erase_if(verification_requests_,
+                [](const VerificationRequest& verification) { return verification.read_failed; });
   if (repaired_offsets_.size() >= kMaxEntries * kMaxRepairsOfOneOffset)
     repaired_offsets_.erase(repaired_offsets_.begin());
   repaired_offsets_.push_back(damage.first_offset);
@@ -139,7 +145,7 @@ bool DamageTracker::RecordFailure(const Damage& damage, Failure failure, int64_t
   entry->next_attempt_ms = now_ms + std::min(kMaxRetryDelayMs, kFirstRetryDelayMs << entry->attempts);
   if ((kFirstRetryDelayMs << entry->attempts) < kMaxRetryDelayMs) ++entry->attempts;
   if (failure == Failure::kFailed) ++entry->failures;
-  if (now_ms - entry->first_attempt_ms >= kMaxWithholdingMs) entry->state = State::kOverdue;
+  if (now_ms - entry->first_attempt_ms >= kMaxRetriableMs) entry->state = State::kOverdue;
   if (failure == Failure::kImpossible || entry->failures >= kMaxFailures) entry->state = State::kAbandoned;
   return entry->state == State::kAbandoned;
 }
@@ -154,7 +160,7 @@ std::vector<Damage> DamageTracker::TakeUnreported() {
 
 std::optional<std::vector<Damage>> DamageTracker::TakeCheckpoint() {
   // After a restart, the old entries must stay on disk until they have been verified.
-  if (!checkpoint_outdated_ || (entries_.empty() && !suspicions_.empty())) return std::nullopt;
+  if (!checkpoint_outdated_ || (entries_.empty() && !verification_requests_.empty())) return std::nullopt;
   checkpoint_outdated_ = false;
   std::vector<Damage> all;
   for (const Entry& entry : entries_) all.push_back(entry.damage);
@@ -165,7 +171,7 @@ std::optional<std::vector<Damage>> DamageTracker::TakeCheckpoint() {
 }
 
 bool DamageTracker::has_work() const {
-  return checkpoint_outdated_ || !suspicions_.empty() || HasRepairableDamage();
+  return checkpoint_outdated_ || !verification_requests_.empty() || HasRepairableDamage();
 }
 
 }  // namespace dohle::replica

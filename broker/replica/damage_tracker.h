@@ -20,7 +20,7 @@ namespace dohle::replica {
 
 // A request to verify `max_bytes` of the log, starting at the offset `from`. The default value stands for the
 // whole log.
-struct Suspicion {
+struct VerificationRequest {
   Offset from{0};
   uint64_t max_bytes = UINT64_MAX;
   // True if the cause is a read of the log that failed with an error that indicates damage. It is false for
@@ -29,7 +29,7 @@ struct Suspicion {
   // DamageTracker::ExpectsRepair()).
   bool read_failed = false;
 
-  friend bool operator==(const Suspicion&, const Suspicion&) = default;
+  friend bool operator==(const VerificationRequest&, const VerificationRequest&) = default;
 };
 
 // Describes the response to a fetch at a certain offset.
@@ -46,7 +46,7 @@ struct ReadDecision {
 class DamageTracker {
  public:
   // Readers of a damaged range are asked to retry for this long after the first attempt to repair it.
-  static constexpr int64_t kMaxWithholdingMs = 30'000;
+  static constexpr int64_t kMaxRetriableMs = 30'000;
   // A range is abandoned after this many failed attempts. Waiting for another replica does not count.
   static constexpr int kMaxFailures = 5;
   // An offset that is damaged again after this many repairs is abandoned, because the disk is unreliable.
@@ -64,7 +64,7 @@ class DamageTracker {
   void Load(const storage::LoadFindings& findings);
 
   // Queues a verification. The request is dropped if it is a duplicate or if the queue is full.
-  void Suspect(Suspicion suspicion);
+  void RequestVerification(VerificationRequest verification);
 
   // Records that a fetch at `offset` has returned `bytes`. The broker does not see the bytes that it sends,
   // but a client that receives a corrupt batch asks for it again and again, which raises a suspicion.
@@ -92,7 +92,7 @@ class DamageTracker {
   // error.
   //
   // - If damage is known, the result is true until the repair of every range has been abandoned or has taken
-  //   longer than kMaxWithholdingMs.
+  //   longer than kMaxRetriableMs.
   // - If no damage is known, the result is true, because the verification that the failed read triggers will
   //   probably find some. If such a verification finds nothing, the result becomes false, so that clients do
   //   not retry forever.
@@ -103,13 +103,13 @@ class DamageTracker {
 
   // Removes and returns the oldest verification request. Returns nothing if there is none, or if the pause
   // after the previous verification has not ended. The caller verifies the range, passes any damage to Add(),
-  // and then calls FinishCheck().
-  std::optional<Suspicion> TakeSuspicion(int64_t now_ms);
-  // Records that the verification of `suspicion` ran from `started_ms` to `now_ms`. This starts a pause of
+  // and then calls FinishVerification().
+  std::optional<VerificationRequest> TakeVerificationRequest(int64_t now_ms);
+  // Records that the verification of `verification` ran from `started_ms` to `now_ms`. This starts a pause of
   // nine times that duration, and of at least 500 ms, so that clients cannot keep the disk busy with
-  // verifications. If `suspicion.read_failed` is true, it also records whether any known damage explains the
+  // verifications. If `verification.read_failed` is true, it also records whether any known damage explains the
   // failed read (see ExpectsRepair()).
-  void FinishCheck(const Suspicion& suspicion, int64_t started_ms, int64_t now_ms);
+  void FinishVerification(const VerificationRequest& verification, int64_t started_ms, int64_t now_ms);
 
   // Returns the next damage to repair if an attempt is due. The caller reports the result with one of the
   // following two functions.
@@ -146,8 +146,8 @@ class DamageTracker {
   // The progress of the repair of one damaged range, which determines the response to fetches of that range.
   enum class State : uint8_t {
     // A repair is expected soon. Fetches receive a retriable error if the partition has other replicas.
-    kWithheld,
-    // The attempts have been unsuccessful for kMaxWithholdingMs. They continue, but fetches no longer wait
+    kRepairPending,
+    // The attempts have been unsuccessful for kMaxRetriableMs. They continue, but fetches no longer wait
     // for them. An unreadable range returns CORRUPT_MESSAGE, and other damage is served as it is stored.
     kOverdue,
     // No further attempt is made until the broker restarts. Fetches are handled as for kOverdue.
@@ -155,7 +155,7 @@ class DamageTracker {
   };
   struct Entry {
     storage::Damage damage;
-    State state = State::kWithheld;
+    State state = State::kRepairPending;
     bool reported = false;
     int attempts = 0;
     int failures = 0;
@@ -170,7 +170,7 @@ class DamageTracker {
   bool RecordRepeatedFetch(RecentFetch& recent, uint64_t bytes, int64_t now_ms);
 
   std::vector<Entry> entries_;
-  std::vector<Suspicion> suspicions_;
+  std::vector<VerificationRequest> verification_requests_;
   // The entries of the previous run's damage checkpoint whose verification has not finished.
   std::vector<storage::Damage> unverified_;
   std::vector<Offset> repaired_offsets_;

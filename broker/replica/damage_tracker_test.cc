@@ -25,7 +25,7 @@ TEST(DamageTrackerTest, OnlyTheDamagedRangeIsWithheld) {
 TEST(DamageTrackerTest, ReadersAreNotKeptWaitingForUnreachablePeers) {
   DamageTracker tracker;
   tracker.Add(kGap);
-  for (int64_t now_ms = 0; now_ms <= DamageTracker::kMaxWithholdingMs; now_ms += 1000) {
+  for (int64_t now_ms = 0; now_ms <= DamageTracker::kMaxRetriableMs; now_ms += 1000) {
     EXPECT_EQ(tracker.DecideRead(Offset(20), true).action, Action::kRetry);
     EXPECT_FALSE(tracker.RecordFailure(kGap, Failure::kPostponed, now_ms));
     EXPECT_FALSE(tracker.NextRepair(now_ms).has_value());
@@ -77,17 +77,17 @@ TEST(DamageTrackerTest, OnlyFetchesThatAreRepeatedOverTimeRaiseASuspicion) {
   now_ms = 1000;
   EXPECT_TRUE(tracker.RecordFetch(Offset(5), 100, clock));
   EXPECT_FALSE(tracker.RecordFetch(Offset(5), 100, clock));
-  EXPECT_EQ(tracker.TakeSuspicion(now_ms), (Suspicion{Offset(5), 100}));
+  EXPECT_EQ(tracker.TakeVerificationRequest(now_ms), (VerificationRequest{Offset(5), 100}));
 }
 
 TEST(DamageTrackerTest, ALongVerificationIsFollowedByALongerPause) {
   DamageTracker tracker;
-  const Suspicion failed_read{.read_failed = true};
-  tracker.FinishCheck(failed_read, 0, 1000);
+  const VerificationRequest failed_read{.read_failed = true};
+  tracker.FinishVerification(failed_read, 0, 1000);
   EXPECT_FALSE(tracker.ExpectsRepair()) << "The verification has found nothing to repair.";
-  tracker.Suspect(failed_read);
-  EXPECT_FALSE(tracker.TakeSuspicion(9999).has_value());
-  EXPECT_TRUE(tracker.TakeSuspicion(10'000).has_value());
+  tracker.RequestVerification(failed_read);
+  EXPECT_FALSE(tracker.TakeVerificationRequest(9999).has_value());
+  EXPECT_TRUE(tracker.TakeVerificationRequest(10'000).has_value());
 }
 
 TEST(DamageTrackerTest, CheckpointKeepsOldEntriesUntilTheyAreVerified) {
@@ -99,13 +99,13 @@ TEST(DamageTrackerTest, CheckpointKeepsOldEntriesUntilTheyAreVerified) {
   DamageTracker tracker;
   tracker.Load(findings);
 
-  const Suspicion confirmed = tracker.TakeSuspicion(0).value();
+  const VerificationRequest confirmed = tracker.TakeVerificationRequest(0).value();
   tracker.Add(kCorrupt);
-  tracker.FinishCheck(confirmed, 0, 0);
+  tracker.FinishVerification(confirmed, 0, 0);
   EXPECT_EQ(tracker.TakeCheckpoint(), (std::vector<Damage>{kCorrupt, kOther}));
 
-  const Suspicion refuted = tracker.TakeSuspicion(1000).value();
-  tracker.FinishCheck(refuted, 1000, 1000);
+  const VerificationRequest refuted = tracker.TakeVerificationRequest(1000).value();
+  tracker.FinishVerification(refuted, 1000, 1000);
   EXPECT_EQ(tracker.TakeCheckpoint(), std::vector<Damage>{kCorrupt});
 }
 

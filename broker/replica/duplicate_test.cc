@@ -81,7 +81,7 @@ TEST_F(DuplicateTest, SurvivesALossOfPowerOnceItIsAcknowledged) {
     ASSERT_TRUE(again->ok()) << again->status();
     ASSERT_TRUE((*again)->duplicate);
     EXPECT_EQ((*again)->last_offset, Offset(1));
-    node.Crash(env::SimNode::Death::kPower);
+    node.Crash(env::SimNode::CrashKind::kPower);
     partition.reset();
     node.Restart();
     const auto log = storage::Log::Open(Options(node.env()));

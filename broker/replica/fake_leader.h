@@ -57,7 +57,7 @@ class FakeLeader {
     Offset offset;
     LeaderEpoch leader_epoch, last_fetched_epoch;
     uint64_t max_bytes = 0;
-    Offset told_high_watermark{-2};
+    Offset reported_high_watermark{-2};
   };
 
   kafka::FetchResponse Fetch(const kafka::FetchRequest& request) {
@@ -77,7 +77,7 @@ class FakeLeader {
     }
     ++session_epoch_;
     response.session_id = session_id_;
-    NoteAsked(request);
+    RecordRequest(request);
     int64_t left_bytes = request.max_bytes;
     for (auto& [key, asked] : session_) {
       kafka::FetchResponse::PartitionData data = Look(key, asked);
@@ -85,8 +85,8 @@ class FakeLeader {
       if (data.records) left_bytes -= static_cast<int64_t>(data.records->size());
       const bool news = data.error_code != 0 || data.diverging_epoch.end_offset >= 0 ||
                         (data.records && !data.records->empty()) ||
-                        data.high_watermark != asked.told_high_watermark.value();
-      asked.told_high_watermark = Offset(data.high_watermark);
+                        data.high_watermark != asked.reported_high_watermark.value();
+      asked.reported_high_watermark = Offset(data.high_watermark);
       if (!news && !full) continue;
       auto& topic = response.responses.emplace_back();
       topic.topic_id = key.topic_id;
@@ -95,7 +95,7 @@ class FakeLeader {
     return response;
   }
 
-  void NoteAsked(const kafka::FetchRequest& request) {
+  void RecordRequest(const kafka::FetchRequest& request) {
     for (const auto& topic : request.topics) {
       for (const auto& partition : topic.partitions) {
         Asked& asked = session_[{topic.topic_id, PartitionIndex(partition.partition)}];

@@ -15,11 +15,11 @@ using kafka::FetchResponse;
 // Followers and leaders learn about a new epoch within milliseconds of each other. The first retry is
 // therefore quick, because replica.fetch.backoff.ms would dominate the duration of a failover.
 constexpr int64_t kFirstDelayMs = 10;
-constexpr int kMostDoublings = 20;
+constexpr int kMaxBackoffDoublings = 20;
 // The maximum wait of a fetch while logs are being truncated, so that those partitions can rejoin it soon.
-constexpr int32_t kWaitWhileMendingMs = 10;
+constexpr int32_t kWaitWhileTruncatingMs = 10;
 
-bool SameQuestion(const FetchPosition& a, const FetchPosition& b) {
+bool IsSamePosition(const FetchPosition& a, const FetchPosition& b) {
   return a.leader_epoch == b.leader_epoch && a.fetch_offset == b.fetch_offset &&
          a.last_fetched_epoch == b.last_fetched_epoch && a.log_start_offset == b.log_start_offset;
 }
@@ -45,8 +45,8 @@ bool FetchPlan::Follow(const TopicIdPartition& key, const FetchPosition& positio
   entry.position = position;
   entry.leader_high_watermark = kNoOffset;
   entry.attempts = entry.out_of_range = 0;
-  Become(key, entry, State::kReady);
-  NoteChange(key, entry);
+  SetState(key, entry, State::kReady);
+  MarkChanged(key, entry);
   return true;
 }
 
@@ -54,7 +54,7 @@ void FetchPlan::Forget(const TopicIdPartition& key) {
   const auto found = entries_.find(key);
   if (found == entries_.end()) return;
   Entry& entry = found->second;
-  Become(key, entry, State::kReady);
+  SetState(key, entry, State::kReady);
   --ready_;
   if (entry.in_session) forgotten_.insert(key);
   entries_.erase(found);
@@ -66,7 +66,7 @@ FetchPlan::Entry* FetchPlan::Find(const TopicIdPartition& key, LeaderEpoch leade
   return &found->second;
 }
 
-void FetchPlan::Become(const TopicIdPartition& key, Entry& entry, State state) {
+void FetchPlan::SetState(const TopicIdPartition& key, Entry& entry, State state) {
   if (entry.state == State::kDelayed) delayed_.erase({entry.due_ms, key});
   const auto count = [this](State of) -> size_t* {
     if (of == State::kReady) return &ready_;
@@ -76,10 +76,10 @@ void FetchPlan::Become(const TopicIdPartition& key, Entry& entry, State state) {
   if (size_t* before = count(entry.state)) --*before;
   entry.state = state;
   if (size_t* after = count(state)) ++*after;
-  NoteChange(key, entry);
+  MarkChanged(key, entry);
 }
 
-void FetchPlan::NoteChange(const TopicIdPartition& key, Entry& entry) {
+void FetchPlan::MarkChanged(const TopicIdPartition& key, Entry& entry) {
   if (std::exchange(entry.changed, true)) return;
   changed_.push_back(key);
 }
@@ -87,7 +87,7 @@ void FetchPlan::NoteChange(const TopicIdPartition& key, Entry& entry) {
 void FetchPlan::WakeDelayed(int64_t now_ms) {
   while (!delayed_.empty() && delayed_.begin()->first <= now_ms) {
     const TopicIdPartition key = delayed_.begin()->second;
-    Become(key, entries_.at(key), State::kReady);
+    SetState(key, entries_.at(key), State::kReady);
   }
 }
 
@@ -119,7 +119,7 @@ std::optional<FetchRequest> FetchPlan::Next(BrokerEpoch broker_epoch, int64_t no
 
 int32_t FetchPlan::MaxWaitMs(int64_t now_ms) const {
   int64_t wait_ms = options_.max_wait_ms;
-  if (held_ > 0) wait_ms = std::min<int64_t>(wait_ms, kWaitWhileMendingMs);
+  if (held_ > 0) wait_ms = std::min<int64_t>(wait_ms, kWaitWhileTruncatingMs);
   if (!delayed_.empty()) wait_ms = std::min(wait_ms, std::max<int64_t>(1, delayed_.begin()->first - now_ms));
   return static_cast<int32_t>(wait_ms);
 }
@@ -130,7 +130,7 @@ void FetchPlan::AddEverything(FetchRequest* request) {
       Entry& entry = from->second;
       entry.changed = false;
       entry.in_session = entry.state == State::kReady;
-      if (entry.in_session) Ask(from->first, entry, request);
+      if (entry.in_session) AddToRequest(from->first, entry, request);
     }
   };
   const auto first = entries_.upper_bound(last_served_);
@@ -147,9 +147,9 @@ void FetchPlan::AddChanges(FetchRequest* request) {
     if (!std::exchange(entry.changed, false)) continue;
     if (entry.state != State::kReady) {
       if (std::exchange(entry.in_session, false)) forgotten_.insert(key);
-    } else if (!entry.in_session || !SameQuestion(entry.asked, entry.position)) {
+    } else if (!entry.in_session || !IsSamePosition(entry.session_position, entry.position)) {
       entry.in_session = true;
-      Ask(key, entry, request);
+      AddToRequest(key, entry, request);
     }
   }
   for (const TopicIdPartition& key : forgotten_) {
@@ -157,8 +157,8 @@ void FetchPlan::AddChanges(FetchRequest* request) {
   }
 }
 
-void FetchPlan::Ask(const TopicIdPartition& key, Entry& entry, FetchRequest* request) const {
-  entry.asked = entry.position;
+void FetchPlan::AddToRequest(const TopicIdPartition& key, Entry& entry, FetchRequest* request) const {
+  entry.session_position = entry.position;
   FetchRequest::FetchPartition& partition = TopicOf(request->topics, key.topic_id).partitions.emplace_back();
   partition.partition = key.partition.value();
   partition.current_leader_epoch = entry.position.leader_epoch.value();
@@ -173,7 +173,7 @@ std::optional<int64_t> FetchPlan::next_due_ms() const {
   return delayed_.begin()->first;
 }
 
-SessionVerdict FetchPlan::NoteAnswer(const FetchResponse& response) {
+SessionResult FetchPlan::OnResponse(const FetchResponse& response) {
   const bool full = session_epoch_ == 0;
   switch (static_cast<ErrorCode>(response.error_code)) {
     case ErrorCode::kNone:
@@ -181,42 +181,42 @@ SessionVerdict FetchPlan::NoteAnswer(const FetchResponse& response) {
     case ErrorCode::kFetchSessionIdNotFound:
       session_id_ = 0;
       session_epoch_ = 0;
-      return full ? SessionVerdict::kRefused : SessionVerdict::kNewSession;
+      return full ? SessionResult::kBackOff : SessionResult::kNewSession;
     case ErrorCode::kInvalidFetchSessionEpoch:
     case ErrorCode::kFetchSessionTopicIdError:
       session_epoch_ = 0;
-      return full ? SessionVerdict::kRefused : SessionVerdict::kNewSession;
+      return full ? SessionResult::kBackOff : SessionResult::kNewSession;
     default:
       session_epoch_ = 0;
-      return SessionVerdict::kRefused;
+      return SessionResult::kBackOff;
   }
   if (full) {
     // A session id of 0 means that the leader's session cache is full. Every fetch is then a full fetch.
     session_id_ = response.session_id;
     session_epoch_ = session_id_ == 0 ? 0 : 1;
-    return SessionVerdict::kFine;
+    return SessionResult::kOk;
   }
   if (response.session_id != session_id_) {
     session_epoch_ = 0;
-    return SessionVerdict::kNewSession;
+    return SessionResult::kNewSession;
   }
   session_epoch_ = session_epoch_ == std::numeric_limits<int32_t>::max() ? 1 : session_epoch_ + 1;
-  return SessionVerdict::kFine;
+  return SessionResult::kOk;
 }
 
 // The session id is kept, because a request with epoch 0 and that id closes the old session on the leader.
-void FetchPlan::NoteLost() { session_epoch_ = 0; }
+void FetchPlan::OnConnectionLost() { session_epoch_ = 0; }
 
-FetchVerdict FetchPlan::Judge(const TopicId& topic_id, const FetchResponse::PartitionData& data,
-                              int64_t now_ms) {
-  using Kind = FetchVerdict::Kind;
-  FetchVerdict verdict;
+FetchAction FetchPlan::HandlePartitionResponse(const TopicId& topic_id,
+                                               const FetchResponse::PartitionData& data, int64_t now_ms) {
+  using Kind = FetchAction::Kind;
+  FetchAction verdict;
   const TopicIdPartition key{topic_id, PartitionIndex(data.partition_index)};
   const auto found = entries_.find(key);
   if (found == entries_.end()) return verdict;
   Entry& entry = found->second;
-  const bool current =
-      entry.state == State::kReady && entry.in_session && SameQuestion(entry.asked, entry.position);
+  const bool current = entry.state == State::kReady && entry.in_session &&
+                       IsSamePosition(entry.session_position, entry.position);
   if (!current) return verdict;
   verdict.leader_epoch = entry.position.leader_epoch;
   verdict.error = static_cast<ErrorCode>(data.error_code);
@@ -227,7 +227,7 @@ FetchVerdict FetchPlan::Judge(const TopicId& topic_id, const FetchResponse::Part
         verdict.diverging_epoch = {LeaderEpoch(data.diverging_epoch.epoch),
                                    Offset(data.diverging_epoch.end_offset)};
         ++entry.attempts;
-        Become(key, entry, State::kHeld);
+        SetState(key, entry, State::kHeld);
         return verdict;
       }
       verdict.kind = Kind::kAppend;
@@ -237,12 +237,12 @@ FetchVerdict FetchPlan::Judge(const TopicId& topic_id, const FetchResponse::Part
       verdict.kind = Kind::kFindOffsets;
       verdict.out_of_range = ++entry.out_of_range;
       ++entry.attempts;
-      Become(key, entry, State::kHeld);
+      SetState(key, entry, State::kHeld);
       return verdict;
     case ErrorCode::kFencedLeaderEpoch:
       // The leader has a newer epoch. This broker will receive it with the metadata and call Follow().
       verdict.kind = Kind::kFailed;
-      Become(key, entry, State::kFailed);
+      SetState(key, entry, State::kFailed);
       return verdict;
     default:
       Retry(key, entry, now_ms);
@@ -251,9 +251,9 @@ FetchVerdict FetchPlan::Judge(const TopicId& topic_id, const FetchResponse::Part
 }
 
 void FetchPlan::Retry(const TopicIdPartition& key, Entry& entry, int64_t now_ms) {
-  const int64_t delay_ms = kFirstDelayMs << std::min(entry.attempts, kMostDoublings);
+  const int64_t delay_ms = kFirstDelayMs << std::min(entry.attempts, kMaxBackoffDoublings);
   ++entry.attempts;
-  Become(key, entry, State::kDelayed);
+  SetState(key, entry, State::kDelayed);
   entry.due_ms = now_ms + std::min<int64_t>(delay_ms, options_.backoff_ms);
   delayed_.insert({entry.due_ms, key});
 }
@@ -268,9 +268,9 @@ void FetchPlan::MoveTo(const TopicIdPartition& key, const FetchPosition& positio
   }
   entry->position = position;
   if (entry->state != State::kReady) {
-    Become(key, *entry, State::kReady);
-  } else if (!SameQuestion(entry->asked, position)) {
-    NoteChange(key, *entry);
+    SetState(key, *entry, State::kReady);
+  } else if (!IsSamePosition(entry->session_position, position)) {
+    MarkChanged(key, *entry);
   }
 }
 
@@ -282,14 +282,14 @@ void FetchPlan::Delay(const TopicIdPartition& key, LeaderEpoch leader_epoch, int
 void FetchPlan::DelayUntil(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t until_ms) {
   Entry* entry = Find(key, leader_epoch);
   if (entry == nullptr || entry->state != State::kReady) return;
-  Become(key, *entry, State::kDelayed);
+  SetState(key, *entry, State::kDelayed);
   entry->due_ms = until_ms;
   delayed_.insert({until_ms, key});
 }
 
 void FetchPlan::Fail(const TopicIdPartition& key, LeaderEpoch leader_epoch) {
   Entry* entry = Find(key, leader_epoch);
-  if (entry != nullptr) Become(key, *entry, State::kFailed);
+  if (entry != nullptr) SetState(key, *entry, State::kFailed);
 }
 
 int FetchPlan::attempts(const TopicIdPartition& key) const {

@@ -3,9 +3,9 @@
 // of Kafka's fetcher thread without its I/O, which ReplicaFetcher performs.
 //
 //   if (auto request = plan.Next(broker_epoch, now_ms)) {
-//     // Send the request. If the connection fails, call plan.NoteLost().
-//     plan.NoteAnswer(response);
-//     // Call plan.Judge() for each partition in the response, and carry out the result.
+//     // Send the request. If the connection fails, call plan.OnConnectionLost().
+//     plan.OnResponse(response);
+//     // Call plan.HandlePartitionResponse() for each partition in the response, and carry out the result.
 //     // Then report the outcome with plan.MoveTo(), plan.Delay() or plan.Fail().
 //   }
 //
@@ -57,7 +57,7 @@ struct FetchPlanOptions {
 };
 
 // The action that the fetcher must take for one partition of a response.
-struct FetchVerdict {
+struct FetchAction {
   enum class Kind : uint8_t {
     // No action is needed. The partition has changed since the request, or it was delayed because of `error`.
     kNothing,
@@ -79,14 +79,14 @@ struct FetchVerdict {
 };
 
 // The state of the fetch session after a response.
-enum class SessionVerdict : uint8_t {
+enum class SessionResult : uint8_t {
   // The response is valid, and the caller should process its partitions.
-  kFine,
+  kOk,
   // The response must be ignored. The caller should fetch again immediately, which starts a new session.
   kNewSession,
   // The response has a top-level error and must be ignored. The caller should back off before it fetches
   // again.
-  kRefused,
+  kBackOff,
 };
 
 class FetchPlan {
@@ -102,19 +102,19 @@ class FetchPlan {
   // Returns true if Next() would return a request.
   bool AnyReady(int64_t now_ms);
   // Returns the next request, or nothing if no partition is ready. The caller must report its outcome with
-  // NoteAnswer() or NoteLost() before it calls Next() again.
+  // OnResponse() or OnConnectionLost() before it calls Next() again.
   std::optional<kafka::FetchRequest> Next(BrokerEpoch broker_epoch, int64_t now_ms);
   // Returns the time at which the next delayed partition becomes ready, or nothing if none is delayed.
   std::optional<int64_t> next_due_ms() const;
 
   // Updates the fetch session from the top-level fields of `response`.
-  SessionVerdict NoteAnswer(const kafka::FetchResponse& response);
+  SessionResult OnResponse(const kafka::FetchResponse& response);
   // Records that the connection was lost, so that the next request starts a new session.
-  void NoteLost();
+  void OnConnectionLost();
 
   // Decides how to handle one partition of the response, and updates the partition's state.
-  FetchVerdict Judge(const TopicId& topic_id, const kafka::FetchResponse::PartitionData& data,
-                     int64_t now_ms);
+  FetchAction HandlePartitionResponse(const TopicId& topic_id,
+                                      const kafka::FetchResponse::PartitionData& data, int64_t now_ms);
 
   // Sets the fetch position and makes the partition ready. `leader_high_watermark` is kNoOffset after a
   // truncation. Any other value counts as a successful fetch and resets the backoff.
@@ -148,7 +148,8 @@ class FetchPlan {
   enum class State : uint8_t { kReady, kDelayed, kHeld, kFailed };
   struct Entry {
     FetchPosition position;
-    FetchPosition asked;  // The position that the leader's session has. It is valid if `in_session` is true.
+    FetchPosition
+        session_position;  // The position that the leader's session has. It is valid if `in_session` is true.
     Offset leader_high_watermark{-1};
     int64_t due_ms = 0;  // The end of the delay, if the state is kDelayed.
     int attempts = 0;
@@ -161,12 +162,12 @@ class FetchPlan {
 
   // Returns the partition's entry, or null if it is unknown or has another leader epoch.
   Entry* Find(const TopicIdPartition& key, LeaderEpoch leader_epoch);
-  void Become(const TopicIdPartition& key, Entry& entry, State state);
-  void NoteChange(const TopicIdPartition& key, Entry& entry);
+  void SetState(const TopicIdPartition& key, Entry& entry, State state);
+  void MarkChanged(const TopicIdPartition& key, Entry& entry);
   void WakeDelayed(int64_t now_ms);
   void AddEverything(kafka::FetchRequest* request);
   void AddChanges(kafka::FetchRequest* request);
-  void Ask(const TopicIdPartition& key, Entry& entry, kafka::FetchRequest* request) const;
+  void AddToRequest(const TopicIdPartition& key, Entry& entry, kafka::FetchRequest* request) const;
   void Retry(const TopicIdPartition& key, Entry& entry, int64_t now_ms);
   int32_t MaxWaitMs(int64_t now_ms) const;
 

@@ -14,7 +14,7 @@ namespace {
 using kafka::ErrorCode;
 using kafka::FetchRequest;
 using kafka::FetchResponse;
-using Kind = FetchVerdict::Kind;
+using Kind = FetchAction::Kind;
 
 constexpr TopicId kOther{0, 8};
 constexpr BrokerEpoch kBrokerEpoch{55};
@@ -67,20 +67,20 @@ class FetchPlanTest : public testing::Test {
   }
   std::optional<FetchRequest> Next() { return plan_.Next(kBrokerEpoch, now_ms_); }
   // Delivers a response without partitions.
-  SessionVerdict Answer(ErrorCode error = ErrorCode::kNone, int32_t session = kSession) {
+  SessionResult Answer(ErrorCode error = ErrorCode::kNone, int32_t session = kSession) {
     FetchResponse response;
     response.error_code = static_cast<int16_t>(error);
     response.session_id = session;
-    return plan_.NoteAnswer(response);
+    return plan_.OnResponse(response);
   }
   std::string Fetch() {
     const std::string asked = Show(Next());
     if (asked == "nothing") return asked;
-    EXPECT_EQ(Answer(), SessionVerdict::kFine);
+    EXPECT_EQ(Answer(), SessionResult::kOk);
     return asked;
   }
-  Kind Judge(int32_t partition, ErrorCode error = ErrorCode::kNone) {
-    return plan_.Judge(kTopic, Data(partition, error), now_ms_).kind;
+  Kind HandlePartitionResponse(int32_t partition, ErrorCode error = ErrorCode::kNone) {
+    return plan_.HandlePartitionResponse(kTopic, Data(partition, error), now_ms_).kind;
   }
 
   FetchPlan plan_{Options()};
@@ -114,7 +114,7 @@ TEST_F(FetchPlanTest, IncrementalFetchListsOnlyChangedPartitions) {
   plan_.Follow(Key(0, kOther), At(7));
   EXPECT_EQ(Fetch(), "7:0@100 7:1@100 7:2@100 8:0@7 ");
   EXPECT_EQ(Fetch(), "");
-  EXPECT_EQ(Judge(1), Kind::kAppend);
+  EXPECT_EQ(HandlePartitionResponse(1), Kind::kAppend);
   plan_.MoveTo(Key(1), At(120), Offset(130));
   EXPECT_EQ(plan_.lag(Key(1)), 10);
   EXPECT_EQ(plan_.max_lag(), 10);
@@ -151,14 +151,14 @@ TEST_F(FetchPlanTest, StartsNewSessionAfterSessionError) {
   struct Case {
     ErrorCode error;
     int32_t session;
-    SessionVerdict verdict;
+    SessionResult verdict;
     int32_t next_id;
   };
-  for (const Case& c : {Case{ErrorCode::kFetchSessionIdNotFound, 0, SessionVerdict::kNewSession, 0},
-                        Case{ErrorCode::kInvalidFetchSessionEpoch, 0, SessionVerdict::kNewSession, kSession},
-                        Case{ErrorCode::kFetchSessionTopicIdError, 0, SessionVerdict::kNewSession, kSession},
-                        Case{ErrorCode::kUnknownServerError, 0, SessionVerdict::kRefused, kSession},
-                        Case{ErrorCode::kNone, 77, SessionVerdict::kNewSession, kSession}}) {
+  for (const Case& c : {Case{ErrorCode::kFetchSessionIdNotFound, 0, SessionResult::kNewSession, 0},
+                        Case{ErrorCode::kInvalidFetchSessionEpoch, 0, SessionResult::kNewSession, kSession},
+                        Case{ErrorCode::kFetchSessionTopicIdError, 0, SessionResult::kNewSession, kSession},
+                        Case{ErrorCode::kUnknownServerError, 0, SessionResult::kBackOff, kSession},
+                        Case{ErrorCode::kNone, 77, SessionResult::kNewSession, kSession}}) {
     SCOPED_TRACE(static_cast<int>(c.error));
     plan_ = FetchPlan(Options());
     plan_.Follow(Key(0), At(100));
@@ -172,7 +172,7 @@ TEST_F(FetchPlanTest, StartsNewSessionAfterSessionError) {
     EXPECT_EQ(request->session_id, c.next_id);
     EXPECT_EQ(request->session_epoch, 0);
     // If even the first request of a session fails, the retry must back off.
-    EXPECT_NE(Answer(ErrorCode::kInvalidFetchSessionEpoch, 0), SessionVerdict::kNewSession);
+    EXPECT_NE(Answer(ErrorCode::kInvalidFetchSessionEpoch, 0), SessionResult::kNewSession);
   }
 }
 
@@ -182,7 +182,7 @@ TEST_F(FetchPlanTest, LostResponseEndsSession) {
   Fetch();
   plan_.Forget(Key(1));
   Next();
-  plan_.NoteLost();
+  plan_.OnConnectionLost();
   const auto request = Next();
   EXPECT_EQ(Show(request), "7:0@100 ");
   EXPECT_EQ(request->session_id, kSession);
@@ -195,7 +195,7 @@ TEST_F(FetchPlanTest, RotatesPartitionsWithoutSession) {
   Answer(ErrorCode::kNone, 0);
   FetchResponse::PartitionData data = Data(0);
   data.records = kafka::Records(std::string("bytes"));
-  EXPECT_EQ(plan_.Judge(kTopic, data, now_ms_).kind, Kind::kAppend);
+  EXPECT_EQ(plan_.HandlePartitionResponse(kTopic, data, now_ms_).kind, Kind::kAppend);
   plan_.MoveTo(Key(0), At(110), Offset(200));
   const auto request = Next();
   EXPECT_EQ(Show(request), "7:1@100 7:2@100 7:0@110 ");
@@ -228,7 +228,7 @@ TEST_F(FetchPlanTest, HandlesEachPartitionError) {
     plan_.Follow(Key(0), At(100));
     plan_.Follow(Key(1), At(100));
     Fetch();
-    const FetchVerdict verdict = plan_.Judge(kTopic, Data(0, c.error), now_ms_);
+    const FetchAction verdict = plan_.HandlePartitionResponse(kTopic, Data(0, c.error), now_ms_);
     EXPECT_EQ(verdict.kind, c.kind);
     EXPECT_EQ(verdict.leader_epoch, LeaderEpoch(3));
     EXPECT_EQ(plan_.failed(), c.failed);
@@ -248,7 +248,7 @@ TEST_F(FetchPlanTest, HoldsDivergingPartitionUntilItIsTruncated) {
   Fetch();
   FetchResponse::PartitionData data = Data(0);
   data.diverging_epoch = {1, 80};
-  const FetchVerdict verdict = plan_.Judge(kTopic, data, now_ms_);
+  const FetchAction verdict = plan_.HandlePartitionResponse(kTopic, data, now_ms_);
   EXPECT_EQ(verdict.kind, Kind::kTruncate);
   EXPECT_EQ(verdict.diverging_epoch, (storage::EpochEnd{LeaderEpoch(1), Offset(80)}));
   const auto meanwhile = Next();
@@ -263,7 +263,7 @@ TEST_F(FetchPlanTest, HoldsDivergingPartitionUntilItIsTruncated) {
   // The leader does not know the follower's epoch at all.
   Answer();
   data.diverging_epoch = {-1, 0};
-  EXPECT_EQ(plan_.Judge(kTopic, data, now_ms_).kind, Kind::kTruncate);
+  EXPECT_EQ(plan_.HandlePartitionResponse(kTopic, data, now_ms_).kind, Kind::kTruncate);
 }
 
 TEST_F(FetchPlanTest, IgnoresResponsesForChangedPartitions) {
@@ -275,10 +275,10 @@ TEST_F(FetchPlanTest, IgnoresResponsesForChangedPartitions) {
   plan_.Delay(Key(3), LeaderEpoch(3), now_ms_);
   plan_.Follow(Key(9), At(1));
   Answer();
-  for (const int i : {0, 1, 2, 3, 9, 77}) EXPECT_EQ(Judge(i), Kind::kNothing) << i;
-  EXPECT_EQ(Judge(4), Kind::kAppend);
-  EXPECT_EQ(plan_.Judge(kOther, Data(0), now_ms_).kind, Kind::kNothing);
-  EXPECT_EQ(Judge(0, ErrorCode::kFencedLeaderEpoch), Kind::kNothing);
+  for (const int i : {0, 1, 2, 3, 9, 77}) EXPECT_EQ(HandlePartitionResponse(i), Kind::kNothing) << i;
+  EXPECT_EQ(HandlePartitionResponse(4), Kind::kAppend);
+  EXPECT_EQ(plan_.HandlePartitionResponse(kOther, Data(0), now_ms_).kind, Kind::kNothing);
+  EXPECT_EQ(HandlePartitionResponse(0, ErrorCode::kFencedLeaderEpoch), Kind::kNothing);
   EXPECT_EQ(plan_.failed(), 0U);
 }
 
@@ -287,7 +287,7 @@ TEST_F(FetchPlanTest, DelaysGrowUpToTheBackOff) {
   std::vector<int64_t> delays;
   for (int i = 0; i < 10; ++i) {
     Fetch();
-    Judge(0, ErrorCode::kNotLeaderOrFollower);
+    HandlePartitionResponse(0, ErrorCode::kNotLeaderOrFollower);
     EXPECT_EQ(Show(Next()), "nothing");
     delays.push_back(*plan_.next_due_ms() - now_ms_);
     now_ms_ = *plan_.next_due_ms();

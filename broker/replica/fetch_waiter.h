@@ -19,7 +19,7 @@ namespace dohle::replica {
 
 // Identifies a follower that keeps fetching through a session, even for partitions that its requests no
 // longer list because nothing has changed in them.
-struct AskingFollower {
+struct ActiveFollower {
   NodeId id = kNoNode;
   BrokerEpoch broker_epoch{-1};
   int64_t since_ms = 0;  // The monotonic time of the follower's latest fetch.
@@ -33,11 +33,11 @@ class FetchListener {
   // Reports a change that the request must see immediately, such as a new leader, a deletion or an error.
   virtual void Wake() = 0;
   // Returns true if the listener needs no more notifications, so that partitions may drop it.
-  virtual bool over() const = 0;
+  virtual bool finished() const = 0;
   // Returns true if the listener is reused for later fetches, so that it may already be registered.
-  virtual bool stays() const { return false; }
+  virtual bool is_persistent() const { return false; }
   // Returns the follower that owns this listener. Returns nothing for a consumer or for a single long poll.
-  virtual std::optional<AskingFollower> asking() const { return std::nullopt; }
+  virtual std::optional<ActiveFollower> active_follower() const { return std::nullopt; }
 };
 
 // A single long poll, which waits until a number of bytes have become readable in all its partitions
@@ -52,7 +52,7 @@ class FetchWaiter : public FetchListener {
     if (bytes_missing_.fetch_sub(bytes, std::memory_order_acq_rel) <= bytes) Wake();
   }
   void Wake() override { woken_->Set(true); }
-  bool over() const override { return woken(); }
+  bool finished() const override { return woken(); }
   bool woken() const { return woken_->settled(); }
 
   // Waits until the waiter is woken or `timeout` has elapsed. It may be called only once.
@@ -73,7 +73,7 @@ class SessionListener : public FetchListener {
 
   // Starts the next fetch, whose `waiter` receives all later notifications. `waiter` may be null. If the
   // caller checks its partitions after this call, it misses no change, because it either sees the change or
-  // is notified. Returns false if over() is true. The caller must then register a new listener with all
+  // is notified. Returns false if finished() is true. The caller must then register a new listener with all
   // partitions.
   [[nodiscard]] bool Begin(std::shared_ptr<FetchWaiter> waiter, int64_t now_ms);
   BrokerEpoch broker_epoch() const { return broker_epoch_; }
@@ -84,22 +84,22 @@ class SessionListener : public FetchListener {
   }
   // Returns true if a consumer has received very many notifications without fetching, which means that it has
   // probably died. Its session may stay for hours, and every append would otherwise notify it.
-  bool over() const override { return told_in_vain_.load() >= kMostInVain; }
-  bool stays() const override { return true; }
-  std::optional<AskingFollower> asking() const override {
+  bool finished() const override { return unconsumed_notifications_.load() >= kMaxUnconsumedNotifications; }
+  bool is_persistent() const override { return true; }
+  std::optional<ActiveFollower> active_follower() const override {
     if (follower_ == kNoNode) return std::nullopt;
-    return AskingFollower{follower_, broker_epoch_, asked_ms_.load(std::memory_order_relaxed)};
+    return ActiveFollower{follower_, broker_epoch_, last_fetch_ms_.load(std::memory_order_relaxed)};
   }
 
  private:
-  static constexpr int kMostInVain = 10'000;
+  static constexpr int kMaxUnconsumedNotifications = 10'000;
 
   const NodeId follower_;
   const BrokerEpoch broker_epoch_;
-  std::atomic<int64_t> asked_ms_{0};
+  std::atomic<int64_t> last_fetch_ms_{0};
   // The number of notifications since the last fetch that found no waiter. It is never reset once it has
-  // reached kMostInVain.
-  std::atomic<int> told_in_vain_{0};
+  // reached kMaxUnconsumedNotifications.
+  std::atomic<int> unconsumed_notifications_{0};
   std::atomic<std::shared_ptr<FetchWaiter>> waiter_;
 };
 

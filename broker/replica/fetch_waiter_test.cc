@@ -64,25 +64,25 @@ TEST(SessionListenerTest, ForwardsNotificationsToCurrentFetch) {
   session.AddReadable(1);
   EXPECT_FALSE(first->woken());
   EXPECT_TRUE(second->woken());
-  EXPECT_FALSE(session.over());
-  EXPECT_EQ(session.asking()->since_ms, 200);
-  EXPECT_FALSE(SessionListener().asking()) << "a consumer's session has no follower";
+  EXPECT_FALSE(session.finished());
+  EXPECT_EQ(session.active_follower()->since_ms, 200);
+  EXPECT_FALSE(SessionListener().active_follower()) << "a consumer's session has no follower";
 }
 
 TEST(SessionListenerTest, ConsumerListenerExpiresWithoutFetches) {
   SessionListener consumer;
   SessionListener follower(NodeId(2), BrokerEpoch(7));
   for (int i = 0; i < 9'999; ++i) consumer.AddReadable(1);
-  EXPECT_FALSE(consumer.over());
+  EXPECT_FALSE(consumer.finished());
   ASSERT_TRUE(consumer.Begin(nullptr, 0)) << "the count restarts at each fetch";
   for (int i = 0; i < 20'000; ++i) {
     consumer.AddReadable(1);
     follower.AddReadable(1);
   }
-  EXPECT_TRUE(consumer.over());
+  EXPECT_TRUE(consumer.finished());
   EXPECT_FALSE(consumer.Begin(nullptr, 0)) << "partitions may have removed the listener";
-  EXPECT_TRUE(consumer.over());
-  EXPECT_FALSE(follower.over());
+  EXPECT_TRUE(consumer.finished());
+  EXPECT_FALSE(follower.finished());
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ struct IsrProposal {
 };
 
 // The controller's response. If `error` is kNone, the other fields are the partition's new state.
-struct IsrVerdict {
+struct IsrUpdateResult {
   kafka::ErrorCode error = kafka::ErrorCode::kNone;
   NodeId leader = kNoNode;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
@@ -44,7 +44,7 @@ class IsrUpdates {
   // Sends `proposal` and waits for the controller's response without a timeout. It retries after temporary
   // failures, such as a missing controller, NOT_CONTROLLER or a lost connection. Several proposals may share
   // one request. Returns kCancelled if the broker is stopping.
-  virtual env::Task<StatusOr<IsrVerdict>> Propose(IsrProposal proposal) = 0;
+  virtual env::Task<StatusOr<IsrUpdateResult>> Propose(IsrProposal proposal) = 0;
 };
 
 }  // namespace dohle::replica

@@ -32,7 +32,7 @@ env::Task<void> CheckFollowers(ReplicaSet& replicas) { co_await replicas.CheckFo
 env::Task<void> CreateFiles(ReplicaSet& replicas) { co_await replicas.CreateFiles(); }
 env::Task<void> CleanLogs(ReplicaSet& replicas) { co_await replicas.CleanLogs(); }
 env::Task<void> MoveReplicas(ReplicaSet& replicas) { co_await replicas.MoveReplicas(); }
-env::Task<void> RemoveWhatIsDue(ReplicaSet& replicas) { co_await replicas.RemoveWhatIsDue(); }
+env::Task<void> RemoveDueFiles(ReplicaSet& replicas) { co_await replicas.RemoveDueFiles(); }
 
 }  // namespace
 
@@ -89,7 +89,7 @@ void Maintenance::Start(env::Executor& executor) {
   repeat(&ApplyRetention, options.initial_delay, options.retention_check_interval);
   repeat(&WriteCheckpoints, options.initial_delay, options.checkpoint_interval);
   repeat(&FlushTails, options.flush_interval, options.flush_interval);
-  repeat(&RemoveWhatIsDue, options.removal_interval, options.removal_interval);
+  repeat(&RemoveDueFiles, options.removal_interval, options.removal_interval);
   repeat(&CloseIdleFiles, options.idle_file_interval, options.idle_file_interval);
   repeat(&CreateFiles, options.new_log_interval, options.new_log_interval);
   repeat(&MoveReplicas, options.move_interval, options.move_interval);

@@ -31,10 +31,10 @@ Partition::Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_wate
   // A cleaner checkpoint beyond the log end belongs to an earlier log with the same name.
   if (cleaned_to_ && *cleaned_to_ > log_->log_end_offset()) cleaned_to_.reset();
   if (const storage::LoadFindings* findings = log_->load_findings()) damage_.Load(*findings);
-  FitToLog();
+  SyncStateWithLog();
 }
 
-void Partition::FitToLog() {
+void Partition::SyncStateWithLog() {
   const Offset end = log_->log_end_offset();
   high_watermark_ = std::clamp(high_watermark_, log_->log_start_offset(), end);
   // The producer state was rebuilt from the batches, so all its completed transactions count as unreplicated.
@@ -54,28 +54,28 @@ void Partition::PublishDamage() {
   repair_count_.store(damage_.repair_count(), std::memory_order_relaxed);
 }
 
-void Partition::SuspectAfter(const Status& failure) {
+void Partition::RequestVerificationAfter(const Status& failure) {
   if (!storage::IndicatesDamage(failure)) return;
-  damage_.Suspect({.read_failed = true});
+  damage_.RequestVerification({.read_failed = true});
   PublishDamage();
 }
 
-Status Partition::Refusal() const {
+Status Partition::NotLeaderError() const {
   if (!offline_.ok()) return offline_;
   return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not the leader of {}", ToString(name_));
 }
 
-Status Partition::Gone() const {
+Status Partition::UnavailablePartitionError() const {
   if (!offline_.ok()) return offline_;
   return MakeStatus(StatusCode::kFailedPrecondition, "{} is no longer on this broker", ToString(name_));
 }
 
-void Partition::NoteFailure(std::string_view what, const Status& failure) {
+void Partition::ReportFailure(std::string_view what, const Status& failure) {
   if (env::IsDeviceFailure(failure) && offline_.ok()) {
     // The partition goes offline immediately and permanently, because the content of the disk is unknown
     // after a failed write or sync.
     offline_ = failure;
-    NoteChange();
+    MarkChanged();
     unflushed_bytes_.store(0, std::memory_order_relaxed);
     if (listener_ != nullptr) listener_->DirectoryFailed(directory_id(), name_, failure);
   } else if (listener_ != nullptr) {
@@ -85,25 +85,25 @@ void Partition::NoteFailure(std::string_view what, const Status& failure) {
 
 env::Task<void> Partition::SetConfig(std::shared_ptr<const storage::LogConfig> config) {
   config_.store(config);
-  News news;
+  Notifications notifications;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (log_ != nullptr) log_->set_config(std::move(config));
     // A lower min.insync.replicas may allow the high watermark to advance.
-    if (replicating_ != nullptr && !gone()) NoteOwnEnd(Offset(0), news);
+    if (replicating_ != nullptr && !gone()) UpdateDurableEnd(Offset(0), notifications);
   }
-  Tell(std::move(news));
+  Notify(std::move(notifications));
 }
 
-FetchProblem Partition::CheckEpoch(LeaderEpoch current, bool only_from_leader) const {
-  if (!offline_.ok()) return FetchProblem::kStorage;
-  if (log_ == nullptr) return FetchProblem::kNotLeader;
+FetchError Partition::CheckEpoch(LeaderEpoch current, bool only_from_leader) const {
+  if (!offline_.ok()) return FetchError::kStorage;
+  if (log_ == nullptr) return FetchError::kNotLeader;
   if (current != kNoLeaderEpoch) {
-    if (current < leadership_.leader_epoch) return FetchProblem::kFencedLeaderEpoch;
-    if (current > leadership_.leader_epoch) return FetchProblem::kUnknownLeaderEpoch;
+    if (current < leadership_.leader_epoch) return FetchError::kFencedLeaderEpoch;
+    if (current > leadership_.leader_epoch) return FetchError::kUnknownLeaderEpoch;
   }
   const bool serves = leads() || (!only_from_leader && leadership_.leader_epoch != kNoLeaderEpoch);
-  return serves ? FetchProblem::kNone : FetchProblem::kNotLeader;
+  return serves ? FetchError::kNone : FetchError::kNotLeader;
 }
 
 Offset Partition::LastStableOffset() const {
@@ -111,9 +111,10 @@ Offset Partition::LastStableOffset() const {
   return unstable ? std::min(*unstable, high_watermark_) : high_watermark_;
 }
 
-StatusOr<storage::ReadResult> Partition::ReadUndamaged(storage::ReadOptions read, bool inspects) {
+StatusOr<storage::ReadResult> Partition::ReadUndamaged(storage::ReadOptions read,
+                                                       bool from_debugging_replica) {
   const bool has_peers = leadership_.replicas.size() > 1;
-  const bool waits_for_repair = has_peers && !inspects;
+  const bool waits_for_repair = has_peers && !from_debugging_replica;
   const auto retry_later = [] { return MakeStatus(StatusCode::kAborted, "the records are being repaired"); };
   if (damage_.damaged() && read.offset >= log_->log_start_offset()) {
     const ReadDecision decision = damage_.DecideRead(read.offset, waits_for_repair);
@@ -126,7 +127,7 @@ StatusOr<storage::ReadResult> Partition::ReadUndamaged(storage::ReadOptions read
   StatusOr<storage::ReadResult> result = log_->Read(read);
   if (!result.ok()) {
     if (!storage::IndicatesDamage(result.status())) return result;
-    damage_.Suspect(
+    damage_.RequestVerification(
         {.from = read.offset, .max_bytes = std::max<uint64_t>(1, read.max_bytes), .read_failed = true});
     PublishDamage();
     if (waits_for_repair && damage_.ExpectsRepair()) return retry_later();
@@ -140,7 +141,7 @@ StatusOr<storage::ReadResult> Partition::ReadUndamaged(storage::ReadOptions read
     return retry_later();
   }
   const auto now_ms = [this] { return View().now_ms; };
-  if (result->records.length > 0 && !inspects &&
+  if (result->records.length > 0 && !from_debugging_replica &&
       damage_.RecordFetch(read.offset, result->records.length, now_ms))
     PublishDamage();
   return result;
@@ -154,7 +155,7 @@ bool Partition::ReadInto(const FetchOptions& options, bool may_block, FetchedPar
     const storage::EpochEnd end = log_->EndOffsetForEpoch(options.last_fetched_epoch);
     const bool unknown = end.epoch == kNoLeaderEpoch || end.end_offset == kNoOffset;
     if (unknown || options.offset < log_->log_start_offset()) {
-      fetched->problem = FetchProblem::kOffsetOutOfRange;
+      fetched->problem = FetchError::kOffsetOutOfRange;
       return true;
     }
     if (end.epoch < options.last_fetched_epoch || end.end_offset < options.offset) {
@@ -171,34 +172,34 @@ bool Partition::ReadInto(const FetchOptions& options, bool may_block, FetchedPar
   read.min_one_batch = options.min_one_batch;
   read.may_block = may_block;
   read.aborted_transactions = options.read_committed;
-  auto result = ReadUndamaged(read, options.inspects);
+  auto result = ReadUndamaged(read, options.from_debugging_replica);
   if (result.ok()) {
     // A partial batch is useless to the client, so no records are returned. The partition then comes earlier
     // in the next fetch.
-    if (!result->first_batch_cut) fetched->records = std::move(result->records);
-    fetched->followed = result->followed && fetched->records.length > 0;
+    if (!result->first_batch_incomplete) fetched->records = std::move(result->records);
+    fetched->has_more = result->has_more && fetched->records.length > 0;
     fetched->aborted = std::move(result->aborted);
   } else if (absl::IsOutOfRange(result.status())) {
     // A follower may lack committed records, and a consumer would reset its position needlessly. A replica
     // that asks for a repair must learn that the records are not here.
-    const bool is_final = (leads() && !deposed()) || options.inspects;
-    fetched->problem = is_final ? FetchProblem::kOffsetOutOfRange : FetchProblem::kNotLeader;
+    const bool is_final = (leads() && !deposed()) || options.from_debugging_replica;
+    fetched->problem = is_final ? FetchError::kOffsetOutOfRange : FetchError::kNotLeader;
   } else if (!may_block && absl::IsUnavailable(result.status())) {
     return false;
   } else if (absl::IsAborted(result.status())) {
     // All clients retry after this error, and they also find the new leader if there is one.
-    fetched->problem = FetchProblem::kNotLeader;
+    fetched->problem = FetchError::kNotLeader;
   } else {
-    fetched->problem = FetchProblem::kStorage;
+    fetched->problem = FetchError::kStorage;
     fetched->storage_status = result.status();
-    NoteFailure("fetch", result.status());
+    ReportFailure("fetch", result.status());
   }
   return true;
 }
 
 env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener) {
   FetchedPartition fetched;
-  News news;
+  Notifications notifications;
   bool fresh = false;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
@@ -207,39 +208,39 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
     fetched.reassigning = leadership_.reassigning();
     fetched.problem = CheckEpoch(options.current_leader_epoch, options.only_from_leader);
     fetched.storage_status = offline_;
-    if (options.follower && fetched.problem == FetchProblem::kNone) fetched.problem = CheckFollower(options);
-    if (fetched.problem == FetchProblem::kNone && !ReadInto(options, false, &fetched)) {
+    if (options.follower && fetched.problem == FetchError::kNone) fetched.problem = CheckFollower(options);
+    if (fetched.problem == FetchError::kNone && !ReadInto(options, false, &fetched)) {
       // The batch headers or index pages are not cached. The read is repeated on an I/O thread, which holds
       // the lane but does not block the event loop.
       auto read = [&] { return ReadInto(options, true, &fetched); };
       co_await env::RunBlocking<bool>(pool_, read);
     }
-    if (options.follower && fetched.problem == FetchProblem::kNone && !fetched.diverging_epoch) {
+    if (options.follower && fetched.problem == FetchError::kNone && !fetched.diverging_epoch) {
       fetched.catching_up = !replicating_->machine.InSync(options.follower->fetch.follower);
-      fetched.held_back = fetched.catching_up && options.follower->throttled;
-      if (fetched.held_back) fetched.records = {};
-      fetched.problem = NoteFollower(options, fetched.records.length > 0, news);
+      fetched.withheld_by_quota = fetched.catching_up && options.follower->throttled;
+      if (fetched.withheld_by_quota) fetched.records = {};
+      fetched.problem = UpdateFollowerState(options, fetched.records.length > 0, notifications);
       fetched.high_watermark = high_watermark_;
     }
     fetched.changes = changes();
-    if (listener != nullptr && fetched.problem == FetchProblem::kNone) {
+    if (listener != nullptr && fetched.problem == FetchError::kNone) {
       if (!options.follower) {
         consumers_.Add(listener);
-      } else if (fetched.held_back) {
+      } else if (fetched.withheld_by_quota) {
         replicating_->followers.Remove(listener);
       } else {
         replicating_->followers.Add(listener);
       }
     }
     // Unflushed records at the end of the log were written recently, so they are in the page cache.
-    fresh = fetched.records.length == 0 || (!fetched.followed && options.offset >= log_->recovery_point());
+    fresh = fetched.records.length == 0 || (!fetched.has_more && options.offset >= log_->recovery_point());
   }
-  if (options.follower) Tell(std::move(news));
+  if (options.follower) Notify(std::move(notifications));
   if (!fresh && !SeemsCached(fetched.records)) co_await WarmUp(pool_, fetched.records);
   co_return fetched;
 }
 
-env::Task<void> Partition::StopTelling(std::shared_ptr<FetchListener> listener) {
+env::Task<void> Partition::RemoveListener(std::shared_ptr<FetchListener> listener) {
   env::LaneGuard in_lane = co_await lane_.Enter();
   consumers_.Remove(listener);
   if (replicating_ != nullptr) replicating_->followers.Remove(listener);
@@ -250,7 +251,7 @@ env::Task<EpochCheck> Partition::CheckEpochAndBounds(LeaderEpoch current_leader_
   EpochCheck check;
   env::LaneGuard in_lane = co_await lane_.Enter();
   check.problem = CheckEpoch(current_leader_epoch, only_from_leader);
-  if (check.problem != FetchProblem::kNone) co_return check;
+  if (check.problem != FetchError::kNone) co_return check;
   check.high_watermark = high_watermark_;
   check.last_stable_offset = LastStableOffset();
   check.log_start_offset = log_->log_start_offset();
@@ -261,31 +262,30 @@ env::Task<EpochCheck> Partition::CheckEpochAndBounds(LeaderEpoch current_leader_
 
 env::Task<Status> Partition::WithLog(Look look) {
   env::LaneGuard in_lane = co_await lane_.Enter();
-  if (!leads()) co_return Refusal();
+  if (!leads()) co_return NotLeaderError();
   co_return look(*log_, high_watermark_);
 }
 
 env::Task<Status> Partition::SearchLog(Look look) {
   env::LaneGuard in_lane = co_await lane_.Enter();
-  if (!leads()) co_return Refusal();
+  if (!leads()) co_return NotLeaderError();
   auto search = [this, look] { return look(*log_, high_watermark_); };
   Status searched = co_await env::RunBlocking<Status>(pool_, search);
-  SuspectAfter(searched);
+  RequestVerificationAfter(searched);
   co_return searched;
 }
 
 env::Task<Status> Partition::Inspect(absl::FunctionRef<Status(const ReplicaAccess&)> inspect) {
   env::LaneGuard in_lane = co_await lane_.Enter();
-  if (gone()) co_return Gone();
+  if (gone()) co_return UnavailablePartitionError();
   auto run = [this, inspect] {
     return inspect({*log_, damage_, leadership_, high_watermark_, GapsExpected()});
   };
   const uint32_t old_repair_count = damage_.repair_count();
   Status inspected = co_await env::RunBlocking<Status>(pool_, run);
   // A move may have copied the damage before it was found, so the copy starts again after a repair.
-  if (future_ != nullptr && damage_.repair_count() != old_repair_count)
-    future_->log->NoteTruncation(Offset(0));
-  if (env::IsDeviceFailure(inspected)) NoteFailure("verification or repair", inspected);
+  if (future_ != nullptr && damage_.repair_count() != old_repair_count) future_->log->OnTruncation(Offset(0));
+  if (env::IsDeviceFailure(inspected)) ReportFailure("verification or repair", inspected);
   PublishDamage();
   co_return inspected;
 }
@@ -325,30 +325,30 @@ const Attachment& Partition::Attach(std::unique_ptr<const Attachment> attachment
   return *there;
 }
 
-env::Task<std::unique_ptr<storage::Log>> Partition::GoOffline(DirectoryId directory, Status why) {
+env::Task<std::unique_ptr<storage::Log>> Partition::GoOffline(DirectoryId directory, Status cause) {
   std::unique_ptr<storage::Log> log;
-  News news;
+  Notifications notifications;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (directory != directory_id()) co_return nullptr;
-    if (offline_.ok()) offline_ = std::move(why);
+    if (offline_.ok()) offline_ = std::move(cause);
     unflushed_bytes_.store(0, std::memory_order_relaxed);
     log = std::move(log_);
-    LeaveWaiters(news);
+    FailAllWaiters(notifications);
   }
-  Tell(std::move(news));
+  Notify(std::move(notifications));
   co_return log;
 }
 
 env::Task<std::unique_ptr<storage::Log>> Partition::Release() {
   std::unique_ptr<storage::Log> log;
-  News news;
+  Notifications notifications;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     log = std::move(log_);
-    LeaveWaiters(news);
+    FailAllWaiters(notifications);
   }
-  Tell(std::move(news));
+  Notify(std::move(notifications));
   co_return log;
 }
 

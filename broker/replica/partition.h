@@ -25,15 +25,15 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "broker/replica/awaited_beginnings.h"
 #include "broker/replica/commit_waiter.h"
 #include "broker/replica/damage_tracker.h"
 #include "broker/replica/fetch_waiter.h"
+#include "broker/replica/first_batch_tracker.h"
 #include "broker/replica/io_throttle.h"
 #include "broker/replica/leadership.h"
-#include "broker/replica/refused_producers.h"
+#include "broker/replica/rejected_producers.h"
 #include "broker/replica/replication_context.h"
-#include "broker/replica/unreadable_appends.h"
+#include "broker/replica/uncommitted_appends.h"
 #include "broker/storage/flush_times.h"
 #include "broker/storage/future_log.h"
 #include "broker/storage/log.h"
@@ -83,7 +83,7 @@ struct FetchingFollower {
   FollowerFetch fetch;  // Its fetch offset is ignored, because FetchOptions::offset is used.
   // True if the leader should update the follower's state. It is false when a long poll reads again, because
   // the follower's offset was already recorded.
-  bool note = true;
+  bool update_follower_state = true;
   // True if the replication quota is exhausted (see ReplicationQuota). A follower that is outside the ISR
   // then receives neither records nor notifications.
   bool throttled = false;
@@ -107,10 +107,10 @@ struct FetchOptions {
   //   and a gap or a batch with an unexpected leader epoch is served as it is stored.
   // - An offset outside the log fails with kOffsetOutOfRange even on a follower, and not with kNotLeader.
   // - Repeating it does not trigger a verification of the log.
-  bool inspects = false;
+  bool from_debugging_replica = false;
 };
 
-enum class FetchProblem : uint8_t {
+enum class FetchError : uint8_t {
   kNone,
   kNotLeader,
   kFencedLeaderEpoch,   // The client's leader epoch is older than this replica's.
@@ -120,10 +120,10 @@ enum class FetchProblem : uint8_t {
 };
 
 struct FetchedPartition {
-  FetchProblem problem = FetchProblem::kNone;
+  FetchError problem = FetchError::kNone;
   Status storage_status;
   env::FileSlice records;
-  bool followed = false;  // True if more readable records follow `records`.
+  bool has_more = false;  // True if more readable records follow `records`.
   bool at_end = false;    // True if nothing is readable at or after the fetch offset.
   Offset high_watermark{-1};
   Offset last_stable_offset{-1};
@@ -134,14 +134,15 @@ struct FetchedPartition {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   bool reassigning = false;  // True if a reassignment of the partition is in progress.
   bool catching_up = false;  // True if the fetch comes from a follower that is outside the ISR.
-  bool held_back = false;    // True if that follower is also throttled, so that no records were returned.
-  uint64_t changes = 0;      // The value of Partition::changes() at the time of the read.
+  bool withheld_by_quota =
+      false;             // True if that follower is also throttled, so that no records were returned.
+  uint64_t changes = 0;  // The value of Partition::changes() at the time of the read.
 };
 
 // The result of the leader epoch check (KIP-320) that Fetch, ListOffsets and OffsetForLeaderEpoch share. The
 // offsets are set only if there is no problem.
 struct EpochCheck {
-  FetchProblem problem = FetchProblem::kNone;
+  FetchError problem = FetchError::kNone;
   Offset high_watermark{-1};
   Offset last_stable_offset{-1};
   Offset log_start_offset{-1};
@@ -255,7 +256,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Appends validated batches on the leader, and assigns their offsets in place. It returns when the records
   // are as durable on this broker as flush.messages requires. It does not wait for the followers (see
   // WaitUntilCommitted()). A batch that is out of order only because the producer's previous batch was
-  // rejected fails with the same error as that batch (see RefusedProducers).
+  // rejected fails with the same error as that batch (see RejectedProducers).
   env::Task<StatusOr<Appended>> Append(std::span<char> batches, AppendOptions options);
   // Waits until the high watermark reaches `end`, which is the exclusive end of an append in the leader epoch
   // `appended_under`. It can fail with the following codes:
@@ -270,7 +271,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<void> CheckFollowers();
   // Proposes to add `broker` to the ISR if it has caught up. It should be called when that broker is
   // unfenced, so that the replica can join before its next fetch.
-  env::Task<void> AdmitReturned(NodeId broker);
+  env::Task<void> OnBrokerUnfenced(NodeId broker);
   bool has_followers() const { return has_followers_.load(std::memory_order_relaxed); }
   // Returns the in-sync replicas from which a consumer can read `offset` (KIP-392), with the leader first.
   // The result is empty if this broker is not the leader or has no followers.
@@ -292,11 +293,11 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<Status> AppendFetched(LeaderEpoch leader_epoch, std::span<const char> batches,
                                   Offset leader_high_watermark, Offset leader_log_start_offset,
                                   int64_t now_ms);
-  // Truncates the records that the leader does not have. `leaders_answer` is the diverging epoch of a Fetch
+  // Truncates the records that the leader does not have. `leader_epoch_end` is the diverging epoch of a Fetch
   // response (KIP-595) or the result of OffsetForLeaderEpoch. If this log does not contain that epoch, the
   // truncation may be incomplete. The caller then fetches again, and the leader returns the next older epoch.
   env::Task<StatusOr<Truncation>> TruncateToDiverging(LeaderEpoch leader_epoch,
-                                                      storage::EpochEnd leaders_answer);
+                                                      storage::EpochEnd leader_epoch_end);
   // Discards the whole log and restarts it at `offset`. A follower calls this with the leader's log start
   // offset after OFFSET_OUT_OF_RANGE. If the follower is beyond the leader's log end, it uses
   // TruncateToDiverging() instead.
@@ -304,16 +305,18 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Returns a nonzero token if a truncation has lowered the recovery point or the log start offset, and the
   // checkpoints do not reflect that yet. The fetcher must then call ReplicaSet::WriteCheckpoints() before it
   // appends again. Otherwise, a recovery would treat the new records as flushed or as deleted.
-  uint64_t owed_checkpoint() const { return owed_checkpoint_.load(std::memory_order_acquire); }
-  // Records that the checkpoints were written. `owed` is the value that owed_checkpoint() returned before the
+  uint64_t pending_checkpoint_token() const {
+    return pending_checkpoint_token_.load(std::memory_order_acquire);
+  }
+  // Records that the checkpoints were written. `token` is the value that pending_checkpoint_token() returned before the
   // write. The call has no effect if another truncation has changed the token since then.
-  void SettleCheckpoint(uint64_t owed) { owed_checkpoint_.compare_exchange_strong(owed, 0); }
+  void MarkCheckpointWritten(uint64_t token) { pending_checkpoint_token_.compare_exchange_strong(token, 0); }
 
   // Reads records for a consumer or a follower. If `listener` is not null and the fetch succeeds, the
   // listener is notified of everything that becomes readable afterwards.
   env::Task<FetchedPartition> Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener);
   // Unregisters `listener`, because its fetch session no longer contains this partition.
-  env::Task<void> StopTelling(std::shared_ptr<FetchListener> listener);
+  env::Task<void> RemoveListener(std::shared_ptr<FetchListener> listener);
 
   env::Task<EpochCheck> CheckEpochAndBounds(LeaderEpoch current_leader_epoch, bool only_from_leader = true);
 
@@ -343,11 +346,11 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Returns true while the handover is in progress, and the caller should then call again after a short
   // delay. Returns false if there is nothing left to wait for. Either this broker no longer leads in
   // `leader_epoch`, which is the normal end of a handover, or a handover is impossible (see
-  // Replication::CanHandOver()). The caller must call StopResigning() when it stops polling, whatever the
+  // Replication::CanHandOver()). The caller must call EndHandover() when it stops polling, whatever the
   // result was.
-  env::Task<bool> Resign(LeaderEpoch leader_epoch, Offset required_end);
-  // Makes the partition accept appends again after Resign(). A new leader epoch has the same effect.
-  env::Task<void> StopResigning();
+  env::Task<bool> TryHandOver(LeaderEpoch leader_epoch, Offset required_end);
+  // Makes the partition accept appends again after TryHandOver(). A new leader epoch has the same effect.
+  env::Task<void> EndHandover();
 
   // Returns the attachment, or null before the first Attach(). It lives as long as the partition.
   const Attachment* attachment() const { return attachment_.load(std::memory_order_acquire); }
@@ -376,7 +379,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
   // Determines how much of the log can be compacted. This method and Clean() return kFailedPrecondition while
   // the replica is being repaired or moved.
-  env::Task<StatusOr<storage::Cleanliness>> JudgeCleanliness(int64_t now_ms);
+  env::Task<StatusOr<storage::Cleanliness>> ComputeCleanliness(int64_t now_ms);
   // Runs one round of compaction. The lane is free while records are read and written. `stop` ends the round
   // early, and `throttle` limits its disk traffic. The errors are those of storage::LogCleaner.
   //
@@ -420,9 +423,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<Status> CreateFiles();
 
   // Takes the partition offline because `directory` has failed. All waiting requests are woken, and later
-  // requests fail with `why`, or with an earlier device failure. Returns the log, so that the caller can
+  // requests fail with `cause`, or with an earlier device failure. Returns the log, so that the caller can
   // destroy it outside the lane. Does nothing and returns null if the log is no longer in `directory`.
-  env::Task<std::unique_ptr<storage::Log>> GoOffline(DirectoryId directory, Status why);
+  env::Task<std::unique_ptr<storage::Log>> GoOffline(DirectoryId directory, Status cause);
   // Removes the log from the partition and returns it, for a deletion or a shutdown. All waiting requests are
   // woken, and later requests fail with kFailedPrecondition.
   env::Task<std::unique_ptr<storage::Log>> Release();
@@ -436,67 +439,67 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Returns true if this broker has been the leader without interruption since `epoch`.
   bool led_since(LeaderEpoch epoch) const { return leads() && leading_since_ <= epoch; }
   // Returns the error for a request that needs the leader.
-  Status Refusal() const;
-  Status Gone() const;
+  Status NotLeaderError() const;
+  Status UnavailablePartitionError() const;
   // Reports that the operation `what` has failed. A device failure takes the partition offline.
-  void NoteFailure(std::string_view what, const Status& failure);
+  void ReportFailure(std::string_view what, const Status& failure);
   // Returns OK if the partition accepts an append now, and otherwise the reason. It runs in the lane.
   Status CheckAppend(const AppendOptions& options) const;
   // Returns the final result of an append, and updates `refused_`. It remembers a failure for the producer's
   // next batches, and replaces an out-of-order rejection with the remembered failure.
-  StatusOr<storage::AppendResult> Judge(std::span<const char> batches,
-                                        StatusOr<storage::AppendResult> appended);
+  StatusOr<storage::AppendResult> ApplyProducerErrors(std::span<const char> batches,
+                                                      StatusOr<storage::AppendResult> appended);
   // Returns an error if the batch comes from an unknown producer whose earlier batch may still arrive. The
   // log itself would accept such a batch. It runs in the lane.
   Status CheckOrder(std::span<const char> batches);
-  bool MayFollowAnother(const ProducerSequence& batch);
+  bool MayOvertakeEarlierBatch(const ProducerSequence& batch);
   // Returns true if the controller has reported a newer leader epoch, although the local metadata still names
   // this broker as the leader.
   bool deposed() const { return replicating_ != nullptr && replicating_->machine.deposed(); }
   // Returns true if another replica may have been the leader before, and may have received batches that this
   // one lacks.
   bool took_over() const { return replicating_ != nullptr && leadership_.leader_epoch > LeaderEpoch(0); }
-  FetchProblem CheckEpoch(LeaderEpoch current, bool only_from_leader = true) const;
+  FetchError CheckEpoch(LeaderEpoch current, bool only_from_leader = true) const;
   // Reads the log into `fetched`. Returns false if the read would block and `may_block` is false.
   bool ReadInto(const FetchOptions& options, bool may_block, FetchedPartition* fetched);
   // Reads the log as far as known damage allows, and reports new damage. Returns kAborted if the reader
   // should retry after a repair.
-  StatusOr<storage::ReadResult> ReadUndamaged(storage::ReadOptions read, bool inspects);
+  StatusOr<storage::ReadResult> ReadUndamaged(storage::ReadOptions read, bool from_debugging_replica);
   bool GapsExpected() const {
     return log_->config().cleanup_compact || cleaned_to_ || damage_.gaps_confirmed();
   }
   // Requests a verification of the whole log if `failure` indicates damage.
-  void SuspectAfter(const Status& failure);
+  void RequestVerificationAfter(const Status& failure);
   // Updates the atomic summary after a change of `damage_`.
   void PublishDamage();
   Offset LastStableOffset() const;
-  // The notifications and the ISR proposal that a method collects in the lane, and that Tell() delivers after
+  // The notifications and the ISR proposal that a method collects in the lane, and that Notify() delivers after
   // it has left the lane.
-  struct News {
+  struct Notifications {
     std::vector<std::shared_ptr<FetchListener>> consumers;
     int64_t bytes = 0;  // The number of bytes that have become readable for `consumers`.
     std::vector<std::shared_ptr<FetchListener>> followers;  // The followers that wait for new records.
     int64_t appended_bytes = 0;
-    std::vector<std::shared_ptr<FetchListener>> disturbed;  // The listeners to wake immediately.
+    std::vector<std::shared_ptr<FetchListener>> to_wake;  // The listeners to wake immediately.
     std::vector<CommitWaiter> committed;
     CommitOutcome outcome = CommitOutcome::kCommitted;  // The result for the waiters in `committed`.
     std::vector<CommitWaiter> lost;
     std::vector<CommitWaiter> deleted;  // The DeleteRecords requests that all live replicas have applied.
     std::optional<Replication::Proposal> proposal;
   };
-  // Raises the high watermark to `offset`, and adds the affected waiters to `news`.
-  void AdvanceHighWatermark(Offset offset, News& news);
+  // Raises the high watermark to `offset`, and adds the affected waiters to `notifications`.
+  void AdvanceHighWatermark(Offset offset, Notifications& notifications);
   // Records that the records below `end` are as durable on this broker as the topic requires, and recomputes
   // the high watermark. Callers pass 0 to only recompute it.
-  void NoteOwnEnd(Offset end, News& news);
-  void NoteOwnAppend(const AppendOptions& options, Appended& result, News& news);
-  void NoteAppended(const storage::AppendResult& result, News& news);
+  void UpdateDurableEnd(Offset end, Notifications& notifications);
+  void OnLeaderAppend(const AppendOptions& options, Appended& result, Notifications& notifications);
+  void OnAppended(const storage::AppendResult& result, Notifications& notifications);
   // Returns a proposal to hand over the leadership if `refused` shows that the disk is full or read-only.
   std::optional<Replication::Proposal> HandOverFor(const Status& refused);
-  void LeaveWaiters(News& news);
-  void NoteChange() { changes_->fetch_add(1); }
-  // Delivers `news`. It must be called outside the lane.
-  void Tell(News news);
+  void FailAllWaiters(Notifications& notifications);
+  void MarkChanged() { changes_->fetch_add(1); }
+  // Delivers `notifications`. It must be called outside the lane.
+  void Notify(Notifications notifications);
 
   // The state that exists only while this broker leads a partition that has followers.
   struct Replicating {
@@ -504,7 +507,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
         : machine(self, max_lag_ms), began_ms(now_ms) {}
     Replication machine;
     const int64_t began_ms;
-    AwaitedBeginnings beginnings;
+    FirstBatchTracker first_batches;
     CommitWaiters commits;
     CommitWaiters deletions;  // The DeleteRecords requests that wait for the low watermark.
     FetchListeners followers;
@@ -514,25 +517,28 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Returns true if this replica has to copy the whole log and has not joined the ISR yet. It runs in the
   // lane.
   bool IsCopying(const Leadership& leadership) const;
-  void TakeLeadership(Leadership leadership, bool new_epoch, News& news);
-  void CountIsrChange(Replication::Outcome outcome, const IsrVerdict* verdict) const;
-  FetchProblem CheckFollower(const FetchOptions& options) const;
-  FetchProblem NoteFollower(const FetchOptions& options, bool gets_records, News& news);
-  void SettleDeletions(News& news);
+  void TakeLeadership(Leadership leadership, bool new_epoch, Notifications& notifications);
+  void CountIsrChange(Replication::Outcome outcome, const IsrUpdateResult* verdict) const;
+  FetchError CheckFollower(const FetchOptions& options) const;
+  FetchError UpdateFollowerState(const FetchOptions& options, bool gets_records,
+                                 Notifications& notifications);
+  void CompleteDeletions(Notifications& notifications);
   static env::Task<void> Propose(std::shared_ptr<Partition> partition, Replication::Proposal proposal);
-  env::Task<std::optional<Replication::Proposal>> TakeVerdict(uint64_t id, const IsrVerdict& verdict);
+  env::Task<std::optional<Replication::Proposal>> HandleIsrUpdateResult(uint64_t id,
+                                                                        const IsrUpdateResult& verdict);
   // Runs the blocking truncation `cut` in the lane, and updates the state that depends on the log end.
   env::Task<StatusOr<Truncation>> Truncate(LeaderEpoch leader_epoch, absl::FunctionRef<Status()> cut);
   // Creates the files of a new log on an I/O thread. The caller holds the lane.
   env::Task<Status> CreateFilesOf(storage::Log& log);
   env::Task<Status> FlushTo(Offset offset, int64_t now_ms);
-  void NoteUnflushed(int64_t now_ms, bool flushed);
+  void TrackUnflushed(int64_t now_ms, bool flushed);
   // Returns OK if the log may be compacted now, and otherwise the reason. It runs in the lane.
   Status CheckCleaning() const;
-  void NoteFutureFailure(const Status& failure);
-  env::Task<std::unique_ptr<storage::Log>> ReplaceNow(Uuid unique, int64_t now_ms, News& news);
+  void ReportFutureLogFailure(const Status& failure);
+  env::Task<std::unique_ptr<storage::Log>> ReplaceNow(Uuid unique, int64_t now_ms,
+                                                      Notifications& notifications);
   // Adjusts the high watermark and the other derived state after the log was loaded, truncated or replaced.
-  void FitToLog();
+  void SyncStateWithLog();
 
   const NodeId node_id_;
   const TopicId topic_id_;
@@ -545,7 +551,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   std::atomic<uint64_t> unflushed_bytes_{0};
   std::atomic<const Attachment*> attachment_{nullptr};  // The partition owns it.
   std::atomic<int64_t> unflushed_since_ms_{0};
-  std::atomic<uint64_t> owed_checkpoint_{0};
+  std::atomic<uint64_t> pending_checkpoint_token_{0};
   std::atomic<bool> has_followers_{false};  // True if replicating_ is set.
   std::atomic<bool> moving_{false};         // True if future_ is set.
   std::atomic<bool> damaged_{false};
@@ -566,9 +572,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   Offset epoch_start_{0};  // The log end offset when this broker became the leader.
   Offset high_watermark_{0};
   std::unique_ptr<Replicating> replicating_;
-  std::unique_ptr<RefusedProducers> refused_;  // It is null if no producer is tracked.
-  std::optional<Offset> cleaned_to_;           // The offset below which the log is compacted.
-  UnreadableAppends unreadable_;
+  std::unique_ptr<RejectedProducers> refused_;  // It is null if no producer is tracked.
+  std::optional<Offset> cleaned_to_;            // The offset below which the log is compacted.
+  UncommittedAppends unreadable_;
   FetchListeners consumers_;
   bool copying_ = false;  // The result of IsCopying() at the start of the current leader epoch.
   bool flushing_ = false;

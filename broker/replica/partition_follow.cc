@@ -48,7 +48,7 @@ env::Task<FetchPosition> Partition::FollowPosition() {
 env::Task<Status> Partition::AppendFetched(LeaderEpoch leader_epoch, std::span<const char> batches,
                                            Offset leader_high_watermark, Offset leader_log_start_offset,
                                            int64_t now_ms) {
-  News news;
+  Notifications notifications;
   Offset flush_to = kNoOffset;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
@@ -56,7 +56,7 @@ env::Task<Status> Partition::AppendFetched(LeaderEpoch leader_epoch, std::span<c
     const auto selected =
         SelectBatchesToAppend(batches, {log_->log_end_offset(), leader_epoch, GapsExpected()});
     if (!selected.ok()) {
-      NoteFailure("append of fetched records", selected.status());
+      ReportFailure("append of fetched records", selected.status());
       co_return selected.status();
     }
     batches = *selected;
@@ -71,24 +71,24 @@ env::Task<Status> Partition::AppendFetched(LeaderEpoch leader_epoch, std::span<c
         appended = co_await env::RunBlocking<StatusOr<storage::AppendResult>>(pool_, append);
       }
       if (!appended.ok()) {
-        NoteFailure("append of fetched records", appended.status());
+        ReportFailure("append of fetched records", appended.status());
         co_return appended.status();
       }
-      NoteUnflushed(now_ms, false);
-      NoteAppended(*appended, news);
+      TrackUnflushed(now_ms, false);
+      OnAppended(*appended, notifications);
       if (appended->flush_due) flush_to = log_->log_end_offset();
     }
     // The flush of an earlier attempt may have failed. It must be repeated, because the next fetch offset
     // confirms to the leader that these records are durable here.
     if (storage::SafeEndOffset(*log_) < log_->log_end_offset()) flush_to = log_->log_end_offset();
-    AdvanceHighWatermark(std::min(leader_high_watermark, log_->log_end_offset()), news);
+    AdvanceHighWatermark(std::min(leader_high_watermark, log_->log_end_offset()), notifications);
     if (leader_log_start_offset > log_->log_start_offset() &&
         leader_log_start_offset <= log_->log_end_offset()) {
       DOHLE_CO_RETURN_IF_ERROR(log_->AdvanceLogStartOffset(leader_log_start_offset));
-      NoteChange();
+      MarkChanged();
     }
   }
-  Tell(std::move(news));
+  Notify(std::move(notifications));
   if (flush_to != kNoOffset) co_return co_await FlushTo(flush_to, now_ms);
   co_return OkStatus();
 }
@@ -102,28 +102,28 @@ env::Task<StatusOr<Truncation>> Partition::Truncate(LeaderEpoch leader_epoch,
   const Offset start = log_->log_start_offset();
   const Offset recovery_point = log_->recovery_point();
   Status done = co_await env::RunBlocking<Status>(pool_, cut);
-  NoteChange();
-  if (!done.ok()) NoteFailure("truncation", done);
-  SuspectAfter(done);
+  MarkChanged();
+  if (!done.ok()) ReportFailure("truncation", done);
+  RequestVerificationAfter(done);
   // Even a failed truncation may have removed some records.
   truncation.log_end_offset = log_->log_end_offset();
   truncation.truncated = truncation.log_end_offset != end;
-  if (future_ != nullptr) future_->log->NoteTruncation(truncation.log_end_offset);
+  if (future_ != nullptr) future_->log->OnTruncation(truncation.log_end_offset);
   if (log_->recovery_point() < recovery_point || log_->log_start_offset() < start)
-    owed_checkpoint_ = changes();
+    pending_checkpoint_token_ = changes();
   if (high_watermark_ > truncation.log_end_offset) {
     log::Warning("replica", "Truncated {} to offset {}, which is below its high watermark {}.",
                  ToString(name_), truncation.log_end_offset.value(), high_watermark_.value());
   }
-  FitToLog();
+  SyncStateWithLog();
   if (!done.ok()) co_return done;
   co_return truncation;
 }
 
 env::Task<StatusOr<Truncation>> Partition::TruncateToDiverging(LeaderEpoch leader_epoch,
-                                                               storage::EpochEnd leaders_answer) {
-  auto cut = [this, leaders_answer]() -> Status {
-    const Offset target = TruncationOffset(*log_, high_watermark_, leaders_answer);
+                                                               storage::EpochEnd leader_epoch_end) {
+  auto cut = [this, leader_epoch_end]() -> Status {
+    const Offset target = TruncationOffset(*log_, high_watermark_, leader_epoch_end);
     if (target < log_->log_start_offset()) return log_->TruncateFullyAndStartAt(target);
     return log_->TruncateTo(target);
   };

@@ -48,10 +48,10 @@ BrokerState Partition::StateOf(NodeId broker) const {
 
 env::Task<StatusOr<LeadershipChange>> Partition::SetLeadership(Leadership leadership) {
   LeadershipChange change;
-  News news;
+  Notifications notifications;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
-    if (gone() && offline_.ok()) co_return Gone();
+    if (gone() && offline_.ok()) co_return UnavailablePartitionError();
     if (gone()) co_return change;
     const auto age = [](const Leadership& of) { return std::pair(of.leader_epoch, of.partition_epoch); };
     if (age(leadership) < age(leadership_)) co_return change;
@@ -62,14 +62,14 @@ env::Task<StatusOr<LeadershipChange>> Partition::SetLeadership(Leadership leader
       change.kind =
           leadership.leader == node_id_ ? LeadershipChange::Kind::kLeader : LeadershipChange::Kind::kFollower;
       change.copies = copying_ = IsCopying(leadership);
-      news.disturbed = consumers_.Live();
+      notifications.to_wake = consumers_.Live();
     }
     if (leadership.leader == node_id_ && new_epoch) {
       DOHLE_CO_RETURN_IF_ERROR(log_->AssignEpochStart(leadership.leader_epoch, log_->log_end_offset()));
     }
-    TakeLeadership(std::move(leadership), new_epoch, news);
+    TakeLeadership(std::move(leadership), new_epoch, notifications);
   }
-  Tell(std::move(news));
+  Notify(std::move(notifications));
   co_return change;
 }
 
@@ -78,8 +78,8 @@ bool Partition::IsCopying(const Leadership& leadership) const {
   return !Contains(leadership.in_sync_replicas, node_id_) && (begins || copying_);
 }
 
-void Partition::TakeLeadership(Leadership leadership, bool new_epoch, News& news) {
-  NoteChange();
+void Partition::TakeLeadership(Leadership leadership, bool new_epoch, Notifications& notifications) {
+  MarkChanged();
   const bool led = leads();
   if (new_epoch) resigning_ = false;
   // The leader learns about its own ISR changes twice, first from the controller's response and then from the
@@ -88,7 +88,7 @@ void Partition::TakeLeadership(Leadership leadership, bool new_epoch, News& news
   leadership_ = std::move(leadership);
   if (leadership_.replicas.empty()) leadership_.replicas = leadership_.in_sync_replicas;
   if (!leads()) {
-    if (new_epoch) LeaveWaiters(news);
+    if (new_epoch) FailAllWaiters(notifications);
     replicating_.reset();
     has_followers_.store(false, std::memory_order_relaxed);
     return;
@@ -99,9 +99,9 @@ void Partition::TakeLeadership(Leadership leadership, bool new_epoch, News& news
   }
   if (leadership_.replicas.size() <= 1) {
     // The only replica commits its records without waiting for any follower.
-    if (replicating_ != nullptr) replicating_->machine.Take(leadership_, View());
-    AdvanceHighWatermark(SafeEnd(*log_), news);
-    if (replicating_ != nullptr) LeaveWaiters(news);
+    if (replicating_ != nullptr) replicating_->machine.ApplyMetadata(leadership_, View());
+    AdvanceHighWatermark(SafeEnd(*log_), notifications);
+    if (replicating_ != nullptr) FailAllWaiters(notifications);
     replicating_.reset();
     has_followers_.store(false, std::memory_order_relaxed);
     return;
@@ -109,99 +109,102 @@ void Partition::TakeLeadership(Leadership leadership, bool new_epoch, News& news
   if (replicating_ == nullptr) {
     const int64_t max_lag_ms = replication_ == nullptr ? 0 : replication_->max_lag_ms;
     replicating_ = std::make_unique<Replicating>(node_id_, max_lag_ms, View().now_ms);
-    replicating_->machine.NoteOwnEnd(SafeEnd(*log_));
+    replicating_->machine.UpdateDurableEnd(SafeEnd(*log_));
     has_followers_.store(true, std::memory_order_relaxed);
-    replicating_->machine.Take(leadership_, View());
+    replicating_->machine.ApplyMetadata(leadership_, View());
   } else if (!known) {
-    CountIsrChange(replicating_->machine.Take(leadership_, View()), nullptr);
+    CountIsrChange(replicating_->machine.ApplyMetadata(leadership_, View()), nullptr);
   }
-  NoteOwnEnd(Offset(0), news);
+  UpdateDurableEnd(Offset(0), notifications);
 }
 
-void Partition::AdvanceHighWatermark(Offset offset, News& news) {
+void Partition::AdvanceHighWatermark(Offset offset, Notifications& notifications) {
   if (offset <= high_watermark_) return;
   high_watermark_ = offset;
-  NoteChange();
+  MarkChanged();
   log_->OnHighWatermark(offset);
-  news.bytes += unreadable_.TakeUpTo(offset);
-  news.consumers = consumers_.Live();
+  notifications.bytes += unreadable_.TakeUpTo(offset);
+  notifications.consumers = consumers_.Live();
   if (replicating_ == nullptr || replicating_->commits.empty()) return;
-  news.committed = replicating_->commits.TakeUpTo(offset);
-  if (!replicating_->machine.EnoughAfterAppend(View())) news.outcome = CommitOutcome::kNotEnoughReplicas;
+  notifications.committed = replicating_->commits.TakeUpTo(offset);
+  if (!replicating_->machine.EnoughAfterAppend(View()))
+    notifications.outcome = CommitOutcome::kNotEnoughReplicas;
 }
 
-void Partition::NoteOwnEnd(Offset end, News& news) {
-  if (replicating_ == nullptr) return AdvanceHighWatermark(end, news);
+void Partition::UpdateDurableEnd(Offset end, Notifications& notifications) {
+  if (replicating_ == nullptr) return AdvanceHighWatermark(end, notifications);
   Replication& machine = replicating_->machine;
-  machine.NoteOwnEnd(end);
-  AdvanceHighWatermark(machine.Committed(View(), [this](NodeId id) { return StateOf(id); }), news);
+  machine.UpdateDurableEnd(end);
+  AdvanceHighWatermark(machine.ComputeHighWatermark(View(), [this](NodeId id) { return StateOf(id); }),
+                       notifications);
 }
 
-void Partition::NoteOwnAppend(const AppendOptions& options, Appended& result, News& news) {
-  result.flush_due = result.flush_due && g_rules.flush_before_answer;
+void Partition::OnLeaderAppend(const AppendOptions& options, Appended& result, Notifications& notifications) {
+  result.flush_due = result.flush_due && g_rules.flush_before_response;
   result.leader_epoch = leadership_.leader_epoch;
-  NoteUnflushed(options.now_ms, false);
-  NoteAppended(result, news);
+  TrackUnflushed(options.now_ms, false);
+  OnAppended(result, notifications);
   // The offset comes from the result and not from the log end. A duplicate shows only that its own records
   // are durable, whereas later records may still be waiting for their flush.
-  if (!result.flush_due) NoteOwnEnd(result.last_offset + 1, news);
+  if (!result.flush_due) UpdateDurableEnd(result.last_offset + 1, notifications);
   result.committed = replicating_ == nullptr && !result.flush_due;
 }
 
-void Partition::NoteAppended(const storage::AppendResult& result, News& news) {
+void Partition::OnAppended(const storage::AppendResult& result, Notifications& notifications) {
   if (result.bytes == 0) return;
-  NoteChange();
+  MarkChanged();
   unreadable_.Add(log_->log_end_offset(), static_cast<int64_t>(result.bytes));
   if (replicating_ == nullptr) return;
-  news.followers = replicating_->followers.Live();
-  news.appended_bytes = static_cast<int64_t>(result.bytes);
-  for (const auto& listener : news.followers) {
-    if (const auto follower = listener->asking())
-      replicating_->machine.NoteAsking(*follower, result.first_offset);
+  notifications.followers = replicating_->followers.Live();
+  notifications.appended_bytes = static_cast<int64_t>(result.bytes);
+  for (const auto& listener : notifications.followers) {
+    if (const auto follower = listener->active_follower())
+      replicating_->machine.OnIdleSessionFetch(*follower, result.first_offset);
   }
 }
 
-void Partition::LeaveWaiters(News& news) {
-  NoteChange();
-  news.disturbed = consumers_.Live();
+void Partition::FailAllWaiters(Notifications& notifications) {
+  MarkChanged();
+  notifications.to_wake = consumers_.Live();
   if (replicating_ == nullptr) return;
-  for (auto& follower : replicating_->followers.Live()) news.disturbed.push_back(std::move(follower));
-  news.lost = replicating_->commits.TakeAll();
-  for (CommitWaiter& waiter : replicating_->deletions.TakeAll()) news.lost.push_back(std::move(waiter));
+  for (auto& follower : replicating_->followers.Live()) notifications.to_wake.push_back(std::move(follower));
+  notifications.lost = replicating_->commits.TakeAll();
+  for (CommitWaiter& waiter : replicating_->deletions.TakeAll())
+    notifications.lost.push_back(std::move(waiter));
 }
 
-void Partition::Tell(News news) {
-  for (const auto& consumer : news.consumers) consumer->AddReadable(news.bytes);
-  for (const auto& follower : news.followers) follower->AddReadable(news.appended_bytes);
-  for (const auto& listener : news.disturbed) listener->Wake();
-  for (const CommitWaiter& waiter : news.committed) waiter.told->Set(news.outcome);
-  for (const CommitWaiter& waiter : news.deleted) waiter.told->Set(CommitOutcome::kCommitted);
-  for (const CommitWaiter& waiter : news.lost) waiter.told->Set(CommitOutcome::kLost);
-  if (news.proposal && replication_ != nullptr && replication_->isr_updates != nullptr) {
-    env::Spawn(*replication_->executor, Propose(shared_from_this(), *std::move(news.proposal)));
+void Partition::Notify(Notifications notifications) {
+  for (const auto& consumer : notifications.consumers) consumer->AddReadable(notifications.bytes);
+  for (const auto& follower : notifications.followers) follower->AddReadable(notifications.appended_bytes);
+  for (const auto& listener : notifications.to_wake) listener->Wake();
+  for (const CommitWaiter& waiter : notifications.committed) waiter.told->Set(notifications.outcome);
+  for (const CommitWaiter& waiter : notifications.deleted) waiter.told->Set(CommitOutcome::kCommitted);
+  for (const CommitWaiter& waiter : notifications.lost) waiter.told->Set(CommitOutcome::kLost);
+  if (notifications.proposal && replication_ != nullptr && replication_->isr_updates != nullptr) {
+    env::Spawn(*replication_->executor, Propose(shared_from_this(), *std::move(notifications.proposal)));
   }
 }
 
 Status Partition::CheckAppend(const AppendOptions& options) const {
-  if (!leads() || deposed() || resigning_) return Refusal();
+  if (!leads() || deposed() || resigning_) return NotLeaderError();
   if (options.acks_all && replicating_ != nullptr && !replicating_->machine.EnoughInSync(View())) {
     return TooFewReplicas(StatusCode::kUnavailable, name_);
   }
   return OkStatus();
 }
 
-StatusOr<storage::AppendResult> Partition::Judge(std::span<const char> batches,
-                                                 StatusOr<storage::AppendResult> appended) {
+StatusOr<storage::AppendResult> Partition::ApplyProducerErrors(std::span<const char> batches,
+                                                               StatusOr<storage::AppendResult> appended) {
   if (appended.ok() && refused_ == nullptr) return appended;
   const auto sequence = SequenceOf(batches);
   if (!sequence) return appended;
   if (!appended.ok()) {
-    if (refused_ == nullptr) refused_ = std::make_unique<RefusedProducers>();
-    refused_->Note(*sequence, appended.status());
+    if (refused_ == nullptr) refused_ = std::make_unique<RejectedProducers>();
+    refused_->RecordRejection(*sequence, appended.status());
     return appended;
   }
   if (appended->rejection == storage::AppendRejection::kOutOfOrderSequenceNumber) {
-    if (Status before = refused_->TakeReason(sequence->producer); !before.ok()) return before;
+    if (Status before = refused_->TakeError(sequence->producer); !before.ok()) return before;
   } else if (appended->rejection == storage::AppendRejection::kNone) {
     refused_->Forget(sequence->producer);
   }
@@ -214,21 +217,21 @@ Status Partition::CheckOrder(std::span<const char> batches) {
   const auto sequence = SequenceOf(batches);
   if (!sequence || log_->KnowsProducer(sequence->producer)) return OkStatus();
   if (refused_ != nullptr) {
-    Status before = refused_->TakeReasonBefore(*sequence);
+    Status before = refused_->TakeErrorBefore(*sequence);
     if (refused_->empty()) refused_.reset();
     if (!before.ok()) return before;
   }
-  if (!MayFollowAnother(*sequence)) return OkStatus();
+  if (!MayOvertakeEarlierBatch(*sequence)) return OkStatus();
   return MakeStatus(StatusCode::kFailedPrecondition,
                     "an earlier batch from producer {} for {} may still arrive", sequence->producer.value(),
                     ToString(name_));
 }
 
-bool Partition::MayFollowAnother(const ProducerSequence& batch) {
+bool Partition::MayOvertakeEarlierBatch(const ProducerSequence& batch) {
   if (batch.base_sequence == 0 || !took_over()) return false;
   const int64_t now_ms = View().now_ms;
-  return now_ms - replicating_->began_ms < AwaitedBeginnings::kAfterLastLeaderMs &&
-         replicating_->beginnings.MayCome(batch.producer, now_ms);
+  return now_ms - replicating_->began_ms < FirstBatchTracker::kLeaderChangeWindowMs &&
+         replicating_->first_batches.ShouldWaitForEarlierBatch(batch.producer, now_ms);
 }
 
 std::optional<Replication::Proposal> Partition::HandOverFor(const Status& refused) {
@@ -241,36 +244,36 @@ std::optional<Replication::Proposal> Partition::HandOverFor(const Status& refuse
   return proposal;
 }
 
-env::Task<bool> Partition::Resign(LeaderEpoch leader_epoch, Offset required_end) {
-  News news;
+env::Task<bool> Partition::TryHandOver(LeaderEpoch leader_epoch, Offset required_end) {
+  Notifications notifications;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (!leads() || leadership_.leader_epoch != leader_epoch || replicating_ == nullptr) co_return false;
     Replication& machine = replicating_->machine;
     if (!machine.CanHandOver(View())) co_return false;
     resigning_ = true;
-    if (!deposed()) news.proposal = machine.ProposeHandover(View(), required_end);
+    if (!deposed()) notifications.proposal = machine.ProposeHandover(View(), required_end);
   }
-  if (news.proposal)
+  if (notifications.proposal)
     log::Info("replica", "Handing over the leadership of {}, because this replica is damaged.",
               ToString(name_));
-  Tell(std::move(news));
+  Notify(std::move(notifications));
   co_return true;
 }
 
-env::Task<void> Partition::StopResigning() {
+env::Task<void> Partition::EndHandover() {
   env::LaneGuard in_lane = co_await lane_.Enter();
   resigning_ = false;
 }
 
 env::Task<StatusOr<Appended>> Partition::Append(std::span<char> batches, AppendOptions options) {
   Appended result;
-  News news;
+  Notifications notifications;
   Status refused;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     const Status may = CheckAppend(options);
-    if (!may.ok()) co_return Judge(batches, may).status();
+    if (!may.ok()) co_return ApplyProducerErrors(batches, may).status();
     if (options.origin == storage::AppendOrigin::kClient) {
       const Status in_order = CheckOrder(batches);
       if (!in_order.ok()) co_return in_order;
@@ -281,30 +284,31 @@ env::Task<StatusOr<Appended>> Partition::Append(std::span<char> batches, AppendO
     auto appended = created.ok() ? log_->Append(batches, origin, leadership_.leader_epoch, options.now_ms)
                                  : StatusOr<storage::AppendResult>(created);
     if (!appended.ok()) {
-      if (created.ok()) NoteFailure("append", appended.status());  // CreateFilesOf() reports its own failure.
-      news.proposal = HandOverFor(appended.status());
+      if (created.ok())
+        ReportFailure("append", appended.status());  // CreateFilesOf() reports its own failure.
+      notifications.proposal = HandOverFor(appended.status());
     }
-    appended = Judge(batches, std::move(appended));
+    appended = ApplyProducerErrors(batches, std::move(appended));
     refused = appended.status();
     if (refused.ok()) {
       static_cast<storage::AppendResult&>(result) = std::move(*appended);
-      NoteOwnAppend(options, result, news);
+      OnLeaderAppend(options, result, notifications);
     }
   }
   if (!refused.ok()) {
-    Tell(std::move(news));
+    Notify(std::move(notifications));
     co_return refused;
   }
   if (result.flush_due) {
-    Tell(std::exchange(news, {}));
+    Notify(std::exchange(notifications, {}));
     const Offset end = result.last_offset + 1;
     DOHLE_CO_RETURN_IF_ERROR(co_await FlushTo(end, options.now_ms));
     env::LaneGuard in_lane = co_await lane_.Enter();
-    if (!led_since(result.leader_epoch)) co_return Refusal();
-    NoteOwnEnd(end, news);
+    if (!led_since(result.leader_epoch)) co_return NotLeaderError();
+    UpdateDurableEnd(end, notifications);
     result.committed = replicating_ == nullptr;
   }
-  Tell(std::move(news));
+  Notify(std::move(notifications));
   co_return result;
 }
 
@@ -317,7 +321,7 @@ env::Task<Status> Partition::WaitUntilCommitted(Offset end, LeaderEpoch appended
   };
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
-    if (!led_since(appended_under)) co_return Refusal();
+    if (!led_since(appended_under)) co_return NotLeaderError();
     if (high_watermark_ >= end) co_return judge();
     if (replicating_ == nullptr || timeout <= absl::ZeroDuration()) co_return NotCommittedInTime(name_, end);
     replicating_->commits.Add(waiter);
@@ -326,75 +330,76 @@ env::Task<Status> Partition::WaitUntilCommitted(Offset end, LeaderEpoch appended
   if (told == CommitOutcome::kCommitted) co_return OkStatus();
   if (told == CommitOutcome::kNotEnoughReplicas) co_return TooFewReplicas(StatusCode::kAborted, name_);
   env::LaneGuard in_lane = co_await lane_.Enter();
-  if (told == CommitOutcome::kLost) co_return Refusal();
+  if (told == CommitOutcome::kLost) co_return NotLeaderError();
   if (replicating_ != nullptr) replicating_->commits.Remove(waiter);
-  if (!led_since(appended_under)) co_return Refusal();
+  if (!led_since(appended_under)) co_return NotLeaderError();
   co_return high_watermark_ >= end ? judge() : NotCommittedInTime(name_, end);
 }
 
-FetchProblem Partition::CheckFollower(const FetchOptions& options) const {
+FetchError Partition::CheckFollower(const FetchOptions& options) const {
   const bool replica =
       replicating_ != nullptr && replicating_->machine.HasReplica(options.follower->fetch.follower);
-  if (replica) return FetchProblem::kNone;
+  if (replica) return FetchError::kNone;
   // The follower may know about an assignment that has not reached this broker yet, so the error is
   // retriable.
-  return options.current_leader_epoch == kNoLeaderEpoch ? FetchProblem::kNotLeader
-                                                        : FetchProblem::kUnknownLeaderEpoch;
+  return options.current_leader_epoch == kNoLeaderEpoch ? FetchError::kNotLeader
+                                                        : FetchError::kUnknownLeaderEpoch;
 }
 
-FetchProblem Partition::NoteFollower(const FetchOptions& options, bool gets_records, News& news) {
-  if (!options.follower->note) return FetchProblem::kNone;
+FetchError Partition::UpdateFollowerState(const FetchOptions& options, bool gets_records,
+                                          Notifications& notifications) {
+  if (!options.follower->update_follower_state) return FetchError::kNone;
   FollowerFetch fetch = options.follower->fetch;
   fetch.fetch_offset = options.offset;
   fetch.gets_records = gets_records;
   Replication& machine = replicating_->machine;
   const auto brokers = [this](NodeId id) { return StateOf(id); };
-  switch (machine.NoteFetch(fetch, View(), brokers)) {
-    case FollowerVerdict::kNoted:
+  switch (machine.OnFetch(fetch, View(), brokers)) {
+    case FollowerFetchResult::kAccepted:
       break;
-    case FollowerVerdict::kNotReplica:
-    case FollowerVerdict::kStaleBrokerEpoch:
-      return FetchProblem::kNotLeader;
+    case FollowerFetchResult::kNotReplica:
+    case FollowerFetchResult::kStaleBrokerEpoch:
+      return FetchError::kNotLeader;
   }
-  news.proposal = machine.HoldsUp(fetch.follower, View())
-                      ? machine.ProposeShrinking(View())
-                      : machine.ProposeExpansion(fetch.follower, View(), brokers);
-  NoteOwnEnd(Offset(0), news);
-  SettleDeletions(news);
-  return FetchProblem::kNone;
+  notifications.proposal = machine.BlocksCommits(fetch.follower, View())
+                               ? machine.ProposeShrinking(View())
+                               : machine.ProposeExpansion(fetch.follower, View(), brokers);
+  UpdateDurableEnd(Offset(0), notifications);
+  CompleteDeletions(notifications);
+  return FetchError::kNone;
 }
 
-void Partition::SettleDeletions(News& news) {
+void Partition::CompleteDeletions(Notifications& notifications) {
   if (replicating_->deletions.empty()) return;
   const auto brokers = [this](NodeId id) { return StateOf(id); };
   const Offset low = replicating_->machine.LowWatermark(log_->log_start_offset(), brokers);
-  news.deleted = replicating_->deletions.TakeUpTo(low);
+  notifications.deleted = replicating_->deletions.TakeUpTo(low);
 }
 
 env::Task<void> Partition::CheckFollowers() {
   if (!has_followers_.load(std::memory_order_relaxed)) co_return;
-  News news;
+  Notifications notifications;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (replicating_ == nullptr || gone()) co_return;
-    news.proposal = replicating_->machine.ProposeShrinking(View());
+    notifications.proposal = replicating_->machine.ProposeShrinking(View());
     // If all followers are down, no fetch triggers these updates, although requests may no longer have to
     // wait for those followers.
-    NoteOwnEnd(Offset(0), news);
-    SettleDeletions(news);
+    UpdateDurableEnd(Offset(0), notifications);
+    CompleteDeletions(notifications);
   }
-  Tell(std::move(news));
+  Notify(std::move(notifications));
 }
 
-env::Task<void> Partition::AdmitReturned(NodeId broker) {
-  News news;
+env::Task<void> Partition::OnBrokerUnfenced(NodeId broker) {
+  Notifications notifications;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (replicating_ == nullptr || gone()) co_return;
     const auto brokers = [this](NodeId id) { return StateOf(id); };
-    news.proposal = replicating_->machine.ProposeReturned(broker, View(), brokers);
+    notifications.proposal = replicating_->machine.ProposeExpansionAfterUnfencing(broker, View(), brokers);
   }
-  Tell(std::move(news));
+  Notify(std::move(notifications));
 }
 
 env::Task<std::vector<ReadReplica>> Partition::ReadReplicas(Offset offset) {
@@ -403,7 +408,7 @@ env::Task<std::vector<ReadReplica>> Partition::ReadReplicas(Offset offset) {
   co_return replicating_->machine.ReadReplicas(offset, View());
 }
 
-void Partition::CountIsrChange(Replication::Outcome outcome, const IsrVerdict* verdict) const {
+void Partition::CountIsrChange(Replication::Outcome outcome, const IsrUpdateResult* verdict) const {
   using Outcome = Replication::Outcome;
   if (replication_ == nullptr) return;
   if (outcome == Outcome::kExpanded) replication_->isr_expands.Increment();
@@ -420,29 +425,29 @@ env::Task<void> Partition::Propose(std::shared_ptr<Partition> partition, Replica
     next->isr.partition = partition->name_;
     next->isr.topic_id = partition->topic_id_;
     IsrUpdates& updates = *partition->replication_->isr_updates;
-    const StatusOr<IsrVerdict> verdict = co_await updates.Propose(std::move(next->isr));
+    const StatusOr<IsrUpdateResult> verdict = co_await updates.Propose(std::move(next->isr));
     if (!verdict.ok()) co_return;  // The broker is stopping.
-    next = co_await partition->TakeVerdict(id, *verdict);
+    next = co_await partition->HandleIsrUpdateResult(id, *verdict);
   }
 }
 
-env::Task<std::optional<Replication::Proposal>> Partition::TakeVerdict(uint64_t id,
-                                                                       const IsrVerdict& verdict) {
-  News news;
+env::Task<std::optional<Replication::Proposal>> Partition::HandleIsrUpdateResult(
+    uint64_t id, const IsrUpdateResult& verdict) {
+  Notifications notifications;
   Replication::Outcome outcome{};
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (replicating_ == nullptr || gone()) co_return std::nullopt;
     Replication& machine = replicating_->machine;
-    outcome = machine.OnVerdict(id, verdict);
+    outcome = machine.OnIsrUpdateResult(id, verdict);
     CountIsrChange(outcome, &verdict);
     if (outcome == Replication::Outcome::kExpanded || outcome == Replication::Outcome::kShrunk) {
       leadership_.in_sync_replicas = machine.in_sync_replicas();
       leadership_.partition_epoch = machine.partition_epoch();
     }
-    NoteOwnEnd(Offset(0), news);
+    UpdateDurableEnd(Offset(0), notifications);
   }
-  Tell(std::move(news));
+  Notify(std::move(notifications));
   if (outcome != Replication::Outcome::kRetry) co_return std::nullopt;
   log::Warning("replica", "The ISR update of {} failed with {} and will be retried.", ToString(name_),
                kafka::Name(verdict.error));
@@ -450,7 +455,7 @@ env::Task<std::optional<Replication::Proposal>> Partition::TakeVerdict(uint64_t 
   co_await pause->WaitFor(kProposeAgainAfter);
   env::LaneGuard in_lane = co_await lane_.Enter();
   if (replicating_ == nullptr || gone()) co_return std::nullopt;
-  co_return replicating_->machine.Again(id);
+  co_return replicating_->machine.ProposalToRetry(id);
 }
 
 env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::Duration timeout) {
@@ -458,14 +463,14 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
   const auto brokers = [this](NodeId id) { return StateOf(id); };
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
-    if (!leads()) co_return Refusal();
+    if (!leads()) co_return NotLeaderError();
     const Offset target = offset == kNoOffset ? high_watermark_ : offset;
     if (target > high_watermark_ || target < Offset(0)) {
       co_return MakeStatus(StatusCode::kOutOfRange, "offset {} is beyond the high watermark {} of {}",
                            target.value(), high_watermark_.value(), ToString(name_));
     }
     DOHLE_CO_RETURN_IF_ERROR(log_->AdvanceLogStartOffset(target));
-    NoteChange();
+    MarkChanged();
     if (replicating_ == nullptr) co_return log_->log_start_offset();
     const Offset low = replicating_->machine.LowWatermark(log_->log_start_offset(), brokers);
     if (low >= target) co_return low;
@@ -475,7 +480,7 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
   const std::optional<CommitOutcome> told = co_await waiter.told->WaitFor(timeout);
   env::LaneGuard in_lane = co_await lane_.Enter();
   if (replicating_ != nullptr) replicating_->deletions.Remove(waiter);
-  if (!leads() || replicating_ == nullptr) co_return Refusal();
+  if (!leads() || replicating_ == nullptr) co_return NotLeaderError();
   const Offset low = replicating_->machine.LowWatermark(log_->log_start_offset(), brokers);
   // The low watermark is checked again after a timeout, because a replica that has died during the wait no
   // longer counts.

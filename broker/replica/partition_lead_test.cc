@@ -324,7 +324,7 @@ TEST_F(PartitionLeadTest, HandsOverLeadershipWhenDiskIsFull) {
   EXPECT_TRUE(absl::IsFailedPrecondition(deposed)) << deposed;
   FetchOptions read;
   read.offset = Offset(2);  // The next leader may have this offset.
-  EXPECT_EQ(Run(partition->Fetch(read, nullptr)).problem, FetchProblem::kNotLeader);
+  EXPECT_EQ(Run(partition->Fetch(read, nullptr)).problem, FetchError::kNotLeader);
   Lead(*partition, {1, 2, 3}, 1, 1);
   EXPECT_TRUE(Run(AppendTo(partition, 1, false)).ok()) << "the broker was elected again";
 }
@@ -352,12 +352,12 @@ TEST_F(PartitionLeadTest, NewLeaderWaitsForFirstBatchOfUnknownProducer) {
 
   // The first batch may never arrive, because the producer's state may simply have expired.
   EXPECT_TRUE(absl::IsFailedPrecondition(produce(8, 100)));
-  world_.RunFor(absl::Milliseconds(AwaitedBeginnings::kMostWaitMs - 1));
+  world_.RunFor(absl::Milliseconds(FirstBatchTracker::kMaxWaitMs - 1));
   EXPECT_TRUE(absl::IsFailedPrecondition(produce(8, 100)));
   world_.RunFor(absl::Milliseconds(1));
   EXPECT_TRUE(produce(8, 100).ok());
 
-  world_.RunFor(absl::Milliseconds(AwaitedBeginnings::kAfterLastLeaderMs));
+  world_.RunFor(absl::Milliseconds(FirstBatchTracker::kLeaderChangeWindowMs));
   EXPECT_TRUE(produce(9, 5).ok()) << "the leader change was long ago";
 }
 

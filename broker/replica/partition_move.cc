@@ -14,7 +14,7 @@ constexpr std::string_view kMove = "move to another log directory";
 
 }  // namespace
 
-void Partition::NoteFutureFailure(const Status& failure) {
+void Partition::ReportFutureLogFailure(const Status& failure) {
   if (listener_ == nullptr) return;
   if (env::IsDeviceFailure(failure)) {
     listener_->DirectoryFailed(future_->log->directory_id(), name_, failure);
@@ -56,7 +56,7 @@ env::Task<std::unique_ptr<FutureLog>> Partition::EndMove(std::optional<Directory
 env::Task<MoveStep> Partition::CopyToFuture(int64_t now_ms) {
   MoveStep step;
   FutureLog* log = nullptr;
-  FutureLog::Piece piece;
+  FutureLog::Chunk chunk;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (gone() || future_ == nullptr) co_return step;
@@ -64,20 +64,20 @@ env::Task<MoveStep> Partition::CopyToFuture(int64_t now_ms) {
     // The copy would skip missing records without an error, so the move waits for the repair.
     if (damage_.HasRepairableDamage()) co_return step;
     log = future_->log.get();
-    StatusOr<FutureLog::Piece> next = log->Next(*log_, /*may_block=*/false);
+    StatusOr<FutureLog::Chunk> next = log->Next(*log_, /*may_block=*/false);
     if (absl::IsUnavailable(next.status())) {
       auto read = [&] { return log->Next(*log_, /*may_block=*/true); };
-      next = co_await env::RunBlocking<StatusOr<FutureLog::Piece>>(pool_, read);
+      next = co_await env::RunBlocking<StatusOr<FutureLog::Chunk>>(pool_, read);
     }
     if (!next.ok()) {
-      NoteFailure(kMove, next.status());
-      SuspectAfter(next.status());
+      ReportFailure(kMove, next.status());
+      RequestVerificationAfter(next.status());
       co_return step;
     }
-    piece = *std::move(next);
+    chunk = *std::move(next);
     future_->copying = true;
   }
-  auto copy = [&] { return log->Copy(piece, now_ms); };
+  auto copy = [&] { return log->Copy(chunk, now_ms); };
   const FutureLog::Outcome copied = co_await env::RunBlocking<FutureLog::Outcome>(pool_, copy);
   std::vector<std::shared_ptr<env::OneShot<bool>>> waiters;
   {
@@ -87,12 +87,12 @@ env::Task<MoveStep> Partition::CopyToFuture(int64_t now_ms) {
     // If the log was truncated during the copy, the bytes that were read may be invalid, which is not damage.
     const bool outdated = log->truncated_since();
     const Offset before = log->progress().end_offset;
-    log->Settle(piece, copied);
-    if (!copied.current.ok() && !outdated) NoteFailure(kMove, copied.current);
-    if (!outdated) SuspectAfter(copied.current);
-    if (!copied.future.ok()) NoteFutureFailure(copied.future);
-    if (copied.ok()) step.bytes = piece.records.length;
-    if (copied.ok() && piece.last) {
+    log->FinishCopy(chunk, copied);
+    if (!copied.current.ok() && !outdated) ReportFailure(kMove, copied.current);
+    if (!outdated) RequestVerificationAfter(copied.current);
+    if (!copied.future.ok()) ReportFutureLogFailure(copied.future);
+    if (copied.ok()) step.bytes = chunk.records.length;
+    if (copied.ok() && chunk.last) {
       step.next = MoveStep::Next::kReplace;
     } else if (outdated || (copied.ok() && log->progress().end_offset != before)) {
       step.next = MoveStep::Next::kCopy;
@@ -111,7 +111,7 @@ env::Task<void> Partition::AnnounceMove() {
 
 env::Task<std::unique_ptr<storage::Log>> Partition::ReplaceLog(Uuid unique, int64_t now_ms) {
   for (;;) {
-    News news;
+    Notifications notifications;
     std::unique_ptr<storage::Log> old;
     std::shared_ptr<env::OneShot<bool>> flushed;
     {
@@ -123,23 +123,24 @@ env::Task<std::unique_ptr<storage::Log>> Partition::ReplaceLog(Uuid unique, int6
         flushed = std::make_shared<env::OneShot<bool>>();
         flush_waiters_.push_back(flushed);
       } else {
-        old = co_await ReplaceNow(unique, now_ms, news);
+        old = co_await ReplaceNow(unique, now_ms, notifications);
       }
     }
     if (flushed == nullptr) {
-      Tell(std::move(news));
+      Notify(std::move(notifications));
       co_return old;
     }
     co_await flushed->WaitForever();
   }
 }
 
-env::Task<std::unique_ptr<storage::Log>> Partition::ReplaceNow(Uuid unique, int64_t now_ms, News& news) {
+env::Task<std::unique_ptr<storage::Log>> Partition::ReplaceNow(Uuid unique, int64_t now_ms,
+                                                               Notifications& notifications) {
   auto replace = [&] { return future_->log->Replace(log_, unique, now_ms); };
   const FutureLog::Outcome replaced = co_await env::RunBlocking<FutureLog::Outcome>(pool_, replace);
   if (!replaced.ok()) {
-    if (!replaced.current.ok()) NoteFailure(kMove, replaced.current);
-    if (!replaced.future.ok() && !absl::IsAborted(replaced.future)) NoteFutureFailure(replaced.future);
+    if (!replaced.current.ok()) ReportFailure(kMove, replaced.current);
+    if (!replaced.future.ok() && !absl::IsAborted(replaced.future)) ReportFutureLogFailure(replaced.future);
     co_return nullptr;
   }
   std::unique_ptr<storage::Log> old = future_->log->TakeLog();
@@ -148,11 +149,11 @@ env::Task<std::unique_ptr<storage::Log>> Partition::ReplaceNow(Uuid unique, int6
   announced_id_ = &directories_.front();
   future_.reset();
   moving_.store(false, std::memory_order_relaxed);
-  NoteChange();
-  FitToLog();
-  NoteUnflushed(now_ms, /*flushed=*/true);
+  MarkChanged();
+  SyncStateWithLog();
+  TrackUnflushed(now_ms, /*flushed=*/true);
   // The new log is completely synced, so no later flush would advance the high watermark.
-  if (leads()) NoteOwnEnd(SafeEnd(*log_), news);
+  if (leads()) UpdateDurableEnd(SafeEnd(*log_), notifications);
   co_return old;
 }
 

@@ -26,17 +26,17 @@ TEST_F(PartitionReadersTest, FollowersReadToTheEndConsumersToTheHighWatermark) {
 TEST_F(PartitionReadersTest, RefusesFollowersAsKafkaDoes) {
   auto partition = Open(1);
   Lead(*partition, {1, 2}, 1, 5);
-  EXPECT_EQ(Fetch(*partition, 2, 0, 4).problem, FetchProblem::kFencedLeaderEpoch);
-  EXPECT_EQ(Fetch(*partition, 2, 0, 6).problem, FetchProblem::kUnknownLeaderEpoch);
-  EXPECT_EQ(Fetch(*partition, 9, 0, 5).problem, FetchProblem::kUnknownLeaderEpoch);
-  EXPECT_EQ(Fetch(*partition, 9, 0, -1).problem, FetchProblem::kNotLeader);
-  EXPECT_EQ(Fetch(*partition, 2, 7, 5).problem, FetchProblem::kOffsetOutOfRange);
+  EXPECT_EQ(Fetch(*partition, 2, 0, 4).problem, FetchError::kFencedLeaderEpoch);
+  EXPECT_EQ(Fetch(*partition, 2, 0, 6).problem, FetchError::kUnknownLeaderEpoch);
+  EXPECT_EQ(Fetch(*partition, 9, 0, 5).problem, FetchError::kUnknownLeaderEpoch);
+  EXPECT_EQ(Fetch(*partition, 9, 0, -1).problem, FetchError::kNotLeader);
+  EXPECT_EQ(Fetch(*partition, 2, 7, 5).problem, FetchError::kOffsetOutOfRange);
   brokers_[NodeId(2)].epoch = BrokerEpoch(200);
-  EXPECT_EQ(Fetch(*partition, 2, 0, 5).problem, FetchProblem::kNotLeader)
+  EXPECT_EQ(Fetch(*partition, 2, 0, 5).problem, FetchError::kNotLeader)
       << "the fetch was sent before the follower restarted";
   Lead(*partition, {1, 2}, 2, 6, 1);
-  EXPECT_EQ(Fetch(*partition, 3, 0, 5).problem, FetchProblem::kFencedLeaderEpoch);
-  EXPECT_EQ(Fetch(*partition, 3, 0, 6).problem, FetchProblem::kNotLeader);
+  EXPECT_EQ(Fetch(*partition, 3, 0, 5).problem, FetchError::kFencedLeaderEpoch);
+  EXPECT_EQ(Fetch(*partition, 3, 0, 6).problem, FetchError::kNotLeader);
 }
 
 TEST_F(PartitionReadersTest, ConsumersMayReadFromFollowers) {
@@ -48,7 +48,7 @@ TEST_F(PartitionReadersTest, ConsumersMayReadFromFollowers) {
   Follow(*leader, *follower, 2);
   FetchOptions consumer;
   consumer.max_bytes = 1 << 20;
-  EXPECT_EQ(Run(follower->Fetch(consumer, nullptr)).problem, FetchProblem::kNotLeader);
+  EXPECT_EQ(Run(follower->Fetch(consumer, nullptr)).problem, FetchError::kNotLeader);
   consumer.only_from_leader = false;
   auto waiter = std::make_shared<FetchWaiter>(1);
   EXPECT_EQ(Run(follower->Fetch(consumer, waiter)).records.length, 0u)

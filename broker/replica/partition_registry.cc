@@ -93,10 +93,10 @@ std::shared_ptr<Partition> PartitionRegistry::Find(const TopicId& topic, Partiti
 }
 
 std::vector<std::shared_ptr<Partition>> PartitionRegistry::All() const {
-  return Some([](const Partition&) { return true; });
+  return Filter([](const Partition&) { return true; });
 }
 
-std::vector<std::shared_ptr<Partition>> PartitionRegistry::Some(
+std::vector<std::shared_ptr<Partition>> PartitionRegistry::Filter(
     absl::FunctionRef<bool(const Partition&)> chosen) const {
   const auto table = Current();
   // The filter runs before the sort, because it usually selects only a few of many partitions.

@@ -27,7 +27,7 @@ class PartitionRegistry {
   // Returns all current partitions, sorted by topic name and partition index.
   std::vector<std::shared_ptr<Partition>> All() const;
   // Returns the partitions for which `chosen` returns true, in the same order.
-  std::vector<std::shared_ptr<Partition>> Some(absl::FunctionRef<bool(const Partition&)> chosen) const;
+  std::vector<std::shared_ptr<Partition>> Filter(absl::FunctionRef<bool(const Partition&)> chosen) const;
   size_t size() const { return size_.load(std::memory_order_relaxed); }
 
   // Only the metadata publisher may call these methods. Adding a partition twice or removing an unknown one

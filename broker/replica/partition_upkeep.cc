@@ -29,7 +29,7 @@ env::Task<Status> Partition::FlushTo(Offset offset, int64_t now_ms) {
     std::shared_ptr<env::OneShot<bool>> other_flush;
     {
       env::LaneGuard in_lane = co_await lane_.Enter();
-      if (gone()) co_return Refusal();
+      if (gone()) co_return NotLeaderError();
       // The target is limited to the log end, because no flush will ever reach offsets that were truncated.
       if (log_->recovery_point() >= std::min(offset, log_->log_end_offset())) co_return OkStatus();
       if (flushing_) {
@@ -40,7 +40,7 @@ env::Task<Status> Partition::FlushTo(Offset offset, int64_t now_ms) {
       } else {
         auto planned = log_->PlanFlush();
         if (!planned.ok()) {
-          NoteFailure("flush", planned.status());
+          ReportFailure("flush", planned.status());
           co_return planned.status();
         }
         plan = std::move(*planned);
@@ -63,7 +63,7 @@ env::Task<std::optional<storage::FlushPlan>> Partition::BeginFlush(DirectoryId d
   if (gone() || flushing_ || directory != directory_id()) co_return std::nullopt;
   auto planned = log_->PlanFlush(storage::Log::FlushBy::kFileSystem);
   if (!planned.ok()) {
-    NoteFailure("flush", planned.status());
+    ReportFailure("flush", planned.status());
     co_return std::nullopt;
   }
   flushing_ = true;
@@ -72,25 +72,25 @@ env::Task<std::optional<storage::FlushPlan>> Partition::BeginFlush(DirectoryId d
 
 env::Task<void> Partition::EndFlush(storage::FlushPlan plan, Status synced, int64_t now_ms) {
   std::vector<std::shared_ptr<env::OneShot<bool>>> waiters;
-  News news;
+  Notifications notifications;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     flushing_ = false;
     waiters.swap(flush_waiters_);
     if (synced.ok() && !gone()) {
       log_->MarkFlushed(plan, now_ms);
-      NoteUnflushed(now_ms, true);
+      TrackUnflushed(now_ms, true);
       // The flush may also cover records from before this broker became the leader, which no append reports
       // as durable.
-      if (leads()) NoteOwnEnd(SafeEnd(*log_), news);
+      if (leads()) UpdateDurableEnd(SafeEnd(*log_), notifications);
     }
-    if (!synced.ok()) NoteFailure("flush", synced);
+    if (!synced.ok()) ReportFailure("flush", synced);
   }
-  Tell(std::move(news));
+  Notify(std::move(notifications));
   for (const auto& waiter : waiters) waiter->Set(true);
 }
 
-void Partition::NoteUnflushed(int64_t now_ms, bool flushed) {
+void Partition::TrackUnflushed(int64_t now_ms, bool flushed) {
   const bool first = unflushed_bytes_.exchange(log_->unflushed_bytes(), std::memory_order_relaxed) == 0;
   if (first || flushed) unflushed_since_ms_.store(now_ms, std::memory_order_relaxed);
 }
@@ -98,7 +98,7 @@ void Partition::NoteUnflushed(int64_t now_ms, bool flushed) {
 env::Task<Status> Partition::CreateFilesOf(storage::Log& log) {
   auto create = [&log] { return log.CreateFiles(); };
   Status created = co_await env::RunBlocking<Status>(pool_, create);
-  if (!created.ok()) NoteFailure("creation of the log", created);
+  if (!created.ok()) ReportFailure("creation of the log", created);
   co_return created;
 }
 
@@ -117,7 +117,7 @@ env::Task<void> Partition::CloseIdleFiles(int64_t now_ms) {
     if (gone() || flushing_ || log_->unflushed_bytes() > 0 || !log_->has_unsynced_files()) co_return;
     auto planned = log_->PlanFlush();
     if (!planned.ok()) {
-      NoteFailure("flush", planned.status());
+      ReportFailure("flush", planned.status());
       co_return;
     }
     plan = std::move(*planned);
@@ -137,7 +137,7 @@ env::Task<Status> Partition::Flush(int64_t now_ms) {
   Offset end;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
-    if (gone()) co_return Refusal();
+    if (gone()) co_return NotLeaderError();
     end = log_->log_end_offset();
   }
   co_return co_await FlushTo(end, now_ms);
@@ -149,7 +149,7 @@ env::Task<StatusOr<std::vector<std::string>>> Partition::Maintain(int64_t now_ms
   std::optional<storage::FlushPlan> plan;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
-    if (gone()) co_return Gone();
+    if (gone()) co_return UnavailablePartitionError();
     // This runs on an I/O thread, because it reads timestamps from files that may not be cached.
     auto maintain = [this, now_ms]() -> Status {
       Status rolled = log_->MaybeRoll(now_ms);
@@ -161,13 +161,13 @@ env::Task<StatusOr<std::vector<std::string>>> Partition::Maintain(int64_t now_ms
     const Offset old_start = log_->log_start_offset();
     const size_t old_segments = log_->segment_count();
     maintained = co_await env::RunBlocking<Status>(pool_, maintain);
-    if (log_->log_start_offset() != old_start) NoteChange();
+    if (log_->log_start_offset() != old_start) MarkChanged();
     damage_.Trim(log_->log_start_offset(), log_->log_end_offset());
-    SuspectAfter(maintained);
+    RequestVerificationAfter(maintained);
     PublishDamage();
     unflushed_bytes_.store(log_->unflushed_bytes(), std::memory_order_relaxed);
     if (env::IsDeviceFailure(maintained)) {
-      NoteFailure("retention", maintained);
+      ReportFailure("retention", maintained);
       co_return maintained;
     }
     deleted = log_->TakeDeletedFiles();
@@ -176,7 +176,7 @@ env::Task<StatusOr<std::vector<std::string>>> Partition::Maintain(int64_t now_ms
     if (changed && !flushing_ && log_->has_unsynced_files()) {
       StatusOr<storage::FlushPlan> planned = log_->PlanFlush();
       if (planned.ok()) plan = *std::move(planned);
-      if (!plan) NoteFailure("flush", planned.status());
+      if (!plan) ReportFailure("flush", planned.status());
       flushing_ = plan.has_value();
     }
   }
@@ -192,7 +192,7 @@ env::Task<StatusOr<std::vector<std::string>>> Partition::Maintain(int64_t now_ms
 }
 
 Status Partition::CheckCleaning() const {
-  if (gone()) return Gone();
+  if (gone()) return UnavailablePartitionError();
   if (damage_.HasRepairableDamage())
     return MakeStatus(StatusCode::kFailedPrecondition, "{} is being repaired", ToString(name_));
   if (future_ == nullptr) return OkStatus();
@@ -200,14 +200,14 @@ Status Partition::CheckCleaning() const {
                     ToString(name_));
 }
 
-env::Task<StatusOr<storage::Cleanliness>> Partition::JudgeCleanliness(int64_t now_ms) {
+env::Task<StatusOr<storage::Cleanliness>> Partition::ComputeCleanliness(int64_t now_ms) {
   env::LaneGuard in_lane = co_await lane_.Enter();
   DOHLE_CO_RETURN_IF_ERROR(CheckCleaning());
   auto judge = [this, now_ms] {
-    return storage::LogCleaner::Judge(*log_, cleaned_to_, high_watermark_, now_ms);
+    return storage::LogCleaner::MeasureCleanliness(*log_, cleaned_to_, high_watermark_, now_ms);
   };
   const storage::LogConfig& config = log_->config();
-  // Judge() reads files only if the topic has a compaction lag.
+  // MeasureCleanliness() reads files only if the topic has a compaction lag.
   if (config.min_compaction_lag_ms == 0 && config.max_compaction_lag_ms == INT64_MAX) co_return judge();
   co_return co_await env::RunBlocking<StatusOr<storage::Cleanliness>>(pool_, judge);
 }
@@ -227,14 +227,14 @@ env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(Offset checkpointe
       // Recovery treats a gap above the checkpointed recovery point as a lost tail. The log's own recovery
       // point is higher after a later flush, and lower after a truncation.
       const Offset flushed = std::min({high_watermark_, log_->recovery_point(), checkpointed});
-      auto judged = storage::LogCleaner::Judge(*log_, cleaned_to_, flushed, now_ms);
+      auto judged = storage::LogCleaner::MeasureCleanliness(*log_, cleaned_to_, flushed, now_ms);
       if (!judged.ok()) return judged.status();
       auto planned = storage::LogCleaner::Plan(*log_, *judged, limits, hash_key, now_ms);
       if (planned.ok()) round = std::move(*planned);
       return planned.status();
     };
     Status planned = co_await env::RunBlocking<Status>(pool_, plan);
-    if (env::IsDeviceFailure(planned)) NoteFailure("compaction", planned);
+    if (env::IsDeviceFailure(planned)) ReportFailure("compaction", planned);
     if (!planned.ok()) co_return planned;
   }
   auto map = [&] { return round->BuildOffsetMap(stop, throttle.step_bytes()); };
@@ -249,16 +249,16 @@ env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(Offset checkpointe
     done = co_await env::RunBlocking<Status>(pool_, install);
     if (env::IsDeviceFailure(done)) {
       // The log may lack segments now, so it must be offline before the next fetch enters the lane.
-      NoteFailure("compaction", done);
+      ReportFailure("compaction", done);
       co_return done;
     }
   }
   env::LaneGuard in_lane = co_await lane_.Enter();
   // If the log has moved during the round, the error does not concern its current directory.
-  if (env::IsDeviceFailure(done) && !gone() && directory == directory_id()) NoteFailure("compaction", done);
-  SuspectAfter(done);
+  if (env::IsDeviceFailure(done) && !gone() && directory == directory_id()) ReportFailure("compaction", done);
+  RequestVerificationAfter(done);
   if (!done.ok()) co_return done;
-  if (gone()) co_return Gone();
+  if (gone()) co_return UnavailablePartitionError();
   // The log may have been truncated since the last segment was installed.
   cleaned_to_ = std::min(round->cleaned_to(), log_->log_end_offset());
   co_return round->result();

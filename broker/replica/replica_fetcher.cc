@@ -15,14 +15,14 @@ using kafka::FetchRequest;
 using kafka::FetchResponse;
 
 constexpr int64_t kFirstReconnectMs = 20;
-constexpr int kMostDoublings = 16;
+constexpr int kMaxBackoffDoublings = 16;
 // The minimum interval between two fetches that are aborted for new partitions. Each abort discards the fetch
 // session.
-constexpr int64_t kBreakOffIntervalMs = 200;
+constexpr int64_t kAbortIntervalMs = 200;
 
 // A throttled fetcher limits its response size, so that it needs at least this many responses per second to
 // reach the rate.
-constexpr int64_t kThrottledAnswersPerSecond = 20;
+constexpr int64_t kThrottledResponsesPerSecond = 20;
 
 // A host that has lost power does not reject connections. The timeout is short, so that a new attempt reaches
 // the leader soon after it has returned at the same address.
@@ -47,15 +47,15 @@ int16_t ReplicaListOffsetsVersion(int16_t metadata_version) {
   return metadata_version >= k35Iv0 ? 8 : 7;
 }
 
-ReplicaFetcher::ReplicaFetcher(FetcherCommons& commons, env::Executor& executor, NodeId leader, int index,
+ReplicaFetcher::ReplicaFetcher(FetcherContext& context, env::Executor& executor, NodeId leader, int index,
                                bool copies)
-    : commons_(commons),
-      options_(commons.options),
+    : context_(context),
+      options_(context.options),
       executor_(executor),
       leader_(leader),
       index_(index),
       copies_(copies),
-      plan_(commons.options.plan) {}
+      plan_(context.options.plan) {}
 
 int64_t ReplicaFetcher::NowMs() const { return executor_.clock().Now().nanoseconds() / 1'000'000; }
 int64_t ReplicaFetcher::WallTimeMs() const { return executor_.clock().WallTimeMs(); }
@@ -70,7 +70,7 @@ void ReplicaFetcher::Start() {
   });
 }
 
-void ReplicaFetcher::Take(std::vector<Change> changes) {
+void ReplicaFetcher::PostChanges(std::vector<Change> changes) {
   executor_.Post([self = shared_from_this(), changes = std::move(changes)]() mutable {
     self->Accept(std::move(changes));
   });
@@ -118,27 +118,27 @@ void ReplicaFetcher::Accept(std::vector<Change> changes) {
     std::move(changes.begin(), changes.end(), std::back_inserter(changes_));
   }
   if (change_ != nullptr) change_->Set(true);
-  if (newcomers) BreakOff();
+  if (newcomers) AbortFetch();
 }
 
-void ReplicaFetcher::BreakOff() {
-  if (!waiting_at_leader_ || broken_off_) return;
+void ReplicaFetcher::AbortFetch() {
+  if (!waiting_at_leader_ || fetch_aborted_) return;
   const int64_t now_ms = NowMs();
-  const int64_t due_ms = broke_off_ms_ + kBreakOffIntervalMs;
+  const int64_t due_ms = broke_off_ms_ + kAbortIntervalMs;
   if (due_ms > now_ms) {
-    if (std::exchange(break_off_due_, true)) return;
+    if (std::exchange(abort_scheduled_, true)) return;
     executor_.RunAfter(absl::Milliseconds(due_ms - now_ms), [self = shared_from_this()] {
-      self->break_off_due_ = false;
-      if (!self->changes_.empty() && !self->stopped_) self->BreakOff();
+      self->abort_scheduled_ = false;
+      if (!self->changes_.empty() && !self->stopped_) self->AbortFetch();
     });
     return;
   }
   broke_off_ms_ = now_ms;
-  broken_off_ = true;
+  fetch_aborted_ = true;
   connection_->Close();
 }
 
-env::Task<void> ReplicaFetcher::TakeOverChanges() {
+env::Task<void> ReplicaFetcher::ApplyChanges() {
   while (!changes_.empty()) {
     const std::vector<Change> changes = std::exchange(changes_, {});
     for (const Change& change : changes) {
@@ -175,9 +175,9 @@ env::Task<void> ReplicaFetcher::WaitForChange(std::optional<int64_t> until_ms) {
 env::Task<void> ReplicaFetcher::Run(std::shared_ptr<ReplicaFetcher> self) {
   ReplicaFetcher& me = *self;
   while (!me.stopped_) {
-    if (!me.changes_.empty()) co_await me.TakeOverChanges();
+    if (!me.changes_.empty()) co_await me.ApplyChanges();
     if (me.stopped_) break;
-    if (const ReplicationQuota* quota = me.commons_.quota) {
+    if (const ReplicationQuota* quota = me.context_.quota) {
       const uint64_t version = quota->version();
       if (std::exchange(me.quota_version_, version) != version) me.plan_.EndDelays();
     }
@@ -205,7 +205,7 @@ env::Task<void> ReplicaFetcher::Run(std::shared_ptr<ReplicaFetcher> self) {
       continue;
     }
     std::optional<FetchRequest> request = me.plan_.Next(broker_epoch, now_ms);
-    request->max_bytes = std::min(request->max_bytes, me.MostBytes());
+    request->max_bytes = std::min(request->max_bytes, me.MaxResponseBytes());
     co_await me.FetchOnce(std::move(*request));
   }
   me.connection_ = nullptr;
@@ -219,11 +219,11 @@ void ReplicaFetcher::Ended() {
 // Connects in a separate coroutine, so that an unresponsive host delays neither changes nor Stop().
 void ReplicaFetcher::Connect() {
   connection_ = nullptr;
-  plan_.NoteLost();
+  plan_.OnConnectionLost();
   std::optional<env::Endpoint> endpoint = options_.endpoint_of(leader_);
   if (!endpoint) {
-    NoteLost("connection",
-             MakeStatus(StatusCode::kUnavailable, "the metadata contains no address for the leader"));
+    OnConnectionLost("connection",
+                     MakeStatus(StatusCode::kUnavailable, "the metadata contains no address for the leader"));
     return;
   }
   kafka::client::ConnectionOptions options;
@@ -238,119 +238,121 @@ void ReplicaFetcher::Connect() {
 
 env::Task<void> ReplicaFetcher::Open(std::shared_ptr<ReplicaFetcher> self, env::Endpoint endpoint,
                                      kafka::client::ConnectionOptions options) {
-  auto opened = co_await kafka::client::BrokerConnection::Open(self->commons_.transport, self->executor_,
+  auto opened = co_await kafka::client::BrokerConnection::Open(self->context_.transport, self->executor_,
                                                                std::move(endpoint), std::move(options));
   self->connecting_ = false;
   if (self->stopped_) co_return;
   if (opened.ok()) {
     self->connection_ = std::move(*opened);
   } else {
-    self->NoteLost("connection", opened.status());
-    self->TellLost();
+    self->OnConnectionLost("connection", opened.status());
+    self->ReportLeaderLost();
   }
   if (self->change_ != nullptr) self->change_->Set(true);
 }
 
-void ReplicaFetcher::NoteLost(std::string_view what, const Status& why) {
+void ReplicaFetcher::OnConnectionLost(std::string_view what, const Status& cause) {
   connection_ = nullptr;
-  plan_.NoteLost();
+  plan_.OnConnectionLost();
   if (stopped_) return;
-  if (std::exchange(broken_off_, false)) return;
+  if (std::exchange(fetch_aborted_, false)) return;
   const int64_t delay_ms = std::min<int64_t>(
-      options_.plan.backoff_ms, kFirstReconnectMs << std::min(connect_failures_, kMostDoublings));
+      options_.plan.backoff_ms, kFirstReconnectMs << std::min(connect_failures_, kMaxBackoffDoublings));
   connect_at_ms_ = NowMs() + delay_ms;
   if (connect_failures_++ == 0) {
     log::Warning("replica",
                  "Cannot replicate {1} partitions from leader {2}, because the {0} failed: {3}. Retrying "
                  "until the leader responds or changes.",
-                 what, plan_.size(), leader_.value(), Message(why));
+                 what, plan_.size(), leader_.value(), Message(cause));
   }
 }
 
-void ReplicaFetcher::TellLost() {
-  if (!stopped_ && options_.lost_leader) options_.lost_leader(leader_);
+void ReplicaFetcher::ReportLeaderLost() {
+  if (!stopped_ && options_.on_leader_lost) options_.on_leader_lost(leader_);
 }
 
 env::Task<void> ReplicaFetcher::FetchOnce(FetchRequest request) {
   const int16_t version = ReplicaFetchVersion(options_.metadata_version());
   waiting_at_leader_ = true;
-  broken_off_ = false;
+  fetch_aborted_ = false;
   auto answer = co_await connection_->Call<FetchResponse>(std::move(request), version);
   waiting_at_leader_ = false;
   if (!answer.ok()) {
-    if (!broken_off_) TellLost();
-    NoteLost("fetch request", answer.status());
+    if (!fetch_aborted_) ReportLeaderLost();
+    OnConnectionLost("fetch request", answer.status());
     co_return;
   }
-  broken_off_ = false;
+  fetch_aborted_ = false;
   ++requests_;
-  if (options_.heard_leader) options_.heard_leader(leader_);
+  if (options_.on_leader_response) options_.on_leader_response(leader_);
   const FetchResponse& response = answer->message;
-  switch (plan_.NoteAnswer(response)) {
-    case SessionVerdict::kFine:
+  switch (plan_.OnResponse(response)) {
+    case SessionResult::kOk:
       connect_failures_ = 0;
-      co_await TakeAnswer(response);
+      co_await HandleFetchResponse(response);
       co_return;
-    case SessionVerdict::kNewSession:
+    case SessionResult::kNewSession:
       co_return;
-    case SessionVerdict::kRefused:
-      NoteLost("fetch request", MakeStatus(StatusCode::kUnavailable, "{}",
-                                           kafka::Name(static_cast<ErrorCode>(response.error_code))));
+    case SessionResult::kBackOff:
+      OnConnectionLost("fetch request", MakeStatus(StatusCode::kUnavailable, "{}",
+                                                   kafka::Name(static_cast<ErrorCode>(response.error_code))));
       co_return;
   }
 }
 
-env::Task<void> ReplicaFetcher::TakeAnswer(const FetchResponse& response) {
+env::Task<void> ReplicaFetcher::HandleFetchResponse(const FetchResponse& response) {
   for (const auto& topic : response.responses) {
     for (const auto& data : topic.partitions) {
       if (stopped_) co_return;
       const TopicIdPartition key{topic.topic_id, PartitionIndex(data.partition_index)};
-      const FetchVerdict verdict = plan_.Judge(topic.topic_id, data, NowMs());
+      const FetchAction verdict = plan_.HandlePartitionResponse(topic.topic_id, data, NowMs());
       switch (verdict.kind) {
-        case FetchVerdict::Kind::kAppend:
+        case FetchAction::Kind::kAppend:
           co_await Append(key, verdict, data);
           break;
-        case FetchVerdict::Kind::kTruncate:
-        case FetchVerdict::Kind::kFindOffsets:
-          mends_.push_back({key, partitions_.at(key), *plan_.Position(key), verdict, kNoOffset, kNoOffset});
+        case FetchAction::Kind::kTruncate:
+        case FetchAction::Kind::kFindOffsets:
+          pending_truncations_.push_back(
+              {key, partitions_.at(key), *plan_.Position(key), verdict, kNoOffset, kNoOffset});
           break;
         default:
-          if (verdict.error != ErrorCode::kNone) NoteRefusal(key, verdict);
+          if (verdict.error != ErrorCode::kNone) LogLeaderError(key, verdict);
       }
     }
   }
-  if (mends_.empty() || std::exchange(mending_, true)) co_return;
+  if (pending_truncations_.empty() || std::exchange(truncating_, true)) co_return;
   ++running_;
-  env::Spawn(executor_, RunMends(shared_from_this()));
+  env::Spawn(executor_, RunTruncations(shared_from_this()));
 }
 
-env::Task<void> ReplicaFetcher::Append(TopicIdPartition key, FetchVerdict verdict,
+env::Task<void> ReplicaFetcher::Append(TopicIdPartition key, FetchAction verdict,
                                        const FetchResponse::PartitionData& data) {
   const std::shared_ptr<Partition> partition = partitions_.at(key);
   const std::string_view records = data.records ? data.records->contiguous() : std::string_view();
   Status appended;
-  if (partition->owed_checkpoint() != 0) appended = co_await PayCheckpoints(partition->directory_id());
+  if (partition->pending_checkpoint_token() != 0)
+    appended = co_await WritePendingCheckpoints(partition->directory_id());
   if (appended.ok()) appended = co_await AppendTo(*partition, verdict.leader_epoch, data);
   if (absl::IsInvalidArgument(appended)) {
-    appended = co_await BeginWithin(*partition, verdict.leader_epoch, data);
+    appended = co_await RestartAtFirstBatch(*partition, verdict.leader_epoch, data);
     if (appended.ok()) appended = co_await AppendTo(*partition, verdict.leader_epoch, data);
   }
   if (!appended.ok()) {
-    NoteFailure(key, *partition, verdict.leader_epoch, "append", appended);
+    ReportFailure(key, *partition, verdict.leader_epoch, "append", appended);
     co_return;
   }
   const FetchPosition position = co_await partition->FollowPosition();
   if (position.leader != leader_) co_return;
   bytes_ += static_cast<int64_t>(records.size());
-  if (!records.empty()) commons_.counters.bytes.Increment(records.size());
-  if (position.being_added) commons_.counters.reassignment_bytes.Increment(records.size());
+  if (!records.empty()) context_.counters.bytes.Increment(records.size());
+  if (position.being_added) context_.counters.reassignment_bytes.Increment(records.size());
   plan_.MoveTo(key, position, Offset(data.high_watermark));
-  if (commons_.quota != nullptr && commons_.quota->IsThrottled(partition->name()))
+  if (context_.quota != nullptr && context_.quota->IsThrottled(partition->name()))
     Throttle(key, records.size());
   // A lag of zero does not prove that the copy is complete, because the high watermark stalls while too few
   // replicas are in sync, although the log keeps growing. The response must also be far from full.
   const bool last = records.size() < static_cast<size_t>(options_.plan.partition_max_bytes) / 2;
-  if (copies_ && last && plan_.lag(key) == 0) co_await commons_.end_copy(id(), partition);
+  if (copies_ && last && plan_.lag(key) == 0) co_await context_.end_copy(id(), partition);
 }
 
 env::Task<Status> ReplicaFetcher::AppendTo(Partition& partition, LeaderEpoch leader_epoch,
@@ -363,9 +365,9 @@ env::Task<Status> ReplicaFetcher::AppendTo(Partition& partition, LeaderEpoch lea
 
 // The quota is charged only after a response has arrived. The first responses arrive from all leaders at
 // once, so their size is limited.
-int32_t ReplicaFetcher::MostBytes() const {
-  if (!copies_ || commons_.quota == nullptr) return INT32_MAX;
-  const int64_t share = commons_.quota->bytes_per_second() / kThrottledAnswersPerSecond;
+int32_t ReplicaFetcher::MaxResponseBytes() const {
+  if (!copies_ || context_.quota == nullptr) return INT32_MAX;
+  const int64_t share = context_.quota->bytes_per_second() / kThrottledResponsesPerSecond;
   return static_cast<int32_t>(std::clamp<int64_t>(share, options_.plan.partition_max_bytes, INT32_MAX));
 }
 
@@ -375,40 +377,40 @@ void ReplicaFetcher::Throttle(const TopicIdPartition& key, size_t bytes) {
   // rate.
   if (caught_up && !copies_) return;
   const int64_t now_ms = NowMs();
-  const int64_t free_at_ms = commons_.quota->Record(bytes, now_ms);
+  const int64_t free_at_ms = context_.quota->Record(bytes, now_ms);
   if (free_at_ms <= now_ms || caught_up) return;
   plan_.DelayUntil(key, plan_.Position(key)->leader_epoch, free_at_ms);
 }
 
-void ReplicaFetcher::NoteFailure(const TopicIdPartition& key, const Partition& partition,
-                                 LeaderEpoch leader_epoch, std::string_view what, const Status& why) {
-  if (absl::IsFailedPrecondition(why)) {
+void ReplicaFetcher::ReportFailure(const TopicIdPartition& key, const Partition& partition,
+                                   LeaderEpoch leader_epoch, std::string_view what, const Status& cause) {
+  if (absl::IsFailedPrecondition(cause)) {
     // The replica is no longer a follower in this epoch. The fetcher will receive the corresponding change
     // soon.
     plan_.Fail(key, leader_epoch);
     return;
   }
-  if (env::IsDeviceFailure(why)) {
+  if (env::IsDeviceFailure(cause)) {
     plan_.Fail(key, leader_epoch);
   } else {
     plan_.Delay(key, leader_epoch, NowMs());
   }
-  if (const auto kept_back = failures_.Admit(NowMs())) {
+  if (const auto suppressed = failures_.Admit(NowMs())) {
     log::Error("replica", "Cannot replicate {0} from leader {2}, because the {1} failed: {3}{4}",
-               ToString(partition.name()), what, leader_.value(), Message(why),
-               *kept_back == 0 ? "" : fmt::format(" ({} similar messages were suppressed)", *kept_back));
+               ToString(partition.name()), what, leader_.value(), Message(cause),
+               *suppressed == 0 ? "" : fmt::format(" ({} similar messages were suppressed)", *suppressed));
   }
 }
 
-void ReplicaFetcher::NoteRefusal(const TopicIdPartition& key, const FetchVerdict& verdict) {
+void ReplicaFetcher::LogLeaderError(const TopicIdPartition& key, const FetchAction& verdict) {
   // A few errors are normal during a leader change.
   if (plan_.attempts(key) <= 3) return;
-  const auto kept_back = refusals_.Admit(NowMs());
-  if (!kept_back) return;
+  const auto suppressed = refusals_.Admit(NowMs());
+  if (!suppressed) return;
   log::Warning("replica", "Cannot replicate {}, because leader {} responds with {} in leader epoch {}{}.",
                ToString(partitions_.at(key)->name()), leader_.value(), kafka::Name(verdict.error),
                verdict.leader_epoch.value(),
-               *kept_back == 0 ? "" : fmt::format(" ({} similar messages were suppressed)", *kept_back));
+               *suppressed == 0 ? "" : fmt::format(" ({} similar messages were suppressed)", *suppressed));
 }
 
 }  // namespace dohle::replica

@@ -19,8 +19,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/replica/fetch_plan.h"
+#include "broker/replica/log_rate_limiter.h"
 #include "broker/replica/partition.h"
-#include "broker/replica/repeat_limit.h"
 #include "broker/replica/replication_quota.h"
 #include "lib/base/metrics.h"
 #include "lib/env/executor.h"
@@ -42,16 +42,16 @@ struct FetcherOptions {
   // Returns the address of `leader` in the current metadata.
   std::function<std::optional<env::Endpoint>(NodeId leader)> endpoint_of;
   // Returns the epoch of this broker, or -1 if it is not registered yet. In that case, nothing is fetched
-  // until ReplicaFetchers::LookAgain() is called.
+  // until ReplicaFetchers::WakeAll() is called.
   std::function<BrokerEpoch()> broker_epoch;
   // Returns the feature level of metadata.version.
   std::function<int16_t()> metadata_version;
   // Calls ReplicaSet::WriteCheckpoints() for a directory.
   std::function<env::Task<Status>(DirectoryId)> write_checkpoints;
-  // `lost_leader` is called whenever a connection to a leader fails or is lost, and `heard_leader` is called
+  // `on_leader_lost` is called whenever a connection to a leader fails or is lost, and `on_leader_response` is called
   // for every fetch response. Both may be null.
-  std::function<void(NodeId leader)> lost_leader;
-  std::function<void(NodeId leader)> heard_leader;
+  std::function<void(NodeId leader)> on_leader_lost;
+  std::function<void(NodeId leader)> on_leader_response;
 };
 
 // The counters that all fetchers of this broker share. They are thread-safe.
@@ -61,7 +61,7 @@ struct FetcherCounters {
 };
 
 // The state that all fetchers of a broker share.
-struct FetcherCommons {
+struct FetcherContext {
   using FetcherId = std::pair<NodeId, int>;  // The leader and the index among its fetchers.
 
   FetcherOptions options;
@@ -87,11 +87,11 @@ struct FetcherView {
 
 class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
  public:
-  // `commons` and `executor` must stay valid until Stop() has completed. If `copies` is true, the fetcher
+  // `context` and `executor` must stay valid until Stop() has completed. If `copies` is true, the fetcher
   // serves replicas that copy a whole log, and keeps each of them only until it has caught up.
-  ReplicaFetcher(FetcherCommons& commons, env::Executor& executor, NodeId leader, int index, bool copies);
+  ReplicaFetcher(FetcherContext& context, env::Executor& executor, NodeId leader, int index, bool copies);
 
-  FetcherCommons::FetcherId id() const { return {leader_, index_}; }
+  FetcherContext::FetcherId id() const { return {leader_, index_}; }
 
   // Starts the fetch loop. It must be called only once.
   void Start();
@@ -102,63 +102,63 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   };
   // Adds or removes partitions asynchronously. Partition::SetLeadership() must have been called before,
   // because the fetcher reads the leader and the fetch position from the partition.
-  void Take(std::vector<Change> changes);
+  void PostChanges(std::vector<Change> changes);
   // Stops the fetcher and waits until all its work has ended.
   env::Task<void> Stop();
   env::Task<FetcherView> View();
 
  private:
   // A log that must be truncated or reset because of the leader's response.
-  struct Mend {
+  struct PendingTruncation {
     TopicIdPartition key;
     std::shared_ptr<Partition> partition;
     FetchPosition before;
-    FetchVerdict verdict;
-    // The leader's offsets. They are requested only for FetchVerdict::Kind::kFindOffsets.
+    FetchAction verdict;
+    // The leader's offsets. They are requested only for FetchAction::Kind::kFindOffsets.
     Offset log_start_offset{-1};
     Offset log_end_offset{-1};
   };
 
   static env::Task<void> Run(std::shared_ptr<ReplicaFetcher> self);
-  static env::Task<void> RunMends(std::shared_ptr<ReplicaFetcher> self);
+  static env::Task<void> RunTruncations(std::shared_ptr<ReplicaFetcher> self);
   void Ended();
   void Accept(std::vector<Change> changes);
-  void BreakOff();
-  env::Task<void> TakeOverChanges();
+  void AbortFetch();
+  env::Task<void> ApplyChanges();
   env::Task<void> WaitForChange(std::optional<int64_t> until_ms);
   void Connect();
   static env::Task<void> Open(std::shared_ptr<ReplicaFetcher> self, env::Endpoint endpoint,
                               kafka::client::ConnectionOptions options);
-  void NoteLost(std::string_view what, const Status& why);
-  void TellLost();
+  void OnConnectionLost(std::string_view what, const Status& cause);
+  void ReportLeaderLost();
   env::Task<void> FetchOnce(kafka::FetchRequest request);
-  env::Task<void> TakeAnswer(const kafka::FetchResponse& response);
-  env::Task<void> Append(TopicIdPartition key, FetchVerdict verdict,
+  env::Task<void> HandleFetchResponse(const kafka::FetchResponse& response);
+  env::Task<void> Append(TopicIdPartition key, FetchAction verdict,
                          const kafka::FetchResponse::PartitionData& data);
   env::Task<Status> AppendTo(Partition& partition, LeaderEpoch leader_epoch,
                              const kafka::FetchResponse::PartitionData& data);
   // Restarts the log at the base offset of the first fetched batch. This is needed if the leader's log start
   // offset is in the middle of that batch and this log has no records in common with the leader's. Returns
   // kInvalidArgument in any other situation.
-  env::Task<Status> BeginWithin(Partition& partition, LeaderEpoch leader_epoch,
-                                const kafka::FetchResponse::PartitionData& data);
-  void NoteFailure(const TopicIdPartition& key, const Partition& partition, LeaderEpoch leader_epoch,
-                   std::string_view what, const Status& why);
-  void NoteRefusal(const TopicIdPartition& key, const FetchVerdict& verdict);
+  env::Task<Status> RestartAtFirstBatch(Partition& partition, LeaderEpoch leader_epoch,
+                                        const kafka::FetchResponse::PartitionData& data);
+  void ReportFailure(const TopicIdPartition& key, const Partition& partition, LeaderEpoch leader_epoch,
+                     std::string_view what, const Status& cause);
+  void LogLeaderError(const TopicIdPartition& key, const FetchAction& verdict);
   void Throttle(const TopicIdPartition& key, size_t bytes);
   // Returns the size limit that the quota imposes on a response.
-  int32_t MostBytes() const;
-  env::Task<void> MendLogs(std::vector<Mend> mends);
-  // Writes the checkpoints of `directory` if a truncated log needs that (see Partition::owed_checkpoint()).
-  env::Task<Status> PayCheckpoints(DirectoryId directory);
-  env::Task<Status> FindOffsets(std::vector<Mend>& mends);
-  env::Task<Status> ListOffsets(std::vector<Mend>& mends, int64_t timestamp);
-  env::Task<StatusOr<Truncation>> MendLog(const Mend& mend);
+  int32_t MaxResponseBytes() const;
+  env::Task<void> TruncateLogs(std::vector<PendingTruncation> truncations);
+  // Writes the checkpoints of `directory` if a truncated log needs that (see Partition::pending_checkpoint_token()).
+  env::Task<Status> WritePendingCheckpoints(DirectoryId directory);
+  env::Task<Status> FindOffsets(std::vector<PendingTruncation>& truncations);
+  env::Task<Status> ListOffsets(std::vector<PendingTruncation>& truncations, int64_t timestamp);
+  env::Task<StatusOr<Truncation>> TruncateLog(const PendingTruncation& pending);
   // Returns the monotonic time.
   int64_t NowMs() const;
   int64_t WallTimeMs() const;
 
-  FetcherCommons& commons_;
+  FetcherContext& context_;
   const FetcherOptions& options_;
   env::Executor& executor_;
   const NodeId leader_;
@@ -167,17 +167,17 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
 
   FetchPlan plan_;
   absl::flat_hash_map<TopicIdPartition, std::shared_ptr<Partition>> partitions_;
-  std::vector<Change> changes_;  // The changes that have not been applied yet.
-  std::vector<Mend> mends_;      // The truncations that have not been started yet.
+  std::vector<Change> changes_;                         // The changes that have not been applied yet.
+  std::vector<PendingTruncation> pending_truncations_;  // The truncations that have not been started yet.
   std::unique_ptr<kafka::client::BrokerConnection> connection_;
   int connect_failures_ = 0;
   int64_t connect_at_ms_ = 0;
   int64_t broke_off_ms_ = INT64_MIN / 2;
   bool waiting_at_leader_ = false;
-  bool broken_off_ = false;
-  bool break_off_due_ = false;
+  bool fetch_aborted_ = false;
+  bool abort_scheduled_ = false;
   bool connecting_ = false;
-  bool mending_ = false;
+  bool truncating_ = false;
   bool started_ = false;
   bool stopped_ = false;
   int running_ = 0;
@@ -186,8 +186,8 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   uint64_t quota_version_ = 0;  // The ReplicationQuota::version() for which the delays in `plan_` are valid.
   std::shared_ptr<env::OneShot<bool>> change_;  // It is set while the loop waits in WaitForChange().
   const std::shared_ptr<env::OneShot<bool>> ended_ = std::make_shared<env::OneShot<bool>>();
-  RepeatLimit refusals_{absl::Seconds(10)};
-  RepeatLimit failures_{absl::Seconds(10)};
+  LogRateLimiter refusals_{absl::Seconds(10)};
+  LogRateLimiter failures_{absl::Seconds(10)};
 };
 
 // These functions return the versions of Fetch and ListOffsets that replicas use at a level of

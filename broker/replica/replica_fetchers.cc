@@ -17,7 +17,7 @@ int FetcherIndex(const TopicIdPartition& key, int fetchers) {
 
 ReplicaFetchers::ReplicaFetchers(FetcherOptions options, env::Env& env, FetcherCounters counters,
                                  ReplicationQuota* quota)
-    : commons_{std::move(options), env.transport, std::move(counters), quota,
+    : context_{std::move(options), env.transport, std::move(counters), quota,
                [this](FetcherId from, std::shared_ptr<Partition> partition) {
                  return EndCopy(from, std::move(partition));
                }},
@@ -25,12 +25,12 @@ ReplicaFetchers::ReplicaFetchers(FetcherOptions options, env::Env& env, FetcherC
 
 std::shared_ptr<ReplicaFetcher> ReplicaFetchers::FetcherOf(const Change& change,
                                                            const TopicIdPartition& key) {
-  const int per_leader = std::max(1, commons_.options.fetchers_per_leader);
+  const int per_leader = std::max(1, context_.options.fetchers_per_leader);
   const int index = FetcherIndex(key, per_leader) + (change.copies ? per_leader : 0);
   std::shared_ptr<ReplicaFetcher>& fetcher = fetchers_[{change.leader, index}];
   if (fetcher == nullptr) {
     const size_t loop = static_cast<size_t>(change.leader.value() + index) % env_.executors.size();
-    fetcher = std::make_shared<ReplicaFetcher>(commons_, *env_.executors[loop], change.leader, index,
+    fetcher = std::make_shared<ReplicaFetcher>(context_, *env_.executors[loop], change.leader, index,
                                                change.copies);
     fetcher->Start();
   }
@@ -53,7 +53,7 @@ env::Task<void> ReplicaFetchers::Follow(std::vector<Change> changes) {
     placement_[key] = {to, change.partition.get(), change.leader_epoch};
     by_fetcher[to->id()].push_back({std::move(change.partition), true, change.leader_epoch});
   }
-  for (auto& [id, its] : by_fetcher) fetchers_.at(id)->Take(std::move(its));
+  for (auto& [id, its] : by_fetcher) fetchers_.at(id)->PostChanges(std::move(its));
 }
 
 env::Task<void> ReplicaFetchers::EndCopy(FetcherId from, std::shared_ptr<Partition> partition) {
@@ -65,9 +65,9 @@ env::Task<void> ReplicaFetchers::EndCopy(FetcherId from, std::shared_ptr<Partiti
   // The partition may have a new leader by now, or it may have been replaced by a new replica with the same
   // name.
   if (place.fetcher->id() != from || place.partition != partition.get()) co_return;
-  place.fetcher->Take({{partition, false}});
+  place.fetcher->PostChanges({{partition, false}});
   place.fetcher = FetcherOf({partition, from.first, false}, key);
-  place.fetcher->Take({{std::move(partition), true, place.leader_epoch}});
+  place.fetcher->PostChanges({{std::move(partition), true, place.leader_epoch}});
 }
 
 env::Task<std::vector<std::shared_ptr<ReplicaFetcher>>> ReplicaFetchers::All() {
@@ -77,9 +77,9 @@ env::Task<std::vector<std::shared_ptr<ReplicaFetcher>>> ReplicaFetchers::All() {
   co_return all;
 }
 
-env::Task<void> ReplicaFetchers::LookAgain() {
+env::Task<void> ReplicaFetchers::WakeAll() {
   const std::vector<std::shared_ptr<ReplicaFetcher>> all = co_await All();
-  for (const auto& fetcher : all) fetcher->Take({});
+  for (const auto& fetcher : all) fetcher->PostChanges({});
 }
 
 env::Task<void> ReplicaFetchers::Stop() {

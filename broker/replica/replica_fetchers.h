@@ -48,20 +48,20 @@ class ReplicaFetchers {
   // called Partition::SetLeadership() before. It does not wait for any fetch.
   env::Task<void> Follow(std::vector<Change> changes);
   // Wakes all fetchers, because the broker is now registered or the quota has changed.
-  env::Task<void> LookAgain();
+  env::Task<void> WakeAll();
   // Stops all fetchers, and waits until nothing is being fetched or appended. They cannot be started again.
   env::Task<void> Stop();
   env::Task<FetchersHealth> Health();
 
  private:
-  using FetcherId = FetcherCommons::FetcherId;
+  using FetcherId = FetcherContext::FetcherId;
 
   // Moves a partition that has caught up to a regular fetcher, unless it has already left the fetcher `from`.
   env::Task<void> EndCopy(FetcherId from, std::shared_ptr<Partition> partition);
   std::shared_ptr<ReplicaFetcher> FetcherOf(const Change& change, const TopicIdPartition& key);
   env::Task<std::vector<std::shared_ptr<ReplicaFetcher>>> All();
 
-  FetcherCommons commons_;
+  FetcherContext context_;
   env::Env& env_;
   env::Lane lane_;  // The lane guards all members below.
   std::map<FetcherId, std::shared_ptr<ReplicaFetcher>> fetchers_;

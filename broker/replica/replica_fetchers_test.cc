@@ -22,7 +22,7 @@ TEST_F(ReplicaFetchersTest, ReplicatesExistingAndNewRecords) {
   EXPECT_EQ(Get(Replica(1)->Summarize()).high_watermark, Offset(16));
   EXPECT_EQ(leader_.full_fetches, 1);
   EXPECT_EQ(leader_.broker.connections, 1);
-  EXPECT_EQ(leader_.broker.most_under_way, 1);
+  EXPECT_EQ(leader_.broker.peak_in_flight, 1);
   const FetchersHealth health = Get(Fetchers().Health());
   ASSERT_EQ(health.fetchers.size(), 1U);
   EXPECT_EQ(health.fetchers[0].partitions, 3U);
@@ -37,7 +37,7 @@ TEST_F(ReplicaFetchersTest, FetchesOnceTheBrokerIsRegistered) {
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(leader_.broker.connections, 0);
   *epoch = BrokerEpoch(55);
-  Run(Fetchers().LookAgain());
+  Run(Fetchers().WakeAll());
   EXPECT_TRUE(CatchesUp(0, absl::Milliseconds(100)));
 }
 

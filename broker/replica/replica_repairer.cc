@@ -71,35 +71,35 @@ ReplicaRepairer::ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionR
 int64_t ReplicaRepairer::NowMs() const { return env_.clock.Now().nanoseconds() / 1'000'000; }
 
 size_t ReplicaRepairer::CountDamagedReplicas() const {
-  return partitions_.Some([](const Partition& partition) { return partition.damaged(); }).size();
+  return partitions_.Filter([](const Partition& partition) { return partition.damaged(); }).size();
 }
 
 env::Task<void> ReplicaRepairer::RepairAll() {
   const auto has_work = [](const Partition& partition) { return partition.needs_repair(); };
-  const std::vector<std::shared_ptr<Partition>> partitions = partitions_.Some(has_work);
+  const std::vector<std::shared_ptr<Partition>> partitions = partitions_.Filter(has_work);
   std::erase_if(resume_offsets_, [&](const auto& entry) {
     return std::ranges::none_of(partitions, [&](const auto& other) { return other.get() == entry.first; });
   });
   for (const auto& partition : partitions) {
     if (throttle_.stopped()) co_return;
-    co_await CheckSuspicion(*partition);
+    co_await RunRequestedVerification(*partition);
     co_await RepairNext(*partition);
   }
 }
 
-env::Task<void> ReplicaRepairer::CheckSuspicion(Partition& partition) {
+env::Task<void> ReplicaRepairer::RunRequestedVerification(Partition& partition) {
   const int64_t started_ms = NowMs();
-  std::optional<Suspicion> suspicion;
+  std::optional<VerificationRequest> verification;
   auto take = [&](const ReplicaAccess& replica) {
-    suspicion = replica.damage.TakeSuspicion(started_ms);
+    verification = replica.damage.TakeVerificationRequest(started_ms);
     return OkStatus();
   };
   (void)co_await partition.Inspect(take);
-  if (!suspicion) co_return;
+  if (!verification) co_return;
   VerificationOptions options{
-      .from = suspicion->from, .max_bytes = suspicion->max_bytes, .throttle = &throttle_};
+      .from = verification->from, .max_bytes = verification->max_bytes, .throttle = &throttle_};
   std::optional<Offset> resume_at;
-  if (suspicion->from == Offset(0) && suspicion->max_bytes == UINT64_MAX) {
+  if (verification->from == Offset(0) && verification->max_bytes == UINT64_MAX) {
     if (const auto entry = resume_offsets_.extract(&partition)) options.from = entry.mapped();
     options.check_indexes = true;
     options.slice_bytes = slice_bytes_;
@@ -112,11 +112,11 @@ env::Task<void> ReplicaRepairer::CheckSuspicion(Partition& partition) {
   if (resume_at) resume_offsets_[&partition] = *resume_at;
   auto finish = [&](const ReplicaAccess& replica) {
     if (resume_at) {
-      replica.damage.Suspect(*suspicion);
+      replica.damage.RequestVerification(*verification);
       // Only the last slice can show that a failed read has no explanation.
-      suspicion->read_failed = false;
+      verification->read_failed = false;
     }
-    replica.damage.FinishCheck(*suspicion, started_ms, NowMs());
+    replica.damage.FinishVerification(*verification, started_ms, NowMs());
     return OkStatus();
   };
   (void)co_await partition.Inspect(finish);
@@ -293,11 +293,12 @@ env::Task<StatusOr<bool>> ReplicaRepairer::Offer(Attempt& attempt, const std::st
 env::Task<void> ReplicaRepairer::HandOverLeadership(Attempt& attempt, Offset required_end) {
   if (attempt.leadership.leader != node_id_) co_return;
   for (int poll = 0; poll < kMaxHandoverPolls && !throttle_.stopped(); ++poll) {
-    const bool in_progress = co_await attempt.partition.Resign(attempt.leadership.leader_epoch, required_end);
+    const bool in_progress =
+        co_await attempt.partition.TryHandOver(attempt.leadership.leader_epoch, required_end);
     if (!in_progress) break;
     co_await env::Sleep(kHandoverPollInterval);
   }
-  co_await attempt.partition.StopResigning();
+  co_await attempt.partition.EndHandover();
 }
 
 }  // namespace dohle::replica

@@ -57,7 +57,7 @@ class ReplicaRepairer {
  private:
   struct Attempt;
 
-  env::Task<void> CheckSuspicion(Partition& partition);
+  env::Task<void> RunRequestedVerification(Partition& partition);
   void ReportDamage(const Partition& partition, const ReplicaAccess& replica);
   env::Task<void> RepairNext(Partition& partition);
   void RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica);

@@ -50,7 +50,7 @@ class ReplicaRepairerTest : public LeadTest {
     // If the test has chosen tiny segments, the second batch is not in this file and stays intact.
     node_.disk().Corrupt(kSegment, storage::testing::SimpleBatch(2, 1000).size() + 70);
   }
-  std::string SegmentBytes() { return node_.env().file_system.ReadWhole(kSegment).value(); }
+  std::string SegmentBytes() { return node_.env().file_system.ReadFileToString(kSegment).value(); }
   FetchedPartition Consume(int64_t offset) {
     FetchOptions options;
     options.offset = Offset(offset);
@@ -87,7 +87,7 @@ TEST_F(ReplicaRepairerTest, ADamagedLeaderHandsOverAndIsRepaired) {
   Scrub();
   EXPECT_EQ(repairer_.CountDamagedReplicas(), 1u);
   EXPECT_EQ(Consume(0).records.length, original_.size() / 3);
-  EXPECT_EQ(Consume(2).problem, FetchProblem::kNotLeader);
+  EXPECT_EQ(Consume(2).problem, FetchError::kNotLeader);
   Repair();
   ASSERT_EQ(updates_.proposals.size(), 1u);
   EXPECT_EQ(updates_.proposals[0].in_sync_replicas.size(), 2u);
@@ -143,7 +143,7 @@ TEST_F(ReplicaRepairerTest, ACompactedLogIsReadAndRepairedWhileAReplicaIsDown) {
     kafka::SetPartitionLeaderEpoch(batch.data(), LeaderEpoch(0));
     peer_batches_ += batch;
   }
-  ASSERT_TRUE(options.file_system->WriteWhole(kSegment, peer_batches_).ok());
+  ASSERT_TRUE(options.file_system->WriteFileAtomically(kSegment, peer_batches_).ok());
   partition_ = Open(1, Offset(22));
   partitions_.Add({partition_});
   Lead(*partition_, {1});
@@ -187,7 +187,7 @@ TEST_F(ReplicaRepairerTest, AWholeLogIsVerifiedInSlices) {
   Prepare({1});
   ASSERT_TRUE(node_.disk().Corrupt("/data-1/t-0/00000000000000000004.log", 70));
   auto suspect = [](const ReplicaAccess& replica) {
-    replica.damage.Suspect({.read_failed = true});
+    replica.damage.RequestVerification({.read_failed = true});
     return OkStatus();
   };
   ASSERT_TRUE(Run(partition_->Inspect(suspect)).ok());
@@ -213,7 +213,8 @@ TEST_F(ReplicaRepairerTest, AMoveWaitsForTheRepairAndThenCopiesAgain) {
   EXPECT_EQ(Run(partition_->ReplaceLog(Uuid(), 1000)), nullptr);
   Repair();
   for (int i = 0; i < 3; ++i) Run(partition_->CopyToFuture(1000));
-  EXPECT_EQ(node_.env().file_system.ReadWhole("/data-2/t-0/00000000000000000000.log").value(), original_);
+  EXPECT_EQ(node_.env().file_system.ReadFileToString("/data-2/t-0/00000000000000000000.log").value(),
+            original_);
 }
 
 TEST_F(ReplicaRepairerTest, RetentionSyncsTheFilesOfARoll) {

@@ -44,7 +44,7 @@ ReplicaSet::ReplicaSet(ReplicaSetOptions options, env::Env& env, storage::LogReg
       leader_quota_(ReplicationQuota::Side::kLeader, options_.node_id),
       follower_quota_(ReplicationQuota::Side::kFollower, options_.node_id),
       moves_quota_(ReplicationQuota::Side::kDirectories, options_.node_id),
-      life_(options_.node_id, options_.incarnation_id),
+      own_registration_(options_.node_id, options_.incarnation_id),
       cleaner_ran_ms_(MonotonicMs()) {}
 
 std::shared_ptr<const storage::LogConfig> ReplicaSet::ConfigOf(const MetadataImage& image,
@@ -79,8 +79,8 @@ env::Task<std::vector<storage::InterruptedMove>> ReplicaSet::LoadStored(const Me
   storage::LogRegistry::ConfigOf config_of = [this, image = update.after](const std::string& topic) {
     return ConfigOf(*image, topic);
   };
-  storage::LogRegistry::Belongs belongs = [this, image = update.after](const TopicPartition& partition,
-                                                                       const TopicId& stored) {
+  storage::LogRegistry::IsAssigned belongs = [this, image = update.after](const TopicPartition& partition,
+                                                                          const TopicId& stored) {
     return TopicIdOf(*image, partition, stored).has_value();
   };
   const int64_t now_ms = env_.clock.WallTimeMs();
@@ -127,7 +127,8 @@ env::Task<std::vector<storage::InterruptedMove>> ReplicaSet::LoadStored(const Me
 
 // Creates the missing logs in memory only, so that a topic with thousands of partitions is available
 // immediately. Each log gets its files with its first record or from CreateFiles().
-env::Task<void> ReplicaSet::BeginMissing(const MetadataUpdate& update, const std::vector<Touched>& touched) {
+env::Task<void> ReplicaSet::CreateMissingLogs(const MetadataUpdate& update,
+                                              const std::vector<Touched>& touched) {
   const auto missing = [&](const Touched& each) {
     return partitions_.Find(each.topic->id, each.partition) == nullptr;
   };
@@ -186,7 +187,7 @@ env::Task<std::vector<storage::PartitionCheckpoint>> ReplicaSet::CollectCheckpoi
   const auto asked = [&only](const Partition& partition) {
     return !only || *only == partition.directory_id() || partition.moving();
   };
-  for (const auto& partition : partitions_.Some(asked)) {
+  for (const auto& partition : partitions_.Filter(asked)) {
     std::vector<storage::PartitionCheckpoint> own = co_await partition->Checkpoints();
     std::move(own.begin(), own.end(), std::back_inserter(checkpoints));
   }
@@ -230,11 +231,12 @@ env::Task<std::shared_ptr<Partition>> ReplicaSet::FindDirtiest() {
   for (const auto& partition : partitions_.All()) {
     const auto config = partition->config();
     if (!config->cleanup_compact || uncleanable_.contains(partition)) continue;
-    auto judged = co_await partition->JudgeCleanliness(env_.clock.WallTimeMs());
+    auto judged = co_await partition->ComputeCleanliness(env_.clock.WallTimeMs());
     if (!judged.ok()) continue;
     dirtiest_ratio = std::max(dirtiest_ratio, judged->ratio());
     if (!judged->due(config->min_cleanable_dirty_ratio) || judged->ratio() <= ratio) continue;
-    if (passed_over_.contains(partition->name()) || unwritable_.contains(partition->directory_id())) continue;
+    if (skipped_logs_.contains(partition->name()) || unwritable_.contains(partition->directory_id()))
+      continue;
     ratio = judged->ratio();
     dirtiest = partition;
   }
@@ -262,7 +264,7 @@ env::Task<StatusOr<storage::CleaningResult>> ReplicaSet::Clean(Partition& partit
 }
 
 env::Task<void> ReplicaSet::CleanLogs() {
-  passed_over_.clear();
+  skipped_logs_.clear();
   unwritable_.clear();
   std::erase_if(uncleanable_, [](const auto& entry) {
     const std::shared_ptr<Partition> partition = entry.first.lock();
@@ -275,7 +277,7 @@ env::Task<void> ReplicaSet::CleanLogs() {
     auto cleaned = co_await Clean(*partition);
     if (!cleaned.ok()) {
       if (absl::IsCancelled(cleaned.status())) co_return;
-      passed_over_.insert(partition->name());
+      skipped_logs_.insert(partition->name());
       // The partition was deleted, or it is being moved or repaired.
       if (absl::IsFailedPrecondition(cleaned.status())) continue;
       // Other failures, such as a concurrent truncation or a full disk, are retried by the next call.
@@ -295,7 +297,7 @@ env::Task<void> ReplicaSet::CleanLogs() {
 
 env::Task<void> ReplicaSet::CheckFollowers() {
   const auto followed = [](const Partition& partition) { return partition.has_followers(); };
-  for (const auto& partition : partitions_.Some(followed)) co_await partition->CheckFollowers();
+  for (const auto& partition : partitions_.Filter(followed)) co_await partition->CheckFollowers();
 }
 
 env::Task<void> ReplicaSet::CloseIdleFiles() {
@@ -307,7 +309,7 @@ env::Task<void> ReplicaSet::ExpireProducers() {
     co_await partition->ExpireProducers(env_.clock.WallTimeMs());
 }
 
-env::Task<void> ReplicaSet::RemoveWhatIsDue() {
+env::Task<void> ReplicaSet::RemoveDueFiles() {
   std::vector<std::string> due;
   {
     env::LaneGuard in_lane = co_await registry_lane_.Enter();
@@ -375,7 +377,7 @@ env::Task<LogsHealth> ReplicaSet::CheckHealth() {
 
 int64_t ReplicaSet::MonotonicMs() const { return env_.clock.Now().nanoseconds() / 1'000'000; }
 
-env::Task<Status> ReplicaSet::ShutDown(BrokerEpoch broker_epoch, Uuid unheard_incarnation) {
+env::Task<Status> ReplicaSet::ShutDown(BrokerEpoch broker_epoch, Uuid unacknowledged_incarnation) {
   std::vector<storage::PartitionCheckpoint> checkpoints;
   std::vector<ClosingLog> logs;
   for (const auto& partition : partitions_.All()) {
@@ -394,7 +396,7 @@ env::Task<Status> ReplicaSet::ShutDown(BrokerEpoch broker_epoch, Uuid unheard_in
   for (size_t i = 0; i < logs.size(); ++i) {
     if (!logs[i].closed.ok()) unclosed.emplace(checkpoints[i].directory_id, logs[i].closed);
   }
-  auto mark = [&] { return logs_.ShutDown(checkpoints, broker_epoch, unheard_incarnation, unclosed); };
+  auto mark = [&] { return logs_.ShutDown(checkpoints, broker_epoch, unacknowledged_incarnation, unclosed); };
   co_return co_await env::RunBlocking<Status>(env_.blocking_pool, mark);
 }
 

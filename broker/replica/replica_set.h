@@ -17,12 +17,12 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/metadata/own_life.h"
+#include "broker/metadata/own_registration.h"
 #include "broker/metadata/publisher.h"
 #include "broker/replica/delayed_removal.h"
 #include "broker/replica/fetch_plan.h"
+#include "broker/replica/log_rate_limiter.h"
 #include "broker/replica/partition_registry.h"
-#include "broker/replica/repeat_limit.h"
 #include "broker/replica/replica_fetchers.h"
 #include "broker/replica/replication_quota.h"
 #include "broker/storage/log_registry.h"
@@ -135,7 +135,7 @@ class ReplicaSet : public metadata::MetadataPublisher, public StorageListener {
     cleaner_throttle_.Stop();
   }
   // Removes the files and directories whose deletion delay has elapsed.
-  env::Task<void> RemoveWhatIsDue();
+  env::Task<void> RemoveDueFiles();
 
   // Returns the id of the log directory at `path`, for AlterReplicaLogDirs (KIP-113). Returns kNotFound if
   // there is no such directory, and kDataLoss if it is offline.
@@ -166,10 +166,10 @@ class ReplicaSet : public metadata::MetadataPublisher, public StorageListener {
   // Partition::announced_directory_id(). The caller reports them to the controller (KIP-858).
   std::vector<DirectoryAssignment> UnknownDirectories(const metadata::MetadataImage& image, size_t max) const;
 
-  // Closes all logs and marks the directories as cleanly shut down. `unheard_incarnation` is this process's
+  // Closes all logs and marks the directories as cleanly shut down. `unacknowledged_incarnation` is this process's
   // incarnation id if it never received a response to its registration, and zero otherwise. The object must
   // not be used afterwards.
-  env::Task<Status> ShutDown(BrokerEpoch broker_epoch, Uuid unheard_incarnation = Uuid());
+  env::Task<Status> ShutDown(BrokerEpoch broker_epoch, Uuid unacknowledged_incarnation = Uuid());
 
  private:
   using ImagePtr = metadata::ImagePtr;
@@ -183,12 +183,12 @@ class ReplicaSet : public metadata::MetadataPublisher, public StorageListener {
   };
 
   // Flushes the logs that are due now. Returns true if the caller should check again immediately.
-  env::Task<bool> FlushWhatIsDue();
+  env::Task<bool> FlushDueLogs();
   // Flushes `partitions` with one sync of their file system. Returns false if that is not supported.
   env::Task<bool> FlushTogether(DirectoryId directory,
                                 const std::vector<std::shared_ptr<Partition>>& partitions);
   env::Task<void> FlushOneByOne(const std::vector<std::shared_ptr<Partition>>& partitions);
-  env::Task<void> TakeOffline(DirectoryId directory, Status why);
+  env::Task<void> TakeOffline(DirectoryId directory, Status cause);
   void PublishOffline();
   // Returns true if it is safe to create an empty log for a partition that has none. The caller holds
   // `registry_lane_`.
@@ -208,32 +208,33 @@ class ReplicaSet : public metadata::MetadataPublisher, public StorageListener {
   env::Task<std::vector<storage::InterruptedMove>> LoadStored(const metadata::MetadataUpdate& update);
   // Removes the corrupt logs that failed to load, provided that the partition has another leader and does not
   // depend on this replica. They are then replicated again.
-  env::Task<void> GiveUpCorrupt(const std::vector<Touched>& touched);
+  env::Task<void> DiscardCorruptLogs(const std::vector<Touched>& touched);
   // Removes the files of logs that failed to load, so that new logs can be created for their partitions.
   env::Task<void> RemoveUnloadable(std::vector<storage::LoadFailure> failures);
   // Returns the logs that failed to load and that `update` has deleted or reassigned to other brokers.
   std::vector<storage::LoadFailure> UnloadableOf(const metadata::MetadataUpdate& update) const;
   // Returns the partitions that `update` has deleted or reassigned to other brokers.
-  std::vector<std::shared_ptr<Partition>> GoneWith(const metadata::MetadataUpdate& update) const;
-  env::Task<void> RemoveGone(const metadata::MetadataUpdate& update);
-  env::Task<void> BeginMissing(const metadata::MetadataUpdate& update, const std::vector<Touched>& touched);
+  std::vector<std::shared_ptr<Partition>> PartitionsRemovedBy(const metadata::MetadataUpdate& update) const;
+  env::Task<void> RemovePartitions(const metadata::MetadataUpdate& update);
+  env::Task<void> CreateMissingLogs(const metadata::MetadataUpdate& update,
+                                    const std::vector<Touched>& touched);
   env::Task<void> SetLeadership(const std::vector<Touched>& touched);
   // Handles brokers that were fenced or unfenced. An unfenced broker may join the ISRs of the partitions that
   // this broker leads, and requests stop waiting for a fenced broker.
-  env::Task<void> TakeOverBrokers(const metadata::MetadataUpdate& update);
+  env::Task<void> ApplyBrokerChanges(const metadata::MetadataUpdate& update);
   env::Task<Status> BeginMove(std::shared_ptr<Partition> partition, DirectoryId directory);
   // Returns true if the metadata places the replica in `directory`, or records no directories (before
   // KIP-858).
   bool IsKnownIn(const Partition& partition, const DirectoryId& directory) const;
   // Copies the next pieces of a move. If `throttled` is true, it stops when the quota is exhausted.
-  env::Task<MoveStep> CopyPieces(std::shared_ptr<Partition> partition, bool throttled);
+  env::Task<MoveStep> CopyChunks(std::shared_ptr<Partition> partition, bool throttled);
   env::Task<void> FinishMove(std::shared_ptr<Partition> partition, DirectoryId to);
   // Returns true, and cancels the move, if its destination `to` is offline.
-  env::Task<bool> HasLost(std::shared_ptr<Partition> partition, DirectoryId to);
+  env::Task<bool> CancelMoveIfOffline(std::shared_ptr<Partition> partition, DirectoryId to);
   env::Task<void> RemoveFuture(std::unique_ptr<storage::FutureLog> future);
   // Restarts interrupted moves from the beginning.
   env::Task<void> ResumeMoves(std::vector<storage::InterruptedMove> moves);
-  env::Task<void> TakeOverConfigs(const metadata::MetadataUpdate& update);
+  env::Task<void> ApplyConfigChanges(const metadata::MetadataUpdate& update);
   // Returns the partitions of this broker that `update` changes, or all of them if `all` is true.
   std::vector<Touched> TouchedBy(const metadata::MetadataUpdate& update, bool all) const;
   env::Task<std::vector<storage::PartitionCheckpoint>> CollectCheckpoints(std::optional<DirectoryId> only);
@@ -252,7 +253,7 @@ class ReplicaSet : public metadata::MetadataPublisher, public StorageListener {
   ReplicaFetchers* fetchers_ = nullptr;
   // Only Publish() uses this member and the next one.
   bool loaded_ = false;
-  metadata::OwnLife life_;
+  metadata::OwnRegistration own_registration_;
   // The lane guards `logs_`, `removals_`, `new_partitions_` and `preferred_directories_`.
   env::Lane registry_lane_;
   std::atomic<uint64_t> checkpoint_turns_{0};
@@ -260,9 +261,9 @@ class ReplicaSet : public metadata::MetadataPublisher, public StorageListener {
   std::atomic<std::shared_ptr<const OfflineDirectories>> offline_{
       std::make_shared<const OfflineDirectories>()};
   // Each kind of failure has its own limit, because each requires a different action from the administrator.
-  RepeatLimit no_room_{kFailureLogInterval};
-  RepeatLimit read_only_{kFailureLogInterval};
-  RepeatLimit corrupt_{kFailureLogInterval};
+  LogRateLimiter no_room_{kFailureLogInterval};
+  LogRateLimiter read_only_{kFailureLogInterval};
+  LogRateLimiter corrupt_{kFailureLogInterval};
   std::atomic<uint64_t> storage_errors_{0};
   // The logs whose files exist but could not be loaded. Only Publish() uses this member.
   std::map<TopicPartition, storage::LoadFailure> unloadable_;
@@ -279,7 +280,7 @@ class ReplicaSet : public metadata::MetadataPublisher, public StorageListener {
   std::map<std::weak_ptr<Partition>, uint32_t, std::owner_less<>> uncleanable_;
   // The logs that failed, and the directories whose checkpoints could not be written, during the current call
   // of CleanLogs().
-  std::set<TopicPartition> passed_over_;
+  std::set<TopicPartition> skipped_logs_;
   std::set<DirectoryId> unwritable_;
   // The configuration of topics without overrides. Only Publish() changes it, before it uses it.
   std::shared_ptr<const storage::LogConfig> default_config_;

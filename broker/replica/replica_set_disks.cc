@@ -14,20 +14,20 @@ namespace {
 
 constexpr int64_t kCheckpointWhileFlushingMs = 5000;
 constexpr size_t kFewFlushes = 16;
-constexpr int kMostFlushLooks = 10;
+constexpr int kMaxFlushChecks = 10;
 
 }  // namespace
 
 env::Task<void> ReplicaSet::FlushTails() {
-  for (int look = 0; look < kMostFlushLooks; ++look) {
-    const bool more = co_await FlushWhatIsDue();
+  for (int look = 0; look < kMaxFlushChecks; ++look) {
+    const bool more = co_await FlushDueLogs();
     if (!more) co_return;
   }
 }
 
-env::Task<bool> ReplicaSet::FlushWhatIsDue() {
+env::Task<bool> ReplicaSet::FlushDueLogs() {
   const std::vector<std::shared_ptr<Partition>> all =
-      partitions_.Some([](const Partition& partition) { return partition.unflushed_bytes() > 0; });
+      partitions_.Filter([](const Partition& partition) { return partition.unflushed_bytes() > 0; });
   std::vector<storage::UnflushedLog> unflushed;
   const int64_t now_ms = env_.clock.WallTimeMs();
   for (size_t i = 0; i < all.size(); ++i) {
@@ -57,7 +57,7 @@ env::Task<bool> ReplicaSet::FlushWhatIsDue() {
 
 env::Task<bool> ReplicaSet::FlushTogether(DirectoryId id,
                                           const std::vector<std::shared_ptr<Partition>>& partitions) {
-  std::shared_ptr<env::WholeFileSystem> whole;
+  std::shared_ptr<env::FileSystemSyncer> whole;
   {
     env::LaneGuard in_lane = co_await registry_lane_.Enter();
     const storage::LogDirectory* directory = logs_.FindDirectory(id);
@@ -70,7 +70,8 @@ env::Task<bool> ReplicaSet::FlushTogether(DirectoryId id,
     if (plan) begun.emplace_back(partition, *std::move(plan));
   }
   auto sync = [this, &whole] {
-    return options_.flush_times.Measure([&whole] { return storage::FlushPlan::Judge(whole->Sync()); });
+    return options_.flush_times.Measure(
+        [&whole] { return storage::FlushPlan::ClassifySyncResult(whole->Sync()); });
   };
   const Status synced = co_await env::RunBlocking<Status>(env_.blocking_pool, sync);
   const int64_t now_ms = env_.clock.WallTimeMs();
@@ -107,11 +108,11 @@ void ReplicaSet::PublishOffline() {
 void ReplicaSet::DirectoryFailed(const DirectoryId& directory, const TopicPartition& partition,
                                  const Status& failure) {
   ++storage_errors_;
-  Status why = MakeStatus(StatusCode::kDataLoss, "{}: {}", ToString(partition), Message(failure));
-  env::Spawn(*env_.executors.front(), TakeOffline(directory, std::move(why)));
+  Status cause = MakeStatus(StatusCode::kDataLoss, "{}: {}", ToString(partition), Message(failure));
+  env::Spawn(*env_.executors.front(), TakeOffline(directory, std::move(cause)));
 }
 
-env::Task<void> ReplicaSet::TakeOffline(DirectoryId id, Status why) {
+env::Task<void> ReplicaSet::TakeOffline(DirectoryId id, Status cause) {
   std::string path;
   {
     env::LaneGuard in_lane = co_await registry_lane_.Enter();
@@ -122,7 +123,7 @@ env::Task<void> ReplicaSet::TakeOffline(DirectoryId id, Status why) {
   log::Error("replica",
              "The log directory {} has failed, so it is offline with all of its partitions: {}. Other log "
              "directories are not affected. Repair or replace the disk, then restart the broker.",
-             path, Message(why));
+             path, Message(cause));
   const Status offline =
       env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the log directory {} is offline", path));
   std::vector<std::unique_ptr<storage::Log>> logs;
@@ -132,10 +133,10 @@ env::Task<void> ReplicaSet::TakeOffline(DirectoryId id, Status why) {
     logs.push_back(std::move(log));
   }
   // The moves are cancelled last, because EndMove() waits for a copy step, which may hang on the failed disk.
-  for (const auto& partition : partitions_.Some([](const Partition& one) { return one.moving(); })) {
+  for (const auto& partition : partitions_.Filter([](const Partition& one) { return one.moving(); })) {
     // If the source has failed, the partial copy is left on the destination disk.
-    const bool lies_there = partition->directory_id() == id;
-    const std::optional<DirectoryId> to = lies_there ? std::nullopt : std::optional(id);
+    const bool is_in_directory = partition->directory_id() == id;
+    const std::optional<DirectoryId> to = is_in_directory ? std::nullopt : std::optional(id);
     const std::unique_ptr<storage::FutureLog> future = co_await partition->EndMove(to);
   }
   auto close = [&logs] {
@@ -150,8 +151,8 @@ env::Task<void> ReplicaSet::TakeOffline(DirectoryId id, Status why) {
 // A replica that is neither in the ISR nor an eligible leader replica (KIP-966) cannot be elected and is not
 // counted until it has caught up, so discarding its log is safe. The decision waits for this process's
 // registration, because older metadata may not show yet that the replica was in sync.
-env::Task<void> ReplicaSet::GiveUpCorrupt(const std::vector<Touched>& touched) {
-  if (unloadable_.empty() || !life_.begun()) co_return;
+env::Task<void> ReplicaSet::DiscardCorruptLogs(const std::vector<Touched>& touched) {
+  if (unloadable_.empty() || !own_registration_.begun()) co_return;
   std::vector<storage::LoadFailure> given_up;
   for (const Touched& each : touched) {
     const metadata::PartitionRegistration& partition = *each.registration;
@@ -215,13 +216,13 @@ env::Task<void> ReplicaSet::RemoveUnloadable(std::vector<storage::LoadFailure> f
 void ReplicaSet::RequestFailed(const TopicPartition& partition, std::string_view what,
                                const Status& failure) {
   ++storage_errors_;
-  RepeatLimit& limit = absl::IsResourceExhausted(failure)  ? no_room_
-                       : absl::IsPermissionDenied(failure) ? read_only_
-                                                           : corrupt_;
-  const std::optional<uint64_t> kept_back = limit.Admit(MonotonicMs());
-  if (!kept_back) return;
+  LogRateLimiter& limit = absl::IsResourceExhausted(failure)  ? no_room_
+                          : absl::IsPermissionDenied(failure) ? read_only_
+                                                              : corrupt_;
+  const std::optional<uint64_t> suppressed = limit.Admit(MonotonicMs());
+  if (!suppressed) return;
   const std::string more =
-      *kept_back == 0 ? "" : fmt::format(" ({} similar messages were suppressed)", *kept_back);
+      *suppressed == 0 ? "" : fmt::format(" ({} similar messages were suppressed)", *suppressed);
   log::Error("replica", "The {1} failed for partition {0}: {2}{3}", ToString(partition), what,
              Message(failure), more);
 }

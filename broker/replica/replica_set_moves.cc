@@ -15,7 +15,7 @@ namespace {
 
 // The maximum number of pieces (FutureLog::kPieceBytes) that one replica copies before the next replica is
 // served. A log that grows as fast as it is copied would otherwise block all other moves.
-constexpr int kMostPiecesOfOne = 256;
+constexpr int kMaxChunksPerPartition = 256;
 
 }  // namespace
 
@@ -53,8 +53,8 @@ env::Task<Status> ReplicaSet::BeginMove(std::shared_ptr<Partition> partition, Di
     // An offline directory may contain another log of this partition, which cannot be seen now.
     if (!logs_.offline_paths().empty())
       co_return MakeStatus(StatusCode::kDataLoss, "a log directory is offline");
-    auto begun = logs_.BeginFuture(name, partition->topic_id(), partition->config(), env_.clock.WallTimeMs(),
-                                   directory);
+    auto begun = logs_.CreateFutureLog(name, partition->topic_id(), partition->config(),
+                                       env_.clock.WallTimeMs(), directory);
     if (!begun.ok()) co_return begun.status();
     log = *std::move(begun);
   }
@@ -72,7 +72,7 @@ env::Task<Status> ReplicaSet::BeginMove(std::shared_ptr<Partition> partition, Di
   if (refused == nullptr) {
     // The destination may have failed, and TakeOffline() may have checked this partition before the move
     // began.
-    const bool lost = co_await HasLost(std::move(partition), directory);
+    const bool lost = co_await CancelMoveIfOffline(std::move(partition), directory);
     co_return lost ? MakeStatus(StatusCode::kDataLoss, "the log directory has just failed") : OkStatus();
   }
   co_await RemoveFuture(std::move(refused));
@@ -81,7 +81,7 @@ env::Task<Status> ReplicaSet::BeginMove(std::shared_ptr<Partition> partition, Di
                        ToString(name));
 }
 
-env::Task<bool> ReplicaSet::HasLost(std::shared_ptr<Partition> partition, DirectoryId to) {
+env::Task<bool> ReplicaSet::CancelMoveIfOffline(std::shared_ptr<Partition> partition, DirectoryId to) {
   {
     env::LaneGuard in_lane = co_await registry_lane_.Enter();
     if (!logs_.FindDirectory(to)->offline()) co_return false;
@@ -115,9 +115,9 @@ env::Task<void> ReplicaSet::ResumeMoves(std::vector<storage::InterruptedMove> mo
   }
 }
 
-env::Task<MoveStep> ReplicaSet::CopyPieces(std::shared_ptr<Partition> partition, bool throttled) {
+env::Task<MoveStep> ReplicaSet::CopyChunks(std::shared_ptr<Partition> partition, bool throttled) {
   MoveStep step{MoveStep::Next::kCopy, 0, {}};
-  for (int piece = 0; piece < kMostPiecesOfOne && step.next == MoveStep::Next::kCopy; ++piece) {
+  for (int piece = 0; piece < kMaxChunksPerPartition && step.next == MoveStep::Next::kCopy; ++piece) {
     if (moves_stopped_ || (throttled && moves_quota_.free_at_ms() > MonotonicMs())) break;
     step = co_await partition->CopyToFuture(env_.clock.WallTimeMs());
     moves_quota_.Record(step.bytes, MonotonicMs());
@@ -127,8 +127,8 @@ env::Task<MoveStep> ReplicaSet::CopyPieces(std::shared_ptr<Partition> partition,
 
 env::Task<void> ReplicaSet::MoveReplicas() {
   const auto moving = [](const Partition& partition) { return partition.moving(); };
-  for (const auto& partition : partitions_.Some(moving)) {
-    const MoveStep step = co_await CopyPieces(partition, /*throttled=*/true);
+  for (const auto& partition : partitions_.Filter(moving)) {
+    const MoveStep step = co_await CopyChunks(partition, /*throttled=*/true);
     if (step.next == MoveStep::Next::kReplace) co_await FinishMove(partition, step.to);
   }
 }
@@ -154,9 +154,9 @@ env::Task<void> ReplicaSet::FinishMove(std::shared_ptr<Partition> partition, Dir
   if (!written.ok()) co_return;  // The error is already logged. The next call retries.
   // The newest records are copied first, so that ReplaceLog() holds the lane only briefly. This ignores the
   // throttle, because the move could never finish while the quota is exhausted.
-  const MoveStep step = co_await CopyPieces(partition, /*throttled=*/false);
+  const MoveStep step = co_await CopyChunks(partition, /*throttled=*/false);
   if (step.next != MoveStep::Next::kReplace) co_return;
-  const bool over = co_await HasLost(partition, to);
+  const bool over = co_await CancelMoveIfOffline(partition, to);
   if (over) co_return;
   const Uuid unique = env_.random.NextUuid();
   const std::unique_ptr<storage::Log> old = co_await partition->ReplaceLog(unique, env_.clock.WallTimeMs());
@@ -165,7 +165,7 @@ env::Task<void> ReplicaSet::FinishMove(std::shared_ptr<Partition> partition, Dir
   {
     env::LaneGuard in_lane = co_await registry_lane_.Enter();
     failed = logs_.FindDirectory(to)->offline();
-    logs_.NoteMoved(partition->name(), to);
+    logs_.RecordMove(partition->name(), to);
     if (failed) {
       auto restore = [&] { return logs_.Restore(*old); };
       const Status restored = co_await env::RunBlocking<Status>(env_.blocking_pool, restore);
@@ -181,8 +181,8 @@ env::Task<void> ReplicaSet::FinishMove(std::shared_ptr<Partition> partition, Dir
   }
   // The destination failed during the swap, so TakeOffline() did not see this partition in it.
   if (failed) {
-    Status why = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the log directory is offline"));
-    const std::unique_ptr<storage::Log> lost = co_await partition->GoOffline(to, std::move(why));
+    Status cause = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the log directory is offline"));
+    const std::unique_ptr<storage::Log> lost = co_await partition->GoOffline(to, std::move(cause));
   }
   (void)co_await WriteCheckpoints(to);
   (void)co_await WriteCheckpoints(from);

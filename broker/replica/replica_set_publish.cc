@@ -67,7 +67,7 @@ bool TouchesDefaults(const MetadataUpdate& update, NodeId self) {
 }
 
 // Returns true if the checkpoints of the previous process list partitions that have no log in that directory.
-bool CheckpointsSpeakOfOthers(const storage::LogRegistry& logs) {
+bool CheckpointsListUnknownLogs(const storage::LogRegistry& logs) {
   for (const auto& directory : logs.directories()) {
     if (directory->offline()) continue;
     const auto of_another = [&](const auto& entry) {
@@ -82,7 +82,8 @@ bool CheckpointsSpeakOfOthers(const storage::LogRegistry& logs) {
 
 // Rewrites the checkpoints without the entries of removed logs, which would otherwise apply to the next logs
 // with the same names.
-env::Task<void> ForgetGone(ReplicaSet& replicas, std::optional<DirectoryId> only = std::nullopt) {
+env::Task<void> RemoveDeletedLogsFromCheckpoints(ReplicaSet& replicas,
+                                                 std::optional<DirectoryId> only = std::nullopt) {
   const Status written = co_await replicas.WriteCheckpoints(only);
   if (!written.ok())
     log::Error("replica", "Cannot remove deleted logs from the checkpoint files: {}", Message(written));
@@ -98,27 +99,27 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
     bool outdated = false;
     {
       env::LaneGuard in_lane = co_await registry_lane_.Enter();
-      outdated = CheckpointsSpeakOfOthers(logs_);
+      outdated = CheckpointsListUnknownLogs(logs_);
     }
-    if (outdated) co_await ForgetGone(*this);
+    if (outdated) co_await RemoveDeletedLogsFromCheckpoints(*this);
     co_await ResumeMoves(std::move(moves));
   }
   moves_quota_.Update(update);
   leader_quota_.Update(update);
   const uint64_t quota_version = follower_quota_.version();
   follower_quota_.Update(update);
-  if (fetchers_ != nullptr && follower_quota_.version() != quota_version) co_await fetchers_->LookAgain();
-  co_await RemoveGone(update);
+  if (fetchers_ != nullptr && follower_quota_.version() != quota_version) co_await fetchers_->WakeAll();
+  co_await RemovePartitions(update);
   co_await RemoveUnloadable(UnloadableOf(update));
   // The partitions that this broker leads were skipped until the metadata contained its registration, so all
   // partitions are processed at that point.
-  const bool all = life_.Begins(*update.after) || update.changes.everything;
+  const bool all = own_registration_.ObserveImage(*update.after) || update.changes.everything;
   const std::vector<Touched> touched = TouchedBy(update, all);
-  co_await GiveUpCorrupt(touched);
-  co_await BeginMissing(update, touched);
+  co_await DiscardCorruptLogs(touched);
+  co_await CreateMissingLogs(update, touched);
   co_await SetLeadership(touched);
-  co_await TakeOverBrokers(update);
-  if (!first) co_await TakeOverConfigs(update);
+  co_await ApplyBrokerChanges(update);
+  if (!first) co_await ApplyConfigChanges(update);
   published_ = update.after;
 }
 
@@ -165,7 +166,7 @@ std::vector<ReplicaSet::Touched> ReplicaSet::TouchedBy(const MetadataUpdate& upd
   return touched;
 }
 
-std::vector<std::shared_ptr<Partition>> ReplicaSet::GoneWith(const MetadataUpdate& update) const {
+std::vector<std::shared_ptr<Partition>> ReplicaSet::PartitionsRemovedBy(const MetadataUpdate& update) const {
   std::vector<std::shared_ptr<Partition>> gone;
   const auto stays = [&](const TopicId& id, PartitionIndex index) {
     const metadata::TopicImage* topic = update.after->topics.Find(id);
@@ -212,8 +213,8 @@ std::vector<storage::LoadFailure> ReplicaSet::UnloadableOf(const MetadataUpdate&
   return found;
 }
 
-env::Task<void> ReplicaSet::RemoveGone(const MetadataUpdate& update) {
-  const std::vector<std::shared_ptr<Partition>> gone = GoneWith(update);
+env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
+  const std::vector<std::shared_ptr<Partition>> gone = PartitionsRemovedBy(update);
   if (gone.empty()) co_return;
   partitions_.Remove(gone);
   if (fetchers_ != nullptr) {
@@ -233,7 +234,8 @@ env::Task<void> ReplicaSet::RemoveGone(const MetadataUpdate& update) {
     directories.insert(partition->directory_id());
     logs.push_back(std::move(log));
   }
-  for (const DirectoryId& directory : directories) co_await ForgetGone(*this, directory);
+  for (const DirectoryId& directory : directories)
+    co_await RemoveDeletedLogsFromCheckpoints(*this, directory);
   env::LaneGuard in_lane = co_await registry_lane_.Enter();
   auto remove = [&] {
     const int64_t now_ms = env_.clock.WallTimeMs();
@@ -257,7 +259,7 @@ env::Task<void> ReplicaSet::SetLeadership(const std::vector<Touched>& touched) {
     // Until this process is registered, the metadata may name an epoch in which the previous process led and
     // appended records that are lost now. Leading in that epoch again could put different records at the same
     // offsets.
-    if (touched[i].registration->leader == options_.node_id && !life_.begun()) return nothing();
+    if (touched[i].registration->leader == options_.node_id && !own_registration_.begun()) return nothing();
     auto partition = partitions_.Find(touched[i].topic->id, touched[i].partition);
     if (partition == nullptr) return nothing();
     return SetLeadershipOf(options_.node_id, std::move(partition), LeadershipOf(*touched[i].registration),
@@ -269,7 +271,7 @@ env::Task<void> ReplicaSet::SetLeadership(const std::vector<Touched>& touched) {
   co_await fetchers_->Follow(std::move(changes));
 }
 
-env::Task<void> ReplicaSet::TakeOverBrokers(const MetadataUpdate& update) {
+env::Task<void> ReplicaSet::ApplyBrokerChanges(const MetadataUpdate& update) {
   if (update.before == nullptr) co_return;
   const auto serves = [](const metadata::BrokerRegistration* broker) {
     return broker != nullptr && !broker->fenced;
@@ -283,10 +285,10 @@ env::Task<void> ReplicaSet::TakeOverBrokers(const MetadataUpdate& update) {
       return registration != nullptr && registration->leader == options_.node_id &&
              registration->HasReplica(broker) && !(is_back && registration->InIsr(broker));
     };
-    for (const auto& partition : partitions_.Some(concerned)) {
+    for (const auto& partition : partitions_.Filter(concerned)) {
       // A single co_await of a conditional expression would destroy a task twice in GCC 12.
       if (is_back) {
-        co_await partition->AdmitReturned(broker);
+        co_await partition->OnBrokerUnfenced(broker);
       } else {
         co_await partition->CheckFollowers();
       }
@@ -294,7 +296,7 @@ env::Task<void> ReplicaSet::TakeOverBrokers(const MetadataUpdate& update) {
   }
 }
 
-env::Task<void> ReplicaSet::TakeOverConfigs(const MetadataUpdate& update) {
+env::Task<void> ReplicaSet::ApplyConfigChanges(const MetadataUpdate& update) {
   using metadata::ConfigResourceType;
   if (TouchesDefaults(update, options_.node_id)) {
     std::map<std::string, std::shared_ptr<const storage::LogConfig>> configs;

@@ -72,7 +72,7 @@ TEST_F(ReplicaSetTest, FullCopiesUseSeparateFetcher) {
 // A controller that records the size of each proposed ISR and never accepts a proposal.
 class SilentController : public IsrUpdates {
  public:
-  env::Task<StatusOr<IsrVerdict>> Propose(IsrProposal proposal) override {
+  env::Task<StatusOr<IsrUpdateResult>> Propose(IsrProposal proposal) override {
     asked.push_back(proposal.in_sync_replicas.size());
     co_return MakeStatus(StatusCode::kCancelled, "the test is over");
   }
@@ -101,7 +101,7 @@ TEST_F(ReplicaSetTest, UnfencedBrokerJoinsIsrWithoutAnotherFetch) {
   options.follower.emplace();
   options.follower->fetch.follower = kTwo;
   options.follower->fetch.broker_epoch = BrokerEpoch(7);
-  EXPECT_EQ(Run(Find(0)->Fetch(std::move(options), nullptr)).problem, FetchProblem::kNone);
+  EXPECT_EQ(Run(Find(0)->Fetch(std::move(options), nullptr)).problem, FetchError::kNone);
   EXPECT_EQ(controller.asked, std::vector<size_t>());
   back = true;
   Register(Uuid(), kTwo, false);
@@ -228,11 +228,11 @@ TEST_F(ReplicaSetTest, AStartFindsItsReplicasAndSetsStraysAside) {
   for (const env::DirectoryEntry& entry : *entries) {
     if (entry.name.ends_with("-stray")) stray = Path() + "/" + entry.name + "/00000000000000000000.log";
   }
-  ASSERT_TRUE(directory_.file_system().WriteWhole(stray, "no records").ok());
+  ASSERT_TRUE(directory_.file_system().WriteFileAtomically(stray, "no records").ok());
   Stop();
   Start();
   Publish(true);
-  EXPECT_EQ(*directory_.file_system().ReadWhole(stray), "no records");
+  EXPECT_EQ(*directory_.file_system().ReadFileToString(stray), "no records");
 }
 
 TEST_F(ReplicaSetTest, UnloadableLogDoesNotBlockRecreatedTopic) {
@@ -387,15 +387,15 @@ TEST_F(ReplicaSetTest, IgnoresConfigChangesOfOtherBrokers) {
   using metadata::ConfigResourceType;
   Assign(0, {kSelf}, kSelf);
   Publish(true);
-  const int before = config_looks_;
+  const int before = config_lookups_;
   changes_.configs.insert(ConfigResource{ConfigResourceType::kBroker, "2"});
   Publish();
-  EXPECT_EQ(config_looks_, before);
+  EXPECT_EQ(config_lookups_, before);
   for (const char* name : {"1", ""}) {
-    const int last = config_looks_;
+    const int last = config_lookups_;
     changes_.configs.insert(ConfigResource{ConfigResourceType::kBroker, name});
     Publish();
-    EXPECT_GT(config_looks_, last) << name;
+    EXPECT_GT(config_lookups_, last) << name;
   }
 }
 

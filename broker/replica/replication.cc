@@ -28,7 +28,7 @@ void Replication::SetInSync(std::vector<NodeId> in_sync) {
   for (Follower& follower : followers_) follower.in_sync = Contains(in_sync_, follower.id);
 }
 
-Replication::Outcome Replication::Take(const Leadership& leadership, const LeaderView& view) {
+Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, const LeaderView& view) {
   const bool began = leader_epoch_ == kNoLeaderEpoch;
   const bool new_epoch = leadership.leader_epoch != leader_epoch_;
   std::vector<Follower> followers;
@@ -64,15 +64,15 @@ Replication::Outcome Replication::Take(const Leadership& leadership, const Leade
   return outcome;
 }
 
-FollowerVerdict Replication::NoteFetch(const FollowerFetch& fetch, const LeaderView& view,
-                                       BrokerStateOf brokers) {
+FollowerFetchResult Replication::OnFetch(const FollowerFetch& fetch, const LeaderView& view,
+                                         BrokerStateOf brokers) {
   const auto found = std::ranges::find(followers_, fetch.follower, &Follower::id);
-  if (found == followers_.end()) return FollowerVerdict::kNotReplica;
+  if (found == followers_.end()) return FollowerFetchResult::kNotReplica;
   if (fetch.broker_epoch != BrokerEpoch(-1) && g_rules.check_broker_epochs) {
     // The fetch comes from before the broker's restart, and the broker may have lost those records since
     // (KIP-903).
     const BrokerState state = brokers(fetch.follower);
-    if (state.alive && state.epoch > fetch.broker_epoch) return FollowerVerdict::kStaleBrokerEpoch;
+    if (state.alive && state.epoch > fetch.broker_epoch) return FollowerFetchResult::kStaleBrokerEpoch;
   }
   Follower& follower = *found;
   if (fetch.fetch_offset >= view.log_end_offset) {
@@ -82,25 +82,26 @@ FollowerVerdict Replication::NoteFetch(const FollowerFetch& fetch, const LeaderV
     // a steady load, it would never reach the current log end.
     follower.caught_up_ms = std::max(follower.caught_up_ms, follower.last_fetch_ms);
   }
-  NoteRefusal(fetch, view.now_ms, follower);
+  UpdateStallState(fetch, view.now_ms, follower);
   follower.end = fetch.fetch_offset;
   follower.log_start = fetch.log_start_offset;
   follower.leader_end_at_last_fetch = std::max(follower.leader_end_at_last_fetch, view.log_end_offset);
   follower.last_fetch_ms = view.now_ms;
   follower.has_fetched = true;
   follower.broker_epoch = fetch.broker_epoch;
-  return FollowerVerdict::kNoted;
+  return FollowerFetchResult::kAccepted;
 }
 
-void Replication::NoteAsking(const AskingFollower& asking, Offset end) {
-  const auto follower = std::ranges::find(followers_, asking.id, &Follower::id);
+void Replication::OnIdleSessionFetch(const ActiveFollower& active_follower, Offset end) {
+  const auto follower = std::ranges::find(followers_, active_follower.id, &Follower::id);
   if (follower == followers_.end() || follower->end < end) return;
-  if (follower->broker_epoch != asking.broker_epoch) return;  // The session is from another broker epoch.
-  follower->caught_up_ms = std::max(follower->caught_up_ms, asking.since_ms);
-  follower->last_fetch_ms = std::max(follower->last_fetch_ms, asking.since_ms);
+  if (follower->broker_epoch != active_follower.broker_epoch)
+    return;  // The session is from another broker epoch.
+  follower->caught_up_ms = std::max(follower->caught_up_ms, active_follower.since_ms);
+  follower->last_fetch_ms = std::max(follower->last_fetch_ms, active_follower.since_ms);
 }
 
-void Replication::NoteRefusal(const FollowerFetch& fetch, int64_t now_ms, Follower& follower) {
+void Replication::UpdateStallState(const FollowerFetch& fetch, int64_t now_ms, Follower& follower) {
   if (fetch.fetch_offset != follower.end) {
     follower.got_records = false;
     follower.refuses_since_ms = kNever;
@@ -110,19 +111,19 @@ void Replication::NoteRefusal(const FollowerFetch& fetch, int64_t now_ms, Follow
   follower.got_records = follower.got_records || fetch.gets_records;
 }
 
-bool Replication::Refuses(const Follower& follower, const LeaderView& view) const {
+bool Replication::IsStalled(const Follower& follower, const LeaderView& view) const {
   return follower.refuses_since_ms != kNever &&
-         view.now_ms - follower.refuses_since_ms > std::min(kMostRefusalMs, max_lag_ms_);
+         view.now_ms - follower.refuses_since_ms > std::min(kMaxStallMs, max_lag_ms_);
 }
 
-bool Replication::HoldsUp(NodeId follower, const LeaderView& view) const {
+bool Replication::BlocksCommits(NodeId follower, const LeaderView& view) const {
   const Follower* found = Find(follower);
-  return found != nullptr && found->in_sync && Refuses(*found, view);
+  return found != nullptr && found->in_sync && IsStalled(*found, view);
 }
 
 bool Replication::CaughtUp(const Follower& follower, const LeaderView& view) const {
   if (follower.end == view.log_end_offset) return true;
-  return view.now_ms - follower.caught_up_ms <= max_lag_ms_ && !Refuses(follower, view);
+  return view.now_ms - follower.caught_up_ms <= max_lag_ms_ && !IsStalled(follower, view);
 }
 
 bool Replication::Eligible(const Follower& follower, BrokerStateOf brokers) {
@@ -147,7 +148,7 @@ bool Replication::EnoughAfterAppend(const LeaderView& view) const {
   return static_cast<int32_t>(in_sync_.size()) + joins >= EffectiveMinimum(view);
 }
 
-Offset Replication::Committed(const LeaderView& view, BrokerStateOf brokers) const {
+Offset Replication::ComputeHighWatermark(const LeaderView& view, BrokerStateOf brokers) const {
   if (!EnoughInSync(view)) return view.high_watermark;
   Offset committed = own_end_;
   if (!g_rules.high_watermark_waits) return std::max(committed, view.high_watermark);
@@ -188,18 +189,19 @@ std::optional<Replication::Proposal> Replication::ProposeExpansion(NodeId id, co
   // the start of its epoch. The follower must therefore reach both offsets.
   const bool lacks = follower->end < view.high_watermark || follower->end < epoch_start_;
   if (lacks && g_rules.join_caught_up) return std::nullopt;
-  if (!Eligible(*follower, brokers) || Refuses(*follower, view)) return std::nullopt;
+  if (!Eligible(*follower, brokers) || IsStalled(*follower, view)) return std::nullopt;
   std::vector<NodeId> in_sync = in_sync_;
   in_sync.push_back(id);
   return Propose(std::move(in_sync), id);
 }
 
-std::optional<Replication::Proposal> Replication::ProposeReturned(NodeId id, const LeaderView& view,
-                                                                  BrokerStateOf brokers) {
+std::optional<Replication::Proposal> Replication::ProposeExpansionAfterUnfencing(NodeId id,
+                                                                                 const LeaderView& view,
+                                                                                 BrokerStateOf brokers) {
   const Follower* follower = Find(id);
   // Only a recent fetch from this leader epoch and the broker's current epoch shows which records it has now.
   const bool told = follower != nullptr && follower->has_fetched &&
-                    view.now_ms - follower->last_fetch_ms <= kJustFetchedMs &&
+                    view.now_ms - follower->last_fetch_ms <= kMaxFetchAgeMs &&
                     follower->broker_epoch == brokers(id).epoch;
   return told ? ProposeExpansion(id, view, brokers) : std::nullopt;
 }
@@ -236,7 +238,7 @@ std::optional<Replication::Proposal> Replication::ProposeHandover(const LeaderVi
   return proposal;
 }
 
-Replication::Outcome Replication::OnVerdict(uint64_t id, const IsrVerdict& verdict) {
+Replication::Outcome Replication::OnIsrUpdateResult(uint64_t id, const IsrUpdateResult& verdict) {
   using kafka::ErrorCode;
   if (in_flight_ == id) in_flight_.reset();
   if (!pending_ || pending_->proposal.id != id) return Outcome::kNothing;
@@ -279,7 +281,7 @@ Replication::Outcome Replication::OnVerdict(uint64_t id, const IsrVerdict& verdi
   return outcome;
 }
 
-std::optional<Replication::Proposal> Replication::Again(uint64_t id) {
+std::optional<Replication::Proposal> Replication::ProposalToRetry(uint64_t id) {
   if (in_flight_ != id) return std::nullopt;
   if (!pending_ || pending_->proposal.id != id) {
     in_flight_.reset();

@@ -37,7 +37,7 @@ struct FollowerFetch {
   bool gets_records = false;  // True if the response to this fetch contains records.
 };
 
-enum class FollowerVerdict : uint8_t { kNoted, kNotReplica, kStaleBrokerEpoch };
+enum class FollowerFetchResult : uint8_t { kAccepted, kNotReplica, kStaleBrokerEpoch };
 
 // The state of the leader's own log, and the current time.
 struct LeaderView {
@@ -60,10 +60,10 @@ class Replication {
   // The time for which a follower may keep fetching records that it has already received. Such a follower
   // cannot write them, usually because its disk is full. It is removed from the ISR early, because it would
   // otherwise block acks=all for the whole of replica.lag.time.max.ms.
-  static constexpr int64_t kMostRefusalMs = 2000;
-  // The maximum age of the last fetch that ProposeReturned() relies on. A follower that has been silent for
+  static constexpr int64_t kMaxStallMs = 2000;
+  // The maximum age of the last fetch that ProposeExpansionAfterUnfencing() relies on. A follower that has been silent for
   // longer may have lost its log.
-  static constexpr int64_t kJustFetchedMs = 1000;
+  static constexpr int64_t kMaxFetchAgeMs = 1000;
 
   // `self` is this broker, and `max_lag_ms` is replica.lag.time.max.ms.
   Replication(NodeId self, int64_t max_lag_ms) : self_(self), max_lag_ms_(max_lag_ms) {}
@@ -73,34 +73,34 @@ class Replication {
     kExpanded,  // The proposed expansion has taken effect.
     kShrunk,    // The proposed shrinking has taken effect.
     kNothing,   // No proposal has taken effect.
-    kRetry,     // The caller should wait, and then send the proposal that Again() returns.
+    kRetry,     // The caller should wait, and then send the proposal that ProposalToRetry() returns.
   };
 
   // Applies `leadership`, which must be newer than the current state, and discards the pending proposal. A
   // new leader epoch resets the followers' timers, and treats the members of the ISR as having just caught
   // up.
-  Outcome Take(const Leadership& leadership, const LeaderView& view);
+  Outcome ApplyMetadata(const Leadership& leadership, const LeaderView& view);
   // Records that the leader's own records below `end` are as durable as the topic requires. The high
   // watermark never advances beyond this offset.
-  void NoteOwnEnd(Offset end) { own_end_ = std::max(own_end_, end); }
+  void UpdateDurableEnd(Offset end) { own_end_ = std::max(own_end_, end); }
 
   // Returns true if `broker` is one of the followers.
   bool HasReplica(NodeId broker) const { return Find(broker) != nullptr; }
   // Returns true if `follower` is in the ISR that the controller has confirmed.
   bool InSync(NodeId follower) const;
   // Updates a follower's state from its fetch. `view` is the state of the log that the fetch has read.
-  // Nothing changes unless the result is kNoted.
-  FollowerVerdict NoteFetch(const FollowerFetch& fetch, const LeaderView& view, BrokerStateOf brokers);
+  // Nothing changes unless the result is kAccepted.
+  FollowerFetchResult OnFetch(const FollowerFetch& fetch, const LeaderView& view, BrokerStateOf brokers);
 
   // Records that a follower was caught up until its latest fetch, although its fetch session skipped this
   // idle partition. The caller calls this after an append, and `end` is the log end offset before that
   // append. The call has no effect if the follower had not reached `end`.
-  void NoteAsking(const AskingFollower& asking, Offset end);
+  void OnIdleSessionFetch(const ActiveFollower& active_follower, Offset end);
 
   // Returns the new high watermark, which is never lower than that in `view`. It waits for the members of the
   // ISR, for a follower whose addition has been proposed, and for followers that are caught up and eligible
   // to join. It does not advance while the ISR is smaller than min.insync.replicas (KIP-966).
-  Offset Committed(const LeaderView& view, BrokerStateOf brokers) const;
+  Offset ComputeHighWatermark(const LeaderView& view, BrokerStateOf brokers) const;
   // Returns true if the ISR is large enough to accept an append with acks=all. If min.insync.replicas exceeds
   // the number of replicas, all replicas are enough.
   bool EnoughInSync(const LeaderView& view) const;
@@ -108,7 +108,7 @@ class Replication {
   bool EnoughAfterAppend(const LeaderView& view) const;
 
   // An ISR change to send to the controller. The caller fills in the partition and the topic id, and passes
-  // `id` to OnVerdict() with the response. Only one proposal is pending at a time. The following methods
+  // `id` to OnIsrUpdateResult() with the response. Only one proposal is pending at a time. The following methods
   // return nothing if another proposal is pending or if no change is needed.
   struct Proposal {
     uint64_t id = 0;
@@ -119,12 +119,13 @@ class Replication {
   std::optional<Proposal> ProposeExpansion(NodeId follower, const LeaderView& view, BrokerStateOf brokers);
   // Does the same for a follower that fetched just before the metadata showed its broker as unfenced. Its
   // next fetch would have the same effect, but may take replica.fetch.wait.max.ms to arrive.
-  std::optional<Proposal> ProposeReturned(NodeId follower, const LeaderView& view, BrokerStateOf brokers);
+  std::optional<Proposal> ProposeExpansionAfterUnfencing(NodeId follower, const LeaderView& view,
+                                                         BrokerStateOf brokers);
   // Proposes to remove the followers that lag or that cannot write.
   std::optional<Proposal> ProposeShrinking(const LeaderView& view);
-  // Returns true if `follower` is in the ISR and has been unable to write for kMostRefusalMs. The caller
+  // Returns true if `follower` is in the ISR and has been unable to write for kMaxStallMs. The caller
   // should then call ProposeShrinking() immediately and not wait for the periodic check.
-  bool HoldsUp(NodeId follower, const LeaderView& view) const;
+  bool BlocksCommits(NodeId follower, const LeaderView& view) const;
   // Proposes an ISR without this leader, which makes the controller elect another member. It is used if the
   // leader cannot write or is damaged. Returns nothing unless CanHandOver() is true and every in-sync
   // follower has reached the log end or `required_end`, whichever is lower.
@@ -135,13 +136,13 @@ class Replication {
   bool CanHandOver(const LeaderView& view) const;
 
   // Applies the controller's response to the proposal `id`.
-  Outcome OnVerdict(uint64_t id, const IsrVerdict& verdict);
+  Outcome OnIsrUpdateResult(uint64_t id, const IsrUpdateResult& verdict);
   // Returns true if the controller has reported a newer leader epoch that is not in the local metadata yet.
   // The caller must then neither append nor treat its own log as authoritative.
   bool deposed() const { return deposed_; }
   // Returns the proposal `id` for a retry after Outcome::kRetry, or nothing if newer metadata has superseded
   // it.
-  std::optional<Proposal> Again(uint64_t id);
+  std::optional<Proposal> ProposalToRetry(uint64_t id);
 
   // Returns the lowest log start offset of all live replicas, for DeleteRecords.
   Offset LowWatermark(Offset own_log_start, BrokerStateOf brokers) const;
@@ -175,8 +176,8 @@ class Replication {
   };
 
   const Follower* Find(NodeId id) const;
-  static void NoteRefusal(const FollowerFetch& fetch, int64_t now_ms, Follower& follower);
-  bool Refuses(const Follower& follower, const LeaderView& view) const;
+  static void UpdateStallState(const FollowerFetch& fetch, int64_t now_ms, Follower& follower);
+  bool IsStalled(const Follower& follower, const LeaderView& view) const;
   bool CaughtUp(const Follower& follower, const LeaderView& view) const;
   static bool Eligible(const Follower& follower, BrokerStateOf brokers);
   int32_t EffectiveMinimum(const LeaderView& view) const;

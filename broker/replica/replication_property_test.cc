@@ -31,8 +31,8 @@ class World {
     truth_.leader = NodeId(1);
     truth_.leader_epoch = LeaderEpoch(0);
     seen_brokers_ = brokers_;
-    machine_.Take(truth_, view_);
-    machine_.NoteOwnEnd(view_.log_end_offset);
+    machine_.ApplyMetadata(truth_, view_);
+    machine_.UpdateDurableEnd(view_.log_end_offset);
   }
 
   void Step() {
@@ -41,7 +41,7 @@ class World {
       case 0:
       case 1:
         view_.log_end_offset += 1 + Below(5);
-        machine_.NoteOwnEnd(view_.log_end_offset);
+        machine_.UpdateDurableEnd(view_.log_end_offset);
         break;
       case 2:
       case 3:
@@ -55,7 +55,7 @@ class World {
         Decide();
         break;
       case 7:
-        Below(2) == 0 ? DeliverVerdict() : DeliverMetadata();
+        Below(2) == 0 ? DeliverIsrUpdateResult() : DeliverMetadata();
         break;
       case 8:
         if (Below(4) == 0) Disturb();
@@ -72,7 +72,7 @@ class World {
       view_.now_ms += 10;
       while (!proposals_.empty()) Decide();
       while (!metadata_.empty()) DeliverMetadata();
-      while (!verdicts_.empty()) DeliverVerdict();
+      while (!verdicts_.empty()) DeliverIsrUpdateResult();
       for (int id = 2; id <= kReplicas; ++id) {
         positions_[NodeId(id)] = view_.log_end_offset;
         Fetch(NodeId(id));
@@ -99,7 +99,7 @@ class World {
     // The follower has appended a random part of the available records.
     positions_[id] += Below(static_cast<int>(view_.log_end_offset - positions_[id]) + 1);
     const FollowerFetch fetch{id, brokers_[id].epoch, positions_[id], Offset(0)};
-    if (machine_.NoteFetch(fetch, view_, states) != FollowerVerdict::kNoted) return;
+    if (machine_.OnFetch(fetch, view_, states) != FollowerFetchResult::kAccepted) return;
     Send(machine_.ProposeExpansion(id, view_, states));
   }
 
@@ -114,7 +114,7 @@ class World {
     if (proposals_.empty()) return;
     const Replication::Proposal proposal = proposals_.front();
     proposals_.pop_front();
-    IsrVerdict verdict;
+    IsrUpdateResult verdict;
     verdict.error = Judge(proposal.isr);
     if (verdict.error == ErrorCode::kNone) {
       truth_.in_sync_replicas.clear();
@@ -142,14 +142,14 @@ class World {
     return ErrorCode::kNone;
   }
 
-  void DeliverVerdict() {
+  void DeliverIsrUpdateResult() {
     if (verdicts_.empty()) return;
     const auto [id, verdict] = verdicts_.front();
     verdicts_.pop_front();
-    const Replication::Outcome outcome = machine_.OnVerdict(id, verdict);
+    const Replication::Outcome outcome = machine_.OnIsrUpdateResult(id, verdict);
     expansions_ += outcome == Replication::Outcome::kExpanded;
     if (outcome == Replication::Outcome::kRetry) {
-      if (auto again = machine_.Again(id)) proposals_.push_back(*std::move(again));
+      if (auto again = machine_.ProposalToRetry(id)) proposals_.push_back(*std::move(again));
     }
   }
 
@@ -167,7 +167,7 @@ class World {
     const std::pair known(leader_epoch_, machine_.partition_epoch());
     if (age(next.leadership) <= known) return;
     leader_epoch_ = next.leadership.leader_epoch;
-    expansions_ += machine_.Take(next.leadership, view_) == Replication::Outcome::kExpanded;
+    expansions_ += machine_.ApplyMetadata(next.leadership, view_) == Replication::Outcome::kExpanded;
   }
 
   // Fences or restarts a follower, or gives the leader a new epoch.
@@ -188,7 +188,7 @@ class World {
 
   void Advance() {
     const auto states = [this](NodeId broker) { return StateOf(broker); };
-    const Offset committed = machine_.Committed(view_, states);
+    const Offset committed = machine_.ComputeHighWatermark(view_, states);
     ASSERT_GE(committed, view_.high_watermark);
     ASSERT_LE(committed, view_.log_end_offset);
     view_.high_watermark = committed;
@@ -207,7 +207,7 @@ class World {
   std::map<NodeId, BrokerState> seen_brokers_;
   std::map<NodeId, Offset> positions_;
   std::deque<Replication::Proposal> proposals_;
-  std::deque<std::pair<uint64_t, IsrVerdict>> verdicts_;
+  std::deque<std::pair<uint64_t, IsrUpdateResult>> verdicts_;
   std::deque<Metadata> metadata_;
   int expansions_ = 0;
 };

@@ -44,7 +44,7 @@ class ReplicationQuota {
   // Returns the time at which copying may continue, without charging anything.
   int64_t free_at_ms() const { return free_at_us_.load(std::memory_order_relaxed) / 1000; }
   // Returns true if the replica is throttled and the quota is exhausted. The caller exempts in-sync replicas.
-  bool HoldsBack(const TopicPartition& partition, int64_t now_ms) const {
+  bool MustWait(const TopicPartition& partition, int64_t now_ms) const {
     return free_at_ms() > now_ms && IsThrottled(partition);
   }
   // Returns the rate, or INT64_MAX if there is no limit.

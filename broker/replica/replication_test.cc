@@ -34,16 +34,16 @@ class ReplicationTest : public ::testing::Test {
     leadership.partition_epoch = PartitionEpoch(partition_epoch);
     leadership.replicas = {NodeId(1), NodeId(2), NodeId(3)};
     for (const int32_t id : in_sync) leadership.in_sync_replicas.push_back(NodeId(id));
-    last_outcome_ = machine_->Take(leadership, view_);
-    machine_->NoteOwnEnd(view_.log_end_offset);
+    last_outcome_ = machine_->ApplyMetadata(leadership, view_);
+    machine_->UpdateDurableEnd(view_.log_end_offset);
     Advance();
   }
   // Performs the steps that Partition performs for every fetch of a follower.
-  FollowerVerdict Fetch(int32_t follower, int64_t offset, int64_t broker_epoch = 0) {
+  FollowerFetchResult Fetch(int32_t follower, int64_t offset, int64_t broker_epoch = 0) {
     FollowerFetch fetch{NodeId(follower), BrokerEpoch(broker_epoch == 0 ? 100 + follower : broker_epoch),
                         Offset(offset), Offset(0), Offset(offset) < view_.log_end_offset};
-    const FollowerVerdict verdict = machine_->NoteFetch(fetch, view_, states());
-    if (verdict != FollowerVerdict::kNoted) return verdict;
+    const FollowerFetchResult verdict = machine_->OnFetch(fetch, view_, states());
+    if (verdict != FollowerFetchResult::kAccepted) return verdict;
     if (auto proposal = machine_->ProposeExpansion(NodeId(follower), view_, states())) {
       proposal_ = std::move(proposal);
     }
@@ -52,19 +52,19 @@ class ReplicationTest : public ::testing::Test {
   }
   void Append(int64_t records) {
     view_.log_end_offset += records;
-    machine_->NoteOwnEnd(view_.log_end_offset);
+    machine_->UpdateDurableEnd(view_.log_end_offset);
     Advance();
   }
-  void Advance() { view_.high_watermark = machine_->Committed(view_, states()); }
+  void Advance() { view_.high_watermark = machine_->ComputeHighWatermark(view_, states()); }
   Outcome Answer(ErrorCode error, std::vector<int32_t> in_sync = {}, int32_t partition_epoch = 2,
                  int32_t leader_epoch = 1) {
-    IsrVerdict verdict;
+    IsrUpdateResult verdict;
     verdict.error = error;
     verdict.leader = NodeId(1);
     verdict.leader_epoch = LeaderEpoch(leader_epoch);
     verdict.partition_epoch = PartitionEpoch(partition_epoch);
     for (const int32_t id : in_sync) verdict.in_sync_replicas.push_back(NodeId(id));
-    const Outcome outcome = machine_->OnVerdict(proposal_->id, verdict);
+    const Outcome outcome = machine_->OnIsrUpdateResult(proposal_->id, verdict);
     Advance();
     return outcome;
   }
@@ -116,19 +116,21 @@ TEST_F(ReplicationTest, HighWatermarkNeverDecreases) {
 TEST_F(ReplicationTest, FollowerThatFetchedWhileFencedJoinsWhenUnfenced) {
   Lead({1, 3});
   brokers_[NodeId(2)].alive = false;
-  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states())) << "the follower has not fetched";
+  EXPECT_FALSE(machine_->ProposeExpansionAfterUnfencing(NodeId(2), view_, states()))
+      << "the follower has not fetched";
   Fetch(2, 10);
   EXPECT_FALSE(proposal_);
-  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states())) << "the broker is not unfenced yet";
+  EXPECT_FALSE(machine_->ProposeExpansionAfterUnfencing(NodeId(2), view_, states()))
+      << "the broker is not unfenced yet";
   brokers_[NodeId(2)] = {true, false, BrokerEpoch(500)};
-  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states()))
+  EXPECT_FALSE(machine_->ProposeExpansionAfterUnfencing(NodeId(2), view_, states()))
       << "the fetch was sent before the follower restarted";
   brokers_[NodeId(2)].epoch = BrokerEpoch(102);
-  view_.now_ms += Replication::kJustFetchedMs + 1;
-  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states()))
+  view_.now_ms += Replication::kMaxFetchAgeMs + 1;
+  EXPECT_FALSE(machine_->ProposeExpansionAfterUnfencing(NodeId(2), view_, states()))
       << "the follower may have lost its log since";
   view_.now_ms -= 1;
-  proposal_ = machine_->ProposeReturned(NodeId(2), view_, states());
+  proposal_ = machine_->ProposeExpansionAfterUnfencing(NodeId(2), view_, states());
   EXPECT_EQ(Proposed(), Ids({1, 2, 3}));
 }
 
@@ -149,7 +151,7 @@ TEST_F(ReplicationTest, FollowerMustFetchInCurrentEpochToJoin) {
   Fetch(2, 10);
   Lead({1, 3}, 2, 2);
   brokers_[NodeId(2)].alive = true;
-  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states()));
+  EXPECT_FALSE(machine_->ProposeExpansionAfterUnfencing(NodeId(2), view_, states()));
 }
 
 TEST_F(ReplicationTest, DoesNotCommitRecordsThatLeaderHasNotFlushed) {
@@ -158,7 +160,7 @@ TEST_F(ReplicationTest, DoesNotCommitRecordsThatLeaderHasNotFlushed) {
   view_.log_end_offset = Offset(20);  // These records are appended but not flushed.
   Advance();
   EXPECT_EQ(high_watermark(), 10);
-  machine_->NoteOwnEnd(Offset(15));
+  machine_->UpdateDurableEnd(Offset(15));
   Advance();
   EXPECT_EQ(high_watermark(), 15);
 }
@@ -236,11 +238,12 @@ TEST_F(ReplicationTest, FencedAndLeavingBrokersDoNotJoin) {
 
 TEST_F(ReplicationTest, BrokerEpochs) {
   Lead({1});
-  EXPECT_EQ(Fetch(2, 10, 50), FollowerVerdict::kStaleBrokerEpoch) << "KIP-903";
-  EXPECT_EQ(Fetch(4, 10), FollowerVerdict::kNotReplica);
-  EXPECT_EQ(Fetch(2, 10, 500), FollowerVerdict::kNoted) << "the metadata lags";
+  EXPECT_EQ(Fetch(2, 10, 50), FollowerFetchResult::kStaleBrokerEpoch) << "KIP-903";
+  EXPECT_EQ(Fetch(4, 10), FollowerFetchResult::kNotReplica);
+  EXPECT_EQ(Fetch(2, 10, 500), FollowerFetchResult::kAccepted) << "the metadata lags";
   EXPECT_FALSE(proposal_);
-  EXPECT_EQ(Fetch(2, 10, -1), FollowerVerdict::kNoted) << "an old follower does not send its broker epoch";
+  EXPECT_EQ(Fetch(2, 10, -1), FollowerFetchResult::kAccepted)
+      << "an old follower does not send its broker epoch";
   EXPECT_TRUE(proposal_);
 }
 
@@ -268,21 +271,21 @@ TEST_F(ReplicationTest, FollowerThatCannotWriteLeavesIsrEarly) {
   Append(10);
   Fetch(2, 20);
   Fetch(3, 10);  // The follower receives these records for the first time.
-  view_.now_ms += 10 * Replication::kMostRefusalMs;
-  EXPECT_FALSE(machine_->HoldsUp(NodeId(3), view_)) << "the follower may still be writing";
+  view_.now_ms += 10 * Replication::kMaxStallMs;
+  EXPECT_FALSE(machine_->BlocksCommits(NodeId(3), view_)) << "the follower may still be writing";
   Fetch(3, 10);
-  view_.now_ms += Replication::kMostRefusalMs;
+  view_.now_ms += Replication::kMaxStallMs;
   Fetch(3, 10);
-  EXPECT_FALSE(machine_->HoldsUp(NodeId(3), view_));
+  EXPECT_FALSE(machine_->BlocksCommits(NodeId(3), view_));
   view_.now_ms += 1;
-  EXPECT_TRUE(machine_->HoldsUp(NodeId(3), view_));
-  EXPECT_FALSE(machine_->HoldsUp(NodeId(2), view_));
+  EXPECT_TRUE(machine_->BlocksCommits(NodeId(3), view_));
+  EXPECT_FALSE(machine_->BlocksCommits(NodeId(2), view_));
   proposal_ = machine_->ProposeShrinking(view_);
   EXPECT_EQ(Proposed(), (Ids{1, 2}));
   EXPECT_EQ(high_watermark(), 10);
   EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}), Outcome::kShrunk);
   EXPECT_EQ(high_watermark(), 20);
-  EXPECT_FALSE(machine_->HoldsUp(NodeId(3), view_)) << "no commit waits for the follower";
+  EXPECT_FALSE(machine_->BlocksCommits(NodeId(3), view_)) << "no commit waits for the follower";
   proposal_.reset();
   Fetch(3, 20);
   EXPECT_EQ(Proposed(), (Ids{1, 2, 3})) << "the follower has disk space again";
@@ -298,7 +301,7 @@ TEST_F(ReplicationTest, FollowerThatCannotWriteDoesNotJoin) {
     proposal_.reset();
     Fetch(2, 10);
     if (proposal_) Answer(ErrorCode::kIneligibleReplica);
-    view_.now_ms += Replication::kMostRefusalMs;
+    view_.now_ms += Replication::kMaxStallMs;
   }
   proposal_.reset();
   Fetch(2, 10);
@@ -372,14 +375,14 @@ TEST_F(ReplicationTest, HandlesEachAlterPartitionError) {
     Fetch(2, 10);
     ASSERT_TRUE(proposal_);
     EXPECT_EQ(Answer(refusal.error), refusal.outcome);
-    EXPECT_EQ(machine_->Again(proposal_->id).has_value(), refusal.outcome == Outcome::kRetry);
+    EXPECT_EQ(machine_->ProposalToRetry(proposal_->id).has_value(), refusal.outcome == Outcome::kRetry);
     proposal_.reset();
     Fetch(2, 10);
     EXPECT_EQ(proposal_.has_value(), refusal.may_propose_again);
     // New metadata resolves the pending proposal.
     Lead({1}, 1, 2);
     if (refusal.outcome == Outcome::kRetry) {
-      EXPECT_FALSE(machine_->Again(1));
+      EXPECT_FALSE(machine_->ProposalToRetry(1));
     }
     Fetch(2, 10);
     EXPECT_TRUE(proposal_);
@@ -462,8 +465,8 @@ TEST_F(ReplicationTest, FencedFollowerDoesNotBlockHighWatermark) {
 
 TEST_F(ReplicationTest, LowWatermarkIgnoresDeadReplicas) {
   Lead({1, 2, 3});
-  machine_->NoteFetch({NodeId(2), BrokerEpoch(102), Offset(10), Offset(4)}, view_, states());
-  machine_->NoteFetch({NodeId(3), BrokerEpoch(103), Offset(10), Offset(2)}, view_, states());
+  machine_->OnFetch({NodeId(2), BrokerEpoch(102), Offset(10), Offset(4)}, view_, states());
+  machine_->OnFetch({NodeId(3), BrokerEpoch(103), Offset(10), Offset(2)}, view_, states());
   EXPECT_EQ(machine_->LowWatermark(Offset(5), states()), Offset(2));
   brokers_[NodeId(3)].alive = false;
   EXPECT_EQ(machine_->LowWatermark(Offset(5), states()), Offset(4));

@@ -21,7 +21,7 @@ struct ReplicationRules {
   // Duplicates and gaps in the sequence numbers of idempotent producers are detected (KIP-98).
   bool check_sequences = true;
   // An append is acknowledged only after the flush that flush.messages requires.
-  bool flush_before_answer = true;
+  bool flush_before_response = true;
 };
 
 inline constinit ReplicationRules g_rules;

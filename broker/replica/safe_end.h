@@ -8,7 +8,7 @@ namespace dohle::replica {
 
 // Returns the offset below which the records are as durable on this broker as flush.messages requires.
 inline Offset SafeEnd(const storage::Log& log) {
-  return g_rules.flush_before_answer ? storage::SafeEndOffset(log) : log.log_end_offset();
+  return g_rules.flush_before_response ? storage::SafeEndOffset(log) : log.log_end_offset();
 }
 
 }  // namespace dohle::replica

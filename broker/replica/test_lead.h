@@ -22,10 +22,10 @@ inline constexpr int64_t kLagMs = 10'000;
 // A controller that responds only when the test allows it.
 class FakeIsrUpdates : public IsrUpdates {
  public:
-  env::Task<StatusOr<IsrVerdict>> Propose(IsrProposal proposal) override {
+  env::Task<StatusOr<IsrUpdateResult>> Propose(IsrProposal proposal) override {
     proposals.push_back(std::move(proposal));
     if (error) {
-      IsrVerdict verdict;
+      IsrUpdateResult verdict;
       verdict.error = *error;
       co_return verdict;
     }
@@ -34,8 +34,8 @@ class FakeIsrUpdates : public IsrUpdates {
     co_return Accept(proposals.back());
   }
 
-  static IsrVerdict Accept(const IsrProposal& proposal) {
-    IsrVerdict verdict;
+  static IsrUpdateResult Accept(const IsrProposal& proposal) {
+    IsrUpdateResult verdict;
     verdict.leader = NodeId(1);
     verdict.leader_epoch = proposal.leader_epoch;
     verdict.partition_epoch = PartitionEpoch(proposal.partition_epoch.value() + 1);
@@ -60,7 +60,7 @@ class LeadTest : public ::testing::Test {
     config_.flush_messages = INT64_MAX;
   }
   // The crash destroys the suspended coroutines while their partitions still exist.
-  ~LeadTest() override { node_.Crash(env::SimNode::Death::kProcess); }
+  ~LeadTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
   std::shared_ptr<Partition> Open(int32_t node_id, Offset high_watermark = Offset(0)) {
     const storage::LogOpenOptions options = OptionsOf(node_id);
@@ -153,7 +153,7 @@ class LeadTest : public ::testing::Test {
     EXPECT_EQ(at.leader, NodeId(1));
     const FetchedPartition fetched =
         Fetch(leader, id, at.fetch_offset.value(), at.leader_epoch.value(), at.last_fetched_epoch.value());
-    EXPECT_EQ(fetched.problem, FetchProblem::kNone);
+    EXPECT_EQ(fetched.problem, FetchError::kNone);
     if (fetched.diverging_epoch) {
       auto cut = Run(follower.TruncateToDiverging(at.leader_epoch, *fetched.diverging_epoch));
       EXPECT_TRUE(cut.ok()) << cut.status();

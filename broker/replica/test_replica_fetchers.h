@@ -67,7 +67,7 @@ inline void AppendTo(storage::Log& log, LeaderEpoch epoch, int records, char fil
 class ReplicaFetchersTest : public testing::Test {
  protected:
   ReplicaFetchersTest() {
-    world_.network().set_pieces(false);
+    world_.network().set_partial_io(false);
     leader_.broker.delay = absl::Milliseconds(5);
     options_.plan.node_id = kSelf;
     options_.socket_timeout = absl::Seconds(5);

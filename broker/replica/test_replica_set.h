@@ -63,7 +63,7 @@ class ReplicaSetTest : public ::testing::Test {
     replicas_ =
         std::make_unique<ReplicaSet>(options, posix_.env(), *logs_, *partitions_,
                                      [this, config](const metadata::MetadataImage&, std::string_view) {
-                                       ++config_looks_;
+                                       ++config_lookups_;
                                        return config;
                                      });
     FetcherOptions fetching;
@@ -236,7 +236,7 @@ class ReplicaSetTest : public ::testing::Test {
   }
 
   // The number of times that a topic's configuration was computed.
-  int config_looks_ = 0;
+  int config_lookups_ = 0;
   // The next Start() uses these three members. With a zero incarnation id, it does not wait for a
   // registration.
   storage::LogConfig config_;

@@ -95,7 +95,7 @@ bool SameLogs(storage::Log& a, storage::Log& b) {
 class History {
  public:
   explicit History(uint64_t seed) : world_(seed) {
-    world_.network().set_pieces(false);
+    world_.network().set_partial_io(false);
     for (int i = 0; i < kReplicas; ++i) brokers_.push_back(std::make_unique<Broker>(world_, i));
   }
   ~History() {

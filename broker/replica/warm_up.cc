@@ -9,7 +9,7 @@ namespace {
 constexpr size_t kChunkBytes = 256 * 1024;
 // The distance between two probes. The kernel evicts parts of a file independently, so one probe is not
 // enough.
-constexpr uint64_t kLookedAtBytes = 64 * 1024;
+constexpr uint64_t kProbedBytes = 64 * 1024;
 
 bool ByteIsCached(const env::FileSlice& slice, uint64_t at) {
   char byte = 0;
@@ -31,7 +31,7 @@ bool ReadThrough(const env::FileSlice& slice) {
 
 bool SeemsCached(const env::FileSlice& slice) {
   if (slice.length == 0) return true;
-  for (uint64_t at = 0; at < slice.length; at += kLookedAtBytes) {
+  for (uint64_t at = 0; at < slice.length; at += kProbedBytes) {
     if (!ByteIsCached(slice, at)) return false;
   }
   return ByteIsCached(slice, slice.length - 1);

@@ -15,8 +15,8 @@ dohle_test(broker_connections_test
 
 # The services that the request handlers use.
 dohle_library(broker_services
-  SRCS alter_checks.cc alter_partition_sender.cc auto_topic_creation.cc awaited_heartbeats.cc config_answers.cc config_validator.cc
-       controller_duties.cc departed_brokers.cc failure_detector.cc forwarding.cc group_partitions.cc live_config.cc
+  SRCS alter_checks.cc alter_partition_sender.cc auto_topic_creation.cc awaited_heartbeats.cc broker_config_view.cc config_validator.cc
+       controller_lifecycle.cc departed_brokers.cc failure_detector.cc forwarding.cc group_partitions.cc live_config.cc
        loggers.cc metadata_lookup.cc producer_id_allocator.cc read_replica.cc registration.cc replication_context.cc suspected_brokers.cc
        topic_log_config.cc topic_metrics.cc stored_config_monitor.cc stored_records.cc
        fair_worker_pool.cc produce_validator.cc request_entries.cc large_requests.cc

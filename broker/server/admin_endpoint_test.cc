@@ -62,12 +62,12 @@ class AdminEndpointTest : public ::testing::Test {
   }
 
   std::future<std::string> Ask(std::string path) {
-    auto* answer = new std::promise<std::string>();
-    std::future<std::string> future = answer->get_future();
-    answers_.emplace_back(answer);
+    auto* response = new std::promise<std::string>();
+    std::future<std::string> future = response->get_future();
+    answers_.emplace_back(response);
     std::string request = "GET " + path + " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
     env::Spawn(*posix_.env().executors[0],
-               http::Exchange(&posix_.env(), {"127.0.0.1", port_}, std::move(request), answer));
+               http::Exchange(&posix_.env(), {"127.0.0.1", port_}, std::move(request), response));
     return future;
   }
 
@@ -103,7 +103,7 @@ TEST_F(AdminEndpointTest, ScrapesDoNotOverlap) {
   admin_->Ready(&scraper_);
   std::vector<std::future<std::string>> answers;
   for (int i = 0; i < 8; ++i) answers.push_back(Ask("/metrics"));
-  for (auto& answer : answers) EXPECT_THAT(answer.get(), StartsWith("HTTP/1.1 200"));
+  for (auto& response : answers) EXPECT_THAT(response.get(), StartsWith("HTTP/1.1 200"));
   EXPECT_GE(source_.scrapes, 1);
   EXPECT_FALSE(source_.overlapped);
 }

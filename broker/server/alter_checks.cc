@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "broker/metadata/publisher.h"
-#include "broker/server/config_answers.h"
+#include "broker/server/broker_config_view.h"
 #include "broker/server/dispatcher.h"
 #include "broker/server/loggers.h"
 #include "broker/server/request_context.h"
@@ -37,7 +37,7 @@ ConfigError CheckBroker(const Services& services, const ResourceChange& resource
 
 }  // namespace
 
-std::optional<ConfigError> SettleHere(const RequestContext& context, const ResourceChange& resource) {
+std::optional<ConfigError> PreprocessLocally(const RequestContext& context, const ResourceChange& resource) {
   if (context.dispatcher->role() == ListenerRole::kController) return std::nullopt;
   if (resource.changes.size() > kMaxChangesPerResource) {
     return ConfigError{

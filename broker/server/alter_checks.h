@@ -44,7 +44,7 @@ struct ResourceChange {
 //
 // On a controller listener the function always returns nullopt, because such a request has already been
 // checked by a broker or is not addressed to a particular broker.
-std::optional<ConfigError> SettleHere(const RequestContext& context, const ResourceChange& resource);
+std::optional<ConfigError> PreprocessLocally(const RequestContext& context, const ResourceChange& resource);
 
 // The type and the name of a resource.
 using ResourceKey = std::pair<int8_t, std::string>;
@@ -52,7 +52,7 @@ using ResourceKey = std::pair<int8_t, std::string>;
 // Builds the result for one resource. `Result` is the per-resource result type of either API. An empty
 // `message` is encoded as null.
 template <typename Result>
-Result AlterAnswer(const ResourceKey& resource, int16_t error_code, std::string_view message) {
+Result MakeAlterResult(const ResourceKey& resource, int16_t error_code, std::string_view message) {
   Result result;
   result.resource_type = resource.first;
   result.resource_name = kafka::Text::Copy(resource.second);
@@ -65,15 +65,16 @@ Result AlterAnswer(const ResourceKey& resource, int16_t error_code, std::string_
   return result;
 }
 
-// Calls SettleHere() for each resource of `request`, and returns the results that are final. The remaining
+// Calls PreprocessLocally() for each resource of `request`, and returns the results that are final. The remaining
 // resources are appended to `forward`, which then borrows from `request`. A resource that appears more than
 // once is rejected with INVALID_REQUEST.
 //
 // `to_change` converts a resource of the request to a ResourceChange. The function yields periodically, so
 // that a large request does not block the event loop.
 template <typename Request, typename Result, typename ToChange>
-env::Task<std::map<ResourceKey, Result>> SettleAll(const RequestContext& context, const Request& request,
-                                                   Request* forward, ToChange to_change) {
+env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContext& context,
+                                                             const Request& request, Request* forward,
+                                                             ToChange to_change) {
   constexpr size_t kSettingsPerTurn = 500;
   env::Pace pace(kSettingsPerTurn);
   std::map<ResourceKey, int> times;
@@ -89,12 +90,11 @@ env::Task<std::map<ResourceKey, Result>> SettleAll(const RequestContext& context
   for (const auto& resource : request.resources) {
     if (pace.IsPauseDue(1 + resource.configs.size())) co_await env::Yield();
     const ResourceKey key = key_of(resource);
-    std::optional<ConfigError> answer =
-        times[key] > 1
-            ? ConfigError{ConfigErrorCode::kInvalidRequest, "Each resource must appear at most once."}
-            : SettleHere(context, to_change(resource));
-    if (answer) {
-      settled.emplace(key, AlterAnswer<Result>(key, static_cast<int16_t>(answer->code), answer->message));
+    std::optional<ConfigError> reply = times[key] > 1 ? ConfigError{ConfigErrorCode::kInvalidRequest,
+                                                                    "Each resource must appear at most once."}
+                                                      : PreprocessLocally(context, to_change(resource));
+    if (reply) {
+      settled.emplace(key, MakeAlterResult<Result>(key, static_cast<int16_t>(reply->code), reply->message));
     } else {
       forward->resources.push_back(resource);
     }
@@ -105,8 +105,8 @@ env::Task<std::map<ResourceKey, Result>> SettleAll(const RequestContext& context
 // Adds the results for the resources in `forward` to `answers`. `done` is the controller's response. If
 // `done` is an error, every forwarded resource gets that error.
 template <typename Request, typename Response, typename Result>
-void AddControllersAnswers(const Request& forward, StatusOr<Response> done,
-                           std::map<ResourceKey, Result>* answers) {
+void AddControllerResults(const Request& forward, StatusOr<Response> done,
+                          std::map<ResourceKey, Result>* answers) {
   if (done.ok()) {
     for (Result& result : done->responses) {
       ResourceKey key(result.resource_type, std::string(result.resource_name.view()));
@@ -114,10 +114,10 @@ void AddControllersAnswers(const Request& forward, StatusOr<Response> done,
     }
     return;
   }
-  for (const auto& asked : forward.resources) {
-    const ResourceKey key(asked.resource_type, std::string(asked.resource_name.view()));
-    answers->emplace(key, AlterAnswer<Result>(key, Code(ControllerError(done.status())),
-                                              ControllerMessage(done.status())));
+  for (const auto& requested : forward.resources) {
+    const ResourceKey key(requested.resource_type, std::string(requested.resource_name.view()));
+    answers->emplace(key, MakeAlterResult<Result>(key, Code(ControllerError(done.status())),
+                                                  ControllerMessage(done.status())));
   }
 }
 

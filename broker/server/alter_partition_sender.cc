@@ -17,11 +17,11 @@ namespace {
 using kafka::AlterPartitionRequest;
 using kafka::AlterPartitionResponse;
 using replica::IsrProposal;
-using replica::IsrVerdict;
+using replica::IsrUpdateResult;
 
-constexpr absl::Duration kPatience = absl::Minutes(1);
+constexpr absl::Duration kAlterPartitionTimeout = absl::Minutes(1);
 constexpr absl::Duration kPause = absl::Milliseconds(50);
-constexpr size_t kMostPartitions = 10'000;  // The maximum number of partitions in one request.
+constexpr size_t kMaxProposalsPerRequest = 10'000;  // The maximum number of partitions in one request.
 
 using PartitionKey = std::pair<TopicId, PartitionIndex>;
 
@@ -40,8 +40,8 @@ AlterPartitionRequest::PartitionData ToData(const IsrProposal& proposal) {
   return data;
 }
 
-IsrVerdict ToVerdict(const AlterPartitionResponse::PartitionData& data) {
-  IsrVerdict verdict;
+IsrUpdateResult ToVerdict(const AlterPartitionResponse::PartitionData& data) {
+  IsrUpdateResult verdict;
   verdict.error = static_cast<kafka::ErrorCode>(data.error_code);
   verdict.leader = NodeId(data.leader_id);
   verdict.leader_epoch = LeaderEpoch(data.leader_epoch);
@@ -55,15 +55,15 @@ Status Stopped() { return MakeStatus(StatusCode::kCancelled, "this node is stopp
 
 }  // namespace
 
-env::Task<StatusOr<IsrVerdict>> AlterPartitionSender::Propose(IsrProposal proposal) {
-  auto verdict = std::make_shared<env::OneShot<StatusOr<IsrVerdict>>>();
-  Waiting waiting{std::move(proposal), verdict};
+env::Task<StatusOr<IsrUpdateResult>> AlterPartitionSender::Propose(IsrProposal proposal) {
+  auto verdict = std::make_shared<env::OneShot<StatusOr<IsrUpdateResult>>>();
+  PendingProposal waiting{std::move(proposal), verdict};
   env::Spawn(*env_.executors.front(), Add(std::move(waiting)));
-  std::optional<StatusOr<IsrVerdict>> told = co_await verdict->WaitForever();
+  std::optional<StatusOr<IsrUpdateResult>> told = co_await verdict->WaitForever();
   co_return std::move(*told);
 }
 
-env::Task<void> AlterPartitionSender::Add(Waiting waiting) {
+env::Task<void> AlterPartitionSender::Add(PendingProposal waiting) {
   if (stopped_) {
     waiting.verdict->Set(Stopped());
     co_return;
@@ -72,12 +72,12 @@ env::Task<void> AlterPartitionSender::Add(Waiting waiting) {
   if (!std::exchange(sending_, true)) co_await SendAll();
 }
 
-std::vector<AlterPartitionSender::Waiting> AlterPartitionSender::TakeBatch() {
-  std::vector<Waiting> batch;
-  std::deque<Waiting> later;
+std::vector<AlterPartitionSender::PendingProposal> AlterPartitionSender::TakeBatch() {
+  std::vector<PendingProposal> batch;
+  std::deque<PendingProposal> later;
   std::set<PartitionKey> taken;
-  for (Waiting& waiting : waiting_) {
-    const bool fits = batch.size() < kMostPartitions && taken.insert(KeyOf(waiting.proposal)).second;
+  for (PendingProposal& waiting : waiting_) {
+    const bool fits = batch.size() < kMaxProposalsPerRequest && taken.insert(KeyOf(waiting.proposal)).second;
     if (fits) {
       batch.push_back(std::move(waiting));
     } else {
@@ -90,48 +90,49 @@ std::vector<AlterPartitionSender::Waiting> AlterPartitionSender::TakeBatch() {
 
 env::Task<void> AlterPartitionSender::SendAll() {
   while (!waiting_.empty() && !stopped_) {
-    std::vector<Waiting> batch = TakeBatch();
+    std::vector<PendingProposal> batch = TakeBatch();
     AlterPartitionRequest request;
     request.broker_id = node_id_.value();
     request.broker_epoch = epoch_.Get().value();
     std::map<TopicId, size_t> topics;
-    for (const Waiting& waiting : batch) {
+    for (const PendingProposal& waiting : batch) {
       const auto [at, fresh] = topics.emplace(waiting.proposal.topic_id, request.topics.size());
       if (fresh) request.topics.emplace_back().topic_id = waiting.proposal.topic_id;
       request.topics[at->second].partitions.push_back(ToData(waiting.proposal));
     }
-    const auto answer = co_await controller_.Call<AlterPartitionResponse>(request, kPatience);
-    if (answer.ok() && answer->message.error_code == 0) {
+    const auto result = co_await controller_.Call<AlterPartitionResponse>(request, kAlterPartitionTimeout);
+    if (result.ok() && result->message.error_code == 0) {
       const size_t queued = waiting_.size();
-      Tell(std::move(batch), answer->message);
+      CompleteBatch(std::move(batch), result->message);
       // Proposals that the response omits are queued again. Without a pause, they could cause a busy loop.
       if (waiting_.size() > queued) co_await controller_.WaitForChange(kPause);
       continue;
     }
     waiting_.insert(waiting_.begin(), std::make_move_iterator(batch.begin()),
                     std::make_move_iterator(batch.end()));
-    if (absl::IsCancelled(answer.status())) {
+    if (absl::IsCancelled(result.status())) {
       stopped_ = true;
       break;
     }
     // STALE_BROKER_EPOCH is retried too, because the broker will register again and get a new epoch.
     log::Warning("server", "AlterPartition: {}",
-                 answer.ok() ? kafka::Name(static_cast<kafka::ErrorCode>(answer->message.error_code))
-                             : Message(answer.status()));
+                 result.ok() ? kafka::Name(static_cast<kafka::ErrorCode>(result->message.error_code))
+                             : Message(result.status()));
     co_await controller_.WaitForChange(kPause);
   }
   sending_ = false;
   if (stopped_) CancelAll();
 }
 
-void AlterPartitionSender::Tell(std::vector<Waiting> batch, const AlterPartitionResponse& response) {
+void AlterPartitionSender::CompleteBatch(std::vector<PendingProposal> batch,
+                                         const AlterPartitionResponse& response) {
   std::map<PartitionKey, const AlterPartitionResponse::PartitionData*> answers;
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) {
       answers.emplace(PartitionKey(topic.topic_id, PartitionIndex(partition.partition_index)), &partition);
     }
   }
-  for (Waiting& waiting : batch) {
+  for (PendingProposal& waiting : batch) {
     const auto found = answers.find(KeyOf(waiting.proposal));
     if (found == answers.end()) {
       waiting_.push_back(std::move(waiting));
@@ -142,7 +143,7 @@ void AlterPartitionSender::Tell(std::vector<Waiting> batch, const AlterPartition
 }
 
 void AlterPartitionSender::CancelAll() {
-  for (const Waiting& waiting : std::exchange(waiting_, {})) waiting.verdict->Set(Stopped());
+  for (const PendingProposal& waiting : std::exchange(waiting_, {})) waiting.verdict->Set(Stopped());
 }
 
 void AlterPartitionSender::Stop() {

@@ -33,32 +33,32 @@ class AlterPartitionSender : public replica::IsrUpdates {
 
   // Queues `proposal` and returns the controller's result for its partition. Returns kCancelled if the sender
   // or the controller channel has been stopped.
-  env::Task<StatusOr<replica::IsrVerdict>> Propose(replica::IsrProposal proposal) override;
+  env::Task<StatusOr<replica::IsrUpdateResult>> Propose(replica::IsrProposal proposal) override;
   // Fails all queued and future proposals with kCancelled. Must be called on the first executor, before the
   // controller channel is stopped.
   void Stop();
 
  private:
-  struct Waiting {
+  struct PendingProposal {
     replica::IsrProposal proposal;
-    std::shared_ptr<env::OneShot<StatusOr<replica::IsrVerdict>>> verdict;
+    std::shared_ptr<env::OneShot<StatusOr<replica::IsrUpdateResult>>> verdict;
   };
 
-  env::Task<void> Add(Waiting waiting);
+  env::Task<void> Add(PendingProposal waiting);
   env::Task<void> SendAll();
   // Removes the proposals for the next request from the queue. A request can contain only one proposal for
   // each partition.
-  std::vector<Waiting> TakeBatch();
+  std::vector<PendingProposal> TakeBatch();
   // Completes each proposal in `batch` with its result from `response`. Proposals that have no result are
   // queued again.
-  void Tell(std::vector<Waiting> batch, const kafka::AlterPartitionResponse& response);
+  void CompleteBatch(std::vector<PendingProposal> batch, const kafka::AlterPartitionResponse& response);
   void CancelAll();
 
   const NodeId node_id_;
   const OwnBrokerEpoch& epoch_;
   ControllerChannel& controller_;
   env::Env& env_;
-  std::deque<Waiting> waiting_;
+  std::deque<PendingProposal> waiting_;
   bool sending_ = false;
   bool stopped_ = false;
 };

@@ -60,7 +60,7 @@ env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& servi
     CreateTopicsRequest::CreatableTopic topic;
     topic.name = name;
     // As in Apache Kafka, a value that is set on this broker overrides the controller's default.
-    const EffectiveValues& values = services.live_config.started_with().values;
+    const EffectiveValues& values = services.live_config.startup_config().values;
     topic.num_partitions = values.Set("num.partitions") ? services.config.num_partitions : kBrokerDefault;
     topic.replication_factor = static_cast<int16_t>(values.Set("default.replication.factor")
                                                         ? services.config.default_replication_factor

@@ -7,7 +7,7 @@
 
 namespace dohle::server {
 
-bool AnotherLeaves(const metadata::MetadataImage& image, NodeId own_id) {
+bool IsAnotherBrokerShuttingDown(const metadata::MetadataImage& image, NodeId own_id) {
   return std::any_of(image.cluster.brokers.begin(), image.cluster.brokers.end(), [&](const auto& entry) {
     const auto& [id, registration] = entry;
     return id != own_id && registration.in_controlled_shutdown && !registration.fenced;
@@ -17,7 +17,7 @@ bool AnotherLeaves(const metadata::MetadataImage& image, NodeId own_id) {
 env::Task<void> AwaitedHeartbeats::Publish(const metadata::MetadataUpdate& update) {
   const metadata::BrokerRegistration* own = update.after->cluster.Broker(own_id_);
   const bool registered = own != nullptr && own->fenced && update.changes.brokers.contains(own_id_);
-  awaited_ = registered || AnotherLeaves(*update.after, own_id_);
+  awaited_ = registered || IsAnotherBrokerShuttingDown(*update.after, own_id_);
   co_return;
 }
 

@@ -19,7 +19,7 @@ namespace dohle::server {
 class ControllerChannel;
 
 // Returns whether a broker other than `own_id` is in controlled shutdown and has not been fenced yet.
-bool AnotherLeaves(const metadata::MetadataImage& image, NodeId own_id);
+bool IsAnotherBrokerShuttingDown(const metadata::MetadataImage& image, NodeId own_id);
 
 class AwaitedHeartbeats : public metadata::MetadataPublisher {
  public:

@@ -148,14 +148,14 @@ env::Task<std::vector<PartitionSample>> BrokerMetricsSource::CollectPartitions(s
     sample.min_insync_replicas = min_insync_replicas;
     sample.partitions_of_topic = topic == nullptr ? 0 : topic->partition_count();
     const auto* registration = topic == nullptr ? nullptr : topic->Partition(sample.partition);
-    if (registration != nullptr) NoteCluster(*registration, &sample);
+    if (registration != nullptr) CopyClusterState(*registration, &sample);
     rows.push_back(std::move(sample));
   }
   co_return rows;
 }
 
-void BrokerMetricsSource::NoteCluster(const metadata::PartitionRegistration& registration,
-                                      PartitionSample* sample) const {
+void BrokerMetricsSource::CopyClusterState(const metadata::PartitionRegistration& registration,
+                                           PartitionSample* sample) const {
   sample->leader = registration.leader;
   sample->leader_is_preferred = registration.leader == registration.preferred_leader();
   sample->reassigning = !registration.adding_replicas.empty() || !registration.removing_replicas.empty();
@@ -279,7 +279,7 @@ env::Task<ServerSample> BrokerMetricsSource::CollectServer() {
       sample.memory_pools.push_back(std::move(pool));
     }
     sample.request_queue_size += server->requests_waiting();
-    sample.response_queue_size += server->answers_waiting();
+    sample.response_queue_size += server->responses_waiting();
     for (KafkaServer::Count& count : server->ConnectionCounts()) {
       sample.listeners.push_back({std::move(count.listener), count.executor, count.connections});
     }

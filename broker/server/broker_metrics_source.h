@@ -56,7 +56,7 @@ class BrokerMetricsSource : public MetricsSource {
  private:
   env::Task<void> BeginScrape();
   // Copies the partition's leader and replica counts from the cluster metadata into `sample`.
-  void NoteCluster(const metadata::PartitionRegistration& registration, PartitionSample* sample) const;
+  void CopyClusterState(const metadata::PartitionRegistration& registration, PartitionSample* sample) const;
   int32_t MinInsyncReplicas(std::string_view topic) const;
   // Returns the fraction of time that the event loops were idle since the previous call.
   double TakeIdleRatio();

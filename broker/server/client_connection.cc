@@ -43,7 +43,7 @@ struct Sent {
     times.remote_us = remote_us;
     times.served_us = Us(received, served);
     times.response_queue_us = std::max<int64_t>(Us(served, began), 0);
-    metrics->Answered(times);
+    metrics->RecordTimes(times);
   }
 };
 
@@ -57,7 +57,7 @@ ClientConnection::ClientConnection(std::unique_ptr<env::Connection> stream, std:
       max_idle_time_(options.max_idle_time < absl::ZeroDuration() ? absl::InfiniteDuration()
                                                                   : options.max_idle_time),
       metrics_(*options.metrics),
-      answers_waiting_(*options.answers_waiting),
+      responses_waiting_(*options.responses_waiting),
       background_(options.background),
       memory_(options.budget, stream_->peer().host, stream_->executor()),
       frames_(*stream_, options.max_frame_bytes, memory_, std::move(received)) {
@@ -164,7 +164,7 @@ void ClientConnection::Reclaim(bool urgent) {
   size_t queued_bytes = 0;
   for (const auto& exchange : exchanges_) {
     if (exchange->done || WaitsForGroup(exchange->context))
-      queued_bytes += exchange->overhead_bytes + exchange->answer_bytes;
+      queued_bytes += exchange->overhead_bytes + exchange->response_bytes;
   }
   if (2 * queued_bytes > memory_.used_bytes()) CloseForMemory();
 }
@@ -186,8 +186,8 @@ void ClientConnection::DiscardFinishedExchanges() {
     const RequestContext& context = exchange->context;
     if (context.metrics != nullptr)
       Sent{context.metrics, context.received_at, exchange->done_at, context.remote_us}.Count(now, now);
-    memory_.Release(exchange->overhead_bytes + exchange->answer_bytes);
-    AddWaitingAnswers(-1);
+    memory_.Release(exchange->overhead_bytes + exchange->response_bytes);
+    AddWaitingResponses(-1);
   }
   std::erase_if(exchanges_, [](const auto& exchange) { return exchange->done; });
   UpdateHandlerWait();
@@ -198,15 +198,15 @@ void ClientConnection::UpdateHandlerWait() {
                                                           : exchanges_.front()->context.received_at);
 }
 
-bool ClientConnection::MayGoOn() const {
+bool ClientConnection::CanReadNextRequest() const {
   if (stream_->closed()) return true;
-  if (exchanges_.size() >= kMostExchangesPerConnection) return false;
+  if (exchanges_.size() >= kMaxInFlightRequestsPerConnection) return false;
   if (memory_.used_bytes() > kMaxConnectionMemoryBytes && (writing_ || !exchanges_.empty())) return false;
   return exchanges_.empty() || exchanges_.back()->done || exchanges_.back()->context.next_allowed();
 }
 
 void ClientConnection::WakeReader() {
-  if (reader_ && MayGoOn()) stream_->executor().Resume(std::exchange(reader_, nullptr));
+  if (reader_ && CanReadNextRequest()) stream_->executor().Resume(std::exchange(reader_, nullptr));
 }
 
 env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) {
@@ -228,15 +228,16 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     last_active_ = clock.Now();
     if (frames_.TakeWaited()) turn_began = last_active_;
     metrics_.incoming_bytes.Increment(frame->bytes().size() + kSizeBytes);
-    exchanges_.push_back(std::make_unique<Exchange>(std::move(*frame), services_, info_, last_active_));
-    Exchange* exchange = exchanges_.back().get();
+    exchanges_.push_back(
+        std::make_unique<InFlightRequest>(std::move(*frame), services_, info_, last_active_));
+    InFlightRequest* exchange = exchanges_.back().get();
     exchange->overhead_bytes = kRequestOverheadBytes;
     memory_.Charge(exchange->overhead_bytes);
     UpdateHandlerWait();
     // If the handler suspends before it calls AllowNext(), the read loop is suspended too and must be woken.
     exchange->context.OnNextAllowed([this] { WakeReader(); });
     // The task runs inline until it first suspends. Most requests complete without suspending.
-    env::Spawn(stream_->executor(), Answer(self, exchange));
+    env::Spawn(stream_->executor(), HandleRequest(self, exchange));
     co_await GoOn{this};
   }
   Close(CloseReason::kClient);
@@ -247,7 +248,8 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
   if (on_end_) on_end_();
 }
 
-env::Task<void> ClientConnection::Answer(std::shared_ptr<ClientConnection> self, Exchange* exchange) {
+env::Task<void> ClientConnection::HandleRequest(std::shared_ptr<ClientConnection> self,
+                                                InFlightRequest* exchange) {
   if (background_ != nullptr && BelongsInBackground(exchange->frame.bytes())) {
     exchange->answer = co_await DispatchInBackground(*background_, dispatcher_, exchange->context, memory_);
   } else {
@@ -258,23 +260,23 @@ env::Task<void> ClientConnection::Answer(std::shared_ptr<ClientConnection> self,
   exchange->done_at = last_active_;
   exchange->context.FreeFrame(0);
   exchange->context.ReleaseMemory();
-  AddWaitingAnswers(1);
+  AddWaitingResponses(1);
   if (info_.closed) {
     DiscardFinishedExchanges();
     co_return;
   }
   if (exchange->answer) {
-    exchange->answer_bytes = MemoryOf(*exchange->answer);
-    memory_.Charge(exchange->answer_bytes);
+    exchange->response_bytes = MemoryOf(*exchange->answer);
+    memory_.Charge(exchange->response_bytes);
     const bool must_queue = writing_ || exchange != exchanges_.front().get();
-    if (must_queue && exchange->answer_bytes > kMemoryAllowanceBytes && memory_.must_not_keep_memory())
+    if (must_queue && exchange->response_bytes > kMemoryAllowanceBytes && memory_.must_not_keep_memory())
       CloseForMemory();  // This destroys `exchange`.
   }
   WakeReader();
-  if (!writing_) co_await WriteAnswers(std::move(self));
+  if (!writing_) co_await WriteResponses(std::move(self));
 }
 
-env::Task<void> ClientConnection::WriteAnswers([[maybe_unused]] std::shared_ptr<ClientConnection> self) {
+env::Task<void> ClientConnection::WriteResponses([[maybe_unused]] std::shared_ptr<ClientConnection> self) {
   writing_ = true;
   env::MonotonicTime began = last_active_;
   while (!exchanges_.empty() && exchanges_.front()->done) {
@@ -284,9 +286,9 @@ env::Task<void> ClientConnection::WriteAnswers([[maybe_unused]] std::shared_ptr<
     int64_t answered = 0;
     absl::InlinedVector<Sent, 4> sent;
     while (!exchanges_.empty() && exchanges_.front()->done && !close) {
-      Exchange& first = *exchanges_.front();
+      InFlightRequest& first = *exchanges_.front();
       close = first.context.close_reason();
-      charged_bytes += first.overhead_bytes + first.answer_bytes;
+      charged_bytes += first.overhead_bytes + first.response_bytes;
       if (first.context.metrics != nullptr) {
         sent.push_back(
             {first.context.metrics, first.context.received_at, first.done_at, first.context.remote_us});
@@ -303,7 +305,7 @@ env::Task<void> ClientConnection::WriteAnswers([[maybe_unused]] std::shared_ptr<
     }
     answers.clear();
     memory_.Release(charged_bytes);
-    AddWaitingAnswers(-answered);
+    AddWaitingResponses(-answered);
     const env::MonotonicTime ended = stream_->executor().clock().Now();
     for (const Sent& one : sent) one.Count(began, ended);
     began = ended;
@@ -357,7 +359,7 @@ class Pieces {
 
  private:
   bool TryCopy(const env::FileSlice& slice) {
-    if (slice.length > kMostCopiedSliceBytes || copied_ + slice.length > kMostCopiedBytes) return false;
+    if (slice.length > kMaxCopiedSliceBytes || copied_ + slice.length > kMaxCopiedBytes) return false;
     if (memory_.memory_is_short()) return false;
     auto bytes = std::make_unique_for_overwrite<char[]>(slice.length);
     const StatusOr<size_t> got = slice.file->ReadAtIfCached(slice.position, bytes.get(), slice.length);
@@ -404,7 +406,7 @@ env::Task<Status> ClientConnection::WriteBatch(const Answers& answers) {
         if (piece.done == piece.slice->length) ++first;
       }
     } else {
-      std::array<std::string_view, kMostPiecesPerWrite> parts;
+      std::array<std::string_view, kMaxPiecesPerWrite> parts;
       size_t n = 0;
       while (n < parts.size() && first + n < pieces.size() && pieces[first + n].slice == nullptr) {
         parts[n] = pieces[first + n].bytes;

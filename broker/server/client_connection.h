@@ -42,7 +42,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     const ListenerMetrics* metrics;
     // The listener's count of responses that have not been sent yet. It must outlive the connection, and only
     // this executor may write to it.
-    std::atomic<int64_t>* answers_waiting;
+    std::atomic<int64_t>* responses_waiting;
     // The budget to which the connection's memory is charged initially.
     std::shared_ptr<MemoryBudget> budget;
     // The budget that is used once the peer is known to be a broker or a controller.
@@ -76,21 +76,21 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
 
  private:
   // One request and its response. `exchanges_` holds them in order of arrival.
-  struct Exchange {
-    Exchange(Frame&& f, Services& services, ConnectionInfo& info, env::MonotonicTime now)
+  struct InFlightRequest {
+    InFlightRequest(Frame&& f, Services& services, ConnectionInfo& info, env::MonotonicTime now)
         : frame(std::move(f)), context(services, info, frame, now) {}
     Frame frame;
     RequestContext context;
     std::optional<kafka::EncodedMessage> answer;
-    size_t answer_bytes = 0;    // The memory that is charged for the response.
+    size_t response_bytes = 0;  // The memory that is charged for the response.
     size_t overhead_bytes = 0;  // The memory that is charged for this struct and its coroutines.
     bool done = false;
     env::MonotonicTime done_at;
   };
 
   env::Task<void> Serve(std::shared_ptr<ClientConnection> self);
-  env::Task<void> Answer(std::shared_ptr<ClientConnection> self, Exchange* exchange);
-  env::Task<void> WriteAnswers(std::shared_ptr<ClientConnection> self);
+  env::Task<void> HandleRequest(std::shared_ptr<ClientConnection> self, InFlightRequest* exchange);
+  env::Task<void> WriteResponses(std::shared_ptr<ClientConnection> self);
   using Answers = absl::InlinedVector<kafka::EncodedMessage, 2>;
   // Writes the responses to the socket. `answers` must outlive the task.
   env::Task<Status> WriteBatch(const Answers& answers);
@@ -104,17 +104,17 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   void DiscardFinishedExchanges();
   void UpdateHandlerWait();
   // Returns whether the read loop may continue, either to start the next request or to exit after a close.
-  bool MayGoOn() const;
+  bool CanReadNextRequest() const;
   void WakeReader();
-  void AddWaitingAnswers(int64_t n) {
-    const int64_t now = answers_waiting_.load(std::memory_order_relaxed) + n;
-    answers_waiting_.store(now, std::memory_order_relaxed);
+  void AddWaitingResponses(int64_t n) {
+    const int64_t now = responses_waiting_.load(std::memory_order_relaxed) + n;
+    responses_waiting_.store(now, std::memory_order_relaxed);
   }
 
-  // An awaitable that suspends the read loop until MayGoOn() returns true.
+  // An awaitable that suspends the read loop until CanReadNextRequest() returns true.
   struct GoOn {
     ClientConnection* connection;
-    bool await_ready() const { return connection->MayGoOn(); }
+    bool await_ready() const { return connection->CanReadNextRequest(); }
     void await_suspend(std::coroutine_handle<> reader) const { connection->reader_ = reader; }
     void await_resume() const {}
   };
@@ -124,13 +124,13 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   Services& services_;
   const absl::Duration max_idle_time_;
   const ListenerMetrics& metrics_;
-  std::atomic<int64_t>& answers_waiting_;
+  std::atomic<int64_t>& responses_waiting_;
   env::Executor* const background_;
   MemoryAccount memory_;  // It must outlive the frames and exchanges below.
   FrameReader frames_;
   ConnectionInfo info_;
   std::function<void()> on_end_;
-  std::deque<std::unique_ptr<Exchange>> exchanges_;
+  std::deque<std::unique_ptr<InFlightRequest>> exchanges_;
   std::coroutine_handle<> reader_;  // The Serve() coroutine while it is suspended in GoOn.
   bool writing_ = false;
   bool has_sent_request_ = false;

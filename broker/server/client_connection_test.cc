@@ -25,7 +25,7 @@
 namespace dohle::server {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(20);
+constexpr absl::Duration kTestTimeout = absl::Seconds(20);
 
 // These tests send Heartbeat requests whose body is one of the following text commands:
 //  - "echo X" responds with X.
@@ -205,7 +205,7 @@ class ClientConnectionTest : public testing::Test {
   // Sends `bytes` and reads `n` bytes, or to the end of the stream.
   static env::Task<void> Talk(env::Env* env, env::Endpoint address, std::string bytes, size_t n,
                               std::promise<std::string>* out) {
-    auto stream = co_await env->transport.Connect(*env->executors[1], address, kPatience);
+    auto stream = co_await env->transport.Connect(*env->executors[1], address, kTestTimeout);
     if (!stream.ok()) {
       out->set_value(stream.status().ToString());
       co_return;
@@ -261,7 +261,7 @@ TEST_F(ClientConnectionTest, LargeRequestDoesNotBlockAnyEventLoop) {
   for (env::Executor* executor : posix_.env().executors) {
     const auto ran = std::make_shared<std::promise<void>>();
     executor->Post([ran] { ran->set_value(); });
-    EXPECT_EQ(ran->get_future().wait_for(absl::ToChronoSeconds(kPatience)), std::future_status::ready);
+    EXPECT_EQ(ran->get_future().wait_for(absl::ToChronoSeconds(kTestTimeout)), std::future_status::ready);
   }
   gates_.Open("a");
   EXPECT_EQ(received.get(), expected);
@@ -361,11 +361,11 @@ TEST_F(ClientConnectionTest, TheNumberOfOpenRequestsIsBounded) {
   }
   const std::string expected = Answers(answers);
   auto received = Send(requests, expected.size());
-  while (gates_.waiters("all") < kMostExchangesPerConnection) std::this_thread::yield();
+  while (gates_.waiters("all") < kMaxInFlightRequestsPerConnection) std::this_thread::yield();
   // After these round trips on both threads, the server has read every request that it is willing to read.
   const std::string other = Answers({{9, "z"}});
   for (int i = 0; i < 20; ++i) EXPECT_EQ(Send(Request(9, "echo z"), other.size()).get(), other);
-  EXPECT_EQ(gates_.waiters("all"), kMostExchangesPerConnection);
+  EXPECT_EQ(gates_.waiters("all"), kMaxInFlightRequestsPerConnection);
   gates_.Open("all");
   EXPECT_EQ(received.get(), expected);
 }

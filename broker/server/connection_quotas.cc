@@ -16,47 +16,48 @@ int64_t LimitOf(std::string_view address, const ConnectionLimits& limits) {
 
 }  // namespace
 
-env::MonotonicTime ConnectionQuotas::TakeTurn(size_t listener, const ConnectionLimits& limits,
-                                              env::MonotonicTime now) {
-  const auto& rates = limits.creation_rate_of_listener;
+env::MonotonicTime ConnectionQuotas::ReserveAdmissionTime(size_t listener, const ConnectionLimits& limits,
+                                                          env::MonotonicTime now) {
+  const auto& rates = limits.creation_rate_by_listener;
   const std::lock_guard<std::mutex> lock(mutex_);
   env::MonotonicTime turn = now;
   if (listener < rates.size())
-    turn = std::max(turn, rate_of_listener_[listener].Take(rates[listener], limits.windows, now));
+    turn = std::max(turn, rate_by_listener_[listener].Take(rates[listener], limits.windows, now));
   if (!IsExempt(listener)) turn = std::max(turn, rate_.Take(limits.creation_rate, limits.windows, now));
   return turn;
 }
 
 bool ConnectionQuotas::HasRoom(size_t listener, const ConnectionLimits& limits) const {
-  if (listener < limits.of_listener.size() && of_listener_[listener] >= limits.of_listener[listener])
+  if (listener < limits.by_listener.size() &&
+      connections_by_listener_[listener] >= limits.by_listener[listener])
     return false;
   return IsExempt(listener) || all_ < limits.all;
 }
 
 ConnectionQuotas::Admission ConnectionQuotas::Admit(size_t listener, std::string_view address,
                                                     const ConnectionLimits& limits) {
-  const int64_t most_of_address = LimitOf(address, limits);
+  const int64_t address_limit = LimitOf(address, limits);
   const std::lock_guard<std::mutex> lock(mutex_);
   if (!HasRoom(listener, limits)) return Admission::kMustWait;
-  const auto known = of_address_.find(address);
-  const int64_t there = known == of_address_.end() ? 0 : known->second;
-  if (there >= most_of_address) return Admission::kTooManyOfAddress;
-  if (known == of_address_.end()) {
-    of_address_.emplace(address, 1);
+  const auto known = connections_by_address_.find(address);
+  const int64_t there = known == connections_by_address_.end() ? 0 : known->second;
+  if (there >= address_limit) return Admission::kAddressLimitReached;
+  if (known == connections_by_address_.end()) {
+    connections_by_address_.emplace(address, 1);
   } else {
     ++known->second;
   }
   ++all_;
-  ++of_listener_[listener];
+  ++connections_by_listener_[listener];
   return Admission::kAdmitted;
 }
 
 void ConnectionQuotas::CountOut(size_t listener, std::string_view address) {
-  const auto known = of_address_.find(address);
-  DOHLE_CHECK(known != of_address_.end());
-  if (--known->second == 0) of_address_.erase(known);
+  const auto known = connections_by_address_.find(address);
+  DOHLE_CHECK(known != connections_by_address_.end());
+  if (--known->second == 0) connections_by_address_.erase(known);
   --all_;
-  --of_listener_[listener];
+  --connections_by_listener_[listener];
 }
 
 void ConnectionQuotas::Leave(size_t listener, std::string_view address) {
@@ -66,17 +67,17 @@ void ConnectionQuotas::Leave(size_t listener, std::string_view address) {
 
 bool ConnectionQuotas::Exceeded(const ConnectionLimits& limits) const { return all() > limits.all; }
 
-bool ConnectionQuotas::LeaveIfExceeded(size_t listener, std::string_view address,
-                                       const ConnectionLimits& limits) {
+bool ConnectionQuotas::ReleaseIfExceeded(size_t listener, std::string_view address,
+                                         const ConnectionLimits& limits) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (all_ <= limits.all) return false;
   CountOut(listener, address);
   return true;
 }
 
-int64_t ConnectionQuotas::InGroupOf(size_t listener) const {
+int64_t ConnectionQuotas::ConnectionsInListenerGroup(size_t listener) const {
   const std::lock_guard<std::mutex> lock(mutex_);
-  const int64_t of_exempt = exempt_ ? of_listener_[*exempt_] : 0;
+  const int64_t of_exempt = exempt_ ? connections_by_listener_[*exempt_] : 0;
   return IsExempt(listener) ? of_exempt : all_ - of_exempt;
 }
 

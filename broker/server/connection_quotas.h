@@ -28,7 +28,7 @@ namespace dohle::server {
 struct ConnectionLimits {
   int64_t all = INT32_MAX;  // The server-wide max.connections.
   // The max.connections of each listener, by listener index. A listener without an entry is unlimited.
-  std::vector<int64_t> of_listener;
+  std::vector<int64_t> by_listener;
   int64_t per_address = INT32_MAX;  // The value of max.connections.per.ip.
   // The value of max.connections.per.ip.overrides. The keys are addresses as env::AddressBytes() returns
   // them.
@@ -36,7 +36,7 @@ struct ConnectionLimits {
   // The server-wide max.connection.creation.rate, in connections per second.
   int64_t creation_rate = INT32_MAX;
   // The max.connection.creation.rate of each listener. A listener without an entry is unlimited.
-  std::vector<int64_t> creation_rate_of_listener;
+  std::vector<int64_t> creation_rate_by_listener;
   RateWindows windows;
 };
 
@@ -45,18 +45,19 @@ class ConnectionQuotas {
   // `listeners` is the number of listeners, which are identified by their index. `exempt` is the index of the
   // inter-broker listener, or nullopt if this server does not have that listener.
   ConnectionQuotas(size_t listeners, std::optional<size_t> exempt)
-      : of_listener_(listeners),
-        rate_of_listener_(listeners),
+      : connections_by_listener_(listeners),
+        rate_by_listener_(listeners),
         exempt_(listeners > 1 ? exempt : std::nullopt) {}
 
   // Counts a new connection against the creation rates, and returns the earliest time at which it may be
   // admitted. A result that is not later than `now` means that the connection is not throttled.
-  env::MonotonicTime TakeTurn(size_t listener, const ConnectionLimits& limits, env::MonotonicTime now);
+  env::MonotonicTime ReserveAdmissionTime(size_t listener, const ConnectionLimits& limits,
+                                          env::MonotonicTime now);
 
   enum class Admission : uint8_t {
-    kAdmitted,          // The connection is counted until Leave() is called.
-    kMustWait,          // The server or the listener has reached max.connections.
-    kTooManyOfAddress,  // The address has reached max.connections.per.ip.
+    kAdmitted,             // The connection is counted until Leave() is called.
+    kMustWait,             // The server or the listener has reached max.connections.
+    kAddressLimitReached,  // The address has reached max.connections.per.ip.
   };
   // Counts a connection from the numeric IP address `address` if the limits allow it.
   Admission Admit(size_t listener, std::string_view address, const ConnectionLimits& limits);
@@ -67,12 +68,12 @@ class ConnectionQuotas {
   bool has_exempt_listener() const { return exempt_.has_value(); }
   // Returns the number of connections of the exempt listener if that is `listener`, and otherwise the number
   // of connections of all other listeners.
-  int64_t InGroupOf(size_t listener) const;
+  int64_t ConnectionsInListenerGroup(size_t listener) const;
   // Returns whether the number of connections exceeds the server-wide max.connections.
   bool Exceeded(const ConnectionLimits& limits) const;
   // If the server-wide max.connections is exceeded, stops counting the connection and returns true. The
   // caller must then close the connection, and must not call Leave() for it.
-  bool LeaveIfExceeded(size_t listener, std::string_view address, const ConnectionLimits& limits);
+  bool ReleaseIfExceeded(size_t listener, std::string_view address, const ConnectionLimits& limits);
 
   // Returns the number of admitted connections on all listeners.
   int64_t all() const;
@@ -84,10 +85,10 @@ class ConnectionQuotas {
 
   mutable std::mutex mutex_;
   int64_t all_ = 0;
-  std::vector<int64_t> of_listener_;
-  std::map<std::string, int64_t, std::less<>> of_address_;
+  std::vector<int64_t> connections_by_listener_;
+  std::map<std::string, int64_t, std::less<>> connections_by_address_;
   ConnectionRate rate_;
-  std::vector<ConnectionRate> rate_of_listener_;
+  std::vector<ConnectionRate> rate_by_listener_;
   const std::optional<size_t> exempt_;
 };
 

@@ -29,16 +29,16 @@
 namespace dohle::server {
 namespace {
 
-using kafka::client::Answer;
 using kafka::client::AnyRequest;
 using kafka::client::BrokerConnection;
+using kafka::client::DecodedResponse;
 using kafka::client::RawResponse;
 
-constexpr absl::Duration kFirstPause = absl::Milliseconds(20);
-constexpr absl::Duration kLongestPause = absl::Seconds(1);
+constexpr absl::Duration kInitialBackoff = absl::Milliseconds(20);
+constexpr absl::Duration kMaxBackoff = absl::Seconds(1);
 constexpr int16_t kApiVersionsVersion = 3;
 
-Status Silent() {
+Status TimedOut() {
   return MakeStatus(StatusCode::kDeadlineExceeded, "the active controller did not respond in time");
 }
 
@@ -66,13 +66,13 @@ env::Task<StatusOr<kafka::EnvelopeResponse>> Ask(controller::Controller&, const 
 
 // Wraps a response of the local controller, which does not borrow from received bytes.
 template <typename Response>
-StatusOr<Answer<Response>> ToAnswer(StatusOr<Response> response) {
+StatusOr<DecodedResponse<Response>> ToResponse(StatusOr<Response> response) {
   if (!response.ok()) return response.status();
-  return Answer<Response>{nullptr, *std::move(response)};
+  return DecodedResponse<Response>{nullptr, *std::move(response)};
 }
 
 template <typename Response>
-bool SaysNotController(const Response& response) {
+bool HasNotControllerError(const Response& response) {
   ErrorTally tally;
   TallyErrors(response, tally);
   const auto not_controller = static_cast<int16_t>(kafka::ErrorCode::kNotController);
@@ -121,7 +121,7 @@ std::optional<env::Endpoint> ControllerChannel::LeaderEndpoint() const {
   return env::Endpoint{any.host, any.port};
 }
 
-void ControllerChannel::Settle(Link& link, Status status) {
+void ControllerChannel::CompleteLink(Link& link, Status status) {
   if (link.settled) return;
   link.settled = true;
   link.status = std::move(status);
@@ -131,7 +131,7 @@ void ControllerChannel::Settle(Link& link, Status status) {
 void ControllerChannel::DropLinks() {
   for (const LinkPtr& link : {std::exchange(node_link_, nullptr), std::exchange(client_link_, nullptr)}) {
     if (link == nullptr) continue;
-    Settle(*link, MakeStatus(StatusCode::kUnavailable, "the active controller has changed"));
+    CompleteLink(*link, MakeStatus(StatusCode::kUnavailable, "the active controller has changed"));
     if (link->connection != nullptr) link->connection->Close();
   }
 }
@@ -144,27 +144,27 @@ env::Task<void> ControllerChannel::Open(LinkPtr link, env::Endpoint endpoint) {
   auto opened = co_await BrokerConnection::Open(env_.transport, *env_.executors.front(), std::move(endpoint),
                                                 std::move(options));
   if (!opened.ok() || link->settled) {
-    Settle(*link, opened.status());
+    CompleteLink(*link, opened.status());
     co_return;
   }
   link->connection = std::move(*opened);
   kafka::ApiVersionsRequest request;
   request.client_software_name = "dohle";
   request.client_software_version = "1";
-  auto answer =
+  auto result =
       co_await link->connection->Call<kafka::ApiVersionsResponse>(std::move(request), kApiVersionsVersion);
-  if (!answer.ok()) {
-    Settle(*link, answer.status());
+  if (!result.ok()) {
+    CompleteLink(*link, result.status());
     co_return;
   }
-  for (const auto& api : answer->message.api_keys) {
+  for (const auto& api : result->message.api_keys) {
     link->versions[api.api_key] = {api.min_version, api.max_version};
   }
-  Settle(*link, OkStatus());
+  CompleteLink(*link, OkStatus());
 }
 
 env::Task<StatusOr<ControllerChannel::LinkPtr>> ControllerChannel::CurrentLink(
-    kafka::ApiKey key, absl::Duration longest_silence) {
+    kafka::ApiKey key, absl::Duration attempt_timeout) {
   if (stopped_) co_return MakeStatus(StatusCode::kCancelled, "this node is stopping");
   std::optional<env::Endpoint> endpoint = LeaderEndpoint();
   if (!endpoint) co_return NoLeader();
@@ -181,16 +181,16 @@ env::Task<StatusOr<ControllerChannel::LinkPtr>> ControllerChannel::CurrentLink(
   if (link != nullptr && !link->settled) {
     auto opened = std::make_shared<env::OneShot<bool>>();
     link->waiting.push_back(opened);
-    if (!co_await opened->WaitFor(longest_silence)) co_return Silent();
+    if (!co_await opened->WaitFor(attempt_timeout)) co_return TimedOut();
   }
   if (link == nullptr) co_return NoLeader();
   if (!link->status.ok()) co_return link->status;
   co_return link;
 }
 
-env::Task<void> ControllerChannel::Exchange(AnyRequest request, absl::Duration longest_silence,
+env::Task<void> ControllerChannel::Exchange(AnyRequest request, absl::Duration attempt_timeout,
                                             std::shared_ptr<env::OneShot<StatusOr<RawResponse>>> done) {
-  StatusOr<LinkPtr> link = co_await CurrentLink(request.key(), longest_silence);
+  StatusOr<LinkPtr> link = co_await CurrentLink(request.key(), attempt_timeout);
   if (!link.ok()) {
     done->Set(link.status());
     co_return;
@@ -208,8 +208,8 @@ env::Task<void> ControllerChannel::Exchange(AnyRequest request, absl::Duration l
   const std::shared_ptr<BrokerConnection> connection = (*link)->connection;
   env::Executor& executor = *env_.executors.front();
   env::TimerId silence = env::kNoTimer;
-  if (longest_silence != absl::InfiniteDuration())
-    silence = executor.RunAfter(longest_silence, [done] { done->Set(Silent()); });
+  if (attempt_timeout != absl::InfiniteDuration())
+    silence = executor.RunAfter(attempt_timeout, [done] { done->Set(TimedOut()); });
   // The caller may have timed out and the channel may have been destroyed when this call returns, so no
   // member may be used afterwards.
   done->Set(co_await connection->CallRaw(std::move(request), version));
@@ -217,44 +217,45 @@ env::Task<void> ControllerChannel::Exchange(AnyRequest request, absl::Duration l
 }
 
 env::Task<StatusOr<RawResponse>> ControllerChannel::CallRemotely(AnyRequest request,
-                                                                 absl::Duration longest_silence) {
+                                                                 absl::Duration attempt_timeout) {
   auto done = std::make_shared<env::OneShot<StatusOr<RawResponse>>>();
-  env::Spawn(*env_.executors.front(), Exchange(std::move(request), longest_silence, done));
+  env::Spawn(*env_.executors.front(), Exchange(std::move(request), attempt_timeout, done));
   std::optional<StatusOr<RawResponse>> response = co_await done->WaitForever();
   co_return std::move(*response);
 }
 
 template <typename Response, typename Request>
-env::Task<StatusOr<Answer<Response>>> ControllerChannel::Call(const Request& request, absl::Duration patience,
-                                                              absl::Duration longest_silence) {
+env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Request& request,
+                                                                       absl::Duration timeout,
+                                                                       absl::Duration attempt_timeout) {
   std::optional<WaitingRequest> waiting;
   if (IsOnBehalfOfClient(Request::kApiKey) && !waiting.emplace(waiting_client_requests_).admitted()) {
     co_return MakeStatus(StatusCode::kResourceExhausted,
                          "Too many requests are waiting for the active controller. Try again later.");
   }
-  const env::MonotonicTime give_up = env_.clock.Now() + patience;
-  absl::Duration pause = kFirstPause;
+  const env::MonotonicTime give_up = env_.clock.Now() + timeout;
+  absl::Duration pause = kInitialBackoff;
   for (;;) {
     const bool was_local = is_local();
-    StatusOr<Answer<Response>> answer;
+    StatusOr<DecodedResponse<Response>> result;
     if (was_local) {
-      answer = ToAnswer(co_await Ask(*controller_, request));
+      result = ToResponse(co_await Ask(*controller_, request));
     } else {
       AnyRequest copy(request);
-      answer =
-          kafka::client::DecodeResponse<Response>(co_await CallRemotely(std::move(copy), longest_silence));
+      result =
+          kafka::client::DecodeResponse<Response>(co_await CallRemotely(std::move(copy), attempt_timeout));
     }
-    Status why = answer.status();
-    if (answer.ok() && !SaysNotController(answer->message)) co_return answer;
-    if (answer.ok()) why = MakeStatus(StatusCode::kUnavailable, "NOT_CONTROLLER");
+    Status reason = result.status();
+    if (result.ok() && !HasNotControllerError(result->message)) co_return result;
+    if (result.ok()) reason = MakeStatus(StatusCode::kUnavailable, "NOT_CONTROLLER");
     if (stopped_) co_return MakeStatus(StatusCode::kCancelled, "this node is stopping");
     // If the local controller is still active but cannot serve the request, its metadata log has failed and a
     // retry would not help.
-    if (!MayPass(why) || (was_local && is_local())) co_return why;
+    if (!MayPass(reason) || (was_local && is_local())) co_return reason;
     const absl::Duration left = give_up - env_.clock.Now();
-    if (left <= absl::ZeroDuration()) co_return why;
+    if (left <= absl::ZeroDuration()) co_return reason;
     co_await WaitForChange(std::min(left, pause));
-    pause = std::min(pause * 2, kLongestPause);
+    pause = std::min(pause * 2, kMaxBackoff);
   }
 }
 
@@ -279,21 +280,21 @@ void ControllerChannel::Stop() {
   Wake();
 }
 
-template env::Task<StatusOr<Answer<kafka::AllocateProducerIdsResponse>>> ControllerChannel::Call(
+template env::Task<StatusOr<DecodedResponse<kafka::AllocateProducerIdsResponse>>> ControllerChannel::Call(
     const kafka::AllocateProducerIdsRequest&, absl::Duration, absl::Duration);
-template env::Task<StatusOr<Answer<kafka::AlterPartitionResponse>>> ControllerChannel::Call(
+template env::Task<StatusOr<DecodedResponse<kafka::AlterPartitionResponse>>> ControllerChannel::Call(
     const kafka::AlterPartitionRequest&, absl::Duration, absl::Duration);
-template env::Task<StatusOr<Answer<kafka::AssignReplicasToDirsResponse>>> ControllerChannel::Call(
+template env::Task<StatusOr<DecodedResponse<kafka::AssignReplicasToDirsResponse>>> ControllerChannel::Call(
     const kafka::AssignReplicasToDirsRequest&, absl::Duration, absl::Duration);
-template env::Task<StatusOr<Answer<kafka::BrokerHeartbeatResponse>>> ControllerChannel::Call(
+template env::Task<StatusOr<DecodedResponse<kafka::BrokerHeartbeatResponse>>> ControllerChannel::Call(
     const kafka::BrokerHeartbeatRequest&, absl::Duration, absl::Duration);
-template env::Task<StatusOr<Answer<kafka::BrokerRegistrationResponse>>> ControllerChannel::Call(
+template env::Task<StatusOr<DecodedResponse<kafka::BrokerRegistrationResponse>>> ControllerChannel::Call(
     const kafka::BrokerRegistrationRequest&, absl::Duration, absl::Duration);
-template env::Task<StatusOr<Answer<kafka::ControllerRegistrationResponse>>> ControllerChannel::Call(
+template env::Task<StatusOr<DecodedResponse<kafka::ControllerRegistrationResponse>>> ControllerChannel::Call(
     const kafka::ControllerRegistrationRequest&, absl::Duration, absl::Duration);
-template env::Task<StatusOr<Answer<kafka::CreateTopicsResponse>>> ControllerChannel::Call(
+template env::Task<StatusOr<DecodedResponse<kafka::CreateTopicsResponse>>> ControllerChannel::Call(
     const kafka::CreateTopicsRequest&, absl::Duration, absl::Duration);
-template env::Task<StatusOr<Answer<kafka::EnvelopeResponse>>> ControllerChannel::Call(
+template env::Task<StatusOr<DecodedResponse<kafka::EnvelopeResponse>>> ControllerChannel::Call(
     const kafka::EnvelopeRequest&, absl::Duration, absl::Duration);
 
 }  // namespace dohle::server

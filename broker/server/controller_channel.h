@@ -56,11 +56,11 @@ class ControllerChannel : public metadata::QuorumListener {
   bool is_local() const;
 
   // Sends `request` to the active controller, in the newest version that both nodes support. Transient
-  // failures (no leader, NOT_CONTROLLER or a lost connection) are retried until `patience` has elapsed, so
+  // failures (no leader, NOT_CONTROLLER or a lost connection) are retried until `timeout` has elapsed, so
   // the controller may execute the request more than once.
   //
-  // At least one attempt is made. If the controller hangs, an attempt ends after `longest_silence` or
-  // controller.socket.timeout.ms, whichever is shorter. The call can therefore take longer than `patience`.
+  // At least one attempt is made. If the controller hangs, an attempt ends after `attempt_timeout` or
+  // controller.socket.timeout.ms, whichever is shorter. The call can therefore take longer than `timeout`.
   //
   // `request` must outlive the task. The response borrows from `request` or from the buffer that the result
   // owns. The errors are:
@@ -73,9 +73,9 @@ class ControllerChannel : public metadata::QuorumListener {
   //
   // The template is only instantiated for the request types that controller_channel.cc lists.
   template <typename Response, typename Request>
-  env::Task<StatusOr<kafka::client::Answer<Response>>> Call(
-      const Request& request, absl::Duration patience,
-      absl::Duration longest_silence = absl::InfiniteDuration());
+  env::Task<StatusOr<kafka::client::DecodedResponse<Response>>> Call(
+      const Request& request, absl::Duration timeout,
+      absl::Duration attempt_timeout = absl::InfiniteDuration());
 
   // Waits until the quorum's leader changes, Wake() or Stop() is called, or `most` has elapsed. Returns false
   // if the channel has been stopped.
@@ -101,17 +101,17 @@ class ControllerChannel : public metadata::QuorumListener {
   using LinkPtr = std::shared_ptr<Link>;
 
   // Returns the open link that carries requests of the API `key`, and connects if necessary.
-  env::Task<StatusOr<LinkPtr>> CurrentLink(kafka::ApiKey key, absl::Duration longest_silence);
+  env::Task<StatusOr<LinkPtr>> CurrentLink(kafka::ApiKey key, absl::Duration attempt_timeout);
   env::Task<void> Open(LinkPtr link, env::Endpoint endpoint);
-  static void Settle(Link& link, Status status);
+  static void CompleteLink(Link& link, Status status);
   void DropLinks();
   // Returns the leader's endpoint, or nullopt if the leader is unknown or is this node.
   std::optional<env::Endpoint> LeaderEndpoint() const;
   // Sends the request once to the active controller on another node. May be called on any executor.
   env::Task<StatusOr<kafka::client::RawResponse>> CallRemotely(kafka::client::AnyRequest request,
-                                                               absl::Duration longest_silence);
+                                                               absl::Duration attempt_timeout);
   // Does the work of CallRemotely() on the first executor, which owns the connection, and sets `done`.
-  env::Task<void> Exchange(kafka::client::AnyRequest request, absl::Duration longest_silence,
+  env::Task<void> Exchange(kafka::client::AnyRequest request, absl::Duration attempt_timeout,
                            std::shared_ptr<env::OneShot<StatusOr<kafka::client::RawResponse>>> done);
 
   const ControllerChannelOptions options_;

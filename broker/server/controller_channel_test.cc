@@ -31,7 +31,7 @@ using kafka::BrokerHeartbeatRequest;
 using kafka::BrokerHeartbeatResponse;
 using kafka::ErrorCode;
 using replica::IsrProposal;
-using replica::IsrVerdict;
+using replica::IsrUpdateResult;
 
 constexpr uint16_t kPort = 9093;
 constexpr int16_t kNobodySays = 999;  // A pseudo error code that makes a fake controller never respond.
@@ -40,7 +40,7 @@ constexpr int16_t kNobodySays = 999;  // A pseudo error code that makes a fake c
 class ControllerChannelTest : public testing::Test {
  protected:
   ControllerChannelTest() : world_(7), node_(world_.AddNode("broker")) {
-    world_.network().set_pieces(false);
+    world_.network().set_partial_io(false);
     for (int i = 0; i < 2; ++i) {
       hosts_.push_back(&world_.AddNode(Host(i)));
       controllers_.push_back(std::make_unique<kafka::client::TestBroker>(*hosts_.back(), kPort));
@@ -58,9 +58,9 @@ class ControllerChannelTest : public testing::Test {
                                                    node_.env());
   }
   ~ControllerChannelTest() override {
-    node_.Crash(env::SimNode::Death::kProcess);
+    node_.Crash(env::SimNode::CrashKind::kProcess);
     for (env::SimNode* host : hosts_) {
-      if (host->running()) host->Crash(env::SimNode::Death::kProcess);
+      if (host->running()) host->Crash(env::SimNode::CrashKind::kProcess);
     }
   }
 
@@ -80,19 +80,19 @@ class ControllerChannelTest : public testing::Test {
 
   // Holds is_fenced from the response. Only controller 0 sets it, so it identifies the responding controller.
   using Result = std::optional<StatusOr<bool>>;
-  static env::Task<void> Beat(ControllerChannel* channel, absl::Duration patience,
-                              absl::Duration longest_silence, Result* result) {
+  static env::Task<void> Beat(ControllerChannel* channel, absl::Duration timeout,
+                              absl::Duration attempt_timeout, Result* result) {
     BrokerHeartbeatRequest request;
-    const auto answer = co_await channel->Call<BrokerHeartbeatResponse>(request, patience, longest_silence);
-    if (answer.ok()) {
-      result->emplace(answer->message.is_fenced);
+    const auto reply = co_await channel->Call<BrokerHeartbeatResponse>(request, timeout, attempt_timeout);
+    if (reply.ok()) {
+      result->emplace(reply->message.is_fenced);
     } else {
-      result->emplace(answer.status());
+      result->emplace(reply.status());
     }
   }
-  void Start(Result* result, absl::Duration patience = absl::Seconds(30),
-             absl::Duration longest_silence = absl::InfiniteDuration()) {
-    env::Spawn(executor(), Beat(channel_.get(), patience, longest_silence, result));
+  void Start(Result* result, absl::Duration timeout = absl::Seconds(30),
+             absl::Duration attempt_timeout = absl::InfiniteDuration()) {
+    env::Spawn(executor(), Beat(channel_.get(), timeout, attempt_timeout, result));
   }
 
   env::SimWorld world_;
@@ -199,8 +199,8 @@ TEST_F(ControllerChannelTest, StopCancelsWaitingCalls) {
 
 env::Task<void> ForwardEmptyEnvelope(ControllerChannel* channel, int* refused) {
   const kafka::EnvelopeRequest request;
-  const auto answer = co_await channel->Call<kafka::EnvelopeResponse>(request, absl::Seconds(5));
-  if (absl::IsResourceExhausted(answer.status())) ++*refused;
+  const auto reply = co_await channel->Call<kafka::EnvelopeResponse>(request, absl::Seconds(5));
+  if (absl::IsResourceExhausted(reply.status())) ++*refused;
 }
 
 TEST_F(ControllerChannelTest, ForwardedRequestsHaveTheirOwnConnection) {
@@ -262,7 +262,7 @@ class AlterPartitionSenderTest : public ControllerChannelTest {
     return response;
   }
 
-  using Verdict = std::optional<StatusOr<IsrVerdict>>;
+  using Verdict = std::optional<StatusOr<IsrUpdateResult>>;
   static env::Task<void> Ask(AlterPartitionSender* sender, IsrProposal proposal, Verdict* verdict) {
     verdict->emplace(co_await sender->Propose(std::move(proposal)));
   }
@@ -296,7 +296,7 @@ TEST_F(AlterPartitionSenderTest, BatchesQueuedProposals) {
     EXPECT_EQ((*verdicts[i])->partition_epoch, PartitionEpoch(i + 1));
     EXPECT_EQ((*verdicts[i])->in_sync_replicas, (std::vector<NodeId>{NodeId(2), NodeId(3)}));
   }
-  EXPECT_EQ(controllers_[0]->most_under_way, 1);
+  EXPECT_EQ(controllers_[0]->peak_in_flight, 1);
 }
 
 TEST_F(AlterPartitionSenderTest, WaitsForANewRegistration) {

@@ -24,13 +24,13 @@ bool LeadsAnyPartition(const metadata::MetadataImage& image, NodeId broker) {
 
 }  // namespace
 
-bool DepartedBrokers::JustLeft(NodeId broker) const {
+bool DepartedBrokers::DepartedRecently(NodeId broker) const {
   const auto fenced_at = fenced_at_.Current();
   const auto it = fenced_at->find(broker);
   return it != fenced_at->end() && clock_.Now() - it->second < linger_;
 }
 
-void DepartedBrokers::Note(const metadata::MetadataUpdate& update) {
+void DepartedBrokers::RecordChanges(const metadata::MetadataUpdate& update) {
   if (update.changes.brokers.empty() && !update.changes.everything) return;
   const env::MonotonicTime now = clock_.Now();
   auto fenced_at = std::make_shared<std::map<NodeId, env::MonotonicTime>>(*fenced_at_.Current());

@@ -8,7 +8,7 @@
 // broker's thread. Dohle therefore keeps listing a failed broker for as long as Apache Kafka would, which is
 // broker.session.timeout.ms.
 //
-// The class is a metadata publisher. JustLeft() may be called on any thread.
+// The class is a metadata publisher. DepartedRecently() may be called on any thread.
 #pragma once
 
 #include <map>
@@ -29,15 +29,15 @@ class DepartedBrokers : public metadata::MetadataPublisher {
 
   // Returns whether `broker` failed as a leader and was fenced less than `linger` ago. Returns false if the
   // broker has since been unfenced or unregistered, or if it was fenced before this node started.
-  bool JustLeft(NodeId broker) const;
+  bool DepartedRecently(NodeId broker) const;
 
   std::string_view name() const override { return "departed brokers"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override {
-    Note(update);
+    RecordChanges(update);
     co_return;
   }
   // Does the work of Publish() synchronously. Calls must not overlap.
-  void Note(const metadata::MetadataUpdate& update);
+  void RecordChanges(const metadata::MetadataUpdate& update);
 
  private:
   const env::Clock& clock_;

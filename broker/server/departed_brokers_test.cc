@@ -42,7 +42,7 @@ class DepartedBrokersTest : public testing::Test {
   void Publish(metadata::ImagePtr next) {
     metadata::MetadataUpdate update{std::exchange(image_, next), next, {}};
     update.changes.brokers.insert(kBroker);
-    departed_.Note(update);
+    departed_.RecordChanges(update);
   }
 
   TurnedClock clock_;
@@ -52,45 +52,46 @@ class DepartedBrokersTest : public testing::Test {
 
 TEST_F(DepartedBrokersTest, ListsFencedBrokerUntilLingerExpires) {
   Publish(With(false));
-  EXPECT_FALSE(departed_.JustLeft(kBroker));
+  EXPECT_FALSE(departed_.DepartedRecently(kBroker));
   Publish(With(true));
-  EXPECT_TRUE(departed_.JustLeft(kBroker));
+  EXPECT_TRUE(departed_.DepartedRecently(kBroker));
   clock_.Advance(absl::Milliseconds(8999));
   Publish(With(true));
-  EXPECT_TRUE(departed_.JustLeft(kBroker)) << "Another change to the broker does not restart the period.";
+  EXPECT_TRUE(departed_.DepartedRecently(kBroker))
+      << "Another change to the broker does not restart the period.";
   clock_.Advance(absl::Milliseconds(1));
-  EXPECT_FALSE(departed_.JustLeft(kBroker));
+  EXPECT_FALSE(departed_.DepartedRecently(kBroker));
 }
 
 TEST_F(DepartedBrokersTest, DropsUnregisteredBrokerImmediately) {
   Publish(With(false));
   Publish(With(true));
   Publish(std::make_shared<metadata::MetadataImage>());
-  EXPECT_FALSE(departed_.JustLeft(kBroker));
+  EXPECT_FALSE(departed_.DepartedRecently(kBroker));
 }
 
 TEST_F(DepartedBrokersTest, DoesNotListBrokerAfterControlledShutdown) {
   Publish(With(false));
   Publish(With(true, kNoNode, /*in_controlled_shutdown=*/true));
-  EXPECT_FALSE(departed_.JustLeft(kBroker));
+  EXPECT_FALSE(departed_.DepartedRecently(kBroker));
 }
 
 TEST_F(DepartedBrokersTest, DoesNotListBrokerThatLedNoPartition) {
   Publish(With(false, NodeId(1)));
   Publish(With(true, NodeId(1)));
-  EXPECT_FALSE(departed_.JustLeft(kBroker));
+  EXPECT_FALSE(departed_.DepartedRecently(kBroker));
 }
 
 TEST_F(DepartedBrokersTest, DropsBrokerWhenItIsUnfenced) {
   Publish(With(false));
   Publish(With(true));
   Publish(With(false));
-  EXPECT_FALSE(departed_.JustLeft(kBroker));
+  EXPECT_FALSE(departed_.DepartedRecently(kBroker));
 }
 
 TEST_F(DepartedBrokersTest, DoesNotListBrokerFencedBeforeStartup) {
   Publish(With(true));
-  EXPECT_FALSE(departed_.JustLeft(kBroker));
+  EXPECT_FALSE(departed_.DepartedRecently(kBroker));
 }
 
 }  // namespace

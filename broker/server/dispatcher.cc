@@ -53,13 +53,13 @@ Dispatcher::Dispatcher(std::vector<ServedApi> apis, RequestMetricsTable* metrics
     : apis_(std::move(apis)), metrics_(metrics), role_(role) {
   for (const ServedApi& api : apis_) {
     const auto index = static_cast<size_t>(api.key);
-    DOHLE_CHECK(index < kMostApiKeys && by_key_[index] == nullptr);
+    DOHLE_CHECK(index < kMaxApiKeys && by_key_[index] == nullptr);
     by_key_[index] = &api;
   }
 }
 
 const ServedApi* Dispatcher::Find(int16_t key) const {
-  return key < 0 || static_cast<size_t>(key) >= kMostApiKeys ? nullptr : by_key_[static_cast<size_t>(key)];
+  return key < 0 || static_cast<size_t>(key) >= kMaxApiKeys ? nullptr : by_key_[static_cast<size_t>(key)];
 }
 
 env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestContext& context,
@@ -108,16 +108,16 @@ env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestCont
   }
   if (role_ == ListenerRole::kController && context.connection.mark_as_node && IsNodeTraffic(api.key))
     std::exchange(context.connection.mark_as_node, nullptr)();
-  auto answer = co_await api.serve(context, frame.substr(reader.position()));
+  auto result = co_await api.serve(context, frame.substr(reader.position()));
   if (context.metrics != nullptr) context.metrics->Errors(context.errors);
-  if (answer && answer->error != nullptr) {
+  if (result && result->error != nullptr) {
     log::LimitedWarning("server",
                         "Closing the connection from {}: the {} response cannot be encoded because {}",
-                        context.connection.client_host, kafka::ApiName(api.key), answer->error);
+                        context.connection.client_host, kafka::ApiName(api.key), result->error);
     context.CloseConnection();
     co_return std::nullopt;
   }
-  co_return answer;
+  co_return result;
 }
 
 }  // namespace dohle::server

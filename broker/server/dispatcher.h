@@ -65,8 +65,8 @@ class Dispatcher {
   std::vector<ServedApi> apis_;
   RequestMetricsTable* const metrics_;
   const ListenerRole role_;
-  static constexpr size_t kMostApiKeys = 128;
-  std::array<const ServedApi*, kMostApiKeys> by_key_{};
+  static constexpr size_t kMaxApiKeys = 128;
+  std::array<const ServedApi*, kMaxApiKeys> by_key_{};
 };
 
 }  // namespace dohle::server

@@ -14,7 +14,7 @@ enum class AppendRejection : uint8_t;
 namespace dohle::server {
 
 // Apache Kafka's default message for INVALID_REQUEST, which it sends when it has no specific message.
-inline constexpr std::string_view kInvalidRequestSentence =
+inline constexpr std::string_view kInvalidRequestMessage =
     "This most likely occurs because of a request being malformed by the client library or the message was "
     "sent to an incompatible broker. See the broker logs for more details.";
 

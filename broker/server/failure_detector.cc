@@ -13,7 +13,7 @@ constexpr absl::Duration kConnectTimeout = absl::Seconds(1);
 // A dying process may still accept a connection and then drop it. A connection must stay open for this long
 // to prove that the broker is alive.
 constexpr absl::Duration kProofOfLife = absl::Milliseconds(200);
-constexpr int kMostLooks = 5;
+constexpr int kMaxProbeAttempts = 5;
 
 // Returns whether the peer keeps the connection open for kProofOfLife.
 env::Task<bool> StaysOpen(env::Connection& connection) {
@@ -48,10 +48,10 @@ env::Task<void> FailureDetector::Lost(NodeId broker) {
   if (--connections_[broker] > 0) co_return;
   connections_.erase(broker);
   lost_.insert(broker);
-  co_await Look(broker);
+  co_await ProbeBroker(broker);
 }
 
-env::Task<bool> FailureDetector::FenceIfLost(NodeId broker) {
+env::Task<bool> FailureDetector::FenceIfDisconnected(NodeId broker) {
   auto fenced = std::make_shared<env::OneShot<bool>>();
   env::Spawn(*env_.executors.front(), Fence(broker, fenced));
   const std::optional<bool> done = co_await fenced->WaitForever();
@@ -72,12 +72,12 @@ env::Task<void> FailureDetector::Fence(NodeId broker, std::shared_ptr<env::OneSh
 void FailureDetector::LookAtAll() {
   const metadata::ImagePtr image = metadata_.Current();
   for (const auto& [id, registration] : image->cluster.brokers) {
-    if (id != own_id_ && !registration.fenced) env::Spawn(*env_.executors.front(), Look(id));
+    if (id != own_id_ && !registration.fenced) env::Spawn(*env_.executors.front(), ProbeBroker(id));
   }
 }
 
-env::Task<void> FailureDetector::Look(NodeId broker) {
-  for (int look = 0; look < kMostLooks; ++look) {
+env::Task<void> FailureDetector::ProbeBroker(NodeId broker) {
+  for (int attempt = 0; attempt < kMaxProbeAttempts; ++attempt) {
     const metadata::ImagePtr image = metadata_.Current();
     const metadata::BrokerRegistration* registration = image->cluster.Broker(broker);
     if (!controller_.is_active() || registration == nullptr || registration->fenced) co_return;

@@ -53,11 +53,11 @@ class FailureDetector {
   // Fences `broker` if all of its heartbeat connections have closed, and returns whether it did. The caller
   // uses this when a new process registers with the same id, so that the new process need not wait for the
   // old session to expire. May be called on any executor.
-  env::Task<bool> FenceIfLost(NodeId broker);
+  env::Task<bool> FenceIfDisconnected(NodeId broker);
 
  private:
   // Probes the listener of `broker`, and fences the broker if the connection is refused.
-  env::Task<void> Look(NodeId broker);
+  env::Task<void> ProbeBroker(NodeId broker);
   env::Task<void> Connected(NodeId broker);
   env::Task<void> Lost(NodeId broker);
   env::Task<void> Fence(NodeId broker, std::shared_ptr<env::OneShot<bool>> fenced);

@@ -17,7 +17,7 @@ namespace {
 using controller::testing::TestNode;
 
 constexpr NodeId kOther{2};
-constexpr int kPatienceMs = 20'000;
+constexpr int kTimeoutMs = 20'000;
 
 // Runs a controller at which a second broker is registered. A listener of the test stands in for that broker.
 class FailureDetectorTest : public testing::Test {
@@ -68,13 +68,13 @@ class FailureDetectorTest : public testing::Test {
   // broker.
   void Register(Uuid incarnation, int16_t error) {
     const auto request = Request(incarnation);
-    auto answer = node_.Await(node_.controller().RegisterBroker(request));
-    ASSERT_TRUE(answer.ok());
-    ASSERT_EQ(answer->error_code, error);
+    auto response = node_.Await(node_.controller().RegisterBroker(request));
+    ASSERT_TRUE(response.ok());
+    ASSERT_EQ(response->error_code, error);
     if (error != 0) return;
     kafka::BrokerHeartbeatRequest beat;
     beat.broker_id = kOther.value();
-    beat.broker_epoch = answer->broker_epoch;
+    beat.broker_epoch = response->broker_epoch;
     beat.current_metadata_offset = node_.image().provenance.last_contained_offset.value();
     auto heard = node_.Await(node_.controller().BrokerHeartbeat(beat));
     ASSERT_TRUE(heard.ok());
@@ -112,7 +112,7 @@ TEST_F(FailureDetectorTest, FencesBrokerThatDisconnectsAndRefusesConnections) {
   ASSERT_TRUE(connection.on_end);
   listener_->Stop();
   node_.Await(End(&connection));
-  EXPECT_TRUE(Fenced(kPatienceMs));
+  EXPECT_TRUE(Fenced(kTimeoutMs));
 }
 
 TEST_F(FailureDetectorTest, DoesNotFenceBrokerThatStillListens) {
@@ -121,9 +121,9 @@ TEST_F(FailureDetectorTest, DoesNotFenceBrokerThatStillListens) {
   node_.Await(End(&connection));
   // This is long enough for the probe, and much shorter than the session timeout.
   EXPECT_FALSE(Fenced(500));
-  // The session is still valid, so another process can register only after FenceIfLost().
+  // The session is still valid, so another process can register only after FenceIfDisconnected().
   Register(Uuid(8, 8), static_cast<int16_t>(kafka::ErrorCode::kDuplicateBrokerRegistration));
-  EXPECT_TRUE(node_.Await(detector_->FenceIfLost(kOther)));
+  EXPECT_TRUE(node_.Await(detector_->FenceIfDisconnected(kOther)));
   Register(Uuid(8, 8), 0);
 }
 
@@ -133,7 +133,7 @@ TEST_F(FailureDetectorTest, DoesNotFenceBrokerWithRemainingConnection) {
   node_.Await(Hear(detector_.get(), &first));
   node_.Await(Hear(detector_.get(), &second));
   node_.Await(End(&first));
-  EXPECT_FALSE(node_.Await(detector_->FenceIfLost(kOther)));
+  EXPECT_FALSE(node_.Await(detector_->FenceIfDisconnected(kOther)));
 }
 
 env::Task<bool> LookAtAll(FailureDetector* detector) {
@@ -144,7 +144,7 @@ env::Task<bool> LookAtAll(FailureDetector* detector) {
 TEST_F(FailureDetectorTest, NewActiveControllerProbesAllBrokers) {
   listener_->Stop();
   node_.Await(LookAtAll(detector_.get()));
-  EXPECT_TRUE(Fenced(kPatienceMs));
+  EXPECT_TRUE(Fenced(kTimeoutMs));
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ int64_t MaxBytesOfAllSessions(bool privileged) {
 int64_t FetchSession::PartitionBytes(std::string_view topic) {
   // This covers the links of the list, the allocator's header and the unused slots of the hash table.
   constexpr size_t kOverheadBytes = 64;
-  return static_cast<int64_t>(sizeof(Entry) + sizeof(FetchPartitionKey) + sizeof(Resting) + kOverheadBytes +
+  return static_cast<int64_t>(sizeof(Entry) + sizeof(FetchPartitionKey) + sizeof(IdleEntry) + kOverheadBytes +
                               2 * topic.size());
 }
 
@@ -69,43 +69,43 @@ void FetchSession::Forget(const FetchPartitionKey& key) {
   constexpr size_t kMaxCapacityPerPartition = 8;
   if (by_key_.capacity() > kMaxCapacityPerPartition * (by_key_.size() + 8)) {
     by_key_.rehash(0);
-    resting_.shrink_to_fit();
+    idle_entries_.shrink_to_fit();
   }
 }
 
-void FetchSession::Rest(const FetchPartitionKey& key, ChangeCounter changes, uint64_t seen) {
+void FetchSession::MarkIdle(const FetchPartitionKey& key, ChangeCounter changes, uint64_t seen) {
   const auto found = by_key_.find(key);
   if (found == by_key_.end() || found->second->resting != kAwake) return;
-  found->second->resting = resting_.size();
-  resting_.push_back({std::move(changes), seen, found->second});
-  at_rest_.splice(at_rest_.end(), order_, found->second);
+  found->second->resting = idle_entries_.size();
+  idle_entries_.push_back({std::move(changes), seen, found->second});
+  idle_.splice(idle_.end(), order_, found->second);
 }
 
 void FetchSession::Wake(Entries::iterator entry) {
   const size_t place = std::exchange(entry->resting, kAwake);
   if (place == kAwake) return;
-  order_.splice(order_.end(), at_rest_, entry);
-  if (place + 1 < resting_.size()) {
-    resting_[place] = std::move(resting_.back());
-    resting_[place].entry->resting = place;
+  order_.splice(order_.end(), idle_, entry);
+  if (place + 1 < idle_entries_.size()) {
+    idle_entries_[place] = std::move(idle_entries_.back());
+    idle_entries_[place].entry->resting = place;
   }
-  resting_.pop_back();
+  idle_entries_.pop_back();
 }
 
 void FetchSession::WakeChanged(std::vector<FetchPartitionRequest>* woken) {
-  for (size_t i = 0; i < resting_.size();) {
-    if (resting_[i].changes->load() == resting_[i].seen) {
+  for (size_t i = 0; i < idle_entries_.size();) {
+    if (idle_entries_[i].changes->load() == idle_entries_[i].seen) {
       ++i;
       continue;
     }
-    const Entries::iterator entry = resting_[i].entry;
+    const Entries::iterator entry = idle_entries_[i].entry;
     if (woken != nullptr) woken->push_back(entry->request);
     Wake(entry);  // This moves the last element to index i, so i is not incremented.
   }
 }
 
 void FetchSession::WakeAll() {
-  while (!resting_.empty()) Wake(resting_.back().entry);
+  while (!idle_entries_.empty()) Wake(idle_entries_.back().entry);
 }
 
 void FetchSession::SetIsolationLevel(int8_t level) {
@@ -124,18 +124,18 @@ std::vector<FetchPartitionRequest> FetchSession::Partitions() const {
   return partitions;
 }
 
-bool FetchSession::NoteAnswer(const FetchPartitionKey& key, const FetchPartitionAnswer& answer) {
+bool FetchSession::RecordResponse(const FetchPartitionKey& key, const FetchPartitionSummary& response) {
   const auto found = by_key_.find(key);
   if (found == by_key_.end()) return true;
   Wake(found->second);
-  FetchPartitionAnswer& last = found->second->last;
-  const bool changed = answer.has_records || answer.has_error || answer.diverging ||
-                       answer.high_watermark != last.high_watermark ||
-                       answer.log_start_offset != last.log_start_offset;
-  last = answer;
+  FetchPartitionSummary& last = found->second->last;
+  const bool changed = response.has_records || response.has_error || response.diverging ||
+                       response.high_watermark != last.high_watermark ||
+                       response.log_start_offset != last.log_start_offset;
+  last = response;
   // The first successful response after an error must be sent even if the offsets have not changed.
-  if (answer.has_error) last.high_watermark = Offset(-1);
-  if (answer.has_records) order_.splice(order_.end(), order_, found->second);
+  if (response.has_error) last.high_watermark = Offset(-1);
+  if (response.has_records) order_.splice(order_.end(), order_, found->second);
   return changed;
 }
 
@@ -150,7 +150,7 @@ env::Task<std::shared_ptr<FetchSession>> FetchSessionCache::Find(int32_t id) {
 }
 
 bool FetchSessionCache::MakeRoom(bool privileged) {
-  if (sessions_.size() < most_sessions_) return true;
+  if (sessions_.size() < max_sessions_) return true;
   const env::MonotonicTime now = clock_.Now();
   if (!privileged && now < full_until_) return false;
   const auto evictable = [&](const FetchSession& session) {

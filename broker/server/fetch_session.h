@@ -61,7 +61,7 @@ struct FetchPartitionRequest {
 
 // A summary of the response for one partition. The session compares it with the previous summary to decide
 // whether an incremental response must include the partition.
-struct FetchPartitionAnswer {
+struct FetchPartitionSummary {
   Offset high_watermark{-1};
   Offset log_start_offset{-1};
   bool has_records = false;
@@ -124,7 +124,7 @@ class FetchSession {
   using ChangeCounter = std::shared_ptr<const std::atomic<uint64_t>>;
   // Marks a partition as idle until `changes` differs from `seen`, which is the counter's value at the time
   // when the partition was last read.
-  void Rest(const FetchPartitionKey& key, ChangeCounter changes, uint64_t seen);
+  void MarkIdle(const FetchPartitionKey& key, ChangeCounter changes, uint64_t seen);
   // Reactivates the idle partitions whose change counter has advanced, and appends their parameters to
   // `woken` unless it is null.
   void WakeChanged(std::vector<FetchPartitionRequest>* woken);
@@ -140,7 +140,7 @@ class FetchSession {
 
   // Records the response for a partition, and returns whether an incremental response must include it. A
   // partition that returned records moves to the end of the read order, so that it cannot starve the others.
-  bool NoteAnswer(const FetchPartitionKey& key, const FetchPartitionAnswer& answer);
+  bool RecordResponse(const FetchPartitionKey& key, const FetchPartitionSummary& response);
   // Increments the session epoch, which wraps around to 1.
   void AdvanceEpoch();
 
@@ -151,11 +151,11 @@ class FetchSession {
   static constexpr size_t kAwake = SIZE_MAX;
   struct Entry {
     FetchPartitionRequest request;
-    FetchPartitionAnswer last;
-    size_t resting = kAwake;  // The index in `resting_`, or kAwake if the partition is active.
+    FetchPartitionSummary last;
+    size_t resting = kAwake;  // The index in `idle_entries_`, or kAwake if the partition is active.
   };
   using Entries = std::list<Entry>;
-  struct Resting {
+  struct IdleEntry {
     ChangeCounter changes;
     uint64_t seen = 0;
     Entries::iterator entry;
@@ -173,9 +173,9 @@ class FetchSession {
   // The active partitions, in read order.
   Entries order_;
   // The idle partitions.
-  Entries at_rest_;
+  Entries idle_;
   // The change counters of the idle partitions. They are contiguous, because every fetch scans them.
-  std::vector<Resting> resting_;
+  std::vector<IdleEntry> idle_entries_;
   absl::flat_hash_map<FetchPartitionKey, Entries::iterator> by_key_;
   std::shared_ptr<replica::SessionListener> listener_;
 };
@@ -183,11 +183,11 @@ class FetchSession {
 // Holds the fetch sessions of a broker, and evicts sessions when it runs out of slots or memory.
 class FetchSessionCache {
  public:
-  // `most_sessions` is the value of max.incremental.fetch.session.cache.slots. `clock` and `random` must
+  // `max_sessions` is the value of max.incremental.fetch.session.cache.slots. `clock` and `random` must
   // outlive this object.
-  FetchSessionCache(size_t most_sessions, const env::Clock& clock, env::Random& random,
+  FetchSessionCache(size_t max_sessions, const env::Clock& clock, env::Random& random,
                     metrics::Counter evictions = {})
-      : most_sessions_(most_sessions), clock_(clock), random_(random), evictions_(std::move(evictions)) {}
+      : max_sessions_(max_sessions), clock_(clock), random_(random), evictions_(std::move(evictions)) {}
 
   // Returns the session and marks it as used, or returns null if it does not exist.
   env::Task<std::shared_ptr<FetchSession>> Find(int32_t id);
@@ -212,7 +212,7 @@ class FetchSessionCache {
   // that are long unused or more than twice that size. A consumer evicts only unused sessions of followers.
   bool MakeRoomInMemory(bool privileged, int64_t bytes);
 
-  const size_t most_sessions_;
+  const size_t max_sessions_;
   const env::Clock& clock_;
   env::Random& random_;
   const metrics::Counter evictions_;

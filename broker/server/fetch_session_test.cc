@@ -32,12 +32,12 @@ size_t Woken(FetchSession& session) {
   return woken.size();
 }
 
-FetchPartitionAnswer Said(int64_t high_watermark, bool records = false) {
-  FetchPartitionAnswer answer;
-  answer.high_watermark = Offset(high_watermark);
-  answer.log_start_offset = Offset(0);
-  answer.has_records = records;
-  return answer;
+FetchPartitionSummary Said(int64_t high_watermark, bool records = false) {
+  FetchPartitionSummary response;
+  response.high_watermark = Offset(high_watermark);
+  response.log_start_offset = Offset(0);
+  response.has_records = records;
+  return response;
 }
 
 TEST(FetchSessionTest, AddsUpdatesAndRemovesPartitions) {
@@ -55,20 +55,20 @@ TEST(FetchSessionTest, ReportsOnlyChangedPartitions) {
   FetchSession session(1, false);
   session.Update({Ask("a", 0)});
   const FetchPartitionKey key = Ask("a", 0).key;
-  EXPECT_TRUE(session.NoteAnswer(key, Said(10)));
-  EXPECT_FALSE(session.NoteAnswer(key, Said(10)));
-  EXPECT_TRUE(session.NoteAnswer(key, Said(11)));
-  EXPECT_TRUE(session.NoteAnswer(key, Said(11, true)));
-  FetchPartitionAnswer error;
+  EXPECT_TRUE(session.RecordResponse(key, Said(10)));
+  EXPECT_FALSE(session.RecordResponse(key, Said(10)));
+  EXPECT_TRUE(session.RecordResponse(key, Said(11)));
+  EXPECT_TRUE(session.RecordResponse(key, Said(11, true)));
+  FetchPartitionSummary error;
   error.has_error = true;
-  EXPECT_TRUE(session.NoteAnswer(key, error));
-  EXPECT_TRUE(session.NoteAnswer(key, Said(11)));
+  EXPECT_TRUE(session.RecordResponse(key, error));
+  EXPECT_TRUE(session.RecordResponse(key, Said(11)));
 }
 
 TEST(FetchSessionTest, PartitionWithRecordsMovesToEnd) {
   FetchSession session(1, false);
   session.Update({Ask("a", 0), Ask("b", 0), Ask("c", 0)});
-  session.NoteAnswer(Ask("a", 0).key, Said(1, true));
+  session.RecordResponse(Ask("a", 0).key, Said(1, true));
   EXPECT_EQ(Order(session), "b0@0 c0@0 a0@0 ");
 }
 
@@ -78,7 +78,7 @@ TEST(FetchSessionTest, ReactivatesIdlePartitionAfterChange) {
   std::vector<std::shared_ptr<std::atomic<uint64_t>>> changes;
   for (const char* topic : {"a", "b", "c"}) {
     changes.push_back(std::make_shared<std::atomic<uint64_t>>(5));
-    session.Rest(Ask(topic, 0).key, changes.back(), 5);
+    session.MarkIdle(Ask(topic, 0).key, changes.back(), 5);
   }
   EXPECT_EQ(Order(session), "d0@0 ");
   EXPECT_EQ(session.size(), 4U);
@@ -94,7 +94,7 @@ TEST(FetchSessionTest, ReactivatesIdlePartitionAfterChange) {
 TEST(FetchSessionTest, DetectsChangeBeforePartitionBecameIdle) {
   FetchSession session(1, false);
   session.Update({Ask("a", 0)});
-  session.Rest(Ask("a", 0).key, std::make_shared<std::atomic<uint64_t>>(6), 5);
+  session.MarkIdle(Ask("a", 0).key, std::make_shared<std::atomic<uint64_t>>(6), 5);
   EXPECT_EQ(Woken(session), 1U);
 }
 
@@ -102,7 +102,7 @@ TEST(FetchSessionTest, IdlePartitionsCanBeRemovedAndReactivated) {
   FetchSession session(1, false);
   session.Update({Ask("a", 0), Ask("b", 0), Ask("c", 0)});
   const auto changes = std::make_shared<std::atomic<uint64_t>>(0);
-  for (const char* topic : {"a", "b", "c"}) session.Rest(Ask(topic, 0).key, changes, 0);
+  for (const char* topic : {"a", "b", "c"}) session.MarkIdle(Ask(topic, 0).key, changes, 0);
   session.Forget(Ask("a", 0).key);
   EXPECT_EQ(session.size(), 2U);
   session.SetListener(nullptr);

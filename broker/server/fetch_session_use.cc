@@ -62,9 +62,9 @@ void ListenAs(const FetchReader& reader, const FetchRequest& request, FetchSessi
 
 }  // namespace
 
-env::Task<SessionUse> OpenSession(FetchSessionCache& cache, const FetchRequest& request,
-                                  const FetchReader& reader) {
-  SessionUse use;
+env::Task<FetchSessionContext> OpenSession(FetchSessionCache& cache, const FetchRequest& request,
+                                           const FetchReader& reader) {
+  FetchSessionContext use;
   if (request.session_epoch == kInitialFetchEpoch || request.session_epoch == kFinalFetchEpoch) {
     if (request.session_id != kNoFetchSession) co_await cache.Remove(request.session_id);
     if (request.session_epoch == kInitialFetchEpoch && !request.topics.empty()) {
@@ -83,8 +83,10 @@ env::Task<SessionUse> OpenSession(FetchSessionCache& cache, const FetchRequest& 
   co_return use;
 }
 
-env::Task<std::vector<FetchPartitionRequest>> ThroughSession(SessionUse& use, const FetchRequest& request,
-                                                             const FetchReader& reader, FetchPoll* poll) {
+env::Task<std::vector<FetchPartitionRequest>> ApplyRequestToSession(FetchSessionContext& use,
+                                                                    const FetchRequest& request,
+                                                                    const FetchReader& reader,
+                                                                    FetchPoll* poll) {
   std::vector<FetchPartitionRequest> requested = Requested(request);
   if (use.session == nullptr) co_return requested;
   env::LaneGuard in_lane = co_await use.session->lane.Enter();

@@ -46,7 +46,7 @@ struct FetchPoll {
 };
 
 // The session that one Fetch request uses.
-struct SessionUse {
+struct FetchSessionContext {
   std::shared_ptr<FetchSession> session;             // Null if the request has no session.
   bool incremental = false;                          // True if the response omits unchanged partitions.
   kafka::ErrorCode error = kafka::ErrorCode::kNone;  // The top-level error of the response.
@@ -55,15 +55,16 @@ struct SessionUse {
 // Looks up the session that an incremental request names, and sets FETCH_SESSION_ID_NOT_FOUND if it does not
 // exist. For a full request, the function removes the previous session and creates a new one if the client
 // asks for it and the cache has room. The references must outlive the task.
-env::Task<SessionUse> OpenSession(FetchSessionCache& cache, const kafka::FetchRequest& request,
-                                  const FetchReader& reader);
+env::Task<FetchSessionContext> OpenSession(FetchSessionCache& cache, const kafka::FetchRequest& request,
+                                           const FetchReader& reader);
 
 // Applies the request to the session and returns the partitions to read. The result is empty if the function
 // sets `use.error`. From then on, `poll` is notified of changes. If the session has grown too large, the
 // error is FETCH_SESSION_ID_NOT_FOUND, and the caller must remove the session. The references must outlive
 // the task.
-env::Task<std::vector<FetchPartitionRequest>> ThroughSession(SessionUse& use,
-                                                             const kafka::FetchRequest& request,
-                                                             const FetchReader& reader, FetchPoll* poll);
+env::Task<std::vector<FetchPartitionRequest>> ApplyRequestToSession(FetchSessionContext& use,
+                                                                    const kafka::FetchRequest& request,
+                                                                    const FetchReader& reader,
+                                                                    FetchPoll* poll);
 
 }  // namespace dohle::server

@@ -7,12 +7,12 @@
 
 namespace dohle::server {
 
-// IsFollowerGreeting() never needs more than this many bytes.
-inline constexpr size_t kFollowerGreetingBytes = 64;
+// StartsWithFollowerRequest() never needs more than this many bytes.
+inline constexpr size_t kFollowerRequestPrefixBytes = 64;
 
 // Returns whether `received` starts with a request whose client id has the form "broker-N-fetcher-M". The
 // replica fetchers of both Dohle and Apache Kafka use that form. The claim is not authenticated.
-inline bool IsFollowerGreeting(std::string_view received) {
+inline bool StartsWithFollowerRequest(std::string_view received) {
   // The frame size, the API key, the version, the correlation id and the id's length precede the client id.
   constexpr size_t kClientIdPosition = 14;
   constexpr std::string_view kPrefix = "broker-";

@@ -28,7 +28,7 @@ std::string AnonymousPrincipal() {
 }
 
 absl::Duration TimeLeft(const RequestContext& context) {
-  return context.received_at + kForwardPatience - context.services.env.clock.Now();
+  return context.received_at + kForwardTimeout - context.services.env.clock.Now();
 }
 
 }  // namespace
@@ -91,7 +91,7 @@ env::Task<Forwarded> Forward(RequestContext& context, bool* overloaded) {
 
 }  // namespace
 
-env::Task<bool> MayAskAgain(RequestContext& context) {
+env::Task<bool> WaitForRetry(RequestContext& context) {
   const auto& errors = context.errors.others;
   const auto not_controller = static_cast<int16_t>(kafka::ErrorCode::kNotController);
   if (std::find(errors.begin(), errors.end(), not_controller) == errors.end()) co_return false;
@@ -112,7 +112,7 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(
     check();
   }
   if (!accepted) co_return std::nullopt;
-  context.tally_errors = true;  // MayAskAgain() looks for NOT_CONTROLLER among the errors.
+  context.tally_errors = true;  // WaitForRetry() looks for NOT_CONTROLLER among the errors.
   for (;;) {
     bool overloaded = false;
     Forwarded forwarded = co_await Forward(context, &overloaded);
@@ -121,7 +121,7 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(
     std::optional<kafka::EncodedMessage> response = co_await serve(context, body);
     // The response reports NOT_CONTROLLER, so the client retries and the request does not wait here.
     if (overloaded) co_return response;
-    const bool again = co_await MayAskAgain(context);
+    const bool again = co_await WaitForRetry(context);
     if (!again) co_return response;
   }
 }

@@ -24,15 +24,15 @@ namespace dohle::server {
 
 // How long a forwarded request waits for an active controller, counted from its arrival. This is shorter than
 // the request timeout of most clients.
-inline constexpr absl::Duration kForwardPatience = absl::Seconds(25);
+inline constexpr absl::Duration kForwardTimeout = absl::Seconds(25);
 
 // Decides whether to retry a request that has just been served locally. Returns true, after a short wait, if
-// `context.errors` contains NOT_CONTROLLER, this node is not the active controller, and kForwardPatience has
+// `context.errors` contains NOT_CONTROLLER, this node is not the active controller, and kForwardTimeout has
 // not elapsed.
-env::Task<bool> MayAskAgain(RequestContext& context);
+env::Task<bool> WaitForRetry(RequestContext& context);
 
 // Calls `serve` if this node is the active controller, and otherwise forwards the request. If no controller
-// becomes active within kForwardPatience, `serve` is called and reports the error. If `serve` responds with
+// becomes active within kForwardTimeout, `serve` is called and reports the error. If `serve` responds with
 // NOT_CONTROLLER, the request is tried again, so `serve` can run several times.
 //
 // `accept` runs first, so that a malformed request is never forwarded. It must close the connection if it
@@ -60,7 +60,7 @@ env::Task<StatusOr<Response>> ForwardPart(RequestContext& context, const Request
   header.client_id = context.client_id;
   const int16_t header_version = kafka::RequestHeaderVersion(Request::kApiKey, context.api_version);
   const std::string frame =
-      kafka::EncodeWhole(header, header_version) + kafka::EncodeWhole(request, context.api_version);
+      kafka::EncodeToBytes(header, header_version) + kafka::EncodeToBytes(request, context.api_version);
   StatusOr<std::string> received = co_await ForwardFrame(context, frame);
   if (!received.ok()) co_return received.status();
   const auto bytes = std::make_shared<const std::string>(std::move(*received));

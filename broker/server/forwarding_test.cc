@@ -35,7 +35,7 @@ class ForwardingTest : public testing::Test {
         controller_(host_, 9093),
         channel_(ControllerChannelOptions{"2", {"CONTROLLER"}}, nullptr, node_.env()),
         services_({.env = &node_.env(), .node_id = NodeId(2), .controller_channel = &channel_}) {
-    world_.network().set_pieces(false);
+    world_.network().set_partial_io(false);
     controller_.On<EnvelopeRequest, EnvelopeResponse>([this](const EnvelopeRequest& request, int16_t) {
       data_ = request.request_data.view();
       principal_ = request.request_principal->view();
@@ -53,8 +53,8 @@ class ForwardingTest : public testing::Test {
     connection_.client_host = "10.1.2.3";
   }
   ~ForwardingTest() override {
-    node_.Crash(env::SimNode::Death::kProcess);
-    host_.Crash(env::SimNode::Death::kProcess);
+    node_.Crash(env::SimNode::CrashKind::kProcess);
+    host_.Crash(env::SimNode::CrashKind::kProcess);
   }
 
   env::Executor& executor() { return *node_.env().executors.front(); }
@@ -122,7 +122,7 @@ TEST_F(ForwardingTest, ServesLocallyWhenNoControllerBecomesActive) {
   const std::optional<kafka::EncodedMessage> response = Serve(context);
   ASSERT_TRUE(response);
   EXPECT_EQ(response->bytes, "local");
-  EXPECT_GE(node_.env().clock.Now() - before, kForwardPatience);
+  EXPECT_GE(node_.env().clock.Now() - before, kForwardTimeout);
 }
 
 TEST_F(ForwardingTest, ForwardsPartOfRequest) {
@@ -131,8 +131,8 @@ TEST_F(ForwardingTest, ForwardsPartOfRequest) {
   kafka::CreatePartitionsResponse response;
   response.results.emplace_back().name = "moved";
   answer_ =
-      kafka::EncodeWhole(header, kafka::ResponseHeaderVersion(kafka::ApiKey::kCreatePartitions, kVersion)) +
-      kafka::EncodeWhole(response, kVersion);
+      kafka::EncodeToBytes(header, kafka::ResponseHeaderVersion(kafka::ApiKey::kCreatePartitions, kVersion)) +
+      kafka::EncodeToBytes(response, kVersion);
   std::string frame = "the whole";
   RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
   context.api_version = kVersion;

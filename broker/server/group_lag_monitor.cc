@@ -81,7 +81,7 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       if (partition == nullptr) continue;
       const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(kNoLeaderEpoch);
       // The high watermark of a new leader may be lower than offsets that consumers have read (KIP-207).
-      if (check.problem != replica::FetchProblem::kNone || check.high_watermark_lags) continue;
+      if (check.problem != replica::FetchError::kNone || check.high_watermark_lags) continue;
       bounds[i] = LogBounds{check.log_start_offset.value(), check.high_watermark.value()};
     }
     co_return bounds;
@@ -105,7 +105,7 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       options.max_bytes = static_cast<uint64_t>(requests[i].max_bytes);
       options.min_one_batch = !has_records;
       replica::FetchedPartition fetched = co_await partition->Fetch(std::move(options), nullptr);
-      if (fetched.problem != replica::FetchProblem::kNone) continue;
+      if (fetched.problem != replica::FetchError::kNone) continue;
       has_records = has_records || fetched.records.length > 0;
       slices[i] = std::move(fetched.records);
     }
@@ -136,7 +136,7 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       kafka::client::ClusterClientOptions options;
       options.connection.client_id = "dohle-lag-monitor";
       options.connection.connect_timeout = options.connection.request_timeout = kLagRequestTimeout;
-      options.longest_pause = kLagReconnectPause;
+      options.max_backoff = kLagReconnectPause;
       peer.address = env::ToString(*endpoint);
       peer.client = std::make_shared<kafka::client::ClusterClient>(
           services_.env.transport, *services_.env.executors.front(), std::vector{*endpoint},

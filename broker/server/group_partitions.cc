@@ -137,7 +137,7 @@ env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) 
   const metadata::TopicImage* after = update.after->topics.Find(kConsumerOffsetsTopic);
   const metadata::TopicImage* before = update.before->topics.Find(kConsumerOffsetsTopic);
   const bool led_before = life_.begun();
-  const bool begins = life_.Begins(*update.after);
+  const bool begins = life_.ObserveImage(*update.after);
   const auto leads = [&](const metadata::TopicImage* topic,
                          PartitionIndex index) -> std::optional<LeaderEpoch> {
     const auto* registration = topic == nullptr ? nullptr : topic->Partition(index);

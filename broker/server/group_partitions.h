@@ -5,7 +5,7 @@
 #include <string>
 
 #include "broker/coordinator/partition_log.h"
-#include "broker/metadata/own_life.h"
+#include "broker/metadata/own_registration.h"
 #include "broker/metadata/publisher.h"
 
 namespace dohle::coordinator {
@@ -71,7 +71,7 @@ class GroupPublisher : public metadata::MetadataPublisher {
 
  private:
   const NodeId node_id_;
-  metadata::OwnLife life_;
+  metadata::OwnRegistration life_;
   TopicId topic_;  // The id of __consumer_offsets in the last update, or zero if the topic did not exist.
   coordinator::GroupCoordinator& groups_;
 };

@@ -101,8 +101,8 @@ class GroupPublisherTest : public testing::Test {
     kafka::HeartbeatRequest request;
     request.group_id = group;
     request.member_id = std::string_view("nobody");
-    const auto answer = co_await groups.Heartbeat(request, 4);
-    *said = kafka::ErrorFromCode(answer.error_code);
+    const auto response = co_await groups.Heartbeat(request, 4);
+    *said = kafka::ErrorFromCode(response.error_code);
   }
   // Returns whether this broker coordinates `group`. Only the coordinator responds with UNKNOWN_MEMBER_ID.
   bool Coordinates(std::string_view group = "group") {
@@ -177,7 +177,7 @@ class GroupPartitionLogTest : public testing::Test {
  protected:
   GroupPartitionLogTest() : log_(partitions_, topic_metrics_, node_.env().clock, node_.env().blocking_pool) {}
   // The crash destroys the coroutines that use the partition before the partition itself is destroyed.
-  ~GroupPartitionLogTest() override { node_.Crash(env::SimNode::Death::kProcess); }
+  ~GroupPartitionLogTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
   void Open(const storage::LogConfig& config) {
     storage::LogOpenOptions options;

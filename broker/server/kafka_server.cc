@@ -15,13 +15,13 @@ namespace {
 
 // The minimum interval between checks for idle connections. Otherwise the interval is a tenth of
 // connections.max.idle.ms, which is precise enough.
-constexpr absl::Duration kShortestUpkeepInterval = absl::Milliseconds(100);
+constexpr absl::Duration kMinMaintenanceInterval = absl::Milliseconds(100);
 
 // Choosing victims visits all connections of an event loop, so this fraction of them is closed at a time.
 constexpr size_t kEvictedFraction = 64;
 
 // The interval at which the admission of waiting connections is retried.
-constexpr absl::Duration kLookInterval = absl::Milliseconds(100);
+constexpr absl::Duration kAdmissionCheckInterval = absl::Milliseconds(100);
 constexpr absl::Duration kBetweenWarnings = absl::Seconds(30);
 
 // Returns the index of the inter-broker listener, or nullopt if this server does not have it.
@@ -59,9 +59,9 @@ KafkaServer::KafkaServer(env::Env& env, KafkaServerOptions options)
     shard.executor = executor;
     const auto number = static_cast<int>(shards_.size()) - 1;
     for (const ListenerOptions& listener : options_.listeners) {
-      auto& of_listener = shard.listeners.emplace_back();
+      auto& by_listener = shard.listeners.emplace_back();
       if (options_.metrics == nullptr) continue;
-      of_listener.metrics = options_.metrics->ForListener(listener.name, number);
+      by_listener.metrics = options_.metrics->ForListener(listener.name, number);
     }
   }
 }
@@ -83,7 +83,7 @@ Status KafkaServer::Start() {
   }
   for (auto& shard : shards_) {
     Shard* it = shard.get();
-    it->executor->Post([this, it] { LookAfter(*it); });
+    it->executor->Post([this, it] { RunMaintenance(*it); });
   }
   return OkStatus();
 }
@@ -95,7 +95,7 @@ void KafkaServer::Serve(Services& services, const Dispatcher& dispatcher) {
     Shard* it = shard.get();
     it->executor->Post([this, it] {
       it->serving = true;
-      LetIn(*it);
+      AdmitPending(*it);
     });
   }
 }
@@ -128,34 +128,34 @@ void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> strea
     return;
   }
   shard.waiting.push_back({listener, std::move(stream), shard.executor->clock().Now(), std::nullopt, ""});
-  if (shard.serving) LetIn(shard);
+  if (shard.serving) AdmitPending(shard);
 }
 
-void KafkaServer::LetIn(Shard& shard) {
+void KafkaServer::AdmitPending(Shard& shard) {
   if (shard.waiting.empty()) return;
   const ConnectionLimits limits = Limits();
   const env::MonotonicTime now = shard.executor->clock().Now();
   std::vector<size_t> waiting_of_listener(options_.listeners.size());
   std::vector<bool> too_fast(options_.listeners.size());
-  for (Newcomer& newcomer : std::exchange(shard.waiting, {})) {
-    size_t& before = waiting_of_listener[newcomer.listener];
+  for (PendingConnection& incoming : std::exchange(shard.waiting, {})) {
+    size_t& before = waiting_of_listener[incoming.listener];
     if (before == 0) {
-      if (TryLetIn(shard, newcomer, limits, now)) continue;
-      too_fast[newcomer.listener] = *newcomer.turn > now;
-    } else if (too_fast[newcomer.listener] && now - newcomer.came > kLongestWaitForTurn) {
-      shard.listeners[newcomer.listener].metrics.CountClose(CloseReason::kConnectionLimit);
+      if (TryAdmit(shard, incoming, limits, now)) continue;
+      too_fast[incoming.listener] = *incoming.turn > now;
+    } else if (too_fast[incoming.listener] && now - incoming.came > kMaxThrottledConnectionWait) {
+      shard.listeners[incoming.listener].metrics.CountClose(CloseReason::kConnectionLimit);
       continue;
     }
-    if (!too_fast[newcomer.listener] && TryLetInFollower(shard, newcomer, limits)) continue;
-    if (++before > kMostWaitingConnections) {
-      shard.listeners[newcomer.listener].metrics.CountClose(CloseReason::kConnectionLimit);
-      if (too_fast[newcomer.listener]) continue;
+    if (!too_fast[incoming.listener] && TryAdmitFollower(shard, incoming, limits)) continue;
+    if (++before > kMaxWaitingConnections) {
+      shard.listeners[incoming.listener].metrics.CountClose(CloseReason::kConnectionLimit);
+      if (too_fast[incoming.listener]) continue;
       // The oldest connection gives way, because the newest may be a follower whose request is on its way.
       shard.waiting.erase(
           std::find_if(shard.waiting.begin(), shard.waiting.end(),
-                       [&](const Newcomer& other) { return other.listener == newcomer.listener; }));
+                       [&](const PendingConnection& other) { return other.listener == incoming.listener; }));
     }
-    shard.waiting.push_back(std::move(newcomer));
+    shard.waiting.push_back(std::move(incoming));
   }
   if (quotas_.Exceeded(limits)) {
     for (auto& other : shards_) {
@@ -163,57 +163,59 @@ void KafkaServer::LetIn(Shard& shard) {
       it->executor->Post([this, it] { CloseExcess(*it); });
     }
   }
-  if (shard.next_look != env::kNoTimer) shard.executor->Cancel(std::exchange(shard.next_look, env::kNoTimer));
+  if (shard.admission_timer != env::kNoTimer)
+    shard.executor->Cancel(std::exchange(shard.admission_timer, env::kNoTimer));
   if (shard.waiting.empty()) return;
-  WarnOfWaiting(shard, now);
-  absl::Duration until_next_look = kLookInterval;
-  for (const Newcomer& newcomer : shard.waiting) {
-    if (newcomer.turn > now) until_next_look = std::min(until_next_look, *newcomer.turn - now);
+  WarnAboutWaitingConnections(shard, now);
+  absl::Duration until_next_check = kAdmissionCheckInterval;
+  for (const PendingConnection& incoming : shard.waiting) {
+    if (incoming.turn > now) until_next_check = std::min(until_next_check, *incoming.turn - now);
   }
-  shard.next_look = shard.executor->RunAfter(until_next_look, [this, &shard] {
-    shard.next_look = env::kNoTimer;
-    LetIn(shard);
+  shard.admission_timer = shard.executor->RunAfter(until_next_check, [this, &shard] {
+    shard.admission_timer = env::kNoTimer;
+    AdmitPending(shard);
   });
 }
 
-bool KafkaServer::TryLetIn(Shard& shard, Newcomer& newcomer, const ConnectionLimits& limits,
+bool KafkaServer::TryAdmit(Shard& shard, PendingConnection& incoming, const ConnectionLimits& limits,
                            env::MonotonicTime now) {
-  if (!newcomer.turn) newcomer.turn = quotas_.TakeTurn(newcomer.listener, limits, now);
-  if (*newcomer.turn > now) return false;
-  const env::Endpoint& peer = newcomer.stream->peer();
-  switch (quotas_.Admit(newcomer.listener, peer.host, limits)) {
+  if (!incoming.turn) incoming.turn = quotas_.ReserveAdmissionTime(incoming.listener, limits, now);
+  if (*incoming.turn > now) return false;
+  const env::Endpoint& peer = incoming.stream->peer();
+  switch (quotas_.Admit(incoming.listener, peer.host, limits)) {
     case ConnectionQuotas::Admission::kMustWait:
       return false;
-    case ConnectionQuotas::Admission::kTooManyOfAddress:
+    case ConnectionQuotas::Admission::kAddressLimitReached:
       log::LimitedWarning("server",
                           "Refused the connection from {}. Its address already has as many connections as "
                           "max.connections.per.ip allows.",
                           ToString(peer));
-      shard.listeners[newcomer.listener].metrics.CountClose(CloseReason::kConnectionLimit);
+      shard.listeners[incoming.listener].metrics.CountClose(CloseReason::kConnectionLimit);
       return true;
     case ConnectionQuotas::Admission::kAdmitted:
       break;
   }
-  MakeRoom(shard, newcomer.listener, limits);
-  Begin(shard, newcomer);
+  MakeRoom(shard, incoming.listener, limits);
+  Begin(shard, incoming);
   return true;
 }
 
-bool KafkaServer::TryLetInFollower(Shard& shard, Newcomer& newcomer, const ConnectionLimits& limits) {
-  if (newcomer.listener != InterBroker(options_) || quotas_.IsExempt(newcomer.listener)) return false;
-  char bytes[kFollowerGreetingBytes];
-  if (const size_t missing = sizeof(bytes) - newcomer.received.size(); missing > 0) {
-    const env::IoResult got = newcomer.stream->TryRead(bytes, missing);
-    if (got.kind == env::IoResult::Kind::kDone) newcomer.received.append(bytes, got.bytes);
+bool KafkaServer::TryAdmitFollower(Shard& shard, PendingConnection& incoming,
+                                   const ConnectionLimits& limits) {
+  if (incoming.listener != InterBroker(options_) || quotas_.IsExempt(incoming.listener)) return false;
+  char bytes[kFollowerRequestPrefixBytes];
+  if (const size_t missing = sizeof(bytes) - incoming.received.size(); missing > 0) {
+    const env::IoResult got = incoming.stream->TryRead(bytes, missing);
+    if (got.kind == env::IoResult::Kind::kDone) incoming.received.append(bytes, got.bytes);
   }
-  if (!IsFollowerGreeting(newcomer.received)) return false;
+  if (!StartsWithFollowerRequest(incoming.received)) return false;
   // CloseExcess() restores the limit afterwards by closing the connection of a client.
   ConnectionLimits relaxed = limits;
   relaxed.all = INT32_MAX;
-  const auto admission = quotas_.Admit(newcomer.listener, newcomer.stream->peer().host, relaxed);
+  const auto admission = quotas_.Admit(incoming.listener, incoming.stream->peer().host, relaxed);
   if (admission != ConnectionQuotas::Admission::kAdmitted) return false;
-  MakeRoom(shard, newcomer.listener, limits);
-  Begin(shard, newcomer);
+  MakeRoom(shard, incoming.listener, limits);
+  Begin(shard, incoming);
   return true;
 }
 
@@ -221,7 +223,7 @@ void KafkaServer::MakeRoom(Shard& shard, size_t listener, const ConnectionLimits
   const bool exempt = quotas_.IsExempt(listener);
   int64_t max_connections = options_.max_descriptors / (quotas_.has_exempt_listener() ? 2 : 1);
   if (limits.all == INT32_MAX) max_connections = std::min(max_connections, kDefaultMaxOpenConnections);
-  if (quotas_.InGroupOf(listener) <= max_connections) return;
+  if (quotas_.ConnectionsInListenerGroup(listener) <= max_connections) return;
   std::vector<Client*> clients;
   std::vector<OpenConnection> connections;
   for (auto& [number, client] : shard.clients) {
@@ -247,11 +249,11 @@ void KafkaServer::Evict(Client& client) {
   client.connection->Close(CloseReason::kConnectionLimit);
 }
 
-void KafkaServer::WarnOfWaiting(Shard& shard, env::MonotonicTime now) {
+void KafkaServer::WarnAboutWaitingConnections(Shard& shard, env::MonotonicTime now) {
   if (shard.warned != env::MonotonicTime() && now - shard.warned < kBetweenWarnings) return;
   shard.warned = now;
   const bool too_fast = std::any_of(shard.waiting.begin(), shard.waiting.end(),
-                                    [&](const Newcomer& newcomer) { return newcomer.turn > now; });
+                                    [&](const PendingConnection& incoming) { return incoming.turn > now; });
   if (too_fast) {
     log::Warning("server",
                  "New connections are being delayed, because clients connect faster than "
@@ -264,23 +266,23 @@ void KafkaServer::WarnOfWaiting(Shard& shard, env::MonotonicTime now) {
   }
 }
 
-void KafkaServer::Begin(Shard& shard, Newcomer& newcomer) {
-  const size_t listener = newcomer.listener;
-  Shard::OfListener& of_listener = shard.listeners[listener];
-  newcomer.stream->SetBufferBytes(options_.send_buffer_bytes, options_.receive_buffer_bytes);
+void KafkaServer::Begin(Shard& shard, PendingConnection& incoming) {
+  const size_t listener = incoming.listener;
+  Shard::ListenerState& by_listener = shard.listeners[listener];
+  incoming.stream->SetBufferBytes(options_.send_buffer_bytes, options_.receive_buffer_bytes);
   const ClientConnection::Options options{options_.max_frame_bytes,
                                           options_.listeners[listener].name,
-                                          &of_listener.metrics,
-                                          &of_listener.answers_waiting,
+                                          &by_listener.metrics,
+                                          &by_listener.responses_waiting,
                                           quotas_.IsExempt(listener) ? inter_broker_budget_ : client_budget_,
                                           node_budget_,
                                           options_.max_idle_time,
                                           env_.background_executor};
   auto connection = std::make_shared<ClientConnection>(
-      std::move(newcomer.stream), std::move(newcomer.received), *dispatcher_, *services_, options);
+      std::move(incoming.stream), std::move(incoming.received), *dispatcher_, *services_, options);
   const uint64_t number = shard.accepted++;
   shard.clients.emplace(number, Client{connection, listener});
-  ++of_listener.connections;
+  ++by_listener.connections;
   connection->Start([this, &shard, number] { End(shard, number); });
 }
 
@@ -314,10 +316,11 @@ int64_t KafkaServer::requests_waiting() const {
          node_budget_->waiting_requests();
 }
 
-int64_t KafkaServer::answers_waiting() const {
+int64_t KafkaServer::responses_waiting() const {
   int64_t waiting = 0;
   for (const auto& shard : shards_) {
-    for (const Shard::OfListener& listener : shard->listeners) waiting += listener.answers_waiting.load();
+    for (const Shard::ListenerState& listener : shard->listeners)
+      waiting += listener.responses_waiting.load();
   }
   return waiting;
 }
@@ -333,17 +336,17 @@ std::vector<KafkaServer::Count> KafkaServer::ConnectionCounts() const {
   return counts;
 }
 
-void KafkaServer::LookAfter(Shard& shard) {
+void KafkaServer::RunMaintenance(Shard& shard) {
   if (shard.stopping) return;
   absl::Duration interval = kProgressCheckInterval;
   if (options_.max_idle_time >= absl::ZeroDuration())
-    interval = std::clamp(options_.max_idle_time / 10, kShortestUpkeepInterval, kProgressCheckInterval);
+    interval = std::clamp(options_.max_idle_time / 10, kMinMaintenanceInterval, kProgressCheckInterval);
   const env::MonotonicTime now = shard.executor->clock().Now();
   // A connection that is closed here leaves the map in a later turn of the event loop.
   for (const auto& [number, client] : shard.clients) client.connection->CheckProgress(now);
   CloseExcess(shard);
   log::ReportSuppressedLines(now);
-  shard.upkeep = shard.executor->RunAfter(interval, [this, &shard] { LookAfter(shard); });
+  shard.upkeep = shard.executor->RunAfter(interval, [this, &shard] { RunMaintenance(shard); });
 }
 
 void KafkaServer::CloseExcess(Shard& shard) {
@@ -359,7 +362,7 @@ void KafkaServer::CloseExcess(Shard& shard) {
   });
   for (Client* client : clients) {
     const ConnectionInfo& info = client->connection->info();
-    if (!quotas_.LeaveIfExceeded(client->listener, info.client_host, limits)) return;
+    if (!quotas_.ReleaseIfExceeded(client->listener, info.client_host, limits)) return;
     log::LimitedWarning("server",
                         "Closing a connection from {}, because there are more than max.connections allows.",
                         info.client_host);
@@ -375,7 +378,7 @@ env::Task<void> KafkaServer::Stop() {
     it->executor->Post([it, closed] {
       it->stopping = true;
       it->waiting.clear();
-      for (env::TimerId* timer : {&it->upkeep, &it->next_look}) {
+      for (env::TimerId* timer : {&it->upkeep, &it->admission_timer}) {
         if (*timer != env::kNoTimer) it->executor->Cancel(std::exchange(*timer, env::kNoTimer));
       }
       const auto clients = it->clients;

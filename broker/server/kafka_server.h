@@ -89,7 +89,7 @@ class KafkaServer {
   int64_t requests_waiting() const;
   // Returns the number of responses that are complete but have not been sent, because they wait for earlier
   // responses or for the client. May be called on any thread.
-  int64_t answers_waiting() const;
+  int64_t responses_waiting() const;
   // The number of connections of one listener on one executor.
   struct Count {
     std::string listener;
@@ -107,7 +107,7 @@ class KafkaServer {
     bool counted = true;
   };
   // A connection that has been accepted but is not served yet.
-  struct Newcomer {
+  struct PendingConnection {
     size_t listener;
     std::unique_ptr<env::Connection> stream;
     env::MonotonicTime came;
@@ -122,15 +122,15 @@ class KafkaServer {
     std::map<uint64_t, Client> clients;  // The key is a sequence number in order of admission.
     uint64_t accepted = 0;
     // The connections that wait for Serve(), for a free slot or for the creation rate, in order of arrival.
-    std::vector<Newcomer> waiting;
-    env::TimerId next_look = env::kNoTimer;  // The timer that retries the admission of `waiting`.
+    std::vector<PendingConnection> waiting;
+    env::TimerId admission_timer = env::kNoTimer;  // The timer that retries the admission of `waiting`.
     env::MonotonicTime warned;
-    struct OfListener {
+    struct ListenerState {
       ListenerMetrics metrics;
       std::atomic<int64_t> connections{0};
-      std::atomic<int64_t> answers_waiting{0};
+      std::atomic<int64_t> responses_waiting{0};
     };
-    std::deque<OfListener> listeners;  // The state of each listener, in the order of the options.
+    std::deque<ListenerState> listeners;  // The state of each listener, in the order of the options.
     bool serving = false;
     env::TimerId upkeep = env::kNoTimer;
     bool stopping = false;
@@ -140,21 +140,22 @@ class KafkaServer {
   void Accept(size_t listener, std::unique_ptr<env::Connection> stream);
   Shard& ShardOf(env::Executor& executor);
   // Admits as many waiting connections as the connection limits and the creation rate allow.
-  void LetIn(Shard& shard);
+  void AdmitPending(Shard& shard);
   // Returns true if the connection was admitted or refused, and false if it must keep waiting.
-  bool TryLetIn(Shard& shard, Newcomer& newcomer, const ConnectionLimits& limits, env::MonotonicTime now);
+  bool TryAdmit(Shard& shard, PendingConnection& incoming, const ConnectionLimits& limits,
+                env::MonotonicTime now);
   // Serves a waiting connection regardless of max.connections if it comes from a follower. Returns true if
   // the connection no longer waits.
-  bool TryLetInFollower(Shard& shard, Newcomer& newcomer, const ConnectionLimits& limits);
+  bool TryAdmitFollower(Shard& shard, PendingConnection& incoming, const ConnectionLimits& limits);
   // Closes connections of `shard` if `listener` and its group have used up their file descriptors.
   void MakeRoom(Shard& shard, size_t listener, const ConnectionLimits& limits);
   // Closes a connection to make room for others, and stops counting it at once.
   void Evict(Client& client);
-  void Begin(Shard& shard, Newcomer& newcomer);
+  void Begin(Shard& shard, PendingConnection& incoming);
   void End(Shard& shard, uint64_t number);
-  void WarnOfWaiting(Shard& shard, env::MonotonicTime now);
+  void WarnAboutWaitingConnections(Shard& shard, env::MonotonicTime now);
   // Closes idle, stalled and excess connections, and schedules its own next run.
-  void LookAfter(Shard& shard);
+  void RunMaintenance(Shard& shard);
   // Closes connections while max.connections is exceeded. It starts with the least recently used client, and
   // closes the connections of other nodes last.
   void CloseExcess(Shard& shard);

@@ -57,7 +57,7 @@ class KafkaServerTest : public testing::Test {
   static constexpr uint16_t kBrokerPort = 9093;
 
   ~KafkaServerTest() override {
-    for (env::SimNode* node : {&node_, &one_, &two_}) node->Crash(env::SimNode::Death::kProcess);
+    for (env::SimNode* node : {&node_, &one_, &two_}) node->Crash(env::SimNode::CrashKind::kProcess);
   }
 
   void Start(KafkaServerOptions options) {
@@ -114,7 +114,7 @@ class KafkaServerTest : public testing::Test {
     return client;
   }
   void StartWithLittleMemory() {
-    world_.network().set_pieces(false);
+    world_.network().set_partial_io(false);
     KafkaServerOptions options;
     options.memory_budget_bytes = 8 << 20;
     options.max_frame_bytes = 3 << 20;
@@ -196,7 +196,7 @@ TEST_F(KafkaServerTest, ConnectionWaitsAtMaxConnections) {
 }
 
 TEST_F(KafkaServerTest, EnforcesPerListenerMaxConnections) {
-  limits_.of_listener = {1, 5};
+  limits_.by_listener = {1, 5};
   Start({});
   Client& first = Connect(one_);
   Client& second = Connect(one_);
@@ -236,7 +236,7 @@ TEST_F(KafkaServerTest, DropsThrottledConnectionsAfterLongWait) {
 }
 
 TEST_F(KafkaServerTest, EnforcesPerListenerCreationRate) {
-  limits_.creation_rate_of_listener = {1000, 1};
+  limits_.creation_rate_by_listener = {1000, 1};
   limits_.windows.count = 2;
   Start({});
   ConnectAndAsk(3, kBrokerPort);
@@ -272,11 +272,11 @@ TEST_F(KafkaServerTest, InterBrokerConnectionEvictsClient) {
   EXPECT_TRUE(IsServed(broker));
   EXPECT_TRUE(IsServed(idle));
   EXPECT_TRUE(IsServed(busy));
-  Client& newcomer = Connect(two_, kBrokerPort);
-  EXPECT_TRUE(IsServed(newcomer));
+  Client& incoming = Connect(two_, kBrokerPort);
+  EXPECT_TRUE(IsServed(incoming));
   EXPECT_TRUE(idle.ended);
   EXPECT_EQ(server_->connection_count(), 3);
-  for (Client* client : {&busy, &broker, &newcomer}) EXPECT_TRUE(IsServed(*client));
+  for (Client* client : {&busy, &broker, &incoming}) EXPECT_TRUE(IsServed(*client));
   EXPECT_FALSE(IsServed(Connect(one_))) << "A new client does not evict another client.";
 }
 
@@ -332,7 +332,7 @@ TEST_F(KafkaServerTest, StalledRequestsGiveWayToAClientWithTheSameAddress) {
 
 TEST_F(KafkaServerTest, LongPollsEndWhenTheirClientDisconnects) {
   Start({});
-  for (const size_t polls : {size_t{1}, 3 * kMostExchangesPerConnection}) {
+  for (const size_t polls : {size_t{1}, 3 * kMaxInFlightRequestsPerConnection}) {
     std::string requests;
     for (size_t i = 0; i < polls; ++i) requests += HeartbeatFrame("poll");
     Client& client = ConnectAndWrite(requests);

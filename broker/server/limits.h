@@ -10,16 +10,16 @@ namespace dohle::server {
 
 // The maximum number of requests of one connection that are in progress or have an unsent response. The
 // server stops reading from a connection that has reached this limit.
-inline constexpr size_t kMostExchangesPerConnection = 128;
+inline constexpr size_t kMaxInFlightRequestsPerConnection = 128;
 
 // The maximum number of connections of one listener that may wait on one event loop, either for a free slot
 // (max.connections) or for the creation rate (max.connection.creation.rate). Beyond this limit, the server
 // closes the oldest waiting connection in the first case, and the newest in the second case.
-inline constexpr size_t kMostWaitingConnections = 128;
+inline constexpr size_t kMaxWaitingConnections = 128;
 
 // A throttled connection is closed if it has not reached the front of its queue after this time. Its client
 // has usually timed out and reconnected by then, so admitting it would waste quota during a connection storm.
-inline constexpr absl::Duration kLongestWaitForTurn = absl::Seconds(10);
+inline constexpr absl::Duration kMaxThrottledConnectionWait = absl::Seconds(10);
 
 // How long a connection with a continuous stream of requests may occupy its event loop, in microseconds.
 inline constexpr int64_t kLongestTurnUs = 1000;
@@ -29,16 +29,16 @@ inline constexpr int64_t kLongestTurnUs = 1000;
 inline constexpr size_t kReadChunkBytes = 16 * 1024;
 
 // The maximum number of buffers in one gathered write.
-inline constexpr size_t kMostPiecesPerWrite = 64;
+inline constexpr size_t kMaxPiecesPerWrite = 64;
 
-// File ranges up to kMostCopiedSliceBytes are copied into the gathered write instead of being sent with
-// sendfile. One batch of responses copies at most kMostCopiedBytes, because the connection keeps the copies
+// File ranges up to kMaxCopiedSliceBytes are copied into the gathered write instead of being sent with
+// sendfile. One batch of responses copies at most kMaxCopiedBytes, because the connection keeps the copies
 // until the client reads them.
-inline constexpr uint64_t kMostCopiedSliceBytes = 32 * 1024;
-inline constexpr uint64_t kMostCopiedBytes = 64 * 1024;
+inline constexpr uint64_t kMaxCopiedSliceBytes = 32 * 1024;
+inline constexpr uint64_t kMaxCopiedBytes = 64 * 1024;
 
 // The maximum initial capacity of the buffer for a Fetch response. The buffer grows if necessary.
-inline constexpr size_t kMostReservedAnswerBytes = 16 * 1024;
+inline constexpr size_t kMaxReservedResponseBytes = 16 * 1024;
 
 // The default memory budget of the clients of a broker (queued.max.request.bytes). A separate inter-broker
 // listener has a budget of the same size.
@@ -98,6 +98,6 @@ inline constexpr int64_t kMaxConsumerFetchSessionsBytes = int64_t{64} << 20;
 inline constexpr int64_t kMaxFetchSessionsBytes = int64_t{96} << 20;
 
 // The client software name and version are truncated to this length before the connection stores them.
-inline constexpr size_t kMostClientSoftwareChars = 100;
+inline constexpr size_t kMaxClientSoftwareChars = 100;
 
 }  // namespace dohle::server

@@ -9,17 +9,17 @@
 
 namespace dohle::server {
 
-LiveConfig::LiveConfig(LoadedConfig started_with)
-    : started_with_(std::make_shared<const LoadedConfig>(std::move(started_with))),
-      monitor_(started_with_->config.node_id) {
-  current_.Set(started_with_);
+LiveConfig::LiveConfig(LoadedConfig startup_config)
+    : startup_config_(std::make_shared<const LoadedConfig>(std::move(startup_config))),
+      monitor_(startup_config_->config.node_id) {
+  current_.Set(startup_config_);
 }
 
 env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
   using metadata::ConfigResource;
   using metadata::ConfigResourceType;
   monitor_.Update(update);
-  const std::string self = std::to_string(started_with_->config.node_id.value());
+  const std::string self = std::to_string(startup_config_->config.node_id.value());
   const ConfigResource all_brokers{ConfigResourceType::kBroker, ""};
   const ConfigResource this_broker{ConfigResourceType::kBroker, self};
   const bool touched = update.changes.everything || update.changes.configs.contains(all_brokers) ||
@@ -28,10 +28,10 @@ env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
   const auto& own = update.after->configs.Find(this_broker.type, this_broker.name);
   const auto& shared = update.after->configs.Find(all_brokers.type, all_brokers.name);
   if (own.empty() && shared.empty()) {
-    current_.Set(started_with_);
+    current_.Set(startup_config_);
     co_return;
   }
-  const ConfigView view(started_with_->static_values, own, shared);
+  const ConfigView view(startup_config_->static_values, own, shared);
   auto config = MakeBrokerConfig(view.values());
   if (!config.ok()) {
     ++errors_;
@@ -45,7 +45,7 @@ env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
     co_return;
   }
   auto next = std::make_shared<const LoadedConfig>(
-      LoadedConfig{started_with_->static_values, {}, view.values(), std::move(*config)});
+      LoadedConfig{startup_config_->static_values, {}, view.values(), std::move(*config)});
   current_.Set(std::move(next));
 }
 

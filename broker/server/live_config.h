@@ -16,13 +16,13 @@ namespace dohle::server {
 
 class LiveConfig : public metadata::MetadataPublisher {
  public:
-  explicit LiveConfig(LoadedConfig started_with);
+  explicit LiveConfig(LoadedConfig startup_config);
 
   // Returns the current configuration, which is never null. Settings that cannot change at run time keep
   // their values from startup.
   std::shared_ptr<const LoadedConfig> Current() const { return current_.Current(); }
   // Returns the static configuration with which the broker started.
-  const LoadedConfig& started_with() const { return *started_with_; }
+  const LoadedConfig& startup_config() const { return *startup_config_; }
   // Returns the number of metadata updates whose dynamic settings conflicted and could not be fully applied.
   int64_t errors() const { return errors_; }
   // Returns the number of stored values that this node cannot use.
@@ -32,7 +32,7 @@ class LiveConfig : public metadata::MetadataPublisher {
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
 
  private:
-  const std::shared_ptr<const LoadedConfig> started_with_;
+  const std::shared_ptr<const LoadedConfig> startup_config_;
   metadata::Published<LoadedConfig> current_;
   std::atomic<int64_t> errors_{0};
   StoredConfigMonitor monitor_;

@@ -29,7 +29,7 @@ class MemoryBudgetTest : public testing::Test {
     std::vector<bool> reclaims;  // The `urgent` argument of each request to free memory.
   };
 
-  ~MemoryBudgetTest() override { node_.Crash(env::SimNode::Death::kProcess); }
+  ~MemoryBudgetTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
   Peer& Add(std::string address = "10.0.0.1") { return peers_.emplace_back(budget_, address, executor_); }
 

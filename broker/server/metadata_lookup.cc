@@ -31,19 +31,19 @@ ErrorCode MissingPartitionError(const Services& services, const TopicId& topic, 
   return found == nullptr ? ErrorCode::kUnknownTopicId : MissingFrom(services, *found, partition);
 }
 
-ErrorCode EpochError(replica::FetchProblem problem) {
+ErrorCode EpochError(replica::FetchError problem) {
   switch (problem) {
-    case replica::FetchProblem::kNone:
+    case replica::FetchError::kNone:
       return ErrorCode::kNone;
-    case replica::FetchProblem::kNotLeader:
+    case replica::FetchError::kNotLeader:
       return ErrorCode::kNotLeaderOrFollower;
-    case replica::FetchProblem::kFencedLeaderEpoch:
+    case replica::FetchError::kFencedLeaderEpoch:
       return ErrorCode::kFencedLeaderEpoch;
-    case replica::FetchProblem::kUnknownLeaderEpoch:
+    case replica::FetchError::kUnknownLeaderEpoch:
       return ErrorCode::kUnknownLeaderEpoch;
-    case replica::FetchProblem::kOffsetOutOfRange:
+    case replica::FetchError::kOffsetOutOfRange:
       return ErrorCode::kOffsetOutOfRange;
-    case replica::FetchProblem::kStorage:
+    case replica::FetchError::kStorage:
       return ErrorCode::kKafkaStorageError;
   }
   return ErrorCode::kUnknownServerError;

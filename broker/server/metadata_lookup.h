@@ -24,7 +24,7 @@ kafka::ErrorCode MissingPartitionError(const Services& services, const TopicId& 
                                        PartitionIndex partition);
 
 // Returns the Kafka error code for the result of a leader epoch check (KIP-320).
-kafka::ErrorCode EpochError(replica::FetchProblem problem);
+kafka::ErrorCode EpochError(replica::FetchError problem);
 
 // Returns whether `topic` is one of Kafka's three internal topics, which the coordinators write.
 bool IsInternalTopic(std::string_view topic);

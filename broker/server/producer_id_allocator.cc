@@ -10,7 +10,7 @@ namespace dohle::server {
 namespace {
 
 // The timeout can be short, because producers retry.
-constexpr absl::Duration kPatience = absl::Seconds(5);
+constexpr absl::Duration kAllocationTimeout = absl::Seconds(5);
 
 }  // namespace
 
@@ -18,9 +18,9 @@ env::Task<Status> ProducerIdAllocator::FetchBlock() {
   kafka::AllocateProducerIdsRequest request;
   request.broker_id = node_id_.value();
   request.broker_epoch = broker_epoch_.Get().value();
-  auto answer = co_await controller_.Call<kafka::AllocateProducerIdsResponse>(request, kPatience);
-  if (!answer.ok()) co_return answer.status();
-  const kafka::AllocateProducerIdsResponse& block = answer->message;
+  auto response = co_await controller_.Call<kafka::AllocateProducerIdsResponse>(request, kAllocationTimeout);
+  if (!response.ok()) co_return response.status();
+  const kafka::AllocateProducerIdsResponse& block = response->message;
   if (block.error_code != 0) {
     co_return MakeStatus(StatusCode::kUnavailable, "the controller did not allocate producer ids: {}",
                          kafka::Name(static_cast<kafka::ErrorCode>(block.error_code)));

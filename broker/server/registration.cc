@@ -26,19 +26,19 @@ namespace {
 
 constexpr absl::Duration kRetryInterval = absl::Milliseconds(50);
 constexpr absl::Duration kRegisterInterval = absl::Milliseconds(500);
-constexpr absl::Duration kSayInterval = absl::Seconds(10);
-constexpr absl::Duration kRegisterPatience = absl::Seconds(5);
-constexpr absl::Duration kAssignPatience = absl::Seconds(2);
+constexpr absl::Duration kWaitLogInterval = absl::Seconds(10);
+constexpr absl::Duration kRegisterTimeout = absl::Seconds(5);
+constexpr absl::Duration kAssignTimeout = absl::Seconds(2);
 // The timeout of one heartbeat attempt. It is short, because Stop() waits for the heartbeat in flight.
-constexpr absl::Duration kLongestSilence = absl::Seconds(3);
+constexpr absl::Duration kAttemptTimeout = absl::Seconds(3);
 constexpr absl::Duration kLeaveInterval = absl::Milliseconds(10);
 // The timeout of a controlled shutdown if no controller responds.
-constexpr absl::Duration kMostLeaveTime = absl::Seconds(1);
+constexpr absl::Duration kMaxControlledShutdownTime = absl::Seconds(1);
 // The total timeout of a controlled shutdown, during which the controller elects new leaders.
-constexpr absl::Duration kMostHandOverTime = absl::Seconds(10);
+constexpr absl::Duration kMaxHandOverTime = absl::Seconds(10);
 constexpr int16_t kDirectoryAssignment = 17;  // The feature level of metadata.version 3.7-IV2.
 constexpr int16_t kCordoning = 30;            // The feature level of metadata.version 4.3-IV0.
-constexpr size_t kMostAssignments = 2250;     // The limit for one request, as in Apache Kafka.
+constexpr size_t kMaxAssignments = 2250;      // The limit for one request, as in Apache Kafka.
 
 // Converts the controller's error code to a status. kResourceExhausted marks a transient error, kAborted
 // means that the controller does not recognize the registration, and kFailedPrecondition marks a permanent
@@ -56,7 +56,7 @@ Status Refused(std::string_view what, int16_t code) {
   return MakeStatus(kind, "the controller refused the {}: {}", what, kafka::Name(error));
 }
 
-bool IsNobodyThere(const Status& status) {
+bool IsControllerUnreachable(const Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
 }
 
@@ -73,23 +73,24 @@ Registration::Registration(RegistrationOptions options, OwnBrokerEpoch& epoch, C
 
 Registration::~Registration() = default;
 
-env::Task<StatusOr<Registration::Heard>> Registration::Beat(bool want_shut_down, absl::Duration patience) {
+env::Task<StatusOr<Registration::HeartbeatResult>> Registration::SendHeartbeat(bool want_shut_down,
+                                                                               absl::Duration timeout) {
   kafka::BrokerHeartbeatRequest request;
   request.broker_id = options_.node_id.value();
   request.broker_epoch = epoch_.Get().value();
-  told_offset_ = log_.applied_offset();
-  request.current_metadata_offset = told_offset_.value();
+  reported_offset_ = log_.applied_offset();
+  request.current_metadata_offset = reported_offset_.value();
   if (options_.replicas != nullptr) request.offline_log_dirs = options_.replicas->offline_directories()->ids;
   if (options_.cordoned_log_dirs && log_.cache().Current()->features.metadata_version() >= kCordoning)
     request.cordoned_log_dirs = options_.cordoned_log_dirs();
   request.want_fence = false;
   request.want_shut_down = want_shut_down;
-  auto answer = co_await controller_.Call<kafka::BrokerHeartbeatResponse>(
-      request, patience, want_shut_down ? patience : kLongestSilence);
-  if (!answer.ok()) co_return answer.status();
-  const kafka::BrokerHeartbeatResponse& response = answer->message;
+  auto result = co_await controller_.Call<kafka::BrokerHeartbeatResponse>(
+      request, timeout, want_shut_down ? timeout : kAttemptTimeout);
+  if (!result.ok()) co_return result.status();
+  const kafka::BrokerHeartbeatResponse& response = result->message;
   if (response.error_code != 0) co_return Refused("heartbeat", response.error_code);
-  co_return Heard{response.is_fenced, response.should_shut_down};
+  co_return HeartbeatResult{response.is_fenced, response.should_shut_down};
 }
 
 env::Task<Status> Registration::RegisterOnce() {
@@ -121,9 +122,9 @@ env::Task<Status> Registration::RegisterOnce() {
   const BrokerEpoch own = epoch_.Get();
   request.previous_broker_epoch =
       own > BrokerEpoch(-1) ? own.value() : options_.previous_broker_epoch.value();
-  auto answer = co_await controller_.Call<kafka::BrokerRegistrationResponse>(request, kRegisterPatience);
-  if (!answer.ok()) co_return answer.status();
-  const kafka::BrokerRegistrationResponse& response = answer->message;
+  auto result = co_await controller_.Call<kafka::BrokerRegistrationResponse>(request, kRegisterTimeout);
+  if (!result.ok()) co_return result.status();
+  const kafka::BrokerRegistrationResponse& response = result->message;
   if (response.error_code != 0) co_return Refused("registration", response.error_code);
   epoch_.Set(BrokerEpoch(response.broker_epoch));
   if (options_.on_registered) options_.on_registered();
@@ -146,20 +147,21 @@ env::Task<Status> Registration::Register() {
       // epoch is the offset of that record.
       if (log_.applied_offset().value() < epoch_.Get().value())
         co_await controller_.WaitForChange(kRetryInterval);
-      const StatusOr<Heard> heard = co_await Beat(/*want_shut_down=*/false, kRegisterPatience);
-      if (heard.ok() && !heard->fenced) co_return OkStatus();
-      if (heard.ok()) {
+      const StatusOr<HeartbeatResult> heartbeat_result =
+          co_await SendHeartbeat(/*want_shut_down=*/false, kRegisterTimeout);
+      if (heartbeat_result.ok() && !heartbeat_result->fenced) co_return OkStatus();
+      if (heartbeat_result.ok()) {
         pause = kRetryInterval;
       } else {
-        problem = heard.status();
+        problem = heartbeat_result.status();
         registered = !absl::IsAborted(problem);
       }
     }
-    const bool wait = IsNobodyThere(problem) || absl::IsAborted(problem) ||
+    const bool wait = IsControllerUnreachable(problem) || absl::IsAborted(problem) ||
                       (absl::IsResourceExhausted(problem) && env_.clock.Now() < give_up);
     if (!problem.ok() && !wait) co_return problem;
     if (env_.clock.Now() >= say) {
-      say = env_.clock.Now() + kSayInterval;
+      say = env_.clock.Now() + kWaitLogInterval;
       if (!problem.ok())
         log::Warning("server", "This broker is still waiting to register with the controller: {}",
                      Message(problem));
@@ -171,40 +173,43 @@ env::Task<Status> Registration::Register() {
 
 void Registration::StartHeartbeats() {
   ended_ = std::make_shared<env::OneShot<bool>>();
-  env::Spawn(*env_.executors.front(), KeepBeating());
+  env::Spawn(*env_.executors.front(), HeartbeatLoop());
 }
 
-env::Task<void> Registration::KeepBeating() {
+env::Task<void> Registration::HeartbeatLoop() {
   const auto ended = ended_;
   absl::Duration pause = options_.heartbeat_interval;
   while (!stopped_) {
     // The wait ends early on a leader change, so that a new active controller gets a heartbeat immediately.
     co_await controller_.WaitForChange(pause);
-    if (!stopped_) pause = co_await BeatOrRegister();
+    if (!stopped_) pause = co_await HeartbeatOrRegister();
   }
   ended->Set(true);
 }
 
-env::Task<absl::Duration> Registration::BeatOrRegister() {
+env::Task<absl::Duration> Registration::HeartbeatOrRegister() {
   // Assignments are sent first. If the heartbeat reports a failed directory, the controller must already know
   // which replicas it holds.
-  co_await AssignDirectories(kAssignPatience);
+  co_await AssignDirectories(kAssignTimeout);
   if (stopped_) co_return absl::ZeroDuration();
-  const StatusOr<Heard> heard = co_await Beat(/*want_shut_down=*/false, options_.heartbeat_interval);
-  if (heard.ok()) {
-    if (heard->fenced && !fenced_) log::Warning("server", "The controller has fenced this broker.");
-    if (!heard->fenced && fenced_) log::Info("server", "The controller has unfenced this broker.");
-    fenced_ = heard->fenced;
+  const StatusOr<HeartbeatResult> heartbeat_result =
+      co_await SendHeartbeat(/*want_shut_down=*/false, options_.heartbeat_interval);
+  if (heartbeat_result.ok()) {
+    if (heartbeat_result->fenced && !fenced_)
+      log::Warning("server", "The controller has fenced this broker.");
+    if (!heartbeat_result->fenced && fenced_) log::Info("server", "The controller has unfenced this broker.");
+    fenced_ = heartbeat_result->fenced;
     if (!stopped_ && LacksDirectories()) co_await RegisterAgain();
     // More metadata was applied during the heartbeat, and a broker in controlled shutdown is waiting for this
     // broker to report the new offset.
-    if (told_offset_ < log_.applied_offset() && AnotherLeaves(*log_.cache().Current(), options_.node_id))
+    if (reported_offset_ < log_.applied_offset() &&
+        IsAnotherBrokerShuttingDown(*log_.cache().Current(), options_.node_id))
       co_return kLeaveInterval;
     co_return fenced_ ? kRegisterInterval : options_.heartbeat_interval;
   }
   if (stopped_) co_return absl::ZeroDuration();
-  log::Warning("server", "heartbeat: {}", Message(heard.status()));
-  if (absl::IsAborted(heard.status())) co_await RegisterAgain();
+  log::Warning("server", "heartbeat: {}", Message(heartbeat_result.status()));
+  if (absl::IsAborted(heartbeat_result.status())) co_await RegisterAgain();
   co_return kRegisterInterval;
 }
 
@@ -222,7 +227,7 @@ bool Registration::LacksDirectories() const {
   return own != nullptr && own->incarnation_id == incarnation_id_ && own->log_dirs.empty();
 }
 
-env::Task<void> Registration::AssignDirectories(absl::Duration patience) {
+env::Task<void> Registration::AssignDirectories(absl::Duration timeout) {
   if (options_.replicas == nullptr) co_return;
   const metadata::ImagePtr image = log_.cache().Current();
   if (image->features.metadata_version() < kDirectoryAssignment) co_return;
@@ -233,7 +238,7 @@ env::Task<void> Registration::AssignDirectories(absl::Duration patience) {
   request.broker_id = options_.node_id.value();
   request.broker_epoch = epoch_.Get().value();
   std::map<DirectoryId, std::map<TopicId, std::vector<PartitionIndex>>> by_directory;
-  for (const auto& unknown : options_.replicas->UnknownDirectories(*image, kMostAssignments)) {
+  for (const auto& unknown : options_.replicas->UnknownDirectories(*image, kMaxAssignments)) {
     by_directory[unknown.directory_id][unknown.topic_id].push_back(unknown.partition);
   }
   directories_known_ = by_directory.empty();
@@ -248,14 +253,14 @@ env::Task<void> Registration::AssignDirectories(absl::Duration patience) {
         topic.partitions.emplace_back().partition_index = index.value();
     }
   }
-  const auto answer =
-      co_await controller_.Call<kafka::AssignReplicasToDirsResponse>(request, patience, patience);
-  if (!answer.ok()) {
+  const auto result =
+      co_await controller_.Call<kafka::AssignReplicasToDirsResponse>(request, timeout, timeout);
+  if (!result.ok()) {
     log::Warning("server", "Failed to report the log directories of replicas to the controller: {}",
-                 Message(answer.status()));
-  } else if (answer->message.error_code != 0) {
+                 Message(result.status()));
+  } else if (result->message.error_code != 0) {
     log::Warning("server", "Failed to report the log directories of replicas: {}",
-                 Message(Refused("assignment of directories", answer->message.error_code)));
+                 Message(Refused("assignment of directories", result->message.error_code)));
   }
 }
 
@@ -263,18 +268,19 @@ env::Task<void> Registration::AssignDirectories(absl::Duration patience) {
 env::Task<void> Registration::Leave() {
   // A directory may be lost while the broker is down, so the controller must know where the most recently
   // created replicas are.
-  co_await AssignDirectories(kMostLeaveTime);
+  co_await AssignDirectories(kMaxControlledShutdownTime);
   if (!options_.controlled_shutdown) co_return;
-  const env::MonotonicTime give_up = env_.clock.Now() + kMostHandOverTime;
+  const env::MonotonicTime give_up = env_.clock.Now() + kMaxHandOverTime;
   while (env_.clock.Now() < give_up) {
-    const StatusOr<Heard> heard = co_await Beat(/*want_shut_down=*/true, kMostLeaveTime);
-    if (!heard.ok()) {
+    const StatusOr<HeartbeatResult> heartbeat_result =
+        co_await SendHeartbeat(/*want_shut_down=*/true, kMaxControlledShutdownTime);
+    if (!heartbeat_result.ok()) {
       log::Warning("server",
                    "Shutting down without the controller's approval, because the heartbeat failed: {}",
-                   Message(heard.status()));
+                   Message(heartbeat_result.status()));
       co_return;
     }
-    if (heard->should_shut_down) co_return;
+    if (heartbeat_result->should_shut_down) co_return;
     co_await controller_.WaitForChange(kLeaveInterval);
   }
   log::Warning("server",

@@ -81,7 +81,7 @@ class Registration {
   const Uuid& incarnation_id() const { return incarnation_id_; }
 
  private:
-  struct Heard {
+  struct HeartbeatResult {
     bool fenced = true;
     bool should_shut_down = false;
   };
@@ -90,14 +90,14 @@ class Registration {
   // Returns whether the broker must register again to report its log directories. This happens when
   // metadata.version is upgraded to a level that stores them.
   bool LacksDirectories() const;
-  env::Task<StatusOr<Heard>> Beat(bool want_shut_down, absl::Duration patience);
+  env::Task<StatusOr<HeartbeatResult>> SendHeartbeat(bool want_shut_down, absl::Duration timeout);
   // Reports the directory of each replica whose directory is missing or wrong in the metadata (KIP-858).
-  env::Task<void> AssignDirectories(absl::Duration patience);
+  env::Task<void> AssignDirectories(absl::Duration timeout);
   // Performs the controlled shutdown.
   env::Task<void> Leave();
-  env::Task<void> KeepBeating();
+  env::Task<void> HeartbeatLoop();
   // Sends one heartbeat, registers again if necessary, and returns the delay before the next heartbeat.
-  env::Task<absl::Duration> BeatOrRegister();
+  env::Task<absl::Duration> HeartbeatOrRegister();
 
   const RegistrationOptions options_;
   const Uuid incarnation_id_;
@@ -106,7 +106,7 @@ class Registration {
   const metadata::MetadataLog& log_;
   env::Env& env_;
   bool fenced_ = false;             // Whether the last heartbeat response reported the broker as fenced.
-  Offset told_offset_{-1};          // The metadata offset that the last heartbeat reported.
+  Offset reported_offset_{-1};      // The metadata offset that the last heartbeat reported.
   bool directories_known_ = false;  // True if the metadata had the correct directory for every replica.
   std::atomic<bool> stopped_{false};
   std::shared_ptr<env::OneShot<bool>> ended_;  // Set when the heartbeat loop has ended.

@@ -32,7 +32,7 @@ class RegistrationTest : public testing::Test {
         host_(world_.AddNode("controller")),
         controller_(host_, kControllerPort),
         channel_(ControllerChannelOptions{"2", {"CONTROLLER"}}, nullptr, node_.env()) {
-    world_.network().set_pieces(false);
+    world_.network().set_partial_io(false);
     controller_.On<kafka::BrokerRegistrationRequest, kafka::BrokerRegistrationResponse>(
         [this](const kafka::BrokerRegistrationRequest& request, int16_t) {
           told_.push_back(request.log_dirs);
@@ -54,7 +54,7 @@ class RegistrationTest : public testing::Test {
         std::make_unique<Registration>(std::move(options), epoch_, channel_, metadata_, node_.env());
   }
   ~RegistrationTest() override {
-    for (env::SimNode* node : {&node_, &host_}) node->Crash(env::SimNode::Death::kProcess);
+    for (env::SimNode* node : {&node_, &host_}) node->Crash(env::SimNode::CrashKind::kProcess);
   }
 
   static env::Task<void> Begin(ControllerChannel* channel, Registration* registration, Status* registered) {

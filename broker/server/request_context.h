@@ -74,7 +74,7 @@ class RequestContext {
   // Additionally counts a decoded Fetch request under FetchFollower or FetchConsumer, depending on
   // `replica_id`.
   void CountFetchBy(int32_t replica_id) {
-    if (metrics != nullptr) metrics = &metrics->FetchBy(replica_id >= 0, api_version, frame_.size());
+    if (metrics != nullptr) metrics = &metrics->CountFetchByRole(replica_id >= 0, api_version, frame_.size());
   }
 
   // Allows the connection to start its next request before this one has completed. A handler calls this when

@@ -25,10 +25,10 @@ inline constexpr size_t kMaxRequestEntries = 200'000;
 // makes its partitions count several times.
 template <typename Topics, typename Name, typename Partitions>
 size_t CountPartitionEntries(const Topics& topics, Name name, Partitions partitions) {
-  constexpr size_t kShortestInvalidNameBytes = 250;
+  constexpr size_t kMinInvalidNameBytes = 250;
   size_t entries = 0;
   for (const auto& topic : topics) {
-    const size_t weight = 1 + (topic.*name).size() / kShortestInvalidNameBytes;
+    const size_t weight = 1 + (topic.*name).size() / kMinInvalidNameBytes;
     entries += weight * std::max<size_t>(1, (topic.*partitions).size());
   }
   return entries;

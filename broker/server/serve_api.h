@@ -55,7 +55,7 @@ std::optional<kafka::EncodedMessage> EncodeResponse(RequestContext& context, kaf
     return std::nullopt;
   }
   const size_t framed_size = size + sizeof(int32_t);
-  kafka::Writer writer(has_records ? std::min(framed_size, kMostReservedAnswerBytes) : framed_size);
+  kafka::Writer writer(has_records ? std::min(framed_size, kMaxReservedResponseBytes) : framed_size);
   writer.Int32(static_cast<int32_t>(size));
   Encode(header, header_version, writer);
   Encode(response, version, writer);

@@ -33,7 +33,7 @@ void SuspectedBrokers::Clear(NodeId broker) {
 absl::Duration SuspectedBrokers::Left(NodeId broker) const {
   const auto it = suspicions_.find(broker);
   if (it == suspicions_.end()) return absl::ZeroDuration();
-  return std::max(absl::ZeroDuration(), patience_ - (clock_.Now() - it->second.since));
+  return std::max(absl::ZeroDuration(), timeout_ - (clock_.Now() - it->second.since));
 }
 
 bool SuspectedBrokers::Suspects(NodeId broker) const {
@@ -43,7 +43,7 @@ bool SuspectedBrokers::Suspects(NodeId broker) const {
   return Left(broker) > absl::ZeroDuration();
 }
 
-env::Task<void> SuspectedBrokers::AwaitVerdict(NodeId broker) {
+env::Task<void> SuspectedBrokers::WaitWhileSuspected(NodeId broker) {
   const auto verdict = std::make_shared<env::OneShot<bool>>();
   absl::Duration left;
   {
@@ -54,7 +54,7 @@ env::Task<void> SuspectedBrokers::AwaitVerdict(NodeId broker) {
   if (left > absl::ZeroDuration()) co_await verdict->WaitFor(left);
 }
 
-void SuspectedBrokers::Note(const metadata::MetadataUpdate& update) {
+void SuspectedBrokers::RecordChanges(const metadata::MetadataUpdate& update) {
   if (count_ == 0) return;
   std::vector<NodeId> decided;
   {

@@ -26,9 +26,9 @@ namespace dohle::server {
 
 class SuspectedBrokers : public metadata::MetadataPublisher {
  public:
-  // `patience` is the longest time for which a broker is suspected after a lost connection. `clock` must
+  // `timeout` is the longest time for which a broker is suspected after a lost connection. `clock` must
   // outlive this object.
-  SuspectedBrokers(const env::Clock& clock, absl::Duration patience) : clock_(clock), patience_(patience) {}
+  SuspectedBrokers(const env::Clock& clock, absl::Duration timeout) : clock_(clock), timeout_(timeout) {}
 
   // Reports that the connection to `broker` was lost. Further calls are ignored until the broker responds or
   // is fenced. A broker that is unreachable only from this node therefore delays responses only once.
@@ -39,16 +39,16 @@ class SuspectedBrokers : public metadata::MetadataPublisher {
   // Returns whether `broker` is currently suspected. The function takes no lock if no loss is recorded.
   bool Suspects(NodeId broker) const;
   // Waits until `broker` is no longer suspected.
-  env::Task<void> AwaitVerdict(NodeId broker);
+  env::Task<void> WaitWhileSuspected(NodeId broker);
 
   std::string_view name() const override { return "suspected brokers"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override {
-    Note(update);
+    RecordChanges(update);
     co_return;
   }
   // Does the work of Publish() synchronously. It ends the suspicion of brokers that are fenced or
   // unregistered.
-  void Note(const metadata::MetadataUpdate& update);
+  void RecordChanges(const metadata::MetadataUpdate& update);
 
  private:
   struct Suspicion {
@@ -60,7 +60,7 @@ class SuspectedBrokers : public metadata::MetadataPublisher {
   absl::Duration Left(NodeId broker) const;
 
   const env::Clock& clock_;
-  const absl::Duration patience_;
+  const absl::Duration timeout_;
   std::atomic<size_t> count_{0};  // The size of `suspicions_`, which can be read without the mutex.
   mutable std::mutex mutex_;
   std::map<NodeId, Suspicion> suspicions_;

@@ -12,12 +12,12 @@ namespace dohle::server {
 namespace {
 
 constexpr NodeId kBroker{2};
-constexpr absl::Duration kPatience = absl::Seconds(1);
+constexpr absl::Duration kTestTimeout = absl::Seconds(1);
 
 class SuspectedBrokersTest : public testing::Test {
  protected:
   SuspectedBrokersTest()
-      : world_(1), env_(world_.AddNode("node-1").env()), suspected_(env_.clock, kPatience) {}
+      : world_(1), env_(world_.AddNode("node-1").env()), suspected_(env_.clock, kTestTimeout) {}
 
   // Starts waiting for kBroker. The result is infinite until the wait ends, and then holds its duration.
   std::shared_ptr<absl::Duration> BeginToWait() {
@@ -29,7 +29,7 @@ class SuspectedBrokersTest : public testing::Test {
   static env::Task<void> Wait(SuspectedBrokers* suspected, env::Env* env,
                               std::shared_ptr<absl::Duration> took) {
     const env::MonotonicTime began = env->clock.Now();
-    co_await suspected->AwaitVerdict(kBroker);
+    co_await suspected->WaitWhileSuspected(kBroker);
     *took = env->clock.Now() - began;
   }
   void Publish(bool fenced) {
@@ -38,7 +38,7 @@ class SuspectedBrokersTest : public testing::Test {
     registration.id = kBroker;
     registration.fenced = fenced;
     image->cluster.brokers.Set(kBroker, registration);
-    suspected_.Note({image, image, {}});
+    suspected_.RecordChanges({image, image, {}});
   }
 
   env::SimWorld world_;
@@ -81,8 +81,8 @@ TEST_F(SuspectedBrokersTest, RepeatedLossDoesNotRestartTimeout) {
   suspected_.Lost(kBroker);
   world_.RunFor(absl::Milliseconds(400));
   const auto wait = BeginToWait();
-  world_.RunFor(kPatience);
-  EXPECT_EQ(*wait, kPatience - absl::Milliseconds(400));
+  world_.RunFor(kTestTimeout);
+  EXPECT_EQ(*wait, kTestTimeout - absl::Milliseconds(400));
   suspected_.Lost(kBroker);
   EXPECT_FALSE(suspected_.Suspects(kBroker))
       << "The controller can reach the broker, although this node cannot.";

@@ -40,7 +40,8 @@ class TestServices {
             *parts.env,
             parts.node_id,
             "cluster",
-            parts.live_config == nullptr ? Unused<BrokerConfig>() : parts.live_config->started_with().config,
+            parts.live_config == nullptr ? Unused<BrokerConfig>()
+                                         : parts.live_config->startup_config().config,
             Or(parts.live_config),
             RequestLimits(),
             parts.metadata_log == nullptr ? Unused<metadata::MetadataCache>() : parts.metadata_log->cache(),

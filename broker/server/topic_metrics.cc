@@ -7,9 +7,9 @@
 namespace dohle::server {
 
 const TopicMetrics& TopicMetricsTable::Attach(replica::Partition& partition) {
-  auto kept = std::make_unique<Kept>();
+  auto kept = std::make_unique<MetricsAttachment>();
   kept->metrics = OfTopic(partition.name().topic);
-  return *static_cast<const Kept&>(partition.Attach(std::move(kept))).metrics;
+  return *static_cast<const MetricsAttachment&>(partition.Attach(std::move(kept))).metrics;
 }
 
 std::shared_ptr<const TopicMetrics> TopicMetricsTable::OfTopic(std::string_view topic) {

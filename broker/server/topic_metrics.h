@@ -32,7 +32,7 @@ class TopicMetricsTable {
   const TopicMetrics& Of(replica::Partition& partition) {
     const replica::Attachment* there = partition.attachment();
     if (there != nullptr) [[likely]]
-      return *static_cast<const Kept*>(there)->metrics;
+      return *static_cast<const MetricsAttachment*>(there)->metrics;
     return Attach(partition);
   }
 
@@ -40,13 +40,13 @@ class TopicMetricsTable {
   // partition.
   static PartitionTraffic* TrafficOf(const replica::Partition& partition) {
     const replica::Attachment* there = partition.attachment();
-    return there == nullptr ? nullptr : &static_cast<const Kept*>(there)->traffic;
+    return there == nullptr ? nullptr : &static_cast<const MetricsAttachment*>(there)->traffic;
   }
 
   const ServerMetrics& server() const { return server_; }
 
  private:
-  struct Kept : replica::Attachment {
+  struct MetricsAttachment : replica::Attachment {
     std::shared_ptr<const TopicMetrics> metrics;
     mutable PartitionTraffic traffic;
   };

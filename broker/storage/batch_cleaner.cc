@@ -37,9 +37,9 @@ void AppendEmptied(std::string_view batch, std::string& out) {
   out += header;
 }
 
-Status Corrupt(const BatchHeader& header, const Status& why) {
+Status Corrupt(const BatchHeader& header, const Status& cause) {
   return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} cannot be read: {}",
-                    header.base_offset.value(), Message(why));
+                    header.base_offset.value(), Message(cause));
 }
 
 }  // namespace
@@ -67,7 +67,7 @@ bool BatchCleaner::Keeps(const BatchHeader& header, const kafka::Record& record)
 
 // Returns true if the batch must be kept even without records. A replica that rebuilds its producer state
 // from the log needs the last sequence number and the epoch of every producer.
-bool BatchCleaner::MustStay(const BatchHeader& header) const {
+bool BatchCleaner::MustRetainEmptyBatch(const BatchHeader& header) const {
   if (header.next_offset() == round_.round_end) return true;
   if (!header.has_producer()) return false;
   const auto last = round_.last_records.find(header.producer_id);
@@ -83,7 +83,7 @@ StatusOr<BatchCleaner::Kept> BatchCleaner::Count(const BatchHeader& header, std:
   if (!reader.ok()) return Corrupt(header, reader.status());
   kafka::Record record;
   while (reader->Next(&record)) {
-    ++kept.of;
+    ++kept.total_records;
     if (!Keeps(header, record)) continue;
     ++kept.records;
     kept.tombstones |= !record.value.has_value();
@@ -146,11 +146,11 @@ Status BatchCleaner::Clean(std::string_view batch, std::string& out) {
     DOHLE_ASSIGN_OR_RETURN(kept, Count(header, batch));
   }
   if (kept.records == 0) {
-    if (MustStay(header)) AppendEmptied(batch, out);
+    if (MustRetainEmptyBatch(header)) AppendEmptied(batch, out);
     return OkStatus();
   }
   const bool set_horizon = (kept.tombstones || useless_marker) && !header.has_delete_horizon();
-  if (kept.records < kept.of || set_horizon) return Rebuild(header, batch, set_horizon, out);
+  if (kept.records < kept.total_records || set_horizon) return Rebuild(header, batch, set_horizon, out);
   out += batch;
   return OkStatus();
 }

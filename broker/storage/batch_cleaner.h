@@ -67,11 +67,11 @@ class BatchCleaner {
  private:
   struct Kept {
     int32_t records = 0;
-    int32_t of = 0;
+    int32_t total_records = 0;
     bool tombstones = false;
   };
   bool Keeps(const BatchHeader& header, const kafka::Record& record) const;
-  bool MustStay(const BatchHeader& header) const;
+  bool MustRetainEmptyBatch(const BatchHeader& header) const;
   StatusOr<Kept> Count(const BatchHeader& header, std::string_view batch) const;
   Status Rebuild(const BatchHeader& header, std::string_view batch, bool set_horizon, std::string& out) const;
 

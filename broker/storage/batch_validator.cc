@@ -19,7 +19,7 @@ constexpr size_t kMaxRecordErrors = 100;
 constexpr size_t kShownRecordErrors = 3;
 constexpr int8_t kCurrentMagic = 2;
 // The minimum length of a batch in any format, which is Kafka's LegacyRecord.RECORD_OVERHEAD_V0.
-constexpr int32_t kLeastLength = 14;
+constexpr int32_t kMinBatchLength = 14;
 
 using kafka::RecordBatchView;
 
@@ -80,13 +80,13 @@ void Fail(ValidationResult& result, ValidationError error, std::string message) 
 // contains the log start offset.
 void FailInLog(ValidationResult& result, ValidationError error, std::string message) {
   Fail(result, error, std::move(message));
-  result.log_start_is_answered = true;
+  result.include_log_start_in_response = true;
 }
 
 // Records that the bytes cannot be parsed as a batch at all. Kafka's response then contains the message.
 void FailFraming(ValidationResult& result, std::string message) {
   Fail(result, ValidationError::kCorruptMessage, std::move(message));
-  result.message_is_answered = true;
+  result.include_message_in_response = true;
 }
 
 // Returns the batch if `bytes` contain exactly one complete batch of format v2. Otherwise, it stores the
@@ -110,9 +110,9 @@ std::optional<RecordBatchView> TheOnlyBatch(std::string_view bytes, int16_t vers
       FailFraming(result, fmt::format("Invalid magic found in record: {}", magic));
       result.unknown_magic = true;
     } else if (const auto length = kafka::LoadBigEndian<int32_t>(bytes.data() + sizeof(int64_t));
-               length < kLeastLength) {
+               length < kMinBatchLength) {
       FailFraming(result, fmt::format("Record size {} is less than the minimum record overhead ({})", length,
-                                      kLeastLength));
+                                      kMinBatchLength));
     } else {
       Fail(result, ValidationError::kCorruptMessage, std::string(batch.status().message()));
     }
@@ -210,7 +210,7 @@ bool WalkCompressed(const RecordBatchView& batch, Checks& checks, kafka::Compres
     Fail(result, ValidationError::kMessageTooLarge,
          fmt::format("The records of the batch exceed {} bytes after decompression. Send smaller batches.",
                      checks.max_decompressed_bytes));
-    result.message_is_answered = true;
+    result.include_message_in_response = true;
     result.exceeded_decompression_limit = true;
     return false;
   }
@@ -304,8 +304,8 @@ ValidationResult ValidateProduced(std::span<char> records, const LogConfig& conf
   if (!read) return result;
   if (!result.record_errors.empty()) {
     result.message = RejectionSummary(result.record_errors, checks.wrong_timestamp);
-    result.message_is_answered = true;
-    result.log_start_is_answered = true;
+    result.include_message_in_response = true;
+    result.include_log_start_in_response = true;
     return result;
   }
   // The time index is built from the maximum timestamp, so the value that the producer sent is corrected if

@@ -52,10 +52,10 @@ struct ValidationResult {
   ValidationError error = ValidationError::kNone;
   std::string message;
   // True if the response should contain `message`. Kafka includes a message only for some errors.
-  bool message_is_answered = false;
+  bool include_message_in_response = false;
   // True if the response should contain the log start offset. Kafka includes it for the errors that it
   // detects while it appends.
-  bool log_start_is_answered = false;
+  bool include_log_start_in_response = false;
   std::vector<RecordError> record_errors;  // The first invalid records. Their number is limited.
   bool unknown_magic = false;              // True if the batch has an unknown format version.
   int32_t records_without_key = 0;         // The number of keyless records that a compacted topic rejected.

@@ -85,7 +85,7 @@ StatusOr<OffsetCheckpoint> ParseOffsetCheckpoint(std::string_view text) {
 }
 
 StatusOr<OffsetCheckpoint> ReadOffsetCheckpoint(env::FileSystem& file_system, const std::string& path) {
-  auto text = file_system.ReadWhole(path);
+  auto text = file_system.ReadFileToString(path);
   if (text.status().code() == StatusCode::kNotFound) return OffsetCheckpoint();
   if (!text.ok()) return text.status();
   // Apache Kafka initially creates the replication and cleaner checkpoints as empty files.

@@ -11,7 +11,7 @@ CleanedTransactions::CleanedTransactions(std::vector<AbortedTransactionEntry> ab
             [](const auto& a, const auto& b) { return a.first_offset > b.first_offset; });
 }
 
-void CleanedTransactions::BeginUpTo(Offset offset) {
+void CleanedTransactions::StartAbortedTransactionsUpTo(Offset offset) {
   while (!aborted_.empty() && aborted_.back().first_offset <= offset) {
     ongoing_aborted_.try_emplace(aborted_.back().producer_id, Aborted{aborted_.back()});
     aborted_.pop_back();
@@ -19,7 +19,7 @@ void CleanedTransactions::BeginUpTo(Offset offset) {
 }
 
 bool CleanedTransactions::OnBatch(const BatchHeader& header) {
-  BeginUpTo(header.last_offset());
+  StartAbortedTransactionsUpTo(header.last_offset());
   if (!header.transactional()) return false;
   const auto found = ongoing_aborted_.find(header.producer_id);
   if (found == ongoing_aborted_.end()) {
@@ -32,7 +32,7 @@ bool CleanedTransactions::OnBatch(const BatchHeader& header) {
 
 bool CleanedTransactions::OnControlBatch(const BatchHeader& header,
                                          const std::optional<EndTransactionMarker>& marker) {
-  BeginUpTo(header.last_offset());
+  StartAbortedTransactionsUpTo(header.last_offset());
   // An earlier compaction has already removed the marker from an empty control batch.
   if (header.record_count == 0) return true;
   if (!marker) return false;

@@ -36,7 +36,7 @@ class CleanedTransactions {
     AbortedTransactionEntry entry;
     bool has_batches = false;
   };
-  void BeginUpTo(Offset offset);
+  void StartAbortedTransactionsUpTo(Offset offset);
 
   // The aborted transactions that have not started yet, in descending order of their first offsets.
   std::vector<AbortedTransactionEntry> aborted_;

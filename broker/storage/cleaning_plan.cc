@@ -17,9 +17,9 @@ Offset FirstUncleanable(std::span<const SegmentToClean> segments, const LogConfi
 
 }  // namespace
 
-Cleanliness JudgeCleanliness(std::span<const SegmentToClean> segments, const LogConfig& config,
-                             std::optional<Offset> cleaned_to, Offset log_start, Offset last_stable,
-                             int64_t now_ms) {
+Cleanliness ComputeCleanliness(std::span<const SegmentToClean> segments, const LogConfig& config,
+                               std::optional<Offset> cleaned_to, Offset log_start, Offset last_stable,
+                               int64_t now_ms) {
   Cleanliness found;
   if (segments.empty()) return found;
   // A checkpoint outside the log's offset range is stale, for example because the log was truncated or

@@ -47,9 +47,9 @@ struct Cleanliness {
 // Computes the cleanliness of a log. `segments` are its inactive segments in offset order. `cleaned_to` is
 // its entry in the cleaner checkpoint, if it has one. Segments that reach beyond `last_stable` are excluded,
 // because they contain open transactions or records above the high watermark.
-Cleanliness JudgeCleanliness(std::span<const SegmentToClean> segments, const LogConfig& config,
-                             std::optional<Offset> cleaned_to, Offset log_start, Offset last_stable,
-                             int64_t now_ms);
+Cleanliness ComputeCleanliness(std::span<const SegmentToClean> segments, const LogConfig& config,
+                               std::optional<Offset> cleaned_to, Offset log_start, Offset last_stable,
+                               int64_t now_ms);
 
 // A run of adjacent segments that compaction merges into one. `first` is an index into the list of segments.
 struct SegmentGroup {

@@ -34,12 +34,13 @@ Status WriteDamageCheckpoint(env::FileSystem& file_system, const std::string& di
     text += fmt::format("{} {} {}\n", static_cast<int>(entry.kind), entry.first_offset.value(),
                         entry.end_offset.value());
   }
-  return file_system.WriteWhole(path, text);
+  return file_system.WriteFileAtomically(path, text);
 }
 
 std::vector<Damage> ReadDamageCheckpoint(env::FileSystem& file_system, const std::string& directory) {
   std::vector<Damage> damage;
-  const StatusOr<std::string> text = file_system.ReadWhole(env::JoinPath(directory, kDamageCheckpointFile));
+  const StatusOr<std::string> text =
+      file_system.ReadFileToString(env::JoinPath(directory, kDamageCheckpointFile));
   if (!text.ok()) return damage;
   for (const absl::string_view line : absl::StrSplit(*text, '\n')) {
     const std::vector<absl::string_view> words = absl::StrSplit(line, ' ');

@@ -15,7 +15,7 @@ std::vector<size_t> PlanBackgroundFlush(std::span<const UnflushedLog> logs, cons
   std::sort(dirty.begin(), dirty.end(), [](const auto& a, const auto& b) { return a.bytes > b.bytes; });
   std::vector<size_t> chosen;
   for (const UnflushedLog& log : dirty) {
-    const bool old = log.age_ms >= std::min(limits.age_ms, log.most_age_ms);
+    const bool old = log.age_ms >= std::min(limits.age_ms, log.max_age_ms);
     const bool due = log.bytes >= limits.log_bytes || old || total > limits.total_bytes;
     if (!due) continue;
     chosen.push_back(log.id);

@@ -12,10 +12,10 @@
 namespace dohle::storage {
 
 struct UnflushedLog {
-  size_t id = 0;                    // An identifier that the caller chooses.
-  uint64_t bytes = 0;               // The number of unflushed bytes.
-  int64_t age_ms = 0;               // The age of the unflushed data.
-  int64_t most_age_ms = INT64_MAX;  // The topic's flush.ms.
+  size_t id = 0;                   // An identifier that the caller chooses.
+  uint64_t bytes = 0;              // The number of unflushed bytes.
+  int64_t age_ms = 0;              // The age of the unflushed data.
+  int64_t max_age_ms = INT64_MAX;  // The topic's flush.ms.
 };
 
 struct FlushLimits {

@@ -18,46 +18,46 @@ constexpr uint64_t kFlushBytes = 16 << 20;
 
 }  // namespace
 
-StatusOr<FutureLog::Piece> FutureLog::Next(Log& current, bool may_block) {
-  Piece piece;
-  piece.current_start = current.log_start_offset();
-  piece.keep_to = keep_to_;
+StatusOr<FutureLog::Chunk> FutureLog::Next(Log& current, bool may_block) {
+  Chunk chunk;
+  chunk.current_start = current.log_start_offset();
+  chunk.truncate_to = truncate_to_;
   ReadOptions read;
-  read.offset = std::max(std::min(log_->log_end_offset(), keep_to_), piece.current_start);
-  read.max_bytes = kPieceBytes;
+  read.offset = std::max(std::min(log_->log_end_offset(), truncate_to_), chunk.current_start);
+  read.max_bytes = kChunkBytes;
   read.upper_bound = current.log_end_offset();
   read.may_block = may_block;
   DOHLE_ASSIGN_OR_RETURN(ReadResult found, current.Read(read));
   const Segment& active = current.segments_->active();
-  piece.last = found.segment_base_offset == active.base_offset() &&
+  chunk.last = found.segment_base_offset == active.base_offset() &&
                found.position + found.records.length >= active.size();
-  piece.records = std::move(found.records);
-  keep_to_ = Offset(INT64_MAX);
-  return piece;
+  chunk.records = std::move(found.records);
+  truncate_to_ = Offset(INT64_MAX);
+  return chunk;
 }
 
-void FutureLog::Settle(const Piece& piece, const Outcome& copied) {
-  if (!copied.ok()) NoteTruncation(piece.keep_to);
-  progress_ = {log_->log_end_offset(), std::min(log_->recovery_point(), keep_to_), log_->size_bytes()};
+void FutureLog::FinishCopy(const Chunk& chunk, const Outcome& copied) {
+  if (!copied.ok()) OnTruncation(chunk.truncate_to);
+  progress_ = {log_->log_end_offset(), std::min(log_->recovery_point(), truncate_to_), log_->size_bytes()};
 }
 
-FutureLog::Outcome FutureLog::Copy(const Piece& piece, int64_t now_ms) {
-  Outcome copied = Write(piece, now_ms);
-  if (copied.ok() && (piece.last || log_->unflushed_bytes() >= kFlushBytes)) copied.future = Flush(now_ms);
+FutureLog::Outcome FutureLog::Copy(const Chunk& chunk, int64_t now_ms) {
+  Outcome copied = Write(chunk, now_ms);
+  if (copied.ok() && (chunk.last || log_->unflushed_bytes() >= kFlushBytes)) copied.future = Flush(now_ms);
   return copied;
 }
 
-FutureLog::Outcome FutureLog::Write(const Piece& piece, int64_t now_ms) {
-  if (log_->log_end_offset() > piece.keep_to) {
-    if (Status cut = log_->TruncateTo(piece.keep_to); !cut.ok()) return {OkStatus(), cut};
+FutureLog::Outcome FutureLog::Write(const Chunk& chunk, int64_t now_ms) {
+  if (log_->log_end_offset() > chunk.truncate_to) {
+    if (Status cut = log_->TruncateTo(chunk.truncate_to); !cut.ok()) return {OkStatus(), cut};
   }
-  std::string records(piece.records.length, '\0');
+  std::string records(chunk.records.length, '\0');
   if (!records.empty()) {
-    const auto read = piece.records.file->ReadAt(piece.records.position, records.data(), records.size());
+    const auto read = chunk.records.file->ReadAt(chunk.records.position, records.data(), records.size());
     if (!read.ok()) return {read.status(), OkStatus()};
     records.resize(*read);
   }
-  Status appended = Append(records, piece.current_start, now_ms);
+  Status appended = Append(records, chunk.current_start, now_ms);
   const bool corrupt =
       absl::IsInvalidArgument(appended) || (absl::IsDataLoss(appended) && !env::IsDeviceFailure(appended));
   return corrupt ? Outcome{appended, OkStatus()} : Outcome{OkStatus(), appended};
@@ -92,14 +92,14 @@ Status FutureLog::Flush(int64_t now_ms) {
 }
 
 FutureLog::Outcome FutureLog::CopyRest(Log& current, int64_t now_ms) {
-  for (uint64_t copied = 0; copied <= kMostLastBytes;) {
-    const StatusOr<Piece> piece = Next(current, /*may_block=*/true);
-    if (!piece.ok()) return {piece.status(), OkStatus()};
-    const Outcome written = Write(*piece, now_ms);
-    Settle(*piece, written);
+  for (uint64_t copied = 0; copied <= kMaxFinalCopyBytes;) {
+    const StatusOr<Chunk> chunk = Next(current, /*may_block=*/true);
+    if (!chunk.ok()) return {chunk.status(), OkStatus()};
+    const Outcome written = Write(*chunk, now_ms);
+    FinishCopy(*chunk, written);
     if (!written.ok()) return written;
-    copied += piece->records.length;
-    if (!piece->last) continue;
+    copied += chunk->records.length;
+    if (!chunk->last) continue;
     if (log_->log_end_offset() == current.log_end_offset()) return {};
     // An old version of Kafka has compacted away the last offsets of the current log, so the copy ends
     // earlier. The move has to wait for the next record, because the new log would otherwise assign those
@@ -113,7 +113,7 @@ FutureLog::Outcome FutureLog::CopyRest(Log& current, int64_t now_ms) {
 
 // Copies the state that cannot be rebuilt from the batches, such as leader epochs and producers whose records
 // were deleted.
-Status FutureLog::TakeOver(const Log& current, int64_t now_ms) {
+Status FutureLog::CopyMetadataFrom(const Log& current, int64_t now_ms) {
   log_->config_ = current.config_;
   log_->log_start_offset_ = current.log_start_offset_;
   *log_->epochs_ = *current.epochs_;
@@ -127,7 +127,7 @@ Status FutureLog::TakeOver(const Log& current, int64_t now_ms) {
 FutureLog::Outcome FutureLog::Replace(std::unique_ptr<Log>& current, const Uuid& unique, int64_t now_ms) {
   Outcome done = CopyRest(*current, now_ms);
   if (!done.ok()) return done;
-  done.future = TakeOver(*current, now_ms);
+  done.future = CopyMetadataFrom(*current, now_ms);
   if (!done.ok()) return done;
   const std::string future_path = log_->directory();
   const std::string current_path = current->directory();

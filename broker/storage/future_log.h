@@ -2,8 +2,8 @@
 // follower would, while the current log continues to serve reads and appends. It finally replaces the current
 // log.
 //
-// The caller repeats Next(), Copy() and Settle() until the copy has caught up, and then calls Replace().
-// - Next(), Settle(), NoteTruncation() and progress() must be called in the lane of the current log.
+// The caller repeats Next(), Copy() and FinishCopy() until the copy has caught up, and then calls Replace().
+// - Next(), FinishCopy(), OnTruncation() and progress() must be called in the lane of the current log.
 // - Copy() must be called on an I/O thread, and does not need the lane.
 // - Replace() must be called in the lane, and blocks.
 //
@@ -30,9 +30,9 @@ namespace dohle::storage {
 class FutureLog {
  public:
   // The maximum size of one piece, unless a single batch is larger.
-  static constexpr uint64_t kPieceBytes = 1 << 20;
+  static constexpr uint64_t kChunkBytes = 1 << 20;
   // The approximate maximum that Replace() copies while it holds the lane of the current log.
-  static constexpr uint64_t kMostLastBytes = 16 << 20;
+  static constexpr uint64_t kMaxFinalCopyBytes = 16 << 20;
 
   // The two logs are on different disks, so the errors are reported separately for each.
   struct Outcome {
@@ -41,41 +41,41 @@ class FutureLog {
     bool ok() const { return current.ok() && future.ok(); }
   };
   // The input of one call of Copy().
-  struct Piece {
+  struct Chunk {
     env::FileSlice records;   // A range of the current log. It is empty if no records remain.
     Offset current_start{0};  // The log start offset of the current log.
     // The current log was truncated to this offset, so the copy must be truncated to it as well.
-    Offset keep_to{INT64_MAX};
+    Offset truncate_to{INT64_MAX};
     bool last = false;  // True if the piece reaches the end of the current log.
   };
-  // The state of the copy at the last call of Settle().
+  // The state of the copy at the last call of FinishCopy().
   struct Progress {
     Offset end_offset{0};
     Offset recovery_point{0};
     uint64_t size_bytes = 0;
   };
 
-  // `log` is the result of LogRegistry::BeginFuture() for the log directory `directory_id`.
+  // `log` is the result of LogRegistry::CreateFutureLog() for the log directory `directory_id`.
   FutureLog(std::unique_ptr<Log> log, const DirectoryId& directory_id)
       : directory_id_(directory_id), log_(std::move(log)) {}
   // Returns the destination directory. It may be called from any thread.
   const DirectoryId& directory_id() const { return directory_id_; }
 
   // Returns the next piece to copy. `may_block` and the errors are the same as for Log::Read().
-  StatusOr<Piece> Next(Log& current, bool may_block);
-  // Appends `piece` to the future log. It flushes the future log periodically and after the last piece.
-  Outcome Copy(const Piece& piece, int64_t now_ms);
+  StatusOr<Chunk> Next(Log& current, bool may_block);
+  // Appends `chunk` to the future log. It flushes the future log periodically and after the last piece.
+  Outcome Copy(const Chunk& chunk, int64_t now_ms);
   // Records the result of Copy(). It must be called after every Copy(). If the copy failed, the next piece
   // contains the same records again.
-  void Settle(const Piece& piece, const Outcome& copied);
+  void FinishCopy(const Chunk& chunk, const Outcome& copied);
   // Records that the current log was truncated and now ends at `end`.
-  void NoteTruncation(Offset end) {
-    keep_to_ = std::min(keep_to_, end);
+  void OnTruncation(Offset end) {
+    truncate_to_ = std::min(truncate_to_, end);
     progress_.recovery_point = std::min(progress_.recovery_point, end);
   }
   // Returns true if the current log was truncated since the last Next(). The bytes that Copy() has read may
   // then be invalid.
-  bool truncated_since() const { return keep_to_ != Offset(INT64_MAX); }
+  bool truncated_since() const { return truncate_to_ != Offset(INT64_MAX); }
   const Progress& progress() const { return progress_; }
 
   // Completes the move. It copies the remaining records, the leader epochs and the producer state, and syncs
@@ -92,15 +92,15 @@ class FutureLog {
   std::unique_ptr<Log> TakeLog() { return std::move(log_); }
 
  private:
-  Outcome Write(const Piece& piece, int64_t now_ms);
+  Outcome Write(const Chunk& chunk, int64_t now_ms);
   Status Append(std::string_view records, Offset current_start, int64_t now_ms);
   Outcome CopyRest(Log& current, int64_t now_ms);
-  Status TakeOver(const Log& current, int64_t now_ms);
+  Status CopyMetadataFrom(const Log& current, int64_t now_ms);
   Status Flush(int64_t now_ms);
 
   const DirectoryId directory_id_;
   std::unique_ptr<Log> log_;
-  Offset keep_to_{INT64_MAX};
+  Offset truncate_to_{INT64_MAX};
   Progress progress_;
 };
 

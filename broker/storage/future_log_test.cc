@@ -40,7 +40,7 @@ class Moves {
     log_ = std::move(begun->log);
     EXPECT_TRUE(log_->CreateFiles().ok());
   }
-  ~Moves() { node_.Crash(env::SimNode::Death::kProcess); }
+  ~Moves() { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
   void Start() {
     auto opened = LogRegistry::Open(node_.env().file_system, node_.env().random, {"/a", "/b"});
@@ -51,7 +51,7 @@ class Moves {
     ASSERT_TRUE(world_.RunUntil([&] { return report.has_value(); }));
     report_ = *std::move(report);
   }
-  void Crash(env::SimNode::Death death) {
+  void Crash(env::SimNode::CrashKind death) {
     node_.disk().ClearFaults();
     node_.Crash(death);
     log_.reset();
@@ -79,32 +79,32 @@ class Moves {
   }
 
   Status Begin() {
-    auto begun = registry_->BeginFuture(log_->partition(), TopicId(0, 7), log_->shared_config(), 0, kTo);
+    auto begun = registry_->CreateFutureLog(log_->partition(), TopicId(0, 7), log_->shared_config(), 0, kTo);
     if (!begun.ok()) return begun.status();
     DOHLE_RETURN_IF_ERROR((*begun)->CreateFiles());
     future_ = std::make_unique<FutureLog>(*std::move(begun), kTo);
     return OkStatus();
   }
   // Copies one piece, and sets `more` to true if further pieces remain.
-  Outcome CopyPiece(bool* more) {
-    const auto piece = future_->Next(*log_, true);
-    if (!piece.ok()) return {piece.status(), OkStatus()};
-    Outcome copied = future_->Copy(*piece, 1);
-    future_->Settle(*piece, copied);
-    *more = !piece->last;
+  Outcome CopyChunk(bool* more) {
+    const auto chunk = future_->Next(*log_, true);
+    if (!chunk.ok()) return {chunk.status(), OkStatus()};
+    Outcome copied = future_->Copy(*chunk, 1);
+    future_->FinishCopy(*chunk, copied);
+    *more = !chunk->last;
     return copied;
   }
   // Fills the log, starts a move, and copies only the first piece.
-  void BeginWithAPiece() {
+  void StartWithOneChunk() {
     Fill(60);
     ASSERT_TRUE(Begin().ok());
     bool more = false;
-    ASSERT_TRUE(CopyPiece(&more).ok());
+    ASSERT_TRUE(CopyChunk(&more).ok());
   }
   // Completes the move with the same steps as the replica layer.
   Outcome Finish() {
     for (bool more = true; more;) {
-      Outcome copied = CopyPiece(&more);
+      Outcome copied = CopyChunk(&more);
       if (!copied.ok()) return copied;
     }
     PartitionCheckpoint future = Checkpoint();
@@ -155,7 +155,7 @@ class Moves {
     ASSERT_TRUE(moved.ok()) << moved.current << " " << moved.future;
     EXPECT_EQ(log_->directory(), "/b/t-0");
     EXPECT_EQ(Describe(), before);
-    Crash(env::SimNode::Death::kPower);
+    Crash(env::SimNode::CrashKind::kPower);
     EXPECT_EQ(Found(), before);
     EXPECT_EQ(report_.logs[0].directory_id, kTo);
   }
@@ -174,7 +174,7 @@ class Moves {
     LogRegistry::ConfigOf config_of = [this](const std::string&) {
       return std::make_shared<const LogConfig>(config_);
     };
-    LogRegistry::Belongs belongs = [](const TopicPartition&, const TopicId&) { return true; };
+    LogRegistry::IsAssigned belongs = [](const TopicPartition&, const TopicId&) { return true; };
     report = co_await registry_->Load(node_.env().blocking_pool, config_of, belongs, 1, 1);
   }
 };
@@ -185,7 +185,7 @@ TEST(FutureLogTest, ReplacesLogThatGrowsDuringCopy) {
   ASSERT_TRUE(moves.Begin().ok());
   for (int i = 0; i < 4; ++i) {
     bool more = false;
-    ASSERT_TRUE(moves.CopyPiece(&more).ok());
+    ASSERT_TRUE(moves.CopyChunk(&more).ok());
     EXPECT_TRUE(more);
     moves.Fill(5, i);
   }
@@ -199,7 +199,7 @@ TEST(FutureLogTest, RestoresOldLogWhenDestinationFailsRightAfterMove) {
   ASSERT_TRUE(moves.Move().ok());
   const std::unique_ptr<Log> old = moves.future_->TakeLog();
   EXPECT_TRUE(moves.registry_->MarkOffline(kTo));
-  moves.registry_->NoteMoved(old->partition(), kTo);
+  moves.registry_->RecordMove(old->partition(), kTo);
   EXPECT_FALSE(moves.registry_->DirectoryOf(old->partition()))
       << "the partition can be deleted and recreated";
   ASSERT_TRUE(moves.registry_->Restore(*old).ok());
@@ -223,7 +223,7 @@ TEST(FutureLogTest, PreservesLogStartOffset) {
 
 TEST(FutureLogTest, HandlesRetentionThatOvertakesCopy) {
   Moves moves;
-  ASSERT_NO_FATAL_FAILURE(moves.BeginWithAPiece());
+  ASSERT_NO_FATAL_FAILURE(moves.StartWithOneChunk());
   ASSERT_TRUE(moves.log_->AdvanceLogStartOffset(Offset(150)).ok());
   ASSERT_TRUE(moves.log_->ApplyRetention(1, Offset(180)).ok());
   moves.ExpectMoved(moves.Describe());
@@ -231,9 +231,9 @@ TEST(FutureLogTest, HandlesRetentionThatOvertakesCopy) {
 
 TEST(FutureLogTest, HandlesRemovalOfAllRecords) {
   Moves moves;
-  ASSERT_NO_FATAL_FAILURE(moves.BeginWithAPiece());
+  ASSERT_NO_FATAL_FAILURE(moves.StartWithOneChunk());
   ASSERT_TRUE(moves.log_->TruncateFullyAndStartAt(Offset(500)).ok());
-  moves.future_->NoteTruncation(Offset(500));
+  moves.future_->OnTruncation(Offset(500));
   moves.ExpectMoved(moves.Describe());
 }
 
@@ -242,16 +242,16 @@ TEST(FutureLogTest, TruncatesCopyWhenCurrentLogIsTruncated) {
   Moves moves;
   moves.Fill(60);
   ASSERT_TRUE(moves.Begin().ok());
-  for (bool more = true; more;) ASSERT_TRUE(moves.CopyPiece(&more).ok());
+  for (bool more = true; more;) ASSERT_TRUE(moves.CopyChunk(&more).ok());
   moves.Fill(5);
   const auto stale = moves.future_->Next(*moves.log_, true);
   ASSERT_TRUE(stale.ok()) << stale.status();
   ASSERT_TRUE(moves.log_->TruncateTo(Offset(31)).ok());
-  moves.future_->NoteTruncation(moves.log_->log_end_offset());
+  moves.future_->OnTruncation(moves.log_->log_end_offset());
   moves.Fill(60, 3);
   // The piece was selected before the truncation and is copied after it.
   EXPECT_TRUE(moves.future_->truncated_since());
-  moves.future_->Settle(*stale, moves.future_->Copy(*stale, 1));
+  moves.future_->FinishCopy(*stale, moves.future_->Copy(*stale, 1));
   moves.ExpectMoved(moves.Describe());
 }
 
@@ -277,8 +277,8 @@ TEST(FutureLogTest, DiscardsInterruptedCopyAtStartup) {
   const std::string before = moves.Describe();
   ASSERT_TRUE(moves.Begin().ok());
   bool more = false;
-  ASSERT_TRUE(moves.CopyPiece(&more).ok());
-  moves.Crash(env::SimNode::Death::kProcess);
+  ASSERT_TRUE(moves.CopyChunk(&more).ok());
+  moves.Crash(env::SimNode::CrashKind::kProcess);
   EXPECT_EQ(moves.Found(), before);
   ASSERT_EQ(moves.report_.moves.size(), 1U);
   EXPECT_EQ(moves.report_.moves[0].to, kTo);
@@ -294,8 +294,8 @@ TEST(FutureLogTest, DoesNotPromoteCopyWhileDirectoryIsOffline) {
   const std::string before = moves.Describe();
   ASSERT_TRUE(moves.Begin().ok());
   bool more = false;
-  ASSERT_TRUE(moves.CopyPiece(&more).ok());
-  moves.node_.Crash(env::SimNode::Death::kProcess);
+  ASSERT_TRUE(moves.CopyChunk(&more).ok());
+  moves.node_.Crash(env::SimNode::CrashKind::kProcess);
   moves.log_.reset();
   moves.registry_.reset();
   moves.node_.Restart();
@@ -303,14 +303,14 @@ TEST(FutureLogTest, DoesNotPromoteCopyWhileDirectoryIsOffline) {
   moves.Start();
   EXPECT_TRUE(moves.report_.logs.empty());
   EXPECT_EQ(moves.report_.failures.size(), 1U);
-  moves.Crash(env::SimNode::Death::kProcess);
+  moves.Crash(env::SimNode::CrashKind::kProcess);
   EXPECT_EQ(moves.Found(), before);
 }
 
 struct Fault {
   const char* pattern;
   int64_t times;
-  env::SimNode::Death death;
+  env::SimNode::CrashKind death;
 };
 
 // Makes the n-th disk operation fail, either once or permanently, in one or both directories.
@@ -352,11 +352,11 @@ TEST_P(EveryStepOfAMove, LosesNothing) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Crash, EveryStepOfAMove,
-                         ::testing::Values(Fault{"*", INT64_MAX, env::SimNode::Death::kProcess},
-                                           Fault{"*", INT64_MAX, env::SimNode::Death::kPower},
-                                           Fault{"*", 1, env::SimNode::Death::kPower},
-                                           Fault{"/b*", INT64_MAX, env::SimNode::Death::kProcess},
-                                           Fault{"/b*", INT64_MAX, env::SimNode::Death::kPower}));
+                         ::testing::Values(Fault{"*", INT64_MAX, env::SimNode::CrashKind::kProcess},
+                                           Fault{"*", INT64_MAX, env::SimNode::CrashKind::kPower},
+                                           Fault{"*", 1, env::SimNode::CrashKind::kPower},
+                                           Fault{"/b*", INT64_MAX, env::SimNode::CrashKind::kProcess},
+                                           Fault{"/b*", INT64_MAX, env::SimNode::CrashKind::kPower}));
 
 }  // namespace
 }  // namespace dohle::storage

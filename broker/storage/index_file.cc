@@ -18,7 +18,7 @@ bool AllZero(std::string_view bytes) {
 
 Status IndexFile::Load(const SegmentPlace& place) {
   if (loaded_) return OkStatus();
-  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, file_.ToRead(place, suffix_));
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, file_.OpenForReading(place, suffix_));
   DOHLE_ASSIGN_OR_RETURN(file_size_, file->Size());
   written_ = file_size_ / entry_size_;
   DOHLE_RETURN_IF_ERROR(TrimZeros(*file));
@@ -70,7 +70,7 @@ StatusOr<std::string_view> IndexFile::Entries(const SegmentPlace& place, uint64_
                                               char* buffer) {
   DOHLE_CHECK(n > 0 && i + n <= count());
   if (i >= written_) return std::string_view(pending_).substr((i - written_) * entry_size_, n * entry_size_);
-  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, file_.ToRead(place, suffix_));
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, file_.OpenForReading(place, suffix_));
   const uint64_t position = i * entry_size_;
   const size_t wanted = std::min(n, written_ - i) * entry_size_;
   DOHLE_ASSIGN_OR_RETURN(const size_t read, place.may_block ? file->ReadAt(position, buffer, wanted)

@@ -71,7 +71,7 @@ class IndexFile {
   Status Truncate(const SegmentPlace& place, uint64_t count);
   // Opens the file if necessary and returns it, so that the caller can sync it.
   StatusOr<std::shared_ptr<env::File>> Open(const SegmentPlace& place) {
-    return file_.ToWrite(place, suffix_);
+    return file_.OpenForWriting(place, suffix_);
   }
   // These behave like the methods of SegmentFile.
   void CloseFile() { file_.Close(); }

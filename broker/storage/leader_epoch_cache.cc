@@ -10,7 +10,7 @@ StatusOr<LeaderEpochCache> LeaderEpochCache::Load(env::FileSystem& file_system,
                                                   const std::string& directory) {
   const std::string path = env::JoinPath(directory, kLeaderEpochFile);
   LeaderEpochCache cache;
-  auto text = file_system.ReadWhole(path);
+  auto text = file_system.ReadFileToString(path);
   if (text.status().code() == StatusCode::kNotFound) return cache;
   if (!text.ok()) return text.status();
   auto entries = ParseEpochCheckpoint(*text);

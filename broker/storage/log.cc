@@ -57,15 +57,15 @@ std::unique_ptr<Log> Log::Begin(const LogOpenOptions& options, const TopicId& to
   log->epochs_ = std::make_unique<LeaderEpochCache>();
   log->producers_->set_end_offset(Offset(0));
   log->segments_->Add(Segment::Begin({options.file_system, &log->directory_, Offset(0), ""}, options.now_ms));
-  log->begun_ = topic_id;
+  log->pending_topic_id_ = topic_id;
   return log;
 }
 
-bool Log::has_files() const { return !begun_ && segments_->active().has_files(); }
+bool Log::has_files() const { return !pending_topic_id_ && segments_->active().has_files(); }
 
 Status Log::CreateFiles() {
   if (has_files()) return OkStatus();
-  if (!begun_) {
+  if (!pending_topic_id_) {
     DOHLE_RETURN_IF_ERROR(segments_->active().CreateFiles());
     directory_entries_.Add();
     return OkStatus();
@@ -78,7 +78,7 @@ Status Log::CreateFiles() {
   }
   const Status created = CreateFilesNow();
   if (created.ok()) {
-    begun_.reset();
+    pending_topic_id_.reset();
     directory_entries_.Add();
     parent_entries_.Add();
     return created;
@@ -92,11 +92,11 @@ Status Log::CreateFiles() {
 
 Status Log::CreateFilesNow() {
   DOHLE_RETURN_IF_ERROR(file_system_->CreateDirectories(directory_));
-  if (!begun_->is_zero()) {
+  if (!pending_topic_id_->is_zero()) {
     DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
                            file_system_->Open(env::JoinPath(directory_, kPartitionMetadataFile),
                                               env::OpenMode::kCreateExclusive));
-    DOHLE_RETURN_IF_ERROR(file->WriteAt(0, EncodePartitionMetadata(*begun_)));
+    DOHLE_RETURN_IF_ERROR(file->WriteAt(0, EncodePartitionMetadata(*pending_topic_id_)));
   }
   return segments_->active().CreateFiles();
 }
@@ -121,7 +121,8 @@ std::optional<AppendResult> Log::CheckProducers(const Batches& batches, AppendOr
   size_t position = 0;
   for (const BatchHeader& header : batches.headers) {
     if (header.has_producer()) {
-      ProducerStates::Verdict verdict = producers_->Check(header, batches.MarkerAt(header, position), origin);
+      ProducerStates::CheckResult verdict =
+          producers_->Check(header, batches.MarkerAt(header, position), origin);
       AppendResult result;
       result.log_start_offset = log_start_offset_;
       if (verdict.duplicate) {
@@ -235,7 +236,7 @@ StatusOr<AppendResult> Log::Write(const Batches& batches, int64_t now_ms) {
 void Log::ApplyBatches(const Batches& batches) {
   size_t position = 0;
   for (const BatchHeader& header : batches.headers) {
-    NoteEpoch(header.leader_epoch, header.base_offset);
+    RecordEpoch(header.leader_epoch, header.base_offset);
     const auto completed = producers_->Apply(header, batches.MarkerAt(header, position));
     if (completed && completed->aborted) {
       directory_entries_.Add();
@@ -250,7 +251,7 @@ void Log::ApplyBatches(const Batches& batches) {
   }
 }
 
-void Log::NoteEpoch(LeaderEpoch epoch, Offset start_offset) {
+void Log::RecordEpoch(LeaderEpoch epoch, Offset start_offset) {
   if (epoch > epochs_->latest() && epochs_->Assign(epoch, start_offset)) epochs_assigned_ = true;
   // The next flush saves the epoch. After an earlier crash, recovery finds it in the batches.
   if (std::exchange(epochs_assigned_, false)) epochs_unsaved_ = true;
@@ -265,7 +266,7 @@ Status Log::AssignEpochStart(LeaderEpoch epoch, Offset start_offset) {
 
 Status Log::SaveEpochsIfDirty() {
   if (!epochs_unsaved_) return OkStatus();
-  if (begun_) {
+  if (pending_topic_id_) {
     // The log has no directory yet, so it has neither records nor a checkpoint that could be out of date.
     epochs_unsaved_ = false;
     return OkStatus();
@@ -379,14 +380,15 @@ void Log::ExpireProducers(int64_t now_ms) {
   producers_->RemoveExpired(now_ms, config_->producer_id_expiration_ms);
 }
 
-Status FlushPlan::Judge(Status synced) {
+Status FlushPlan::ClassifySyncResult(Status synced) {
   const bool refused = absl::IsResourceExhausted(synced) || absl::IsPermissionDenied(synced);
   if (!refused) return synced;
   return env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "{}", Message(synced)));
 }
 
 Status FlushPlan::Execute() const {
-  for (const std::shared_ptr<env::File>& file : files) DOHLE_RETURN_IF_ERROR(Judge(file->Sync()));
+  for (const std::shared_ptr<env::File>& file : files)
+    DOHLE_RETURN_IF_ERROR(ClassifySyncResult(file->Sync()));
   for (const std::string& directory : directories)
     DOHLE_RETURN_IF_ERROR(file_system->SyncDirectory(directory));
   return OkStatus();
@@ -491,7 +493,7 @@ bool Log::needs_flush() const {
 void Log::CloseIdleFiles() {
   for (size_t i = 0; i < segments_->size(); ++i) {
     Segment& segment = segments_->at(i);
-    if (!segment.used_since_last_look()) segment.CloseFiles();
+    if (!segment.TakeUsedFlag()) segment.CloseFiles();
   }
 }
 
@@ -522,7 +524,7 @@ StatusOr<FlushPlan> Log::PlanClose(FlushBy by) {
 
 Status Log::RenameDirectory(const std::string& directory) {
   for (size_t i = 0; i < segments_->size(); ++i) segments_->at(i).CloseFiles();
-  if (!begun_) DOHLE_RETURN_IF_ERROR(file_system_->Rename(directory_, directory));
+  if (!pending_topic_id_) DOHLE_RETURN_IF_ERROR(file_system_->Rename(directory_, directory));
   directory_ = directory;
   return OkStatus();
 }

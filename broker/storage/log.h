@@ -120,9 +120,9 @@ struct ReadResult {
   // segment, and are empty at the upper bound. As in Kafka, the last batch may be cut off at `max_bytes`.
   // Large reads are shortened to a batch boundary from the index.
   env::FileSlice records;
-  bool followed = false;  // True if more records follow below the upper bound.
+  bool has_more = false;  // True if more records follow below the upper bound.
   // True if `records` contains only a part of the first batch. This requires `min_one_batch` to be false.
-  bool first_batch_cut = false;
+  bool first_batch_incomplete = false;
   Offset segment_base_offset{0};
   uint64_t position = 0;  // The byte position of `records` in the segment.
   std::vector<AbortedTransaction> aborted;
@@ -166,7 +166,7 @@ struct ChangeCount {
 struct FlushPlan {
   // Converts the result of a sync into its meaning for the log. A sync that was refused, for example because
   // the disk is full, becomes a device failure. See Execute() for the reason.
-  static Status Judge(Status synced);
+  static Status ClassifySyncResult(Status synced);
 
   Offset offset{0};
   uint64_t bytes = 0;
@@ -342,7 +342,7 @@ class Log {
   StatusOr<AppendResult> Write(const Batches& batches, int64_t now_ms);
   std::optional<AppendResult> CheckProducers(const Batches& batches, AppendOrigin origin) const;
   void ApplyBatches(const Batches& batches);
-  void NoteEpoch(LeaderEpoch epoch, Offset start_offset);
+  void RecordEpoch(LeaderEpoch epoch, Offset start_offset);
   Status RollIfNeeded(const Batches& batches, int64_t now_ms);
   // Starts a new active segment. `dropping` is true if the caller deletes the old active segment next.
   Status Roll(Offset base_offset, int64_t now_ms, bool dropping = false);
@@ -392,7 +392,7 @@ class Log {
   ChangeCount directory_entries_;  // The changes of the entries in the log's directory.
   ChangeCount parent_entries_;     // The changes of this log's entry in its parent directory.
   // The topic id for partition.metadata. It is set only while a log from Begin() has no directory yet.
-  std::optional<TopicId> begun_;
+  std::optional<TopicId> pending_topic_id_;
 };
 
 }  // namespace dohle::storage

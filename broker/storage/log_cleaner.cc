@@ -22,7 +22,7 @@ Status Changed(std::string_view name) {
   return MakeStatus(StatusCode::kAborted, "{} changed during the compaction", name);
 }
 
-Status CheckGoingOn(const std::atomic<bool>& stop) {
+Status CheckNotStopped(const std::atomic<bool>& stop) {
   if (!stop.load(std::memory_order_relaxed)) return OkStatus();
   return MakeStatus(StatusCode::kCancelled, "the compaction was stopped");
 }
@@ -114,11 +114,11 @@ StatusOr<std::vector<SegmentToClean>> LogCleaner::InactiveSegments(Log& log, boo
   return found;
 }
 
-StatusOr<Cleanliness> LogCleaner::Judge(Log& log, std::optional<Offset> cleaned_to, Offset high_watermark,
-                                        int64_t now_ms) {
+StatusOr<Cleanliness> LogCleaner::MeasureCleanliness(Log& log, std::optional<Offset> cleaned_to,
+                                                     Offset high_watermark, int64_t now_ms) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<SegmentToClean> segments, InactiveSegments(log, true));
   const Offset last_stable = std::min(log.first_unstable_offset().value_or(high_watermark), high_watermark);
-  return JudgeCleanliness(segments, *log.config_, cleaned_to, log.log_start_offset_, last_stable, now_ms);
+  return ComputeCleanliness(segments, *log.config_, cleaned_to, log.log_start_offset_, last_stable, now_ms);
 }
 
 StatusOr<std::unique_ptr<LogCleaner>> LogCleaner::Plan(Log& log, const Cleanliness& cleanliness,
@@ -198,7 +198,7 @@ StatusOr<bool> LogCleaner::VisitBatches(size_t end_segment, uint64_t max_bytes, 
                               std::max(cursor_->next_offset, segment.base_offset), rules,
                               static_cast<size_t>(std::min<uint64_t>(kReadBytes, max_bytes)));
     while (reader.position() < segment.bytes) {
-      DOHLE_RETURN_IF_ERROR(CheckGoingOn(stop));
+      DOHLE_RETURN_IF_ERROR(CheckNotStopped(stop));
       if (step_bytes_ >= max_bytes) return false;
       DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
       if (batch.empty()) {
@@ -284,7 +284,7 @@ Status LogCleaner::FinishGroup() {
   return OkStatus();
 }
 
-Status LogCleaner::RenameIfThere(const std::string& from, const std::string& to) {
+Status LogCleaner::RenameIfExists(const std::string& from, const std::string& to) {
   Status renamed = file_system_.Rename(from, to);
   return renamed.code() == StatusCode::kNotFound ? OkStatus() : renamed;
 }
@@ -306,7 +306,7 @@ Status LogCleaner::Install(Log& log) {
   const SegmentPlace swap = PlaceOf(base, kSwapSuffix);
   Status swapped;
   for (const std::string_view suffix : kSuffixes) {
-    if (swapped.ok()) swapped = RenameIfThere(cleaned.Path(suffix), swap.Path(suffix));
+    if (swapped.ok()) swapped = RenameIfExists(cleaned.Path(suffix), swap.Path(suffix));
   }
   if (swapped.ok()) swapped = file_system_.SyncDirectory(directory_);
   if (!swapped.ok()) {
@@ -320,8 +320,9 @@ Status LogCleaner::Install(Log& log) {
   // takes the log offline.
   cleaned_.reset();
   if (const Status replaced = Replace(log, base); !replaced.ok()) {
-    return env::MarkDeviceFailure(MakeStatus(
-        StatusCode::kDataLoss, "{}: cannot replace the old segments with the compacted ones: {}", name_, Message(replaced)));
+    return env::MarkDeviceFailure(
+        MakeStatus(StatusCode::kDataLoss, "{}: cannot replace the old segments with the compacted ones: {}",
+                   name_, Message(replaced)));
   }
   ++next_group_;
   return OkStatus();
@@ -337,7 +338,7 @@ Status LogCleaner::Replace(Log& log, Offset base) {
     DOHLE_RETURN_IF_ERROR(log.RemoveSegment(at));
   }
   for (const std::string_view suffix : kSuffixes)
-    DOHLE_RETURN_IF_ERROR(RenameIfThere(swap.Path(suffix), PlaceOf(base, "").Path(suffix)));
+    DOHLE_RETURN_IF_ERROR(RenameIfExists(swap.Path(suffix), PlaceOf(base, "").Path(suffix)));
   DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<Segment> segment,
                          Segment::Open({&file_system_, &log.directory_, base, ""}, now_ms_));
   segment->set_maybe_has_transaction_index(cleaned_has_aborted_);

@@ -6,7 +6,7 @@
 // replacement.
 //
 // A round consists of the following calls:
-// - Judge() and Plan() run in the lane of the log.
+// - MeasureCleanliness() and Plan() run in the lane of the log.
 // - BuildOffsetMap() runs on an I/O thread, without the lane.
 // - Until done() is true, CleanGroup() runs on an I/O thread without the lane, and is followed by Install(),
 //   which runs in the lane and blocks.
@@ -56,8 +56,8 @@ class LogCleaner {
  public:
   // Determines how much of `log` can be compacted. `cleaned_to` is its entry in the cleaner checkpoint. If
   // the topic has a compaction lag, this reads timestamps from the segments and may block.
-  static StatusOr<Cleanliness> Judge(Log& log, std::optional<Offset> cleaned_to, Offset high_watermark,
-                                     int64_t now_ms);
+  static StatusOr<Cleanliness> MeasureCleanliness(Log& log, std::optional<Offset> cleaned_to,
+                                                  Offset high_watermark, int64_t now_ms);
   // Creates a round that compacts the range in `cleanliness`. It reads indexes, so it may block. `hash_key`
   // should be random (see OffsetMap).
   static StatusOr<std::unique_ptr<LogCleaner>> Plan(Log& log, const Cleanliness& cleanliness,
@@ -102,7 +102,7 @@ class LogCleaner {
   SegmentPlace PlaceOf(Offset base_offset, std::string_view state) const;
   StatusOr<std::unique_ptr<env::File>> OpenSegment(const SegmentToClean& segment) const;
   Status Replace(Log& log, Offset base);
-  Status RenameIfThere(const std::string& from, const std::string& to);
+  Status RenameIfExists(const std::string& from, const std::string& to);
   void RemoveCleaned();
 
   env::FileSystem& file_system_;

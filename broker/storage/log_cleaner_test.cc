@@ -86,8 +86,8 @@ TEST_F(LogCleanerTest, DistinguishesLostTailFromCompactionGap) {
   Open();
   ASSERT_EQ(log_->log_end_offset(), Offset(11));
   const std::string path = "/d/t-0/00000000000000000008.log";
-  const std::string bytes = *file_system_->ReadWhole(path);
-  ASSERT_TRUE(file_system_->WriteWhole(path, bytes.substr(0, bytes.size() / 2)).ok());
+  const std::string bytes = *file_system_->ReadFileToString(path);
+  ASSERT_TRUE(file_system_->WriteFileAtomically(path, bytes.substr(0, bytes.size() / 2)).ok());
   Open();
   EXPECT_EQ(log_->log_end_offset(), Offset(9));
   EXPECT_EQ(Records().back(), "8 c=1");
@@ -235,7 +235,7 @@ TEST_F(LogCleanerTest, EmptiedSegmentDoesNotBlockRetention) {
   for (int i = 0; i < 100; ++i) Put("a", std::to_string(i));
   Roll();
   Clean();
-  ASSERT_TRUE(file_system_->ReadWhole("/d/t-0/00000000000000000000.log")->empty());
+  ASSERT_TRUE(file_system_->ReadFileToString("/d/t-0/00000000000000000000.log")->empty());
   ASSERT_EQ(Records().size(), 1u);
   const Offset end = log_->log_end_offset();
   const auto segments = static_cast<int>(log_->segment_count());
@@ -253,20 +253,20 @@ TEST_F(LogCleanerTest, CompactionLagsAndRatio) {
   Roll();
   config_.min_compaction_lag_ms = 500;
   log_->set_config(std::make_shared<LogConfig>(config_));
-  auto judged = LogCleaner::Judge(*log_, std::nullopt, Offset(2), now_ms_);
+  auto judged = LogCleaner::MeasureCleanliness(*log_, std::nullopt, Offset(2), now_ms_);
   EXPECT_EQ(judged->first_uncleanable, Offset(1));
   EXPECT_TRUE(judged->due(0.5));
-  judged = LogCleaner::Judge(*log_, Offset(1), Offset(2), now_ms_);
+  judged = LogCleaner::MeasureCleanliness(*log_, Offset(1), Offset(2), now_ms_);
   EXPECT_FALSE(judged->due(0));
-  judged = LogCleaner::Judge(*log_, Offset(1), Offset(2), now_ms_ + 501);
+  judged = LogCleaner::MeasureCleanliness(*log_, Offset(1), Offset(2), now_ms_ + 501);
   EXPECT_EQ(judged->ratio(), 0.5);
   EXPECT_FALSE(judged->due(0.5));
   config_.max_compaction_lag_ms = 400;
   log_->set_config(std::make_shared<LogConfig>(config_));
-  judged = LogCleaner::Judge(*log_, Offset(1), Offset(2), now_ms_ + 501);
+  judged = LogCleaner::MeasureCleanliness(*log_, Offset(1), Offset(2), now_ms_ + 501);
   EXPECT_TRUE(judged->due(0.5));
   // A checkpoint beyond the log end is stale and is ignored.
-  EXPECT_EQ(LogCleaner::Judge(*log_, Offset(99), Offset(2), now_ms_)->first_dirty, Offset(0));
+  EXPECT_EQ(LogCleaner::MeasureCleanliness(*log_, Offset(99), Offset(2), now_ms_)->first_dirty, Offset(0));
 }
 
 TEST_F(LogCleanerTest, MergesSmallSegments) {
@@ -311,7 +311,7 @@ TEST_F(LogCleanerTest, AbortsWhenLogIsTruncated) {
   Put("a", "2");
   Roll();
   Put("b", "1");
-  auto judged = LogCleaner::Judge(*log_, std::nullopt, Offset(3), now_ms_);
+  auto judged = LogCleaner::MeasureCleanliness(*log_, std::nullopt, Offset(3), now_ms_);
   auto round = LogCleaner::Plan(*log_, *judged, {}, kHashKey, now_ms_);
   const std::atomic<bool> stop = false;
   ASSERT_TRUE((*round)->BuildOffsetMap(stop).ok());
@@ -336,7 +336,7 @@ TEST_F(LogCleanerTest, GapBelowRecoveryPointIsNotTreatedAsLostTail) {
   for (int i = 0; i < 3; ++i) Put("a", "x");
   std::string copied = testing::SimpleBatch(2);
   kafka::SetBaseOffset(copied.data(), Offset(200));
-  ASSERT_TRUE(file_system_->WriteWhole("/d/t-0/00000000000000000200.log", copied).ok());
+  ASSERT_TRUE(file_system_->WriteFileAtomically("/d/t-0/00000000000000000200.log", copied).ok());
   recovery_point_ = Offset(200);
   Open();
   EXPECT_EQ(log_->log_end_offset(), Offset(202));

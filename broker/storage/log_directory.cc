@@ -39,7 +39,7 @@ StatusOr<std::unique_ptr<LogDirectory>> LogDirectory::Open(env::FileSystem& file
   auto directory = std::unique_ptr<LogDirectory>(new LogDirectory(file_system, path));
   DOHLE_ASSIGN_OR_RETURN(directory->properties_, ReadMetaProperties(file_system, path));
   DOHLE_ASSIGN_OR_RETURN(directory->lock_, file_system.Lock(env::JoinPath(path, kLockFile)));
-  auto whole = file_system.OpenWhole(path);
+  auto whole = file_system.OpenSyncer(path);
   if (whole.ok()) directory->whole_file_system_ = *std::move(whole);
   DOHLE_RETURN_IF_ERROR(directory->ReadCleanShutdownMark());
   DOHLE_ASSIGN_OR_RETURN(directory->recovery_points_, directory->ReadLenient(kRecoveryPointCheckpoint));
@@ -49,12 +49,12 @@ StatusOr<std::unique_ptr<LogDirectory>> LogDirectory::Open(env::FileSystem& file
 
 Status LogDirectory::ReadCleanShutdownMark() {
   const std::string path = env::JoinPath(path_, kCleanShutdownFile);
-  auto content = file_system_.ReadWhole(path);
+  auto content = file_system_.ReadFileToString(path);
   if (content.status().code() == StatusCode::kNotFound) return OkStatus();
   if (!content.ok()) return content.status();
   clean_shutdown_ = true;
   previous_broker_epoch_ = ParseBrokerEpoch(*content);
-  unheard_incarnation_ = ParseIncarnation(*content);
+  unacknowledged_incarnation_ = ParseIncarnation(*content);
   DOHLE_RETURN_IF_ERROR(file_system_.Remove(path));
   return file_system_.SyncDirectory(path_);
 }
@@ -90,7 +90,7 @@ Status LogDirectory::WriteIfChanged(std::string_view name, const OffsetCheckpoin
   const auto written = written_.find(name);
   if (written != written_.end() && written->second == hash) return OkStatus();
   written_.erase(name);  // If the write fails, the content of the file is unknown.
-  DOHLE_RETURN_IF_ERROR(file_system_.WriteWhole(env::JoinPath(path_, name), text));
+  DOHLE_RETURN_IF_ERROR(file_system_.WriteFileAtomically(env::JoinPath(path_, name), text));
   written_.emplace(name, hash);
   return OkStatus();
 }
@@ -124,8 +124,8 @@ Status LogDirectory::WriteCheckpoints(const std::vector<PartitionCheckpoint>& pa
   }
   DOHLE_RETURN_IF_ERROR(WriteIfChanged(kRecoveryPointCheckpoint, recovery_points));
   DOHLE_RETURN_IF_ERROR(WriteIfChanged(kLogStartCheckpoint, log_starts));
-  DOHLE_RETURN_IF_ERROR(file_system_.WriteWhole(env::JoinPath(path_, kHighWatermarkCheckpoint),
-                                                EncodeOffsetCheckpoint(high_watermarks)));
+  DOHLE_RETURN_IF_ERROR(file_system_.WriteFileAtomically(env::JoinPath(path_, kHighWatermarkCheckpoint),
+                                                         EncodeOffsetCheckpoint(high_watermarks)));
   return WriteIfChanged(kCleanerCheckpoint, cleaned);
 }
 
@@ -136,12 +136,12 @@ StatusOr<OffsetCheckpoint> LogDirectory::ReadCleanerOffsets() const {
   return ReadLenient(kCleanerCheckpoint);
 }
 
-Status LogDirectory::MarkCleanShutdown(BrokerEpoch broker_epoch, const Uuid& unheard_incarnation) {
+Status LogDirectory::MarkCleanShutdown(BrokerEpoch broker_epoch, const Uuid& unacknowledged_incarnation) {
   std::string mark = fmt::format(R"({{"version":0,"brokerEpoch":{})", broker_epoch.value());
-  if (!unheard_incarnation.is_zero()) {
-    mark += fmt::format(R"(,"incarnationId":"{}")", ToString(unheard_incarnation));
+  if (!unacknowledged_incarnation.is_zero()) {
+    mark += fmt::format(R"(,"incarnationId":"{}")", ToString(unacknowledged_incarnation));
   }
-  return file_system_.WriteWhole(env::JoinPath(path_, kCleanShutdownFile), mark + "}");
+  return file_system_.WriteFileAtomically(env::JoinPath(path_, kCleanShutdownFile), mark + "}");
 }
 
 }  // namespace dohle::storage

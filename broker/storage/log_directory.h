@@ -65,7 +65,7 @@ class LogDirectory {
   // Returns the incarnation id of the previous process if that process shut down cleanly before it received a
   // response to its registration. Otherwise, it returns zero. The new process reuses the id, because the
   // controller may have registered it with a broker epoch that this node never received.
-  const Uuid& unheard_incarnation() const { return unheard_incarnation_; }
+  const Uuid& unacknowledged_incarnation() const { return unacknowledged_incarnation_; }
   // These two methods return the checkpoints as Open() has read them.
   const OffsetCheckpoint& recovery_points() const { return recovery_points_; }
   const OffsetCheckpoint& log_start_offsets() const { return log_start_offsets_; }
@@ -80,7 +80,7 @@ class LogDirectory {
   // is always written so that an idle broker also notices a failing disk.
   Status WriteCheckpoints(const std::vector<PartitionCheckpoint>& partitions);
   // Makes the next WriteCheckpoints() write all files, in case another program has modified them.
-  void WriteAllAgain() { written_.clear(); }
+  void InvalidateWrittenCheckpoints() { written_.clear(); }
   // Preserves the checkpoint entries of a partition that could not be loaded, except for its recovery point.
   // WriteCheckpoints() includes them until ForgetCheckpointsOf() is called, so that the next start can use
   // them.
@@ -90,13 +90,13 @@ class LogDirectory {
   StatusOr<OffsetCheckpoint> ReadCleanerOffsets() const;
   // Writes the clean shutdown file, which lets the next start skip recovery. All logs must be closed and the
   // checkpoints must be written. The next start returns the arguments from previous_broker_epoch() and
-  // unheard_incarnation().
-  Status MarkCleanShutdown(BrokerEpoch broker_epoch, const Uuid& unheard_incarnation = Uuid());
+  // unacknowledged_incarnation().
+  Status MarkCleanShutdown(BrokerEpoch broker_epoch, const Uuid& unacknowledged_incarnation = Uuid());
 
   bool offline() const { return offline_; }
   void MarkOffline() { offline_ = true; }
   // Returns a handle for syncing the directory's whole file system, or null if that is not supported.
-  const std::shared_ptr<env::WholeFileSystem>& whole_file_system() const { return whole_file_system_; }
+  const std::shared_ptr<env::FileSystemSyncer>& whole_file_system() const { return whole_file_system_; }
   StatusOr<env::SpaceInfo> Space() const { return file_system_.Space(path_); }
 
  private:
@@ -109,12 +109,12 @@ class LogDirectory {
   env::FileSystem& file_system_;
   std::string path_;
   std::unique_ptr<env::FileLock> lock_;
-  std::shared_ptr<env::WholeFileSystem> whole_file_system_;
+  std::shared_ptr<env::FileSystemSyncer> whole_file_system_;
   MetaProperties properties_;
   bool clean_shutdown_ = false;
   bool offline_ = false;
   BrokerEpoch previous_broker_epoch_{-1};
-  Uuid unheard_incarnation_;
+  Uuid unacknowledged_incarnation_;
   OffsetCheckpoint recovery_points_;
   OffsetCheckpoint log_start_offsets_;
   std::map<TopicPartition, PartitionCheckpoint> unloaded_;

@@ -56,11 +56,11 @@ class LogFaultTest : public ::testing::Test {
     ASSERT_TRUE(plan->Execute().ok());
     log_->MarkFlushed(*plan, 1);
   }
-  uint64_t FileSize(const std::string& path) { return file_system_.ReadWhole(path)->size(); }
+  uint64_t FileSize(const std::string& path) { return file_system_.ReadFileToString(path)->size(); }
   // Checks that every entry of both indexes refers to the last offset of a batch, and that the offset index
   // also has the batch's position.
   void CheckIndexes(const std::string& segment) {
-    const std::string log = *file_system_.ReadWhole(segment + ".log");
+    const std::string log = *file_system_.ReadFileToString(segment + ".log");
     std::map<int64_t, BatchHeader> by_position;
     std::map<int64_t, BatchHeader> by_last_offset;
     for (size_t at = 0; at < log.size();) {
@@ -68,14 +68,14 @@ class LogFaultTest : public ::testing::Test {
       by_position[static_cast<int64_t>(at)] = by_last_offset[header.last_offset().value()] = header;
       at += static_cast<size_t>(header.size());
     }
-    const std::string offsets = *file_system_.ReadWhole(segment + ".index");
+    const std::string offsets = *file_system_.ReadFileToString(segment + ".index");
     ASSERT_GE(offsets.size(), 16u);
     for (size_t at = 0; at + 8 <= offsets.size(); at += 8) {
       const auto found = by_position.find(LoadBig<int32_t>(offsets.data() + at + 4));
       ASSERT_NE(found, by_position.end());
       EXPECT_EQ(found->second.last_offset(), Offset(LoadBig<int32_t>(offsets.data() + at)));
     }
-    const std::string times = *file_system_.ReadWhole(segment + ".timeindex");
+    const std::string times = *file_system_.ReadFileToString(segment + ".timeindex");
     ASSERT_GE(times.size(), 24u);
     for (size_t at = 0; at + 12 <= times.size(); at += 12) {
       const auto found = by_last_offset.find(LoadBig<int32_t>(times.data() + at + 8));

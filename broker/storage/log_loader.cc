@@ -102,7 +102,7 @@ Status LogLoader::Load() {
   const bool epochs_cut = log_.epochs_->TruncateFromEnd(log_.log_end_offset_);
   if (log_.epochs_->TruncateFromStart(log_.log_start_offset_) || epochs_cut) log_.SaveEpochsSoon();
   // A snapshot beyond the log end shows that records were lost, even if the log ends at a batch boundary.
-  if (log_.snapshots_->latest() > log_.log_end_offset_) cut_ = true;
+  if (log_.snapshots_->latest() > log_.log_end_offset_) truncated_ = true;
   DOHLE_RETURN_IF_ERROR(LoadProducers(log_.log_end_offset_, options_.now_ms));
   const auto is_damage_checkpoint = [](const env::DirectoryEntry& entry) {
     return entry.name == kDamageCheckpointFile;
@@ -112,7 +112,7 @@ Status LogLoader::Load() {
   log_.unsynced_epochs_.reset();  // The first flush opens the file again. See CloseRecoveredFiles().
   // The removal of files that describe lost records must be durable. Otherwise, a power failure could restore
   // them after the log has reused those offsets.
-  return cut_ ? options_.file_system->SyncDirectory(options_.directory) : OkStatus();
+  return truncated_ ? options_.file_system->SyncDirectory(options_.directory) : OkStatus();
 }
 
 // Removes the *.deleted and *.cleaned files, and the *.swap files of an unfinished segment split
@@ -296,7 +296,7 @@ Status LogLoader::RecoverTail() {
     const auto look = [&](const BatchHeader& header) {
       // The checkpoint already covers synced batches, whose epoch field may be damaged.
       if (epochs_loaded_ && header.base_offset < SyncedEnd(i)) return;
-      log_.NoteEpoch(header.leader_epoch, header.base_offset);
+      log_.RecordEpoch(header.leader_epoch, header.base_offset);
     };
     DOHLE_ASSIGN_OR_RETURN(
         const SegmentRecovery::Result result,
@@ -319,7 +319,7 @@ Status LogLoader::RecoverTail() {
       findings().missing.push_back({Damage::Kind::kMissing, result.next_offset, next_base});
       continue;
     }
-    cut_ = true;
+    truncated_ = true;
     while (segments.size() > i + 1) {
       log::Warning(
           "storage",
@@ -343,7 +343,7 @@ Status LogLoader::RebuildEpochs() {
     while (true) {
       DOHLE_ASSIGN_OR_RETURN(const bool more, scanner.Next());
       if (!more) break;
-      log_.NoteEpoch(scanner.header().leader_epoch, scanner.header().base_offset);
+      log_.RecordEpoch(scanner.header().leader_epoch, scanner.header().base_offset);
     }
     segment.CloseFiles();
   }

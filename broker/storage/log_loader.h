@@ -42,7 +42,7 @@ class LogLoader {
 
   Log& log_;
   LogOpenOptions options_;
-  bool cut_ = false;  // True if recovery has removed records.
+  bool truncated_ = false;  // True if recovery has removed records.
   bool epochs_loaded_ = false;
 };
 

@@ -123,15 +123,15 @@ StatusOr<std::optional<ReadResult>> Log::ReadSegment(size_t index, const ReadOpt
     }
     if (length < first_batch_bytes) {
       length = options.min_one_batch ? std::min(first_batch_bytes, available) : length;
-      result.first_batch_cut = length < first_batch_bytes;
+      result.first_batch_incomplete = length < first_batch_bytes;
     } else if (length >= kWorthTrimming) {
       DOHLE_ASSIGN_OR_RETURN(const uint64_t beginning,
-                             segment.LastBeginning(*start + length, options.may_block));
+                             segment.LastIndexedPositionAtOrBefore(*start + length, options.may_block));
       if (beginning >= *start + first_batch_bytes) length = beginning - *start;
     }
   }
   result.records = env::FileSlice{std::move(file), *start, length};
-  result.followed = length < available ||
+  result.has_more = length < available ||
                     (index + 1 < segments_->size() && segments_->at(index + 1).base_offset() < upper_bound);
   if (options.aborted_transactions)
     DOHLE_RETURN_IF_ERROR(CollectAborted(index, options.offset, upper_bound, result.aborted));

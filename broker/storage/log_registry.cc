@@ -120,7 +120,7 @@ std::vector<LogRegistry::LoadJob> LogRegistry::PlanLoad(LoadReport& report) {
   const bool moves = std::any_of(jobs.begin(), jobs.end(), [](const LoadJob& job) {
     return job.stored.kind == PartitionDirectoryKind::kFuture;
   });
-  if (moves) SettleFutures(jobs, report);
+  if (moves) ResolveInterruptedMoves(jobs, report);
   return jobs;
 }
 
@@ -135,7 +135,7 @@ Status LogRegistry::BecomeCurrent(LoadJob& job) {
   return OkStatus();
 }
 
-void LogRegistry::SettleFutures(std::vector<LoadJob>& jobs, LoadReport& report) {
+void LogRegistry::ResolveInterruptedMoves(std::vector<LoadJob>& jobs, LoadReport& report) {
   using Kind = PartitionDirectoryKind;
   std::map<TopicPartition, int> current;
   std::map<TopicPartition, int> future;
@@ -212,7 +212,7 @@ void LogRegistry::RunJob(LoadJob& job, const ConfigOf& config_of, int64_t now_ms
                 *std::move(opened), job.cleaned_to};
 }
 
-env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config_of, Belongs belongs,
+env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config_of, IsAssigned belongs,
                                         int64_t now_ms, int parallel) {
   LoadReport report;
   std::vector<LoadJob> jobs = PlanLoad(report);
@@ -240,7 +240,7 @@ env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config
   DetectLostRecords(jobs);
   for (LoadJob& job : jobs) {
     if (job.status.ok()) {
-      TakeIn(std::move(job.loaded), belongs, report);
+      RegisterLoadedLog(std::move(job.loaded), belongs, report);
     } else {
       log::Error("storage", "Cannot load the log in {}: {}", job.stored.path, Message(job.status));
       job.directory->KeepCheckpointsOf(job.stored.partition);
@@ -273,7 +273,7 @@ void LogRegistry::DetectLostRecords(const std::vector<LoadJob>& jobs) {
   }
 }
 
-void LogRegistry::TakeIn(LoadedLog loaded, const Belongs& belongs, LoadReport& report) {
+void LogRegistry::RegisterLoadedLog(LoadedLog loaded, const IsAssigned& belongs, LoadReport& report) {
   const auto placed = placement_.find(loaded.partition);
   // A log whose directory has failed during the load is not registered, so it cannot conflict with another
   // log (see MarkOffline()).
@@ -289,11 +289,11 @@ void LogRegistry::TakeIn(LoadedLog loaded, const Belongs& belongs, LoadReport& r
   LoadedLog& other = *std::find_if(report.logs.begin(), report.logs.end(), [&](const LoadedLog& known) {
     return known.partition == loaded.partition && known.directory_id == placed->second;
   });
-  const auto worth = [&](const LoadedLog& one) {
+  const auto rank = [&](const LoadedLog& one) {
     return std::tuple(belongs(one.partition, one.topic_id), one.log->latest_epoch(),
                       one.log->log_end_offset());
   };
-  if (worth(other) < worth(loaded)) std::swap(other, loaded);
+  if (rank(other) < rank(loaded)) std::swap(other, loaded);
   log::Error("storage", "Partition {} has a second log in {}, which {}. Renaming it as a stray log.",
              ToString(loaded.partition), loaded.log->directory(),
              belongs(loaded.partition, loaded.topic_id) ? "is not ahead of the other log"
@@ -344,10 +344,10 @@ StatusOr<LoadedLog> LogRegistry::Begin(const TopicPartition& partition, const To
   return LoadedLog{partition, topic_id, id, Log::Begin(options, topic_id), std::nullopt};
 }
 
-StatusOr<std::unique_ptr<Log>> LogRegistry::BeginFuture(const TopicPartition& partition,
-                                                        const TopicId& topic_id,
-                                                        std::shared_ptr<const LogConfig> config,
-                                                        int64_t now_ms, const DirectoryId& directory) {
+StatusOr<std::unique_ptr<Log>> LogRegistry::CreateFutureLog(const TopicPartition& partition,
+                                                            const TopicId& topic_id,
+                                                            std::shared_ptr<const LogConfig> config,
+                                                            int64_t now_ms, const DirectoryId& directory) {
   const LogDirectory* chosen = FindDirectory(directory);
   if (chosen == nullptr || chosen->offline())
     return MakeStatus(StatusCode::kDataLoss, "the log directory for {} is offline", ToString(partition));
@@ -369,7 +369,7 @@ StatusOr<std::string> LogRegistry::RemoveFuture(Log& future) {
   return path;
 }
 
-void LogRegistry::NoteMoved(const TopicPartition& partition, const DirectoryId& to) {
+void LogRegistry::RecordMove(const TopicPartition& partition, const DirectoryId& to) {
   const auto placed = placement_.find(partition);
   if (placed == placement_.end()) return;  // The partition was deleted during the move.
   --counts_[placed->second];
@@ -426,14 +426,14 @@ LogRegistry::DirectoryFailures LogRegistry::WriteCheckpoints(
 }
 
 Status LogRegistry::ShutDown(const std::vector<PartitionCheckpoint>& partitions, BrokerEpoch broker_epoch,
-                             const Uuid& unheard_incarnation, const DirectoryFailures& unclosed) {
+                             const Uuid& unacknowledged_incarnation, const DirectoryFailures& unclosed) {
   Status first_failure;
   for (const auto& directory : directories_) {
     if (directory->offline()) continue;
-    directory->WriteAllAgain();
+    directory->InvalidateWrittenCheckpoints();
     const auto failed = unclosed.find(directory->properties().directory_id);
     Status marked = failed == unclosed.end() ? directory->WriteCheckpoints(partitions) : failed->second;
-    if (marked.ok()) marked = directory->MarkCleanShutdown(broker_epoch, unheard_incarnation);
+    if (marked.ok()) marked = directory->MarkCleanShutdown(broker_epoch, unacknowledged_incarnation);
     if (marked.ok()) continue;
     log::Error("storage",
                "Cannot mark {} as cleanly shut down, so its logs will be recovered at the next start: {}",
@@ -506,10 +506,10 @@ BrokerEpoch LogRegistry::previous_broker_epoch() const {
   return epoch;
 }
 
-Uuid LogRegistry::unheard_incarnation() const {
-  const Uuid& incarnation = directories_.front()->unheard_incarnation();
+Uuid LogRegistry::unacknowledged_incarnation() const {
+  const Uuid& incarnation = directories_.front()->unacknowledged_incarnation();
   for (const auto& directory : directories_) {
-    if (directory->unheard_incarnation() != incarnation) return Uuid();
+    if (directory->unacknowledged_incarnation() != incarnation) return Uuid();
   }
   return incarnation;
 }

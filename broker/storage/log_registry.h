@@ -64,7 +64,7 @@ class LogRegistry {
   using ConfigOf = std::function<std::shared_ptr<const LogConfig>(const std::string& topic)>;
   // Returns true if the log with the topic id `stored` is assigned to this broker. `stored` is zero if
   // unknown.
-  using Belongs = std::function<bool(const TopicPartition&, const TopicId& stored)>;
+  using IsAssigned = std::function<bool(const TopicPartition&, const TopicId& stored)>;
 
   // Locks and opens the log directories in `paths`. A directory that has an I/O error or is write-protected
   // is skipped and listed in offline_paths(). The call fails after any other error, if no directory is
@@ -77,7 +77,7 @@ class LogRegistry {
   // those threads. If two directories contain a log for the same partition, the one for which `belongs`
   // returns true is preferred, then the one with the newer leader epoch, and then the longer one. The other
   // log is renamed to "-stray".
-  env::Task<LoadReport> Load(env::BlockingPool& pool, ConfigOf config_of, Belongs belongs, int64_t now_ms,
+  env::Task<LoadReport> Load(env::BlockingPool& pool, ConfigOf config_of, IsAssigned belongs, int64_t now_ms,
                              int parallel);
 
   // Creates a new log in `directory`, or by default in the directory with the fewest partitions. The default
@@ -90,14 +90,14 @@ class LogRegistry {
                             const std::vector<std::string>& avoided = {});
   // Creates an empty future log in `directory`, which is the destination of a move (see FutureLog). Returns
   // kDataLoss if that directory is unknown or offline. The call does not block.
-  StatusOr<std::unique_ptr<Log>> BeginFuture(const TopicPartition& partition, const TopicId& topic_id,
-                                             std::shared_ptr<const LogConfig> config, int64_t now_ms,
-                                             const DirectoryId& directory);
+  StatusOr<std::unique_ptr<Log>> CreateFutureLog(const TopicPartition& partition, const TopicId& topic_id,
+                                                 std::shared_ptr<const LogConfig> config, int64_t now_ms,
+                                                 const DirectoryId& directory);
   // Abandons a move by durably renaming the future log's directory to "-delete". Returns the new path, which
   // the caller should pass to RemovePath().
   StatusOr<std::string> RemoveFuture(Log& future);
   // Records that a move has completed, so that the partition's log is now in the directory `to`.
-  void NoteMoved(const TopicPartition& partition, const DirectoryId& to);
+  void RecordMove(const TopicPartition& partition, const DirectoryId& to);
   // Gives the old log of a completed move its regular name again, so that the next start loads it. The caller
   // does this if the destination directory failed during the move.
   Status Restore(Log& replaced);
@@ -130,7 +130,7 @@ class LogRegistry {
   // failure does not affect the other directories. Returns the first error. See
   // LogDirectory::MarkCleanShutdown() for the other arguments.
   Status ShutDown(const std::vector<PartitionCheckpoint>& partitions, BrokerEpoch broker_epoch,
-                  const Uuid& unheard_incarnation = Uuid(), const DirectoryFailures& unclosed = {});
+                  const Uuid& unacknowledged_incarnation = Uuid(), const DirectoryFailures& unclosed = {});
   // Returns the checkpointed high watermarks of all directories. A directory whose checkpoint cannot be read
   // contributes no entries.
   OffsetCheckpoint ReadHighWatermarks() const;
@@ -151,8 +151,8 @@ class LogRegistry {
   // records have disappeared. The controller then treats the shutdown as unclean and prefers other replicas
   // as leaders (KIP-966), so that those do not truncate their logs to match this broker.
   BrokerEpoch previous_broker_epoch() const;
-  // Returns the value of LogDirectory::unheard_incarnation(), or zero if the directories disagree.
-  Uuid unheard_incarnation() const;
+  // Returns the value of LogDirectory::unacknowledged_incarnation(), or zero if the directories disagree.
+  Uuid unacknowledged_incarnation() const;
 
  private:
   struct LoadJob;
@@ -163,10 +163,10 @@ class LogRegistry {
   void Place(const TopicPartition& partition, const DirectoryId& directory);
   std::vector<LoadJob> PlanLoad(LoadReport& report);
   // Completes or discards the moves between directories that the previous process left unfinished.
-  void SettleFutures(std::vector<LoadJob>& jobs, LoadReport& report);
+  void ResolveInterruptedMoves(std::vector<LoadJob>& jobs, LoadReport& report);
   Status BecomeCurrent(LoadJob& job);
   void DetectLostRecords(const std::vector<LoadJob>& jobs);
-  void TakeIn(LoadedLog loaded, const Belongs& belongs, LoadReport& report);
+  void RegisterLoadedLog(LoadedLog loaded, const IsAssigned& belongs, LoadReport& report);
 
   env::FileSystem& file_system_;
   env::Random& random_;

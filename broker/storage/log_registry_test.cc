@@ -48,7 +48,7 @@ class LogRegistryTest : public ::testing::Test {
   static env::Task<void> LoadInto(LogRegistry* registry, env::BlockingPool* pool,
                                   std::promise<LoadReport>* into) {
     LogRegistry::ConfigOf config_of = &ConfigOf;
-    LogRegistry::Belongs belongs = [](const TopicPartition&, const TopicId& id) { return id == kTopicId; };
+    LogRegistry::IsAssigned belongs = [](const TopicPartition&, const TopicId& id) { return id == kTopicId; };
     LoadReport report = co_await registry->Load(*pool, config_of, belongs, 0, 3);
     into->set_value(std::move(report));
   }
@@ -148,15 +148,15 @@ TEST_F(LogRegistryTest, LogOfDeletedTopicDoesNotReplaceCurrentLog) {
 TEST_F(LogRegistryTest, PreservesIncarnationIdOfUnacknowledgedRegistration) {
   Format(2);
   ASSERT_TRUE(TryOpen().ok());
-  EXPECT_TRUE(registry_->unheard_incarnation().is_zero());
+  EXPECT_TRUE(registry_->unacknowledged_incarnation().is_zero());
   ASSERT_TRUE(registry_->ShutDown({}, BrokerEpoch(42), Uuid(3, 4)).ok());
   ASSERT_TRUE(TryOpen().ok());
   EXPECT_EQ(registry_->previous_broker_epoch(), BrokerEpoch(42));
-  EXPECT_EQ(registry_->unheard_incarnation(), Uuid(3, 4));
+  EXPECT_EQ(registry_->unacknowledged_incarnation(), Uuid(3, 4));
   ASSERT_TRUE(registry_->ShutDown({}, BrokerEpoch(43)).ok());
   ASSERT_TRUE(TryOpen().ok());
   EXPECT_EQ(registry_->previous_broker_epoch(), BrokerEpoch(43));
-  EXPECT_TRUE(registry_->unheard_incarnation().is_zero());
+  EXPECT_TRUE(registry_->unacknowledged_incarnation().is_zero());
 }
 
 TEST_F(LogRegistryTest, UnwritableDirectoryDoesNotAffectOthers) {

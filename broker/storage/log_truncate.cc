@@ -72,7 +72,7 @@ Status Log::ReloadProducers(Offset end_offset, int64_t now_ms) {
 }
 
 Status Log::TruncateFullyAndStartAt(Offset offset) {
-  if (begun_) DOHLE_RETURN_IF_ERROR(CreateFiles());
+  if (pending_topic_id_) DOHLE_RETURN_IF_ERROR(CreateFiles());
   log::Info("storage", "Removing all records of {} and starting an empty log at offset {}.",
             ToString(partition_), offset.value());
   segments_->recent().Clear();
@@ -109,10 +109,10 @@ Status Log::AdvanceLogStartOffset(Offset offset) {
 
 StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark) {
   ExpireProducers(now_ms);
-  std::vector<SegmentFacts> facts;
+  std::vector<SegmentRetentionInfo> facts;
   for (size_t i = 0; i < segments_->size(); ++i) {
     Segment& segment = segments_->at(i);
-    SegmentFacts fact{segment.base_offset(), segment.size(), INT64_MAX};
+    SegmentRetentionInfo fact{segment.base_offset(), segment.size(), INT64_MAX};
     const bool time_matters = config_->cleanup_delete && config_->retention_ms >= 0 && segment.size() > 0;
     if (time_matters) {
       DOHLE_ASSIGN_OR_RETURN(fact.largest_timestamp_ms, segment.LargestTimestampMs());

@@ -10,7 +10,7 @@
 namespace dohle::storage {
 namespace {
 
-constexpr size_t kMostBytes = 64 << 10;
+constexpr size_t kMaxFileBytes = 64 << 10;
 
 // Parses the subset of java.util.Properties that can occur in this file: comments, key=value, key:value and
 // backslash escapes.
@@ -79,7 +79,7 @@ StatusOr<MetaProperties> ParseMetaProperties(std::string_view text) {
 
 StatusOr<MetaProperties> ReadMetaProperties(env::FileSystem& file_system, const std::string& directory) {
   const std::string path = env::JoinPath(directory, kMetaPropertiesFile);
-  DOHLE_ASSIGN_OR_RETURN(const std::string text, file_system.ReadWhole(path, kMostBytes));
+  DOHLE_ASSIGN_OR_RETURN(const std::string text, file_system.ReadFileToString(path, kMaxFileBytes));
   auto properties = ParseMetaProperties(text);
   if (properties.ok()) return properties;
   return MakeStatus(StatusCode::kDataLoss, "{}: {}", path, Message(properties.status()));
@@ -91,7 +91,7 @@ Status FormatLogDirectory(env::FileSystem& file_system, const std::string& direc
   const std::string path = env::JoinPath(directory, kMetaPropertiesFile);
   if (file_system.Exists(path))
     return MakeStatus(StatusCode::kAlreadyExists, "{} is already formatted", directory);
-  return file_system.WriteWhole(path, EncodeMetaProperties(properties, now_ms));
+  return file_system.WriteFileAtomically(path, EncodeMetaProperties(properties, now_ms));
 }
 
 }  // namespace dohle::storage

@@ -116,9 +116,9 @@ TEST_F(NewLogTest, AFullDiskIsTriedAgain) {
 
 TEST_F(NewLogTest, NeverOverwritesExistingDirectory) {
   ASSERT_TRUE(file_system_.CreateDirectories("/d/t-0").ok());
-  ASSERT_TRUE(file_system_.WriteWhole("/d/t-0/00000000000000000000.log", "records").ok());
+  ASSERT_TRUE(file_system_.WriteFileAtomically("/d/t-0/00000000000000000000.log", "records").ok());
   EXPECT_TRUE(absl::IsDataLoss(Append().status()));
-  EXPECT_EQ(*file_system_.ReadWhole("/d/t-0/00000000000000000000.log"), "records");
+  EXPECT_EQ(*file_system_.ReadFileToString("/d/t-0/00000000000000000000.log"), "records");
 }
 
 TEST_F(NewLogTest, IsRenamedWithoutADirectory) {

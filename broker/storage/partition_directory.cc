@@ -64,7 +64,7 @@ std::string RenamedPartitionDirectory(const std::string& path, const TopicPartit
   return env::JoinPath(env::ParentPath(path), PartitionDirectoryNameOf(partition, kind, unique));
 }
 
-bool HasFutureName(const TopicPartition& partition) {
+bool FitsFutureDirectoryName(const TopicPartition& partition) {
   return ToString(partition).size() + 1 + kUniqueDigits + SuffixOf(PartitionDirectoryKind::kFuture).size() <=
          kMaxNameBytes;
 }
@@ -84,7 +84,7 @@ StatusOr<TopicId> ParsePartitionMetadata(std::string_view text) {
 
 StatusOr<TopicId> ReadPartitionMetadata(env::FileSystem& file_system, const std::string& directory) {
   const std::string path = env::JoinPath(directory, kPartitionMetadataFile);
-  auto text = file_system.ReadWhole(path);
+  auto text = file_system.ReadFileToString(path);
   if (text.status().code() == StatusCode::kNotFound) return TopicId();
   if (!text.ok()) return text.status();
   auto id = ParsePartitionMetadata(*text);

@@ -40,7 +40,7 @@ std::string RenamedPartitionDirectory(const std::string& path, const TopicPartit
 
 // Returns true if the name of a kFuture directory can contain the whole topic name. Otherwise, the next start
 // could not identify the partition of the directory.
-bool HasFutureName(const TopicPartition& partition);
+bool FitsFutureDirectoryName(const TopicPartition& partition);
 
 std::string EncodePartitionMetadata(const TopicId& topic_id);
 StatusOr<TopicId> ParsePartitionMetadata(std::string_view text);

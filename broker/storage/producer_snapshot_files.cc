@@ -71,14 +71,15 @@ Status ProducerSnapshotFiles::LoadLatest(env::FileSystem& file_system, const std
     const std::string path = PathOf(directory, offsets_.back());
     states.Clear();
     // The size grows with the number of producers. The default limit of 64 MiB is too small for 1.5 million.
-    auto bytes = file_system.ReadWhole(path, UINT64_MAX);
+    auto bytes = file_system.ReadFileToString(path, UINT64_MAX);
     Status loaded = bytes.ok() ? LoadProducerSnapshot(*bytes, states) : bytes.status();
     if (loaded.ok()) {
       states.set_end_offset(offsets_.back());
       return OkStatus();
     }
     if (!IndicatesDamage(loaded)) return loaded;
-    log::Warning("storage", "Cannot load {}: {}. Using the previous producer snapshot.", path, Message(loaded));
+    log::Warning("storage", "Cannot load {}: {}. Using the previous producer snapshot.", path,
+                 Message(loaded));
     DOHLE_RETURN_IF_ERROR(file_system.Remove(path));
     offsets_.pop_back();
   }

@@ -40,7 +40,7 @@ bool Precedes(int32_t last_sequence, int32_t first_sequence) {
   return distance > 0 && distance < kHalf;
 }
 
-void NoteLeaderEpoch(ProducerEntry& entry, LeaderEpoch leader_epoch) {
+void UpdateLeaderEpoch(ProducerEntry& entry, LeaderEpoch leader_epoch) {
   const LeaderEpoch previous = std::exchange(entry.leader_epoch, leader_epoch);
   if (previous == leader_epoch || previous.value() < 0 || entry.batch_count == 0) return;
   entry.first_inherited_sequence = entry.batches[0].first_sequence();
@@ -86,10 +86,10 @@ AppendRejection ProducerStates::CheckSequence(const ProducerEntry* entry, const 
   return AppendRejection::kOutOfOrderSequenceNumber;
 }
 
-ProducerStates::Verdict ProducerStates::Check(const BatchHeader& batch,
-                                              const std::optional<EndTransactionMarker>& marker,
-                                              AppendOrigin origin) const {
-  Verdict verdict;
+ProducerStates::CheckResult ProducerStates::Check(const BatchHeader& batch,
+                                                  const std::optional<EndTransactionMarker>& marker,
+                                                  AppendOrigin origin) const {
+  CheckResult verdict;
   if (!batch.has_producer() || origin == AppendOrigin::kRaftLeader) return verdict;
   const auto found = producers_.find(batch.producer_id);
   const ProducerEntry* entry = found == producers_.end() ? nullptr : &found->second;
@@ -163,7 +163,7 @@ std::optional<CompletedTransaction> ProducerStates::Apply(const BatchHeader& bat
   if (!batch.control()) {
     ProducerEntry& entry = EntryFor(batch.producer_id);
     SetEpoch(entry, batch.producer_epoch);
-    NoteLeaderEpoch(entry, batch.leader_epoch);
+    UpdateLeaderEpoch(entry, batch.leader_epoch);
     AddBatch(entry,
              {batch.last_sequence(), batch.last_offset(), batch.last_offset_delta, batch.max_timestamp});
     entry.last_timestamp_ms = batch.max_timestamp;

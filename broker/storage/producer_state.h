@@ -95,7 +95,7 @@ class ProducerStates {
   static constexpr size_t kEvictedProducers = 5'000;
 
   // The result of Check(). If no field is set, the batch may be appended.
-  struct Verdict {
+  struct CheckResult {
     AppendRejection rejection = AppendRejection::kNone;
     std::string reason;
     std::optional<ProducerBatch> duplicate;  // The original, if the batch is a retry.
@@ -106,8 +106,8 @@ class ProducerStates {
 
   // Checks whether `batch` may be appended, without changing any state. `marker` is the content of a control
   // batch.
-  Verdict Check(const BatchHeader& batch, const std::optional<EndTransactionMarker>& marker,
-                AppendOrigin origin) const;
+  CheckResult Check(const BatchHeader& batch, const std::optional<EndTransactionMarker>& marker,
+                    AppendOrigin origin) const;
   // Updates the state for a batch that is in the log with its final offsets. Returns the transaction that the
   // batch completed, if any.
   std::optional<CompletedTransaction> Apply(const BatchHeader& batch,

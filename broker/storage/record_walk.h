@@ -15,10 +15,10 @@ struct WalkedRecord {
   bool has_key = false;
 };
 
-// Calls `see(index, record)` for each of the `count` records in `payload`. Returns null on success, and
+// Calls `visit(index, record)` for each of the `count` records in `payload`. Returns null on success, and
 // otherwise a static string that describes the error.
-template <typename See>
-const char* WalkRecords(std::string_view payload, int32_t count, See see) {
+template <typename Visitor>
+const char* WalkRecords(std::string_view payload, int32_t count, Visitor visit) {
   VarintReader all(payload);
   for (int32_t i = 0; i < count; ++i) {
     const int32_t size = all.Varint();
@@ -42,7 +42,7 @@ const char* WalkRecords(std::string_view payload, int32_t count, See see) {
       return "malformed record";
     if (!record.empty()) [[unlikely]]
       return "record is longer than its content";
-    see(i, walked);
+    visit(i, walked);
   }
   return all.empty() ? nullptr : "unexpected bytes after the last record";
 }

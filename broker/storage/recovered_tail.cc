@@ -20,11 +20,11 @@ Status FlushOne(Log& log, int64_t now_ms) {
 
 }  // namespace
 
-std::vector<Status> FlushRecoveredTails(std::span<Log* const> logs, env::WholeFileSystem* together,
+std::vector<Status> FlushRecoveredTails(std::span<Log* const> logs, env::FileSystemSyncer* whole_file_system,
                                         int64_t now_ms) {
   std::vector<Status> results(logs.size());
   const auto due = std::count_if(logs.begin(), logs.end(), [](const Log* log) { return IsDue(*log); });
-  if (together == nullptr || static_cast<size_t>(due) < kFewLogs) {
+  if (whole_file_system == nullptr || static_cast<size_t>(due) < kFewLogs) {
     for (size_t i = 0; i < logs.size(); ++i) {
       if (IsDue(*logs[i])) results[i] = FlushOne(*logs[i], now_ms);
     }
@@ -37,7 +37,7 @@ std::vector<Status> FlushRecoveredTails(std::span<Log* const> logs, env::WholeFi
     results[i] = plan.status();
     if (plan.ok()) plans.emplace_back(i, *std::move(plan));
   }
-  const Status synced = FlushPlan::Judge(together->Sync());
+  const Status synced = FlushPlan::ClassifySyncResult(whole_file_system->Sync());
   for (const auto& [i, plan] : plans) {
     results[i] = synced;
     if (synced.ok()) logs[i]->MarkFlushed(plan, now_ms);

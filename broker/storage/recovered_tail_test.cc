@@ -41,11 +41,11 @@ class RecoveredTailTest : public ::testing::Test {
       std::string batch = testing::SimpleBatch(kRecords);
       ASSERT_TRUE(log->Append({batch.data(), batch.size()}, AppendOrigin::kClient, LeaderEpoch(0), 1).ok());
     }
-    node_.Crash(env::SimNode::Death::kProcess);
+    node_.Crash(env::SimNode::CrashKind::kProcess);
     node_.Restart();
     Open(count);
   }
-  std::vector<Status> Flush(env::WholeFileSystem* together) {
+  std::vector<Status> Flush(env::FileSystemSyncer* together) {
     std::vector<Log*> logs;
     for (const auto& log : logs_) logs.push_back(log.get());
     return FlushRecoveredTails(logs, together, 2);
@@ -54,13 +54,13 @@ class RecoveredTailTest : public ::testing::Test {
   void ExpectSafe(bool together, int count) {
     for (int round = 0; round < 10; ++round) {
       LeaveTails(count);
-      auto whole = *file_system().OpenWhole("/d");
+      auto whole = *file_system().OpenSyncer("/d");
       for (const Status& flushed : Flush(together ? whole.get() : nullptr))
         EXPECT_TRUE(flushed.ok()) << flushed;
       for (const auto& log : logs_) EXPECT_EQ(SafeEndOffset(*log), log->log_end_offset());
       const Offset end = logs_.front()->log_end_offset();
       logs_.clear();
-      node_.Crash(env::SimNode::Death::kPower);
+      node_.Crash(env::SimNode::CrashKind::kPower);
       node_.Restart();
       Open(count);
       for (const auto& log : logs_) EXPECT_EQ(log->log_end_offset(), end) << log->directory();

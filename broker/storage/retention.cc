@@ -4,7 +4,7 @@
 
 namespace dohle::storage {
 
-RetentionPlan PlanRetention(std::span<const SegmentFacts> facts, size_t segment_count,
+RetentionPlan PlanRetention(std::span<const SegmentRetentionInfo> facts, size_t segment_count,
                             const LogConfig& config, int64_t now_ms, Offset high_watermark,
                             Offset log_start_offset, Offset log_end_offset, uint64_t log_bytes) {
   const auto end_of = [&](size_t i) {

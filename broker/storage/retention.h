@@ -11,7 +11,7 @@
 
 namespace dohle::storage {
 
-struct SegmentFacts {
+struct SegmentRetentionInfo {
   Offset base_offset;
   uint64_t bytes = 0;
   // It is INT64_MAX if the segment is empty or if retention by time does not apply.
@@ -28,7 +28,7 @@ struct RetentionPlan {
 // Plans the deletion for a log with `segment_count` segments and a size of `log_bytes`. `facts` describes its
 // oldest segments, and need not cover all of them. The plan never includes an empty last segment or a segment
 // with records at or above `high_watermark`.
-RetentionPlan PlanRetention(std::span<const SegmentFacts> facts, size_t segment_count,
+RetentionPlan PlanRetention(std::span<const SegmentRetentionInfo> facts, size_t segment_count,
                             const LogConfig& config, int64_t now_ms, Offset high_watermark,
                             Offset log_start_offset, Offset log_end_offset, uint64_t log_bytes);
 

@@ -51,12 +51,12 @@ Status Segment::CreateFiles() {
 
 StatusOr<std::shared_ptr<env::File>> Segment::file() {
   used_ = true;
-  return file_.ToWrite(place_, kLogSuffix);
+  return file_.OpenForWriting(place_, kLogSuffix);
 }
 
 StatusOr<std::shared_ptr<env::File>> Segment::FileToRead() {
   used_ = true;
-  return file_.ToRead(place_, kLogSuffix);
+  return file_.OpenForReading(place_, kLogSuffix);
 }
 
 void Segment::CloseFiles() {
@@ -86,7 +86,7 @@ Status Segment::Append(std::string_view bytes, std::span<const BatchHeader> head
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, this->file());
   // The remains of a failed append are removed first. Otherwise, a recovery could find its batches behind a
   // shorter append that succeeded.
-  if (remains_) DOHLE_RETURN_IF_ERROR(CutRemains());
+  if (has_partial_write_) DOHLE_RETURN_IF_ERROR(RemovePartialWrite());
   file_.MarkWritten();
   Status done = file->WriteAt(size_, bytes);
   if (done.ok()) done = IndexAppended(headers, index_interval_bytes);
@@ -95,8 +95,8 @@ Status Segment::Append(std::string_view bytes, std::span<const BatchHeader> head
     return done;
   }
   // The offsets of the failed append will be assigned again, so its bytes must not stay in the file.
-  remains_ = true;
-  if (Status cut = CutRemains(); !cut.ok()) {
+  has_partial_write_ = true;
+  if (Status cut = RemovePartialWrite(); !cut.ok()) {
     log::Error("storage",
                "Cannot truncate {} to {} bytes after a failed append. The next append will try again: {}",
                place_.Path(kLogSuffix), size_, Message(cut));
@@ -104,10 +104,10 @@ Status Segment::Append(std::string_view bytes, std::span<const BatchHeader> head
   return done;
 }
 
-Status Segment::CutRemains() {
+Status Segment::RemovePartialWrite() {
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, this->file());
   DOHLE_RETURN_IF_ERROR(file->Truncate(size_));
-  remains_ = false;
+  has_partial_write_ = false;
   return OkStatus();
 }
 
@@ -239,7 +239,7 @@ StatusOr<bool> Segment::ShouldRoll(const RollLimits& limits, uint64_t bytes, Off
   return waited_ms > limits.segment_ms;
 }
 
-StatusOr<uint64_t> Segment::LastBeginning(uint64_t position, bool may_block) {
+StatusOr<uint64_t> Segment::LastIndexedPositionAtOrBefore(uint64_t position, bool may_block) {
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
   SegmentPlace place = place_;
   place.may_block = may_block;
@@ -350,7 +350,7 @@ StatusOr<uint64_t> Segment::TimestampSearchStart(int64_t timestamp_ms, Offset st
 }
 
 Status Segment::Seal() {
-  if (remains_) DOHLE_RETURN_IF_ERROR(CutRemains());
+  if (has_partial_write_) DOHLE_RETURN_IF_ERROR(RemovePartialWrite());
   DOHLE_ASSIGN_OR_RETURN(const TimestampOffset max, MaxTimestamp());
   if (max.timestamp_ms >= 0) DOHLE_RETURN_IF_ERROR(time_index_.MaybeAppend(place_, max));
   DOHLE_RETURN_IF_ERROR(offset_index_.file().Trim(place_));

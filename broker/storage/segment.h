@@ -77,7 +77,7 @@ class Segment {
   // at `offset` is damaged.
   StatusOr<uint64_t> EndOfBatchesBelow(Offset offset, bool may_block);
   // Returns the last indexed batch position that is at most `position`, or 0 if there is none.
-  StatusOr<uint64_t> LastBeginning(uint64_t position, bool may_block);
+  StatusOr<uint64_t> LastIndexedPositionAtOrBefore(uint64_t position, bool may_block);
   // Returns the offset after the last batch, or the base offset if the segment is empty.
   StatusOr<Offset> ReadNextOffset();
   // Returns the greatest timestamp, and the last offset of the batch that has it. Returns {-1, base offset}
@@ -130,7 +130,7 @@ class Segment {
   TimeIndex& time_index() { return time_index_; }
   void CloseFiles();
   // Returns true if the log file was used since the previous call of this method.
-  bool used_since_last_look() { return std::exchange(used_, false); }
+  bool TakeUsedFlag() { return std::exchange(used_, false); }
 
  private:
   friend class SegmentRecovery;
@@ -138,7 +138,7 @@ class Segment {
   Status IndexBatches(std::span<const BatchHeader> headers, uint64_t position, int32_t index_interval_bytes);
   // Indexes a whole append: on failure nothing of it is indexed.
   Status IndexAppended(std::span<const BatchHeader> headers, int32_t index_interval_bytes);
-  Status CutRemains();
+  Status RemovePartialWrite();
   Status LoadFirstTimestamp();
   StatusOr<bool> LastTimeEntryIsPlausible();
 
@@ -157,7 +157,7 @@ class Segment {
   uint64_t bytes_since_index_entry_ = 0;
   bool maybe_transaction_index_ = true;
   // True if the file still contains bytes of a failed append beyond `size_`.
-  bool remains_ = false;
+  bool has_partial_write_ = false;
   bool used_ = true;
 };
 

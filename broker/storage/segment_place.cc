@@ -11,8 +11,8 @@ Status SegmentPlace::CreateEmptyFile(std::string_view suffix) const {
   return file->Truncate(0);
 }
 
-StatusOr<std::shared_ptr<env::File>> SegmentFile::ToWrite(const SegmentPlace& place,
-                                                          std::string_view suffix) {
+StatusOr<std::shared_ptr<env::File>> SegmentFile::OpenForWriting(const SegmentPlace& place,
+                                                                 std::string_view suffix) {
   if (file_ == nullptr || read_only_) {
     auto opened = place.file_system->Open(place.Path(suffix), env::OpenMode::kReadWrite);
     if (!opened.ok()) return opened.status();
@@ -22,9 +22,10 @@ StatusOr<std::shared_ptr<env::File>> SegmentFile::ToWrite(const SegmentPlace& pl
   return file_;
 }
 
-StatusOr<std::shared_ptr<env::File>> SegmentFile::ToRead(const SegmentPlace& place, std::string_view suffix) {
+StatusOr<std::shared_ptr<env::File>> SegmentFile::OpenForReading(const SegmentPlace& place,
+                                                                 std::string_view suffix) {
   if (file_ != nullptr) return file_;
-  auto writable = ToWrite(place, suffix);
+  auto writable = OpenForWriting(place, suffix);
   if (!absl::IsPermissionDenied(writable.status())) return writable;
   auto opened = place.file_system->Open(place.Path(suffix), env::OpenMode::kReadOnly);
   if (!opened.ok()) return opened.status();

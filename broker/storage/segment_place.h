@@ -37,15 +37,15 @@ class SegmentFile {
  public:
   // These methods open the file if necessary and return it. `place` and `suffix` must be the same in every
   // call, except that the directory may have been renamed.
-  StatusOr<std::shared_ptr<env::File>> ToWrite(const SegmentPlace& place, std::string_view suffix);
-  StatusOr<std::shared_ptr<env::File>> ToRead(const SegmentPlace& place, std::string_view suffix);
+  StatusOr<std::shared_ptr<env::File>> OpenForWriting(const SegmentPlace& place, std::string_view suffix);
+  StatusOr<std::shared_ptr<env::File>> OpenForReading(const SegmentPlace& place, std::string_view suffix);
 
   // Closes the file unless it has unsynced writes. The kernel may forget a write-back error of a file that
   // no process has open, and a later sync would then succeed although the data is lost.
   void Close() {
     if (!unsynced_) file_.reset();
   }
-  // Records that the caller writes to the file that ToWrite() returned.
+  // Records that the caller writes to the file that OpenForWriting() returned.
   void MarkWritten() { unsynced_ = true; }
   bool unsynced() const { return unsynced_; }
   // Returns the descriptor if it has unsynced writes, and null otherwise. The caller becomes responsible for

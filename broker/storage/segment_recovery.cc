@@ -16,8 +16,8 @@ constexpr int32_t kDefaultIndexIntervalBytes = 4096;
 
 // Returns the position of the first intact batch behind the invalid header at `position`, if there is one.
 // `previous` is the position of the last plausible header, and `next_offset` is the offset after its batch.
-StatusOr<std::optional<uint64_t>> FindBatchBehind(const env::File& file, const Segment& segment,
-                                                  uint64_t previous, uint64_t position, Offset next_offset) {
+StatusOr<std::optional<uint64_t>> FindBatchAfter(const env::File& file, const Segment& segment,
+                                                 uint64_t previous, uint64_t position, Offset next_offset) {
   // If the previous batch is damaged, its length may have led past intact batches.
   WholeBatchReader reader(file, previous, position);
   reader.ConfirmLargeLengths();
@@ -235,7 +235,7 @@ Status SegmentRecovery::RebuildIndexes() {
     if (IndicatesDamage(more.status())) {
       // The batches behind the damage must stay readable, and retention must see their timestamps.
       DOHLE_ASSIGN_OR_RETURN(const std::optional<uint64_t> intact,
-                             FindBatchBehind(*file, segment_, previous, scanner->position(), next_offset));
+                             FindBatchAfter(*file, segment_, previous, scanner->position(), next_offset));
       if (!intact) break;
       previous = *intact;
       scanner.emplace(*file, *intact, segment_.size_);

@@ -110,8 +110,10 @@ class SegmentRepairTest : public ::testing::Test {
   // Removes a batch from the closed segment at `base` as compaction would, and reopens both logs.
   void RemoveBatch(const std::string& directory, int64_t base, size_t index) {
     const std::string path = directory + "/" + SegmentFileName(Offset(base), "");
-    std::string bytes = file_system_.ReadWhole(path + ".log").value();
-    ASSERT_TRUE(file_system_.WriteWhole(path + ".log", bytes.erase(index * batch_bytes_, batch_bytes_)).ok());
+    std::string bytes = file_system_.ReadFileToString(path + ".log").value();
+    ASSERT_TRUE(
+        file_system_.WriteFileAtomically(path + ".log", bytes.erase(index * batch_bytes_, batch_bytes_))
+            .ok());
     ASSERT_TRUE(file_system_.Remove(path + ".index").ok());
     peer_ = Open("/peer", kEnd, true);
     Restart();
@@ -122,7 +124,7 @@ class SegmentRepairTest : public ::testing::Test {
     if (repair == nullptr || !repair->Install(*log_).ok()) return "The repair has failed.";
     return SegmentBytes(repair->base_offset().value());
   }
-  std::string SegmentBytes(int64_t base) { return file_system_.ReadWhole(Path(base)).value(); }
+  std::string SegmentBytes(int64_t base) { return file_system_.ReadFileToString(Path(base)).value(); }
 
   const size_t batch_bytes_ = testing::SimpleBatch(2).size();
   env::SimDisk disk_{1};
@@ -217,11 +219,12 @@ TEST_F(SegmentRepairTest, RebuiltIndexesCoverTheBatchesBehindADamagedHeader) {
     ASSERT_TRUE(file_system_.Remove(Path(8, kIndexSuffix)).ok());
     Restart();
     EXPECT_EQ(ReadAt(*log_, Offset(14)), ReadAt(*peer_, Offset(14)));
-    EXPECT_TRUE(file_system_.ReadWhole(Path(8, kTimeIndexSuffix))
-                    .value()
-                    .ends_with(file_system_.ReadWhole("/peer/" + SegmentFileName(Offset(8), kTimeIndexSuffix))
-                                   .value()
-                                   .substr(TimeIndex::kEntryBytes)));
+    EXPECT_TRUE(
+        file_system_.ReadFileToString(Path(8, kTimeIndexSuffix))
+            .value()
+            .ends_with(file_system_.ReadFileToString("/peer/" + SegmentFileName(Offset(8), kTimeIndexSuffix))
+                           .value()
+                           .substr(TimeIndex::kEntryBytes)));
   }
 }
 
@@ -229,7 +232,7 @@ TEST_F(SegmentRepairTest, TheCopyOfARepairDoesNotCancelAFinishedCompaction) {
   const std::string expected = SegmentBytes(8);
   for (const std::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix})
     ASSERT_TRUE(file_system_.Rename(Path(8, suffix), Path(8, suffix) + ".swap").ok());
-  ASSERT_TRUE(file_system_.WriteWhole(Path(0) + ".repair.cleaned", "unfinished").ok());
+  ASSERT_TRUE(file_system_.WriteFileAtomically(Path(0) + ".repair.cleaned", "unfinished").ok());
   Restart(/*clean=*/false);
   EXPECT_EQ(ReadAt(*log_, Offset(8)), expected);
   EXPECT_FALSE(file_system_.Exists(Path(0) + ".repair.cleaned"));
@@ -314,19 +317,20 @@ TEST_F(SegmentRepairTest, AMissingSegmentIsRestoredAndDoesNotMoveTheLogStart) {
 
 TEST_F(SegmentRepairTest, TheScrubberRebuildsIndexesWithAFlippedBit) {
   for (const std::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
-    const std::string original = file_system_.ReadWhole(Path(8, suffix)).value();
+    const std::string original = file_system_.ReadFileToString(Path(8, suffix)).value();
     // The last byte of an entry is the low byte of its position or offset.
     ASSERT_TRUE(disk_.Corrupt(Path(8, suffix), original.size() - 1, 0x10));
-    const std::string damaged = file_system_.ReadWhole(Path(8, suffix)).value();
+    const std::string damaged = file_system_.ReadFileToString(Path(8, suffix)).value();
     EXPECT_FALSE(Verify().has_value());
-    EXPECT_NE(file_system_.ReadWhole(Path(8, suffix)).value(), damaged);
+    EXPECT_NE(file_system_.ReadFileToString(Path(8, suffix)).value(), damaged);
     EXPECT_EQ(log_->OffsetForTimestamp(1070, kEnd).value()->offset, Offset(14));
     Reset();
   }
 }
 
 TEST_F(SegmentRepairTest, AWrongEpochCheckpointIsRebuilt) {
-  ASSERT_TRUE(file_system_.WriteWhole("/log/leader-epoch-checkpoint", "0\n4\n0 0\n1 4\n2 12\n3 18\n").ok());
+  ASSERT_TRUE(
+      file_system_.WriteFileAtomically("/log/leader-epoch-checkpoint", "0\n4\n0 0\n1 4\n2 12\n3 18\n").ok());
   Restart();
   ExpectRepairable();
   EXPECT_EQ(log_->EndOffsetForEpoch(LeaderEpoch(0)).end_offset, Offset(6));

@@ -44,7 +44,7 @@ StatusOr<std::unique_ptr<SegmentVerifier>> SegmentVerifier::Start(Log& log, cons
 Status SegmentVerifier::LoadIndexes() {
   for (const auto& [suffix, content] :
        {std::pair(kIndexSuffix, &offset_index_), std::pair(kTimeIndexSuffix, &time_index_)}) {
-    StatusOr<std::string> read = view_.file_system->ReadWhole(view_.Place().Path(suffix));
+    StatusOr<std::string> read = view_.file_system->ReadFileToString(view_.Place().Path(suffix));
     if (read.ok()) {
       *content = *std::move(read);
     } else if (absl::IsNotFound(read.status())) {

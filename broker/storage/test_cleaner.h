@@ -94,7 +94,7 @@ class LogCleanerFixture : public ::testing::Test {
 
   Status TryClean(CleaningLimits limits = {}) {
     log_->OnHighWatermark(log_->log_end_offset());
-    auto judged = LogCleaner::Judge(*log_, cleaned_to_, log_->log_end_offset(), now_ms_);
+    auto judged = LogCleaner::MeasureCleanliness(*log_, cleaned_to_, log_->log_end_offset(), now_ms_);
     if (!judged.ok()) return judged.status();
     auto round = LogCleaner::Plan(*log_, *judged, limits, kHashKey, now_ms_);
     if (!round.ok()) return round.status();

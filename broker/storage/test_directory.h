@@ -97,7 +97,7 @@ class LogFixture : public ::testing::Test {
     log_->MarkFlushed(*plan, now_ms_);
   }
   std::string File(std::string_view name) {
-    auto content = directory_.file_system().ReadWhole(LogPath() + "/" + std::string(name));
+    auto content = directory_.file_system().ReadFileToString(LogPath() + "/" + std::string(name));
     EXPECT_TRUE(content.ok()) << content.status();
     return content.ok() ? *content : "";
   }

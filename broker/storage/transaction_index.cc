@@ -18,7 +18,7 @@ std::string EncodeAbortedTransaction(const AbortedTransactionEntry& entry) {
 StatusOr<std::vector<AbortedTransactionEntry>> ReadTransactionIndex(const SegmentPlace& place) {
   const std::string path = place.Path(kTransactionIndexSuffix);
   std::vector<AbortedTransactionEntry> entries;
-  auto content = place.file_system->ReadWhole(path);
+  auto content = place.file_system->ReadFileToString(path);
   if (content.status().code() == StatusCode::kNotFound) return entries;
   if (!content.ok()) return content.status();
   if (content->size() % kAbortedTransactionBytes != 0)

@@ -31,7 +31,7 @@ class WholeBatchReader {
   // Returns the next batch, which is valid until the next call. Returns an empty view at the limit, or if the
   // next bytes are not a complete and plausible batch. Blocks.
   StatusOr<std::string_view> Next() {
-    DOHLE_ASSIGN_OR_RETURN(const bool header_there, Have(kBatchHeaderBytes));
+    DOHLE_ASSIGN_OR_RETURN(const bool header_there, EnsureBuffered(kBatchHeaderBytes));
     if (!header_there) return std::string_view();
     const BatchHeader header = DecodeBatchHeader(buffer_.get() + used_);
     if (!header.plausible() || static_cast<uint64_t>(header.size()) > kMaxBatchBytes)
@@ -42,7 +42,7 @@ class WholeBatchReader {
       DOHLE_RETURN_IF_ERROR(file_.ReadAt(position_ + size, following, sizeof(following)).status());
       if (!DecodeBatchHeader(following).plausible()) return std::string_view();
     }
-    DOHLE_ASSIGN_OR_RETURN(const bool there, Have(size));
+    DOHLE_ASSIGN_OR_RETURN(const bool there, EnsureBuffered(size));
     if (!there) return std::string_view();
     const std::string_view batch(buffer_.get() + used_, size);
     used_ += size;
@@ -55,7 +55,7 @@ class WholeBatchReader {
   // (socket.request.max.bytes).
   static constexpr uint64_t kMaxBatchBytes = uint64_t{1} << 30;
   static constexpr size_t kLargeBatchBytes = 8 << 20;
-  StatusOr<bool> Have(size_t size) {
+  StatusOr<bool> EnsureBuffered(size_t size) {
     if (filled_ - used_ >= size) return true;
     if (limit_ - position_ < size) return false;
     filled_ -= used_;

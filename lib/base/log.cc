@@ -15,7 +15,7 @@ namespace {
 constexpr size_t kMaxMessageBytes = 16 * 1024;
 
 std::atomic<Level> g_level{Level::kInfo};
-std::atomic<Form> g_form{Form::kText};
+std::atomic<Format> g_form{Format::kText};
 std::atomic<bool> g_stderr{false};
 
 spdlog::level::level_enum ToSpdlog(Level level) {
@@ -33,8 +33,8 @@ spdlog::level::level_enum ToSpdlog(Level level) {
 }
 
 const char* Pattern() {
-  return g_form.load() == Form::kJson ? R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l",%v})"
-                                      : "%Y-%m-%d %H:%M:%S.%e %L %v";
+  return g_form.load() == Format::kJson ? R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l",%v})"
+                                        : "%Y-%m-%d %H:%M:%S.%e %L %v";
 }
 
 template <typename Sink>
@@ -55,18 +55,18 @@ spdlog::logger& Logger() {
 }  // namespace
 
 void SetLevel(Level level) { g_level = level; }
-void SetForm(Form form) {
+void SetFormat(Format form) {
   g_form = form;
   Logger().set_pattern(Pattern());
 }
-void SetProgramToStderr() { g_stderr = true; }
+void LogToStderr() { g_stderr = true; }
 Level CurrentLevel() { return g_level.load(std::memory_order_relaxed); }
 bool Enabled(Level level) { return level >= g_level.load(std::memory_order_relaxed); }
 
 void Write(Level level, std::string_view module, std::string_view message) {
   message = message.substr(0, kMaxMessageBytes);
   spdlog::logger& logger = Logger();
-  if (g_form.load(std::memory_order_relaxed) == Form::kJson) {
+  if (g_form.load(std::memory_order_relaxed) == Format::kJson) {
     // The spdlog pattern adds the time. JSON escaping keeps the event on one line.
     nlohmann::json text = message;
     nlohmann::json from = module;

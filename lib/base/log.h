@@ -14,15 +14,15 @@
 namespace dohle::log {
 
 enum class Level { kDebug, kInfo, kWarning, kError };
-enum class Form { kText, kJson };
+enum class Format { kText, kJson };
 
 // Sets the lowest level that is written. The default is kInfo.
 void SetLevel(Level level);
 // Selects the output format. The default is kText. This function is not thread-safe, so call it at startup.
-void SetForm(Form form);
+void SetFormat(Format form);
 // Sends the log to standard error instead of standard output, for commands that print a result. Call it at
 // startup.
-void SetProgramToStderr();
+void LogToStderr();
 
 Level CurrentLevel();
 bool Enabled(Level level);

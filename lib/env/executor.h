@@ -16,18 +16,18 @@ inline constexpr TimerId kNoTimer = 0;
 
 // A node in an executor's intrusive list of the tasks that Spawn() started and that have not finished. The
 // node lives in the task's root coroutine frame, and unlinks itself when that frame is destroyed.
-class Chain {
+class SpawnedTask {
  public:
-  Chain() = default;
-  Chain(const Chain&) = delete;
-  ~Chain() { Unlink(); }
+  SpawnedTask() = default;
+  SpawnedTask(const SpawnedTask&) = delete;
+  ~SpawnedTask() { Unlink(); }
 
  private:
   friend class Executor;
   void Unlink();
 
-  Chain* previous_ = nullptr;
-  Chain* next_ = nullptr;
+  SpawnedTask* previous_ = nullptr;
+  SpawnedTask* next_ = nullptr;
   std::coroutine_handle<> root_;
 };
 
@@ -54,9 +54,9 @@ class Executor {
   // Returns the executor that runs on the calling thread, or null if there is none.
   static Executor* Current();
 
-  // Registers a task that Spawn() is starting, so that DestroyChains() can destroy it. Must be called on this
+  // Registers a task that Spawn() is starting, so that DestroySpawnedTasks() can destroy it. Must be called on this
   // executor's thread.
-  void Adopt(Chain& chain, std::coroutine_handle<> root);
+  void Adopt(SpawnedTask& spawned, std::coroutine_handle<> root);
 
  protected:
   Executor() = default;
@@ -66,10 +66,10 @@ class Executor {
   // Destroys the coroutine frames of all unfinished tasks, newest first, including the objects that they own.
   // An implementation must call this after its loop has stopped permanently. From then on it must discard all
   // queued work, all timers and everything that is posted.
-  void DestroyChains();
+  void DestroySpawnedTasks();
 
  private:
-  Chain chains_;  // The sentinel node of the list.
+  SpawnedTask spawned_tasks_;  // The sentinel node of the list.
 };
 
 }  // namespace dohle::env

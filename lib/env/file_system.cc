@@ -16,12 +16,12 @@ Status MarkDeviceFailure(Status status) {
 
 bool IsDeviceFailure(const Status& status) { return status.GetPayload(kDeviceFailure).has_value(); }
 
-StatusOr<std::unique_ptr<WholeFileSystem>> FileSystem::OpenWhole(const std::string& path) {
+StatusOr<std::unique_ptr<FileSystemSyncer>> FileSystem::OpenSyncer(const std::string& path) {
   return MakeStatus(StatusCode::kUnimplemented, "the file system of {} cannot be synced with a single call",
                     path);
 }
 
-StatusOr<std::string> FileSystem::ReadWhole(const std::string& path, uint64_t max_bytes) {
+StatusOr<std::string> FileSystem::ReadFileToString(const std::string& path, uint64_t max_bytes) {
   DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<File> file, Open(path, OpenMode::kReadOnly));
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   if (size > max_bytes) {
@@ -34,7 +34,7 @@ StatusOr<std::string> FileSystem::ReadWhole(const std::string& path, uint64_t ma
   return content;
 }
 
-Status FileSystem::WriteWhole(const std::string& path, std::string_view content) {
+Status FileSystem::WriteFileAtomically(const std::string& path, std::string_view content) {
   const std::string temporary = path + ".tmp";
   {
     DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<File> file, Open(temporary, OpenMode::kCreate));

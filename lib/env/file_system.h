@@ -66,11 +66,11 @@ enum class OpenMode {
 };
 
 // A handle for a whole mounted file system, so that one Sync() can replace thousands of per-file syncs.
-class WholeFileSystem {
+class FileSystemSyncer {
  public:
-  virtual ~WholeFileSystem() = default;
+  virtual ~FileSystemSyncer() = default;
   // Flushes all earlier writes and directory changes (syncfs). This call blocks, so use it only on I/O
-  // threads. It fails if any writeback on the file system has failed since OpenWhole(), even for another
+  // threads. It fails if any writeback on the file system has failed since OpenSyncer(), even for another
   // process.
   virtual Status Sync() = 0;
 };
@@ -111,17 +111,17 @@ class FileSystem {
   virtual Status MakeReadOnly(const std::string& path) = 0;
   virtual Status SyncDirectory(const std::string& path) = 0;
   // Opens the file system that contains the directory `path`. Returns kUnimplemented on systems where
-  // WholeFileSystem::Sync() would not report write errors.
-  virtual StatusOr<std::unique_ptr<WholeFileSystem>> OpenWhole(const std::string& path);
+  // FileSystemSyncer::Sync() would not report write errors.
+  virtual StatusOr<std::unique_ptr<FileSystemSyncer>> OpenSyncer(const std::string& path);
   // Locks the file `path` exclusively. Returns kFailedPrecondition if it is already locked.
   virtual StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
   virtual StatusOr<SpaceInfo> Space(const std::string& path) = 0;
 
   // Returns the content of a small file, or kOutOfRange if the file is larger than `max_bytes`.
-  StatusOr<std::string> ReadWhole(const std::string& path, uint64_t max_bytes = uint64_t{64} << 20);
+  StatusOr<std::string> ReadFileToString(const std::string& path, uint64_t max_bytes = uint64_t{64} << 20);
   // Replaces the file atomically. It writes and syncs `path`.tmp, renames that to `path`, and syncs the
   // directory. After a crash, the file has either its complete old content or its complete new content.
-  Status WriteWhole(const std::string& path, std::string_view content);
+  Status WriteFileAtomically(const std::string& path, std::string_view content);
 };
 
 // Returns "directory/name".

@@ -61,16 +61,16 @@ class ProcessLauncher {
 
 // Describes a helper program that is run to capture its output. It shares the terminal and the environment of
 // this process.
-struct ProgramQuestion {
+struct CommandSpec {
   // The program, followed by its arguments. A name without a slash is looked up in $PATH.
   std::vector<std::string> argv;
   // Variables that are added to the inherited environment, or that override inherited variables.
   std::vector<std::pair<std::string, std::string>> environment;
   // If true, the program inherits standard input and can prompt the user. Otherwise its input is empty.
-  bool may_ask = false;
+  bool inherit_stdin = false;
 };
 // Runs a program, blocks until it exits, and returns its standard output. Returns kNotFound or
 // kPermissionDenied if the program cannot be run, and kInvalidArgument if it fails or writes too much output.
-using AskProgram = std::function<StatusOr<std::string>(const ProgramQuestion&)>;
+using CommandRunner = std::function<StatusOr<std::string>(const CommandSpec&)>;
 
 }  // namespace dohle::env

@@ -3,7 +3,7 @@
 //
 //   Task<void> Thing::Loop(RunningTasks::Hold) { ... }  // A parameter outlives all local variables.
 //   Spawn(executor, Loop(running_.Take()));             // The task is counted from here on.
-//   co_await running_.WaitForNone();                    // Afterwards, the object may be destroyed.
+//   co_await running_.WaitUntilIdle();                    // Afterwards, the object may be destroyed.
 //
 // The class is thread-safe, but only one coroutine may wait.
 #pragma once
@@ -41,7 +41,7 @@ class RunningTasks {
   }
 
   // Waits until the count is zero.
-  Task<void> WaitForNone() {
+  Task<void> WaitUntilIdle() {
     auto none = std::make_shared<OneShot<bool>>();
     {
       const std::lock_guard<std::mutex> lock(mutex_);

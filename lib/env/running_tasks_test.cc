@@ -15,8 +15,8 @@ Task<void> WorkUntil(std::shared_ptr<OneShot<bool>> end, std::atomic<int>* ended
   ++*ended;
 }
 
-Task<void> WaitForNone(RunningTasks* tasks, std::atomic<int>* ended, std::promise<int>* seen) {
-  co_await tasks->WaitForNone();
+Task<void> WaitUntilIdle(RunningTasks* tasks, std::atomic<int>* ended, std::promise<int>* seen) {
+  co_await tasks->WaitUntilIdle();
   seen->set_value(ended->load());
 }
 
@@ -27,7 +27,7 @@ TEST(RunningTasks, WaitsForAllTasks) {
   posix.Start();
   const auto& executors = posix.env().executors;
   std::promise<int> none_yet;
-  Spawn(*executors[0], WaitForNone(&tasks, &ended, &none_yet));
+  Spawn(*executors[0], WaitUntilIdle(&tasks, &ended, &none_yet));
   EXPECT_EQ(none_yet.get_future().get(), 0) << "No task is running.";
 
   auto end = std::make_shared<OneShot<bool>>();
@@ -35,7 +35,7 @@ TEST(RunningTasks, WaitsForAllTasks) {
   Spawn(*executors[0], WorkUntil(end, &ended, tasks.Take()));
   Spawn(*executors[1], WorkUntil(other_end, &ended, tasks.Take()));
   std::promise<int> none;
-  Spawn(*executors[0], WaitForNone(&tasks, &ended, &none));
+  Spawn(*executors[0], WaitUntilIdle(&tasks, &ended, &none));
   end->Set(true);
   other_end->Set(true);
   EXPECT_EQ(none.get_future().get(), 2);
@@ -50,7 +50,7 @@ TEST(RunningTasks, TaskDestroyedBeforeStartIsNotCounted) {
     const Task<void> dropped = WorkUntil(nullptr, &ended, tasks.Take());
   }
   std::promise<int> none;
-  Spawn(*posix.env().executors[0], WaitForNone(&tasks, &ended, &none));
+  Spawn(*posix.env().executors[0], WaitUntilIdle(&tasks, &ended, &none));
   EXPECT_EQ(none.get_future().get(), 0);
 }
 

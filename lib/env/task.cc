@@ -16,7 +16,7 @@ struct Root {
     std::suspend_never final_suspend() const noexcept { return {}; }
     void return_void() {}
     TaskContext own_context;
-    Chain chain;
+    SpawnedTask spawned;
   };
   std::coroutine_handle<promise_type> handle;
 };
@@ -32,7 +32,7 @@ class Start {
   }
   void operator()() {
     const auto handle = std::exchange(root_, {}).handle;
-    handle.promise().own_context.executor->Adopt(handle.promise().chain, handle);
+    handle.promise().own_context.executor->Adopt(handle.promise().spawned, handle);
     handle.resume();
   }
 

@@ -44,7 +44,7 @@ class HandExecutor : public Executor {
   void End() {
     ended_ = true;
     queue_.clear();
-    DestroyChains();
+    DestroySpawnedTasks();
   }
 
  private:

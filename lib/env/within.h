@@ -21,16 +21,16 @@ Task<void> Deliver(Task<StatusOr<T>> work, std::shared_ptr<OneShot<StatusOr<T>>>
   result->Set(std::move(got));
 }
 
-// Returns the result of `work`, or kDeadlineExceeded if it does not finish within `patience`. A timeout does
+// Returns the result of `work`, or kDeadlineExceeded if it does not finish within `timeout`. A timeout does
 // not cancel the task. It continues on the caller's executor and may still have its effects, so the objects
 // that it uses must stay alive until it finishes.
 template <typename T>
-Task<StatusOr<T>> Within(absl::Duration patience, Task<StatusOr<T>> work) {
+Task<StatusOr<T>> Within(absl::Duration timeout, Task<StatusOr<T>> work) {
   auto result = std::make_shared<OneShot<StatusOr<T>>>();
   Spawn(*Executor::Current(), Deliver(std::move(work), result));
-  std::optional<StatusOr<T>> got = co_await result->WaitFor(patience);
+  std::optional<StatusOr<T>> got = co_await result->WaitFor(timeout);
   if (got) co_return std::move(*got);
-  co_return MakeStatus(StatusCode::kDeadlineExceeded, "timed out after {}", absl::FormatDuration(patience));
+  co_return MakeStatus(StatusCode::kDeadlineExceeded, "timed out after {}", absl::FormatDuration(timeout));
 }
 
 }  // namespace dohle::env

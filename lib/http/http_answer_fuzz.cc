@@ -6,8 +6,8 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace dohle::http;
   const std::string text(reinterpret_cast<const char*>(data), size);
-  const auto answer = ParseHttpAnswer(text, false);
-  if (answer.ok()) DOHLE_CHECK(ParseHttpAnswer(text + "x", false)->body == answer->body);
-  ParseHttpAnswer(text, true).IgnoreError();
+  const auto response = ParseHttpResponse(text, false);
+  if (response.ok()) DOHLE_CHECK(ParseHttpResponse(text + "x", false)->body == response->body);
+  ParseHttpResponse(text, true).IgnoreError();
   return 0;
 }

@@ -60,7 +60,7 @@ struct Head {
   size_t size = 0;  // The size of the status line and the headers in bytes.
 };
 
-// Parses the status line and the headers. Returns the same errors as ParseHttpAnswer().
+// Parses the status line and the headers. Returns the same errors as ParseHttpResponse().
 StatusOr<Head> ParseHead(std::string_view received) {
   const size_t head_end = received.find("\r\n\r\n");
   if (head_end == std::string_view::npos) {
@@ -89,11 +89,11 @@ Status TooLarge(size_t max_body_bytes) {
   return MakeStatus(StatusCode::kResourceExhausted, "the response is larger than {} bytes", max_body_bytes);
 }
 
-// Streams the body to `options.take_body`. `received` holds the bytes read so far, starting with the head.
-env::Task<StatusOr<HttpAnswer>> PassBody(env::Connection& connection, Head head, std::string received,
-                                         const HttpGetOptions& options) {
-  HttpAnswer answer;
-  answer.status = head.status;
+// Streams the body to `options.on_body`. `received` holds the bytes read so far, starting with the head.
+env::Task<StatusOr<HttpClientResponse>> PassBody(env::Connection& connection, Head head, std::string received,
+                                                 const HttpGetOptions& options) {
+  HttpClientResponse response;
+  response.status = head.status;
   if (head.length.value_or(0) > options.max_body_bytes) co_return TooLarge(options.max_body_bytes);
   std::string_view piece = std::string_view(received).substr(head.size);
   std::string buffer(kReadBytes, '\0');
@@ -101,17 +101,18 @@ env::Task<StatusOr<HttpAnswer>> PassBody(env::Connection& connection, Head head,
     if (head.length) piece = piece.substr(0, *head.length - bytes);
     bytes += piece.size();
     if (bytes > options.max_body_bytes) co_return TooLarge(options.max_body_bytes);
-    options.take_body(piece);
-    if (head.length && bytes == *head.length) co_return answer;
+    options.on_body(piece);
+    if (head.length && bytes == *head.length) co_return response;
     const StatusOr<size_t> got = co_await env::ReadSome(connection, buffer.data(), buffer.size());
     if (!got.ok()) co_return got.status();
-    if (*got == 0 && !head.length) co_return answer;
+    if (*got == 0 && !head.length) co_return response;
     if (*got == 0) co_return MakeStatus(StatusCode::kUnavailable, "the response was truncated");
     piece = std::string_view(buffer).substr(0, *got);
   }
 }
 
-env::Task<StatusOr<HttpAnswer>> ReadAnswer(env::Connection& connection, const HttpGetOptions& options) {
+env::Task<StatusOr<HttpClientResponse>> ReadHttpResponse(env::Connection& connection,
+                                                         const HttpGetOptions& options) {
   std::string received;
   std::string buffer(kReadBytes, '\0');
   for (;;) {
@@ -119,45 +120,46 @@ env::Task<StatusOr<HttpAnswer>> ReadAnswer(env::Connection& connection, const Ht
     if (!got.ok()) co_return got.status();
     received.append(buffer, 0, *got);
     if (received.size() > options.max_body_bytes + kMaxHeadBytes) co_return TooLarge(options.max_body_bytes);
-    if (options.take_body) {
+    if (options.on_body) {
       const StatusOr<Head> head = ParseHead(received);
       if (head.ok() && head->status == 200 && !head->chunked) {
         co_return co_await PassBody(connection, *head, std::move(received), options);
       }
     }
-    StatusOr<HttpAnswer> answer = ParseHttpAnswer(received, *got == 0);
-    if (answer.ok() && answer->status == 200 && options.take_body) {
-      options.take_body(answer->body);
-      answer->body.clear();
+    StatusOr<HttpClientResponse> response = ParseHttpResponse(received, *got == 0);
+    if (response.ok() && response->status == 200 && options.on_body) {
+      options.on_body(response->body);
+      response->body.clear();
     }
-    if (answer.ok() || answer.status().code() != StatusCode::kFailedPrecondition) co_return answer;
+    if (response.ok() || response.status().code() != StatusCode::kFailedPrecondition) co_return response;
     if (*got == 0) co_return MakeStatus(StatusCode::kUnavailable, "the response was truncated");
   }
 }
 
 }  // namespace
 
-StatusOr<HttpAnswer> ParseHttpAnswer(std::string_view received, bool ended) {
+StatusOr<HttpClientResponse> ParseHttpResponse(std::string_view received, bool ended) {
   DOHLE_ASSIGN_OR_RETURN(const Head head, ParseHead(received));
-  HttpAnswer answer;
-  answer.status = head.status;
+  HttpClientResponse response;
+  response.status = head.status;
   const std::string_view rest = received.substr(head.size);
   if (head.chunked) {
-    DOHLE_ASSIGN_OR_RETURN(answer.body, ParseChunks(rest));
-    return answer;
+    DOHLE_ASSIGN_OR_RETURN(response.body, ParseChunks(rest));
+    return response;
   }
   if (head.length) {
     if (rest.size() < *head.length) return Incomplete();
-    answer.body = std::string(rest.substr(0, *head.length));
-    return answer;
+    response.body = std::string(rest.substr(0, *head.length));
+    return response;
   }
   if (!ended) return Incomplete();
-  answer.body = std::string(rest);
-  return answer;
+  response.body = std::string(rest);
+  return response;
 }
 
-env::Task<StatusOr<HttpAnswer>> HttpGet(env::Transport& transport, env::Executor& executor,
-                                        env::Endpoint endpoint, std::string target, HttpGetOptions options) {
+env::Task<StatusOr<HttpClientResponse>> HttpGet(env::Transport& transport, env::Executor& executor,
+                                                env::Endpoint endpoint, std::string target,
+                                                HttpGetOptions options) {
   const env::MonotonicTime end = executor.clock().Now() + options.timeout;
   auto connection = co_await transport.Connect(executor, endpoint, options.timeout);
   if (!connection.ok()) co_return connection.status();
@@ -168,12 +170,12 @@ env::Task<StatusOr<HttpAnswer>> HttpGet(env::Transport& transport, env::Executor
   for (const auto& [name, value] : options.headers) request += fmt::format("{}: {}\r\n", name, value);
   request += "\r\n";
   const Status written = co_await env::WriteAll(**connection, request);
-  StatusOr<HttpAnswer> answer = MakeStatus(StatusCode::kUnavailable, "{}", Message(written));
-  if (written.ok()) answer = co_await ReadAnswer(**connection, options);
+  StatusOr<HttpClientResponse> response = MakeStatus(StatusCode::kUnavailable, "{}", Message(written));
+  if (written.ok()) response = co_await ReadHttpResponse(**connection, options);
   if (deadline.passed())
     co_return MakeStatus(StatusCode::kDeadlineExceeded, "{} did not respond in time",
                          env::ToString(endpoint));
-  co_return answer;
+  co_return response;
 }
 
 }  // namespace dohle::http

@@ -21,10 +21,10 @@ struct HttpGetOptions {
   // If set, this function receives the body of a response with status 200, and the returned `body` is empty.
   // The body is passed in pieces as it arrives, so the function may have been called before a failure. A
   // chunked body is buffered and passed in one piece.
-  std::function<void(std::string_view piece)> take_body;
+  std::function<void(std::string_view piece)> on_body;
 };
 
-struct HttpAnswer {
+struct HttpClientResponse {
   int status = 0;
   std::string body;
 };
@@ -32,12 +32,13 @@ struct HttpAnswer {
 // Sends a GET request for `target`, such as "/metrics?x=1". The caller must run on `executor`. Redirects are
 // not followed. Returns kUnavailable if the connection fails or the response is not valid HTTP,
 // kDeadlineExceeded after the timeout, and kResourceExhausted if the response is too large.
-env::Task<StatusOr<HttpAnswer>> HttpGet(env::Transport& transport, env::Executor& executor,
-                                        env::Endpoint endpoint, std::string target, HttpGetOptions options);
+env::Task<StatusOr<HttpClientResponse>> HttpGet(env::Transport& transport, env::Executor& executor,
+                                                env::Endpoint endpoint, std::string target,
+                                                HttpGetOptions options);
 
 // Parses the bytes of a response that have been received so far. `ended` states whether the server has closed
 // the stream. Returns kFailedPrecondition if the response is incomplete, and kUnavailable if it is not valid
 // HTTP.
-StatusOr<HttpAnswer> ParseHttpAnswer(std::string_view received, bool ended);
+StatusOr<HttpClientResponse> ParseHttpResponse(std::string_view received, bool ended);
 
 }  // namespace dohle::http

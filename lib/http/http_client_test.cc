@@ -11,7 +11,7 @@
 namespace dohle::http {
 namespace {
 
-TEST(HttpAnswer, IsParsedInEveryForm) {
+TEST(HttpClientResponse, IsParsedInEveryForm) {
   const std::pair<std::string, std::string> whole[] = {
       {"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc", "200 abc"},
       {"HTTP/1.0 503 Busy\r\ncontent-length:0\r\n\r\n", "503 "},
@@ -20,21 +20,21 @@ TEST(HttpAnswer, IsParsedInEveryForm) {
   };
   for (const auto& [text, expected] : whole) {
     for (size_t n = 0; n < text.size() - (text.ends_with("0\r\n\r\n") ? 2 : 0); ++n)
-      EXPECT_EQ(ParseHttpAnswer(text.substr(0, n), false).status().code(), StatusCode::kFailedPrecondition)
+      EXPECT_EQ(ParseHttpResponse(text.substr(0, n), false).status().code(), StatusCode::kFailedPrecondition)
           << text.substr(0, n);
-    const StatusOr<HttpAnswer> answer = ParseHttpAnswer(text, false);
-    ASSERT_TRUE(answer.ok()) << text;
-    EXPECT_EQ(fmt::format("{} {}", answer->status, answer->body), expected);
+    const StatusOr<HttpClientResponse> result = ParseHttpResponse(text, false);
+    ASSERT_TRUE(result.ok()) << text;
+    EXPECT_EQ(fmt::format("{} {}", result->status, result->body), expected);
   }
-  EXPECT_EQ(ParseHttpAnswer("HTTP/1.0 200 OK\r\n\r\nto the end", true)->body, "to the end");
-  EXPECT_FALSE(ParseHttpAnswer("HTTP/1.0 200 OK\r\n\r\nto the end", false).ok());
+  EXPECT_EQ(ParseHttpResponse("HTTP/1.0 200 OK\r\n\r\nto the end", true)->body, "to the end");
+  EXPECT_FALSE(ParseHttpResponse("HTTP/1.0 200 OK\r\n\r\nto the end", false).ok());
 }
 
-TEST(HttpAnswer, RefusesWhatIsNone) {
+TEST(HttpClientResponse, RefusesWhatIsNone) {
   for (const char* bad : {"x", "HTTQ", "HTTP/2 200\r\n\r\n", "HTTP/1.1 20 OK\r\n\r\n", "HTTP/1.1 abc\r\n\r\n",
                           "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n",
                           "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nx\r\n"})
-    EXPECT_EQ(ParseHttpAnswer(bad, false).status().code(), StatusCode::kUnavailable) << bad;
+    EXPECT_EQ(ParseHttpResponse(bad, false).status().code(), StatusCode::kUnavailable) << bad;
 }
 
 class HttpClientTest : public testing::Test {
@@ -46,7 +46,7 @@ class HttpClientTest : public testing::Test {
         client_(world_.AddNode("client")),
         server_(world_.AddNode("server")) {}
 
-  StatusOr<HttpAnswer> Get(std::string target, HttpGetOptions options = {}) {
+  StatusOr<HttpClientResponse> Get(std::string target, HttpGetOptions options = {}) {
     env::Env& env = client_.env();
     env::Executor& executor = *env.executors[0];
     auto get = HttpGet(env.transport, executor, {"server", 80}, std::move(target), options);
@@ -94,13 +94,13 @@ TEST_F(HttpClientTest, StreamsBodyInPieces) {
   options.timeout = absl::Seconds(30);
   std::string taken;
   size_t largest = 0;
-  options.take_body = [&](std::string_view piece) {
+  options.on_body = [&](std::string_view piece) {
     taken += piece;
     largest = std::max(largest, piece.size());
   };
-  const StatusOr<HttpAnswer> answer = Get("/large", options);
-  ASSERT_TRUE(answer.ok()) << Message(answer.status());
-  EXPECT_EQ(answer->body, "");
+  const StatusOr<HttpClientResponse> result = Get("/large", options);
+  ASSERT_TRUE(result.ok()) << Message(result.status());
+  EXPECT_EQ(result->body, "");
   EXPECT_EQ(taken, large);
   EXPECT_LT(largest, large.size() / 2);
   taken.clear();

@@ -48,10 +48,10 @@ class HttpServerTest : public ::testing::Test {
     posix_.Start();
   }
   std::string Ask(std::string request) {
-    std::promise<std::string> answer;
+    std::promise<std::string> result;
     env::Spawn(*posix_.env().executors[0],
-               Exchange(&posix_.env(), server_->local(), std::move(request), &answer));
-    return answer.get_future().get();
+               Exchange(&posix_.env(), server_->local(), std::move(request), &result));
+    return result.get_future().get();
   }
 
   env::PosixEnv posix_;
@@ -119,12 +119,12 @@ env::Task<void> Stay(env::Env* env, env::Endpoint endpoint, std::promise<void>* 
   const std::string_view request = "GET /readyz HTTP/1.1\r\n\r\n";
   EXPECT_TRUE((co_await env::WriteAll(**connection, request)).ok());
   char buffer[1000];
-  std::string answer;
-  while (!answer.ends_with("starting\n")) {
+  std::string result;
+  while (!result.ends_with("starting\n")) {
     const StatusOr<size_t> got = co_await env::ReadSome(**connection, buffer, sizeof buffer);
     EXPECT_TRUE(got.ok() && *got > 0);
     if (!got.ok() || *got == 0) co_return;
-    answer.append(buffer, *got);
+    result.append(buffer, *got);
   }
   answered->set_value();
   (void)co_await env::ReadSome(**connection, buffer, sizeof buffer);
@@ -172,8 +172,8 @@ class HostileHttpClientsTest : public ::testing::Test {
     server_ = HttpServer::Listen(host_.env(), {"", 9404}, std::move(routes), limits).value();
   }
   ~HostileHttpClientsTest() override {
-    host_.Crash(env::SimNode::Death::kProcess);
-    clients_.Crash(env::SimNode::Death::kProcess);
+    host_.Crash(env::SimNode::CrashKind::kProcess);
+    clients_.Crash(env::SimNode::CrashKind::kProcess);
   }
 
   env::Task<HttpResponse> RenderSlowly() {

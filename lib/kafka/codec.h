@@ -15,7 +15,7 @@ namespace dohle::kafka {
 // Decodes a message that must fill `bytes` exactly. Returns kInvalidArgument if it is malformed or is
 // followed by more bytes, and kUnimplemented if the version is unknown.
 template <typename M>
-absl::Status DecodeWhole(std::string_view bytes, int16_t version, M* message) {
+absl::Status DecodeFromBytes(std::string_view bytes, int16_t version, M* message) {
   Reader reader(bytes);
   if (absl::Status status = Decode(reader, version, message); !status.ok()) return status;
   if (!reader.empty()) reader.Fail("trailing bytes after the end of the message");
@@ -29,14 +29,14 @@ absl::Status DecodeWhole(std::string_view bytes, int16_t version, M* message) {
 
 // Encodes the message without a prefix.
 template <typename M>
-absl::StatusOr<std::string> TryEncodeWhole(const M& message, int16_t version) {
+absl::StatusOr<std::string> TryEncodeToBytes(const M& message, int16_t version) {
   Writer writer(EncodedSize(message, version));
   Encode(message, version, writer);
   return TakeBytes(writer.Finish());
 }
 template <typename M>
-std::string EncodeWhole(const M& message, int16_t version) {
-  return BytesOrDie(TryEncodeWhole(message, version));
+std::string EncodeToBytes(const M& message, int16_t version) {
+  return BytesOrDie(TryEncodeToBytes(message, version));
 }
 
 // Encodes the version as an int16, followed by the message. This is the format of values in the logs of
@@ -61,7 +61,7 @@ absl::Status DecodeVersionPrefixed(std::string_view bytes, M* message, int16_t* 
   const int16_t found = reader.Int16();
   if (!reader.ok()) return reader.status();
   if (version != nullptr) *version = found;
-  return DecodeWhole(bytes.substr(sizeof(int16_t)), found, message);
+  return DecodeFromBytes(bytes.substr(sizeof(int16_t)), found, message);
 }
 
 // Encodes the record type as an int16, followed by the key. This is the format of keys in the logs of
@@ -92,7 +92,7 @@ absl::Status DecodeCoordinatorKey(std::string_view bytes, Key* key) {
   if (CoordinatorRecordType(bytes) != Key::kCoordinatorRecordType) {
     return absl::InvalidArgumentError("the key does not have the expected record type");
   }
-  return DecodeWhole(bytes.substr(sizeof(int16_t)), Key::kVersions.min, key);
+  return DecodeFromBytes(bytes.substr(sizeof(int16_t)), Key::kVersions.min, key);
 }
 
 }  // namespace dohle::kafka

@@ -25,7 +25,8 @@ Status LibraryError(std::string_view library, std::string_view what) {
 }
 
 StatusOr<std::string> CompressGzip(std::string_view data, int level) {
-  if (data.size() > std::numeric_limits<uInt>::max()) return LibraryError("zlib", "the input is larger than 4 GiB");
+  if (data.size() > std::numeric_limits<uInt>::max())
+    return LibraryError("zlib", "the input is larger than 4 GiB");
   z_stream stream{};
   const int zlib_level = level == kDefaultCompressionLevel ? Z_DEFAULT_COMPRESSION : std::clamp(level, 1, 9);
   constexpr int kGzipWindow = 15 + 16;  // Adding 16 selects the gzip format.

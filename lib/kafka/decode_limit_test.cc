@@ -13,14 +13,14 @@ namespace {
 TEST(DecodeLimitTest, ChargesArraysOnlyWhileItExists) {
   DeleteGroupsRequest request;
   request.groups_names.resize(1000);
-  const std::string bytes = EncodeWhole(request, 2);
+  const std::string bytes = EncodeToBytes(request, 2);
   {
     DecodeLimit limit(1500 * DecodeLimit::kMinBytesPerStruct);
-    EXPECT_TRUE(DecodeWhole(bytes, 2, &request).ok());
+    EXPECT_TRUE(DecodeFromBytes(bytes, 2, &request).ok());
     EXPECT_EQ(limit.used_bytes(), 1000 * DecodeLimit::kMinBytesPerStruct);
-    EXPECT_FALSE(DecodeWhole(bytes, 2, &request).ok());
+    EXPECT_FALSE(DecodeFromBytes(bytes, 2, &request).ok());
   }
-  EXPECT_TRUE(DecodeWhole(bytes, 2, &request).ok());
+  EXPECT_TRUE(DecodeFromBytes(bytes, 2, &request).ok());
 }
 
 }  // namespace

@@ -16,7 +16,7 @@
 namespace dohle::kafka {
 namespace {
 
-constexpr size_t kMostBytes = 1 << 20;
+constexpr size_t kMaxBytes = 1 << 20;
 
 // Returns random bytes that are mostly small numbers, so that lengths and counts are often plausible.
 std::string Plausible(std::mt19937& random, size_t size) {
@@ -100,19 +100,19 @@ TEST(MalformedTest, LimitsMemoryOfArraysWithSmallElements) {
   OffsetFetchRequest groups;
   groups.groups.resize(500'000);
   for (auto& group : groups.groups) group.topics.reset();
-  EXPECT_FALSE(DecodeWhole(EncodeWhole(groups, 8), 8, &groups).ok());
+  EXPECT_FALSE(DecodeFromBytes(EncodeToBytes(groups, 8), 8, &groups).ok());
   // The limit also applies if the elements are spread over many small arrays.
   OffsetFetchRequest topics;
   topics.groups.resize(1'000);
   for (auto& group : topics.groups) group.topics.emplace().resize(500);
-  EXPECT_FALSE(DecodeWhole(EncodeWhole(topics, 8), 8, &topics).ok());
+  EXPECT_FALSE(DecodeFromBytes(EncodeToBytes(topics, 8), 8, &topics).ok());
 }
 
 template <typename M>
 void ExpectDecoded(const M& message) {
-  const std::string bytes = EncodeWhole(message, M::kVersions.max);
+  const std::string bytes = EncodeToBytes(message, M::kVersions.max);
   M decoded;
-  const absl::Status status = DecodeWhole(bytes, M::kVersions.max, &decoded);
+  const absl::Status status = DecodeFromBytes(bytes, M::kVersions.max, &decoded);
   EXPECT_TRUE(status.ok()) << M::kName << ": " << status;
 }
 
@@ -174,7 +174,7 @@ bool ReadAll(std::string_view bytes) {
   const std::vector<char> exact(bytes.begin(), bytes.end());
   const auto batch = RecordBatchView::Parse({exact.data(), exact.size()});
   if (!batch.ok() || !CheckHeader(*batch).ok()) return false;
-  auto reader = RecordReader::Open(*batch, kMostBytes);
+  auto reader = RecordReader::Open(*batch, kMaxBytes);
   if (!reader.ok()) return false;
   Record record;
   while (reader->Next(&record)) {

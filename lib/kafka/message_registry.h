@@ -38,7 +38,7 @@ constexpr MessageInfo InfoFor(int key, std::string_view kind) {
           M::kVersions,
           [](std::string_view bytes, int16_t version) -> absl::StatusOr<std::string> {
             M message;
-            if (absl::Status status = DecodeWhole(bytes, version, &message); !status.ok()) return status;
+            if (absl::Status status = DecodeFromBytes(bytes, version, &message); !status.ok()) return status;
             Writer writer;
             Encode(message, version, writer);
             absl::StatusOr<std::string> again = Flatten(writer.Finish());
@@ -53,7 +53,7 @@ constexpr MessageInfo InfoFor(int key, std::string_view kind) {
           },
           [](std::string_view bytes, int16_t version) -> absl::StatusOr<std::string> {
             M message;
-            if (absl::Status status = DecodeWhole(bytes, version, &message); !status.ok()) return status;
+            if (absl::Status status = DecodeFromBytes(bytes, version, &message); !status.ok()) return status;
             return ToString(message);
           }};
 }

@@ -31,7 +31,7 @@ TEST(MessagesTest, RequestHeaderOfAnApiVersionsRequest) {
       "\0",
       17);
   RequestHeader header;
-  ASSERT_TRUE(DecodeWhole(bytes, 2, &header).ok());
+  ASSERT_TRUE(DecodeFromBytes(bytes, 2, &header).ok());
   EXPECT_EQ(header.request_api_key, static_cast<int16_t>(ApiKey::kApiVersions));
   EXPECT_EQ(header.correlation_id, 42);
   EXPECT_EQ(header.client_id, Text("client"));
@@ -53,7 +53,7 @@ TEST(MessagesTest, ProduceRequestRoundTripsInEveryVersion) {
   for (int16_t version = ProduceRequest::kVersions.min; version <= ProduceRequest::kVersions.max; ++version) {
     const std::string bytes = Bytes(request, version);
     ProduceRequest decoded;
-    ASSERT_TRUE(DecodeWhole(bytes, version, &decoded).ok()) << version;
+    ASSERT_TRUE(DecodeFromBytes(bytes, version, &decoded).ok()) << version;
     ProduceRequest expected = request;
     if (version <= 12) {
       expected.topic_data[0].topic_id = Uuid();
@@ -74,7 +74,7 @@ TEST(MessagesTest, TaggedFieldsAreWrittenOnlyWhenTheyDiffer) {
   EXPECT_EQ(EncodedSize(response, 18), plain + 1 + 1 + 4 + 4 + 1);
   FetchResponse decoded;
   const std::string bytes = Bytes(response, 18);
-  ASSERT_TRUE(DecodeWhole(bytes, 18, &decoded).ok());
+  ASSERT_TRUE(DecodeFromBytes(bytes, 18, &decoded).ok());
   EXPECT_EQ(decoded, response);
   EXPECT_EQ(EncodedSize(response, 11), EncodedSize(FetchResponse(decoded), 11));
 }
@@ -85,9 +85,9 @@ TEST(MessagesTest, EncodesNullOnlyInNullableVersions) {
   EXPECT_EQ(Bytes(request, 0), std::string("\0\0\0\0", 4));
   EXPECT_EQ(Bytes(request, 1), "\xff\xff\xff\xff");
   MetadataRequest decoded;
-  ASSERT_TRUE(DecodeWhole(std::string_view("\xff\xff\xff\xff", 4), 1, &decoded).ok());
+  ASSERT_TRUE(DecodeFromBytes(std::string_view("\xff\xff\xff\xff", 4), 1, &decoded).ok());
   EXPECT_FALSE(decoded.topics.has_value());
-  EXPECT_FALSE(DecodeWhole(std::string_view("\xff\xff\xff\xff", 4), 0, &decoded).ok());
+  EXPECT_FALSE(DecodeFromBytes(std::string_view("\xff\xff\xff\xff", 4), 0, &decoded).ok());
 }
 
 TEST(MessagesTest, UnknownVersionIsUnimplemented) {
@@ -103,7 +103,7 @@ TEST(MessagesTest, DecodingBorrows) {
       "\0",
       17);
   RequestHeader header;
-  ASSERT_TRUE(DecodeWhole(bytes, 2, &header).ok());
+  ASSERT_TRUE(DecodeFromBytes(bytes, 2, &header).ok());
   EXPECT_EQ(header.client_id->data(), bytes.data() + 10);
 }
 

@@ -25,16 +25,16 @@ namespace dohle::kafka {
 
 class Reader {
  public:
-  // The decoded arrays of one message may take kFreeMemory bytes plus kMemoryPerByte times the size of the
+  // The decoded arrays of one message may take kBaseMemoryLimit bytes plus kMemoryPerByte times the size of the
   // buffer. That is enough for responses with millions of partitions.
-  static constexpr size_t kFreeMemory = size_t{16} << 20;
+  static constexpr size_t kBaseMemoryLimit = size_t{16} << 20;
   static constexpr size_t kMemoryPerByte = 4;
 
   explicit Reader(std::string_view buffer)
       : begin_(buffer.data()),
         cursor_(begin_),
         end_(begin_ + buffer.size()),
-        memory_left_(kFreeMemory + kMemoryPerByte * buffer.size()) {}
+        memory_left_(kBaseMemoryLimit + kMemoryPerByte * buffer.size()) {}
 
   bool ok() const { return error_ == nullptr; }
   // Returns OK, or kInvalidArgument with the reason and the position of the first failure.

@@ -4,10 +4,10 @@
 
 #include "operator/api/controller_fields.h"
 #include "operator/api/fields.h"
-#include "operator/api/forms.h"
 #include "operator/api/healing_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/storage_fields.h"
+#include "operator/api/string_formats.h"
 
 namespace dohle::api {
 namespace {
@@ -55,7 +55,7 @@ std::span<const ForbiddenKey> ForbiddenConfigKeys() {
     std::vector<ForbiddenKey> keys;
     for (const OwnedConfig& owned : OwnedBrokerConfig()) {
       for (const std::string_view key : owned.keys) {
-        keys.push_back({key, fmt::format("{} must not be set in spec.config. {}", key, owned.instead)});
+        keys.push_back({key, fmt::format("{} must not be set in spec.config. {}", key, owned.advice)});
       }
     }
     return keys;
@@ -76,7 +76,7 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
                .doc = "The name of the listener. Kafka's clients and tools see it in upper case.",
                .required = true,
                .max_length = 12,
-               .form = &kListenerNameForm,
+               .form = &kListenerNameFormat,
                .rules = ListenerNameRules()},
               listener.name);
   v.Integer32({.name = "port",
@@ -102,7 +102,7 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
                   .doc = "The port that brokers advertise to clients. If omitted, brokers advertise their "
                          "node port for the type `nodePort`, and `port` for the other types.",
                   .max_length = 32,
-                  .form = &kAdvertisedPortForm},
+                  .form = &kAdvertisedPortFormat},
                  listener.advertised_port);
   v.OptionalInteger32({.name = "nodePort",
                        .doc = "The node port of the bootstrap Service of a listener of type `nodePort`. If "
@@ -145,7 +145,7 @@ void DescribeTargets(FieldVisitor& v, ClusterAutoscaling& a) {
            "The target for the bytes per second that clients write to and read from each broker, as a "
            "Kubernetes quantity such as `50Mi`. If omitted, traffic does not affect the number of brokers.",
        .max_length = 32,
-       .form = &kSizeForm},
+       .form = &kSizeFormat},
       a.target_bytes_per_second);
   v.OptionalInteger32(
       {.name = "targetCpuPercent",
@@ -204,13 +204,13 @@ void DescribeAnnotationsAndLabels(FieldVisitor& v, StringPairs& labels, StringPa
   v.Pairs({.name = "labels",
            .doc = "Additional labels. If omitted, there are none.",
            .max_items = 64,
-           .scalars_too = true,
+           .accepts_any_scalar = true,
            .rules = LabelsRules()},
           labels);
   v.Pairs({.name = "annotations",
            .doc = "Additional annotations. If omitted, there are none.",
            .max_items = 64,
-           .scalars_too = true},
+           .accepts_any_scalar = true},
           annotations);
 }
 
@@ -241,7 +241,7 @@ void DescribeScheduling(FieldVisitor& v, ClusterSpec& s) {
   v.Pairs({.name = "nodeSelector",
            .doc = "The labels that the node of a Pod must have. If omitted, any node qualifies.",
            .max_items = 64,
-           .scalars_too = true},
+           .accepts_any_scalar = true},
           s.node_selector);
   v.PlainText({.name = "priorityClassName",
                .doc = "The PriorityClass of the Pods. If omitted, they have the default priority.",
@@ -283,12 +283,12 @@ void DescribeBalance(FieldVisitor& v, Balance& b) {
               "afterwards. It does not change a cluster-wide throttle that an administrator has set.",
        .accepts_off = true,
        .max_length = 32,
-       .form = &kThrottleForm},
+       .form = &kThrottleFormat},
       b.throttle);
   v.PlainText({.name = "networkBytesPerSecond",
                .doc = "The capacity of a broker's network in each direction. Only `throttle: Auto` uses it.",
                .max_length = 32,
-               .form = &kSizeForm},
+               .form = &kSizeFormat},
               b.network_bytes_per_second);
 }
 
@@ -298,7 +298,7 @@ void DescribeRoll(FieldVisitor& v, Roll& roll) {
                       "percentage of all brokers, which is rounded up. The operator restarts fewer brokers "
                       "if a partition or the quorum requires it.",
                .max_length = 8,
-               .form = &kShareForm},
+               .form = &kIntOrPercentFormat},
               roll.max_unavailable);
   v.Boolean({.name = "canary",
              .doc = "If true, the operator sends records through the topic `__dohle_canary` during a rolling "
@@ -378,7 +378,7 @@ void DescribeSpec(FieldVisitor& v, ClusterSpec& s) {
                   "default would reduce retention or replication. In that case the previous value stays in "
                   "effect until you set another one, and the condition `ConfigKept` reports it.",
            .max_items = 256,
-           .scalars_too = true,
+           .accepts_any_scalar = true,
            .forbidden_keys = ForbiddenConfigKeys()},
           s.config);
   v.Raw({.name = "resources",

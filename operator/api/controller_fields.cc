@@ -1,6 +1,6 @@
 #include "operator/api/controller_fields.h"
 
-#include "operator/api/forms.h"
+#include "operator/api/string_formats.h"
 
 namespace dohle::api {
 namespace {
@@ -20,7 +20,7 @@ void DescribeStorageOfController(FieldVisitor& v, DedicatedControllers& controll
               "operator replaces one volume at a time. If omitted, the volumes keep their size.",
        .kept_if_omitted = true,
        .max_length = 32,
-       .form = &kSizeForm},
+       .form = &kSizeFormat},
       controllers.size);
   v.OptionalText({.name = "storageClassName",
                   .doc = "The StorageClass of the volumes. When you change it, the operator replaces one "

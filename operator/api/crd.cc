@@ -59,10 +59,10 @@ Json RootSchema(const Kind& kind, std::span<const CelRule> rules) {
                    {"kind", {{"type", "string"}}},
                    {"metadata", {{"type", "object"}}}}}};
   Spec spec;
-  SchemaWriter spec_writer(schema, SchemaOf::kSpec);
+  SchemaWriter spec_writer(schema, SchemaPart::kSpec);
   Describe(spec_writer, spec);
   Status status;
-  SchemaWriter status_writer(schema, SchemaOf::kStatus);
+  SchemaWriter status_writer(schema, SchemaPart::kStatus);
   Describe(status_writer, status);
   AddRules(rules, schema);
   return schema;

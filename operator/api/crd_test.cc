@@ -123,7 +123,7 @@ TEST(CrdTest, RefusesEveryOwnedConfigKey) {
   size_t keys = 0;
   for (const OwnedConfig& owned : OwnedBrokerConfig()) {
     for (const std::string_view key : owned.keys) {
-      EXPECT_THAT(forbidden.value(std::string(key), Json()).dump(), HasSubstr(std::string(owned.instead)));
+      EXPECT_THAT(forbidden.value(std::string(key), Json()).dump(), HasSubstr(std::string(owned.advice)));
       EXPECT_EQ(FindOwnedBrokerConfig(key), &owned);
       ++keys;
     }

@@ -14,15 +14,15 @@ namespace {
 using Json = nlohmann::json;
 
 template <typename T>
-std::vector<Fault> Read(const Json& object, UnknownFields unknown, T& value) {
-  std::vector<Fault> faults;
+std::vector<FieldError> Read(const Json& object, UnknownFields unknown, T& value) {
+  std::vector<FieldError> errors;
   if (!object.is_object()) {
-    faults.push_back({"", "the resource must be a JSON object"});
-    return faults;
+    errors.push_back({"", "the resource must be a JSON object"});
+    return errors;
   }
-  Reader reader(object, "", unknown, faults);
+  Reader reader(object, "", unknown, errors);
   Describe(reader, value);
-  return faults;
+  return errors;
 }
 
 std::string MetadataName(const Json& object) {
@@ -36,11 +36,11 @@ std::string MetadataName(const Json& object) {
 template <typename T>
 Decoded<T> DecodeSpec(const Json& object, UnknownFields unknown) {
   Decoded<T> decoded;
-  decoded.faults = Read(object, unknown, decoded.value);
+  decoded.errors = Read(object, unknown, decoded.value);
   for (auto& [key, value] : decoded.value.config) {
     if (!IsSecretConfigKey(key)) value = WithoutExponent(value);
   }
-  Validate(MetadataName(object), decoded.value, decoded.faults);
+  Validate(MetadataName(object), decoded.value, decoded.errors);
   return decoded;
 }
 
@@ -53,11 +53,11 @@ T DecodeStatus(const Json& object) {
 
 }  // namespace
 
-std::string ToString(const std::vector<Fault>& faults) {
+std::string ToString(const std::vector<FieldError>& errors) {
   std::string text;
-  for (const Fault& fault : faults) {
-    text += fmt::format("{}{}{}{}", text.empty() ? "" : "; ", fault.path, fault.path.empty() ? "" : " ",
-                        fault.sentence);
+  for (const FieldError& error : errors) {
+    text += fmt::format("{}{}{}{}", text.empty() ? "" : "; ", error.path, error.path.empty() ? "" : " ",
+                        error.message);
   }
   return text;
 }

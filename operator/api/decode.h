@@ -2,7 +2,7 @@
 // field with its path. The functions are pure and may be called on any thread.
 //
 // No input makes these functions throw or recurse without bound. Lists and maps that exceed the maximum size
-// of their field are rejected, and at most kMaxFaults errors are reported.
+// of their field are rejected, and at most kMaxFieldErrors errors are reported.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 #include "operator/api/cluster.h"
-#include "operator/api/fault.h"
+#include "operator/api/field_error.h"
 #include "operator/api/topic.h"
 
 namespace dohle::api {
@@ -19,15 +19,15 @@ template <typename T>
 struct Decoded {
   // A field that could not be read has its default. A field that only fails validate.h keeps its value.
   T value;
-  std::vector<Fault> faults;
+  std::vector<FieldError> errors;
 
-  bool ok() const { return faults.empty(); }
+  bool ok() const { return errors.empty(); }
 };
 
 enum class UnknownFields {
   kIgnored,  // Unknown fields are ignored, because they may come from a newer CRD.
   // Unknown fields within `spec` are reported, with the name that was probably meant.
-  kFaults,
+  kRejected,
 };
 
 // Decode and validate the spec of `object`, which is the whole resource. Besides the type and format of each

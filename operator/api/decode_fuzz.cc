@@ -17,8 +17,8 @@ constexpr int kMaxNesting = 64;  // The same limit as in k8s::ParseJson().
 template <typename Decode>
 void ThereAndBack(const json& object, Decode decode) {
   const auto decoded = decode(object);
-  DOHLE_CHECK(decoded.faults.size() <= dohle::api::kMaxFaults);
-  dohle::api::ToString(decoded.faults);
+  DOHLE_CHECK(decoded.errors.size() <= dohle::api::kMaxFieldErrors);
+  dohle::api::ToString(decoded.errors);
   json again = {{"spec", dohle::api::EncodeSpec(decoded.value)}};
   if (object.is_object() && object.contains("metadata")) again["metadata"] = object["metadata"];
   const auto read_again = decode(again);
@@ -38,7 +38,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   };
   const json object = json::parse(text, bounded, /*allow_exceptions=*/false);
   if (object.is_discarded() || too_deep) return 0;
-  for (const UnknownFields unknown : {UnknownFields::kIgnored, UnknownFields::kFaults}) {
+  for (const UnknownFields unknown : {UnknownFields::kIgnored, UnknownFields::kRejected}) {
     ThereAndBack(object, [&](const json& from) { return DecodeClusterSpec(from, unknown); });
     ThereAndBack(object, [&](const json& from) { return DecodeTopicSpec(from, unknown); });
   }

@@ -16,25 +16,25 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::Pair;
 
-std::vector<std::string> Told(const std::vector<Fault>& faults) {
+std::vector<std::string> ErrorTexts(const std::vector<FieldError>& errors) {
   std::vector<std::string> texts;
-  for (const Fault& fault : faults) texts.push_back(fault.path + ": " + fault.sentence);
+  for (const FieldError& error : errors) texts.push_back(error.path + ": " + error.message);
   return texts;
 }
 std::vector<std::string> ClusterFaults(std::string_view spec,
                                        UnknownFields unknown = UnknownFields::kIgnored) {
   const Json object = {{"metadata", {{"name", "c"}}}, {"spec", Json::parse(spec)}};
-  return Told(DecodeClusterSpec(object, unknown).faults);
+  return ErrorTexts(DecodeClusterSpec(object, unknown).errors);
 }
 std::vector<std::string> TopicFaults(std::string_view spec) {
   const Json object = {{"metadata", {{"name", "t"}}}, {"spec", Json::parse(spec)}};
-  return Told(DecodeTopicSpec(object).faults);
+  return ErrorTexts(DecodeTopicSpec(object).errors);
 }
 
 TEST(DecodeTest, AnEmptyClusterHasDefaults) {
   for (const char* text : {R"({})", R"({"spec":null})", R"({"spec":{}})", R"({"spec":{"storage":{}}})"}) {
     const auto decoded = DecodeClusterSpec(Json::parse(text));
-    EXPECT_THAT(Told(decoded.faults), IsEmpty()) << text;
+    EXPECT_THAT(ErrorTexts(decoded.errors), IsEmpty()) << text;
     EXPECT_EQ(decoded.value.brokers, 1);
     ASSERT_EQ(decoded.value.storage.volumes.size(), 1u);
     EXPECT_EQ(decoded.value.storage.volumes[0].name, "data");
@@ -64,8 +64,8 @@ TEST(DecodeTest, ReadsEveryFieldOfACluster) {
     "podMetadata":{"labels":{"team":"x"},"annotations":{"a/b":"c"}},
     "serviceMetadata":{"labels":{"l":"m"},"annotations":{"n":"o"}},
     "terminationGracePeriodSeconds":30,"paused":true}})");
-  const auto decoded = DecodeClusterSpec(object, UnknownFields::kFaults);
-  EXPECT_THAT(Told(decoded.faults), IsEmpty());
+  const auto decoded = DecodeClusterSpec(object, UnknownFields::kRejected);
+  EXPECT_THAT(ErrorTexts(decoded.errors), IsEmpty());
   const ClusterSpec& spec = decoded.value;
   EXPECT_EQ(spec.image, "i:1");
   EXPECT_EQ(spec.image_pull_policy, "Always");
@@ -94,7 +94,7 @@ TEST(DecodeTest, ReadsEveryFieldOfACluster) {
 
   // The spec survives a round trip through encoding and decoding.
   const Json again = {{"spec", EncodeSpec(spec)}};
-  EXPECT_EQ(EncodeSpec(DecodeClusterSpec(again, UnknownFields::kFaults).value), again["spec"]);
+  EXPECT_EQ(EncodeSpec(DecodeClusterSpec(again, UnknownFields::kRejected).value), again["spec"]);
 }
 
 TEST(DecodeTest, ReportsTypeAndFormatErrorsWithPaths) {
@@ -166,14 +166,14 @@ TEST(DecodeTest, ReportsValidationErrors) {
   EXPECT_THAT(ClusterFaults(R"({"podMetadata":{"labels":{"dohle.dev/cluster":"x"}}})"),
               ElementsAre(HasSubstr("spec.podMetadata.labels: must not contain dohle.dev/cluster")));
   const Json long_name = {{"metadata", {{"name", std::string(41, 'a')}}}, {"spec", Json::object()}};
-  EXPECT_THAT(Told(DecodeClusterSpec(long_name).faults),
+  EXPECT_THAT(ErrorTexts(DecodeClusterSpec(long_name).errors),
               ElementsAre(HasSubstr("metadata.name: must be at most 40")));
 }
 
 TEST(DecodeTest, ReportsUnknownFieldsOnRequest) {
   const char* spec = R"({"brokerz":1,"storage":{"volumes":[{"name":"a","Size":"1Gi"}]},"zzz":1})";
   EXPECT_THAT(ClusterFaults(spec), IsEmpty());
-  EXPECT_THAT(ClusterFaults(spec, UnknownFields::kFaults),
+  EXPECT_THAT(ClusterFaults(spec, UnknownFields::kRejected),
               ElementsAre("spec.storage.volumes[0].Size: is not a known field. Did you mean size?",
                           "spec.brokerz: is not a known field. Did you mean brokers?",
                           "spec.zzz: is not a known field"));
@@ -185,7 +185,7 @@ TEST(DecodeTest, ReadsUnquotedYamlScalars) {
     "roll":{"maxUnavailable":1},"listeners":[{"name":"a","advertisedPort":443}],
     "balance":{"throttle":50000000},"storage":{"volumes":[{"name":"a","size":1e9}]},
     "podMetadata":{"annotations":{"scrape":true}}}})"));
-  EXPECT_THAT(Told(decoded.faults), IsEmpty());
+  EXPECT_THAT(ErrorTexts(decoded.errors), IsEmpty());
   const ClusterSpec& spec = decoded.value;
   EXPECT_THAT(spec.config, ElementsAre(Pair("a", "false"), Pair("b", "0.1"), Pair("c", "604800000"),
                                        Pair("d", "9223372036854775807"), Pair("f", "9223372036854775806")));
@@ -201,7 +201,7 @@ TEST(DecodeTest, OffMeansDisabled) {
     Json object;
     object["spec"]["balance"] = {{"mode", value}, {"throttle", value}};
     const auto decoded = DecodeClusterSpec(object);
-    EXPECT_THAT(Told(decoded.faults), IsEmpty()) << value;
+    EXPECT_THAT(ErrorTexts(decoded.errors), IsEmpty()) << value;
     EXPECT_EQ(EncodeSpec(decoded.value)["balance"]["mode"], "Disabled");
     EXPECT_EQ(decoded.value.balance.throttle, kNoThrottle);
   }
@@ -229,15 +229,15 @@ TEST(DecodeTest, ValidatesTopics) {
               ElementsAre(HasSubstr("must not begin with __")));
   EXPECT_THAT(TopicFaults(R"({"cluster":"c","topicName":"a b"})"),
               ElementsAre(HasSubstr("must consist of letters")));
-  EXPECT_THAT(Told(DecodeTopicSpec(Json::object()).faults), ElementsAre("spec: is required"));
+  EXPECT_THAT(ErrorTexts(DecodeTopicSpec(Json::object()).errors), ElementsAre("spec: is required"));
 }
 
 TEST(DecodeTest, HandlesArbitraryJson) {
   for (const char* text : {"null", "1", "[]", "\"x\"", R"({"spec":7})", R"({"spec":[],"metadata":3})",
                            R"({"status":{"conditions":[7,{"type":1}]},"metadata":{"name":[]}})"}) {
     const Json object = Json::parse(text);
-    DecodeClusterSpec(object, UnknownFields::kFaults);
-    EXPECT_FALSE(DecodeTopicSpec(object, UnknownFields::kFaults).ok()) << text;
+    DecodeClusterSpec(object, UnknownFields::kRejected);
+    EXPECT_FALSE(DecodeTopicSpec(object, UnknownFields::kRejected).ok()) << text;
     DecodeClusterStatus(object);
     DecodeTopicStatus(object);
   }
@@ -247,7 +247,7 @@ TEST(DecodeTest, TheNumberOfFaultsIsBounded) {
   Json volumes = Json::array();
   for (int i = 0; i < 16; ++i) volumes.push_back({{"name", i}, {"size", true}});
   const Json object = {{"spec", {{"storage", {{"volumes", volumes}}}}}};
-  EXPECT_EQ(DecodeClusterSpec(object).faults.size(), kMaxFaults);
+  EXPECT_EQ(DecodeClusterSpec(object).errors.size(), kMaxFieldErrors);
 }
 
 TEST(DecodeTest, ClusterStatusRoundTrips) {
@@ -289,8 +289,8 @@ TEST(DecodeTest, TopicStatusRoundTrips) {
 TEST(DecodeTest, DedicatedControllersMustBeOddAndExcludeVotingBrokers) {
   const Json object = Json::parse(R"({"spec":{"dedicatedControllers":{
     "replicas":5,"storage":{"size":"2Gi","storageClassName":"fast"},"resources":{"limits":{"cpu":"1"}}}}})");
-  const auto decoded = DecodeClusterSpec(object, UnknownFields::kFaults);
-  EXPECT_THAT(Told(decoded.faults), IsEmpty());
+  const auto decoded = DecodeClusterSpec(object, UnknownFields::kRejected);
+  EXPECT_THAT(ErrorTexts(decoded.errors), IsEmpty());
   const DedicatedControllers& controllers = decoded.value.dedicated_controllers.value();
   EXPECT_EQ(controllers.replicas, 5);
   EXPECT_EQ(controllers.size, "2Gi");

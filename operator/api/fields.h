@@ -29,16 +29,16 @@ struct CelRule {
 
 // The format of a string. The CRD contains `pattern`, and decoding calls `matches`. A test checks that the
 // two agree.
-struct TextForm {
-  std::string_view pattern;   // An RE2 expression that is anchored at both ends and contains no quotes.
-  std::string_view sentence;  // Continues the field's name in an error message: "must be a size ...".
+struct StringFormat {
+  std::string_view pattern;  // An RE2 expression that is anchored at both ends and contains no quotes.
+  std::string_view message;  // Continues the field's name in an error message: "must be a size ...".
   bool (*matches)(std::string_view text) = nullptr;
   // If this is positive, the field also accepts an unquoted integer from 1 to this value. Such a field cannot
   // have CEL rules that expect a string.
   int64_t max_integer = 0;
   // A CEL rule that catches the common mistakes in a field that accepts integers. The API server checks such
   // a field by `pattern`, because a regular expression over it exceeds the cost limit of CEL, and it cannot
-  // attach `sentence` to a pattern. It attaches the sentence to this rule instead.
+  // attach `message` to a pattern. It attaches the sentence to this rule instead.
   std::string_view hint_rule = {};
 };
 
@@ -63,12 +63,12 @@ struct Field {
   bool accepts_off = false;
   std::optional<int64_t> minimum, maximum;  // The bounds of a number.
   size_t min_length = 0, max_length = 0;    // The bounds of a string, in bytes.
-  const TextForm* form = nullptr;           // The format of a string.
+  const StringFormat* form = nullptr;       // The format of a string.
   size_t min_items = 0, max_items = 0;      // The bounds of a list or a map.
   std::string_view list_key;                // The field that identifies the items of a list.
   // If true, the values of a map may also be unquoted numbers and booleans. CEL cannot read a map of untyped
   // values, so the CRD accepts only strings and integers if the map has `rules`.
-  bool scalars_too = false;
+  bool accepts_any_scalar = false;
   std::span<const ForbiddenKey> forbidden_keys;  // Applies only to a map of untyped values.
   bool raw_list = false;                         // If true, a Raw field is a list of objects, not an object.
   std::span<const CelRule> rules, item_rules;    // The rules for the value, and for each item of a list.

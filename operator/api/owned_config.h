@@ -10,7 +10,7 @@ namespace dohle::api {
 // A group of related properties.
 struct OwnedConfig {
   std::span<const std::string_view> keys;
-  std::string_view instead;  // A sentence that tells the user what to use instead of these keys.
+  std::string_view advice;  // A sentence that tells the user what to use instead of these keys.
 };
 
 std::span<const OwnedConfig> OwnedBrokerConfig();

@@ -96,8 +96,8 @@ std::optional<int64_t> ParseScaledQuantity(std::string_view text, int exponent) 
   const bool rest = fraction % fraction_unit != 0;
   const absl::uint128 unit = PowerOfTen(down);
   const absl::uint128 value = units / unit + (units % unit != 0 || rest ? 1 : 0);
-  const absl::uint128 most = static_cast<uint64_t>(INT64_MAX);
-  return value > most ? INT64_MAX : static_cast<int64_t>(value);
+  const absl::uint128 max_value = static_cast<uint64_t>(INT64_MAX);
+  return value > max_value ? INT64_MAX : static_cast<int64_t>(value);
 }
 
 }  // namespace

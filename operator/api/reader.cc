@@ -44,7 +44,7 @@ std::string_view KindOf(const Json& value) {
   }
 }
 
-std::string Shown(std::string_view text) {
+std::string Abbreviate(std::string_view text) {
   if (text.size() <= kMaxShownBytes) return std::string(text);
   return std::string(text.substr(0, kMaxShownBytes)) + "...";
 }
@@ -82,64 +82,64 @@ bool IsOff(const Field& field, const Json& value) {
 
 }  // namespace
 
-Reader::Reader(const Json& object, std::string path, UnknownFields unknown, std::vector<Fault>& faults)
-    : object_(object), path_(std::move(path)), unknown_(unknown), faults_(faults) {}
+Reader::Reader(const Json& object, std::string path, UnknownFields unknown, std::vector<FieldError>& errors)
+    : object_(object), path_(std::move(path)), unknown_(unknown), errors_(errors) {}
 
 std::string Reader::PathOf(std::string_view field) const {
   return path_.empty() ? std::string(field) : fmt::format("{}.{}", path_, field);
 }
 
-void Reader::TellAt(std::string path, std::string sentence) {
-  if (faults_.size() < kMaxFaults) faults_.push_back({std::move(path), std::move(sentence)});
+void Reader::ReportErrorAt(std::string path, std::string message) {
+  if (errors_.size() < kMaxFieldErrors) errors_.push_back({std::move(path), std::move(message)});
 }
 
-void Reader::Tell(const Field& field, std::string sentence) {
-  TellAt(PathOf(field.name), std::move(sentence));
+void Reader::ReportError(const Field& field, std::string message) {
+  ReportErrorAt(PathOf(field.name), std::move(message));
 }
 
-void Reader::TellType(const Field& field, std::string_view wanted, const Json& got) {
-  Tell(field, fmt::format("must be {}, not {}", wanted, KindOf(got)));
+void Reader::ReportWrongType(const Field& field, std::string_view wanted, const Json& got) {
+  ReportError(field, fmt::format("must be {}, not {}", wanted, KindOf(got)));
 }
 
-const Json* Reader::Take(const Field& field) {
-  if (unknown_ == UnknownFields::kFaults) visited_.push_back(field.name);
+const Json* Reader::FindField(const Field& field) {
+  if (unknown_ == UnknownFields::kRejected) visited_.push_back(field.name);
   const auto found = object_.find(field.name);
   if (found != object_.end() && !found->is_null()) return &*found;
-  if (field.required) Tell(field, "is required");
+  if (field.required) ReportError(field, "is required");
   return nullptr;
 }
 
 void Reader::Boolean(const Field& field, bool& value) {
-  const Json* json = Take(field);
+  const Json* json = FindField(field);
   if (json == nullptr) return;
-  if (!json->is_boolean()) return TellType(field, "true or false", *json);
+  if (!json->is_boolean()) return ReportWrongType(field, "true or false", *json);
   value = json->get<bool>();
 }
 
 void Reader::Integer(const Field& field, int64_t& value, bool& present) {
-  const Json* json = Take(field);
+  const Json* json = FindField(field);
   if (json == nullptr) return;
-  if (!FitsInt64(*json)) return TellType(field, "an integer", *json);
+  if (!FitsInt64(*json)) return ReportWrongType(field, "an integer", *json);
   const auto read = json->get<int64_t>();
   if (field.minimum && read < *field.minimum) {
-    return Tell(field, fmt::format("must be at least {}, not {}", *field.minimum, read));
+    return ReportError(field, fmt::format("must be at least {}, not {}", *field.minimum, read));
   }
   if (field.maximum && read > *field.maximum) {
-    return Tell(field, fmt::format("must be at most {}, not {}", *field.maximum, read));
+    return ReportError(field, fmt::format("must be at most {}, not {}", *field.maximum, read));
   }
   value = read;
   present = true;
 }
 
 void Reader::Number(const Field& field, double& value) {
-  const Json* json = Take(field);
+  const Json* json = FindField(field);
   if (json == nullptr) return;
-  if (!json->is_number()) return TellType(field, "a number", *json);
+  if (!json->is_number()) return ReportWrongType(field, "a number", *json);
   value = json->get<double>();
 }
 
 void Reader::Text(const Field& field, std::string& value, bool& present) {
-  const Json* json = Take(field);
+  const Json* json = FindField(field);
   if (json == nullptr) return;
   const bool accepts_integers = field.form != nullptr && field.form->max_integer > 0;
   std::string text;
@@ -148,75 +148,78 @@ void Reader::Text(const Field& field, std::string& value, bool& present) {
   } else if (json->is_string() || (accepts_integers && json->is_number())) {
     ScalarText(*json, text);
   } else {
-    return TellType(field, accepts_integers ? "a string or an integer" : "a string", *json);
+    return ReportWrongType(field, accepts_integers ? "a string or an integer" : "a string", *json);
   }
-  if (text.size() < field.min_length) return Tell(field, "must not be empty");
+  if (text.size() < field.min_length) return ReportError(field, "must not be empty");
   if (field.max_length != 0 && text.size() > field.max_length) {
-    return Tell(field, fmt::format("must have at most {} characters, not {}", field.max_length, text.size()));
+    return ReportError(field,
+                       fmt::format("must have at most {} characters, not {}", field.max_length, text.size()));
   }
   if (field.form != nullptr && !field.form->matches(text)) {
-    return Tell(field, fmt::format("{}, not \"{}\"", field.form->sentence, Shown(text)));
+    return ReportError(field, fmt::format("{}, not \"{}\"", field.form->message, Abbreviate(text)));
   }
   value = std::move(text);
   present = true;
 }
 
 void Reader::Time(const Field& field, int64_t& ms) {
-  const Json* json = Take(field);
+  const Json* json = FindField(field);
   if (json == nullptr) return;
-  if (!json->is_string()) return TellType(field, "a time", *json);
-  const auto read = ParseTimeText(json->get_ref<const std::string&>());
-  if (!read) return Tell(field, "must be a time such as 2026-11-21T12:00:00Z");
+  if (!json->is_string()) return ReportWrongType(field, "a time", *json);
+  const auto read = ParseTimestamp(json->get_ref<const std::string&>());
+  if (!read) return ReportError(field, "must be a time such as 2026-11-21T12:00:00Z");
   ms = *read;
 }
 
 void Reader::Choice(const Field& field, std::span<const std::string_view> names, size_t& index) {
-  const Json* json = Take(field);
+  const Json* json = FindField(field);
   if (json == nullptr) return;
   const bool off = IsOff(field, *json);
-  if (!off && !json->is_string()) return TellType(field, "a string", *json);
+  if (!off && !json->is_string()) return ReportWrongType(field, "a string", *json);
   const std::string_view text = off ? kDisabled : std::string_view(json->get_ref<const std::string&>());
   const auto found = std::find(names.begin(), names.end(), text);
   if (found == names.end()) {
-    return Tell(field, fmt::format("must be one of {}, not \"{}\"", fmt::join(names, ", "), Shown(text)));
+    return ReportError(
+        field, fmt::format("must be one of {}, not \"{}\"", fmt::join(names, ", "), Abbreviate(text)));
   }
   index = static_cast<size_t>(found - names.begin());
 }
 
-bool Reader::WithinItems(const Field& field, size_t size, std::string_view of_what) {
-  const size_t most = field.max_items == 0 ? kMaxListItems : field.max_items;
+bool Reader::WithinItems(const Field& field, size_t size, std::string_view item_noun) {
+  const size_t max_count = field.max_items == 0 ? kMaxListItems : field.max_items;
   if (size < field.min_items) {
-    Tell(field, fmt::format("must have at least {} {}", field.min_items, of_what));
+    ReportError(field, fmt::format("must have at least {} {}", field.min_items, item_noun));
     return false;
   }
-  if (size > most) {
-    Tell(field, fmt::format("must have at most {} {}, not {}", most, of_what, size));
+  if (size > max_count) {
+    ReportError(field, fmt::format("must have at most {} {}, not {}", max_count, item_noun, size));
     return false;
   }
   return true;
 }
 
 void Reader::Pairs(const Field& field, StringPairs& value) {
-  const Json* json = Take(field);
+  const Json* json = FindField(field);
   if (json == nullptr) return;
-  if (!json->is_object()) return TellType(field, "an object", *json);
+  if (!json->is_object()) return ReportWrongType(field, "an object", *json);
   if (!WithinItems(field, json->size(), "keys")) return;
   StringPairs pairs;
   for (const auto& [key, item] : json->items()) {
     // The API server drops a null from a map of strings, but it stores a null in a map of untyped values.
     if (item.is_null()) continue;
     std::string text;
-    const std::string path = PathOf(fmt::format("{}[\"{}\"]", field.name, Shown(key)));
-    const bool read = field.scalars_too ? ScalarText(item, text) : item.is_string();
+    const std::string path = PathOf(fmt::format("{}[\"{}\"]", field.name, Abbreviate(key)));
+    const bool read = field.accepts_any_scalar ? ScalarText(item, text) : item.is_string();
     if (!read) {
-      TellAt(path,
-             fmt::format("must be {}, not {}",
-                         field.scalars_too ? "a string, a number or a boolean" : "a string", KindOf(item)));
+      ReportErrorAt(path,
+                    fmt::format("must be {}, not {}",
+                                field.accepts_any_scalar ? "a string, a number or a boolean" : "a string",
+                                KindOf(item)));
       continue;
     }
-    if (!field.scalars_too) text = item.get_ref<const std::string&>();
+    if (!field.accepts_any_scalar) text = item.get_ref<const std::string&>();
     if (text.size() > kMaxPairBytes) {
-      TellAt(path, fmt::format("must have at most {} characters, not {}", kMaxPairBytes, text.size()));
+      ReportErrorAt(path, fmt::format("must have at most {} characters, not {}", kMaxPairBytes, text.size()));
       continue;
     }
     pairs.emplace_back(key, std::move(text));
@@ -226,28 +229,28 @@ void Reader::Pairs(const Field& field, StringPairs& value) {
 }
 
 void Reader::Raw(const Field& field, RawJson& value) {
-  const Json* json = Take(field);
+  const Json* json = FindField(field);
   if (json == nullptr) return;
   if (field.raw_list ? !json->is_array() : !json->is_object()) {
-    return TellType(field, field.raw_list ? "a list" : "an object", *json);
+    return ReportWrongType(field, field.raw_list ? "a list" : "an object", *json);
   }
   if (field.raw_list && !WithinItems(field, json->size(), "items")) return;
-  if (!DepthAtMost(*json, kMaxRawDepth)) return Tell(field, "is nested too deeply");
+  if (!DepthAtMost(*json, kMaxRawDepth)) return ReportError(field, "is nested too deeply");
   std::string text = json->dump(-1, ' ', false, Json::error_handler_t::replace);
   if (text.size() > kMaxRawBytes) {
-    return Tell(field, fmt::format("is longer than {} characters", kMaxRawBytes));
+    return ReportError(field, fmt::format("is longer than {} characters", kMaxRawBytes));
   }
   value = std::move(text);
 }
 
 void Reader::Object(const Field& field, bool& present, absl::FunctionRef<void(FieldVisitor&)> describe) {
-  const Json* json = Take(field);
+  const Json* json = FindField(field);
   if (json == nullptr) return;
-  if (!json->is_object()) return TellType(field, "an object", *json);
+  if (!json->is_object()) return ReportWrongType(field, "an object", *json);
   present = true;
-  Reader reader(*json, PathOf(field.name), unknown_, faults_);
+  Reader reader(*json, PathOf(field.name), unknown_, errors_);
   describe(reader);
-  reader.TellUnknownFields();
+  reader.ReportUnknownFields();
 }
 
 void Reader::CheckKeys(const Field& field, const Json& items) {
@@ -257,41 +260,41 @@ void Reader::CheckKeys(const Field& field, const Json& items) {
     const auto key = items[i].find(field.list_key);
     if (key == items[i].end() || key->is_structured()) continue;
     if (std::find(seen.begin(), seen.end(), *key) != seen.end()) {
-      TellAt(PathOf(fmt::format("{}[{}].{}", field.name, i, field.list_key)),
-             "is already used by another item, but must be unique");
+      ReportErrorAt(PathOf(fmt::format("{}[{}].{}", field.name, i, field.list_key)),
+                    "is already used by another item, but must be unique");
     }
     seen.push_back(*key);
   }
 }
 
 void Reader::List(const Field& field, const ListAccess& list) {
-  const Json* json = Take(field);
+  const Json* json = FindField(field);
   if (json == nullptr) return;
-  if (!json->is_array()) return TellType(field, "a list", *json);
+  if (!json->is_array()) return ReportWrongType(field, "a list", *json);
   if (!WithinItems(field, json->size(), "items")) return;
   list.resize(json->size());
   for (size_t i = 0; i < json->size(); ++i) {
     const std::string path = PathOf(fmt::format("{}[{}]", field.name, i));
     const Json& item = (*json)[i];
     if (!item.is_object()) {
-      TellAt(path, fmt::format("must be an object, not {}", KindOf(item)));
+      ReportErrorAt(path, fmt::format("must be an object, not {}", KindOf(item)));
       continue;
     }
-    Reader reader(item, path, unknown_, faults_);
+    Reader reader(item, path, unknown_, errors_);
     list.describe(i, reader);
-    reader.TellUnknownFields();
+    reader.ReportUnknownFields();
   }
   if (field.max_items != 0 && !field.list_key.empty()) CheckKeys(field, *json);
 }
 
-void Reader::TellUnknownFields() {
+void Reader::ReportUnknownFields() {
   if (unknown_ == UnknownFields::kIgnored) return;
   for (const auto& [key, value] : object_.items()) {
     if (std::find(visited_.begin(), visited_.end(), key) != visited_.end()) continue;
     const std::string_view nearest = NearestName(key, visited_);
-    TellAt(PathOf(Shown(key)), nearest.empty()
-                                   ? "is not a known field"
-                                   : fmt::format("is not a known field. Did you mean {}?", nearest));
+    ReportErrorAt(PathOf(Abbreviate(key)),
+                  nearest.empty() ? "is not a known field"
+                                  : fmt::format("is not a known field. Did you mean {}?", nearest));
   }
 }
 

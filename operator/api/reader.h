@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "operator/api/decode.h"
-#include "operator/api/fault.h"
+#include "operator/api/field_error.h"
 #include "operator/api/fields.h"
 
 namespace dohle::api {
@@ -16,8 +16,9 @@ namespace dohle::api {
 class Reader : public FieldVisitor {
  public:
   // Reads the fields of `object`, which is located at `path` ("" for the root), and appends errors to
-  // `faults`. `object` and `faults` must outlive the reader.
-  Reader(const nlohmann::json& object, std::string path, UnknownFields unknown, std::vector<Fault>& faults);
+  // `errors`. `object` and `errors` must outlive the reader.
+  Reader(const nlohmann::json& object, std::string path, UnknownFields unknown,
+         std::vector<FieldError>& errors);
 
   void Boolean(const Field& field, bool& value) override;
   void Integer(const Field& field, int64_t& value, bool& present) override;
@@ -32,23 +33,23 @@ class Reader : public FieldVisitor {
 
   // Reports the keys of the object that matched no visited field, unless unknown fields are ignored. Call it
   // after all fields have been visited.
-  void TellUnknownFields();
+  void ReportUnknownFields();
 
  private:
   // Returns the field's value, or null if the field is missing or is JSON null. Reports an error if such a
   // field is required.
-  const nlohmann::json* Take(const Field& field);
+  const nlohmann::json* FindField(const Field& field);
   std::string PathOf(std::string_view field) const;
-  void Tell(const Field& field, std::string sentence);
-  void TellAt(std::string path, std::string sentence);
-  void TellType(const Field& field, std::string_view wanted, const nlohmann::json& got);
-  bool WithinItems(const Field& field, size_t size, std::string_view of_what);
+  void ReportError(const Field& field, std::string message);
+  void ReportErrorAt(std::string path, std::string message);
+  void ReportWrongType(const Field& field, std::string_view wanted, const nlohmann::json& got);
+  bool WithinItems(const Field& field, size_t size, std::string_view item_noun);
   void CheckKeys(const Field& field, const nlohmann::json& items);
 
   const nlohmann::json& object_;
   const std::string path_;
   const UnknownFields unknown_;
-  std::vector<Fault>& faults_;
+  std::vector<FieldError>& errors_;
   std::vector<std::string_view> visited_;
 };
 

@@ -7,15 +7,15 @@
 #include <vector>
 
 #include "operator/api/fields.h"
-#include "operator/api/forms.h"
+#include "operator/api/string_formats.h"
 #include "operator/api/writer.h"
 
 namespace dohle::api {
 namespace {
 
 struct Reference {
-  std::string rows;                   // The rows of a Markdown table.
-  std::vector<std::string> refusals;  // The messages of the validation rules, in order.
+  std::string rows;                        // The rows of a Markdown table.
+  std::vector<std::string> rule_messages;  // The messages of the validation rules, in order.
 };
 
 // Writes one row for each field. The fields of a nested object follow that object and have its path as a
@@ -41,8 +41,8 @@ class ReferenceWriter : public FieldVisitor {
   void Pairs(const Field& field, StringPairs&) override {
     const std::string_view values =
         field.rules.empty() ? "map of strings, numbers and booleans" : "map of strings and integers";
-    Row(field, field.scalars_too ? values : "map of strings", "");
-    for (const ForbiddenKey& key : field.forbidden_keys) out_.refusals.push_back(key.reason);
+    Row(field, field.accepts_any_scalar ? values : "map of strings", "");
+    for (const ForbiddenKey& key : field.forbidden_keys) out_.rule_messages.push_back(key.reason);
   }
   void Raw(const Field& field, RawJson& value) override {
     Row(field, field.raw_list ? "list of objects" : "object", value);
@@ -54,7 +54,7 @@ class ReferenceWriter : public FieldVisitor {
   void List(const Field& field, const ListAccess& list) override {
     Row(field, "list of objects", DefaultOf(field, list));
     Nested(field, "[]", list.describe_new);
-    Refuse(field.item_rules);
+    AddRuleMessages(field.item_rules);
   }
 
  private:
@@ -73,22 +73,22 @@ class ReferenceWriter : public FieldVisitor {
 
   void Row(const Field& field, std::string_view type, std::string value) {
     std::string doc(field.doc);
-    if (field.form != nullptr) doc += fmt::format(" It {}.", field.form->sentence);
+    if (field.form != nullptr) doc += fmt::format(" It {}.", field.form->message);
     std::string if_omitted = with_defaults_ && !value.empty() ? "`" + value + "`" : "";
     if (field.kept_if_omitted)
       if_omitted = if_omitted.empty() ? "unchanged" : "unchanged; " + if_omitted + " if new";
     out_.rows += fmt::format("| `{}{}` | {} | {} | {} |\n", prefix_, field.name, type,
                              field.required ? "required" : if_omitted, doc);
-    Refuse(field.rules);
+    AddRuleMessages(field.rules);
   }
   void Nested(const Field& field, std::string_view suffix, absl::FunctionRef<void(FieldVisitor&)> describe) {
     ReferenceWriter writer(fmt::format("{}{}{}.", prefix_, field.name, suffix), with_defaults_, out_);
     describe(writer);
-    if (prefix_.empty()) Refuse(field.rules);
+    if (prefix_.empty()) AddRuleMessages(field.rules);
   }
-  void Refuse(std::span<const CelRule> rules) {
+  void AddRuleMessages(std::span<const CelRule> rules) {
     if (!with_defaults_) return;
-    for (const CelRule& rule : rules) out_.refusals.push_back(rule.message);
+    for (const CelRule& rule : rules) out_.rule_messages.push_back(rule.message);
   }
 
   const std::string prefix_;
@@ -102,19 +102,19 @@ std::string Section(std::string_view intro, std::span<const CelRule> rules) {
   ReferenceWriter spec_writer("", true, reference);
   Spec spec;
   Describe(spec_writer, spec);
-  Reference answer;
-  ReferenceWriter status_writer("", false, answer);
+  Reference status_reference;
+  ReferenceWriter status_writer("", false, status_reference);
   Status status;
   Describe(status_writer, status);
-  for (const CelRule& rule : rules) reference.refusals.push_back(rule.message);
+  for (const CelRule& rule : rules) reference.rule_messages.push_back(rule.message);
 
   constexpr std::string_view kHead = "| field | type | if omitted | description |\n|---|---|---|---|\n";
   constexpr std::string_view kStatusHead = "| field | type | | description |\n|---|---|---|---|\n";
   std::string text =
       fmt::format("{}\n\n{}{}\nThe API server rejects an invalid resource with one of these messages:\n\n",
                   intro, kHead, reference.rows);
-  for (const std::string& refusal : reference.refusals) text += fmt::format("- {}\n", refusal);
-  return text + fmt::format("\n{}{}\n", kStatusHead, answer.rows);
+  for (const std::string& rule_message : reference.rule_messages) text += fmt::format("- {}\n", rule_message);
+  return text + fmt::format("\n{}{}\n", kStatusHead, status_reference.rows);
 }
 
 }  // namespace

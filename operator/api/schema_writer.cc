@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "operator/api/forms.h"
+#include "operator/api/string_formats.h"
 #include "operator/api/writer.h"
 
 namespace dohle::api {
@@ -62,10 +62,10 @@ Json UntypedMap(const Field& field) {
 }
 
 // Returns the CEL rule that checks or explains `form`. Its expression is empty if the form has no rule.
-CelRule RuleOf(const TextForm& form) {
+CelRule RuleOf(const StringFormat& form) {
   return {form.max_integer > 0 ? std::string(form.hint_rule)
                                : fmt::format("self.matches({})", Literal(form.pattern)),
-          std::string(form.sentence)};
+          std::string(form.message)};
 }
 
 }  // namespace
@@ -78,7 +78,7 @@ void AddRules(std::span<const CelRule> rules, Json& schema) {
 
 void SchemaWriter::Add(const Field& field, Json property, const Json* default_value) {
   property["description"] = field.doc;
-  if (of_ == SchemaOf::kSpec) {
+  if (part_ == SchemaPart::kSpec) {
     if (field.form != nullptr) {
       const CelRule rule = RuleOf(*field.form);
       if (!rule.rule.empty()) AddRules({&rule, 1}, property);
@@ -100,7 +100,7 @@ void SchemaWriter::Integer(const Field& field, int64_t& value, bool& present) {
   const bool fits =
       field.minimum && *field.minimum >= INT32_MIN && field.maximum && *field.maximum <= INT32_MAX;
   Json property = {{"type", "integer"}, {"format", fits ? "int32" : "int64"}};
-  if (of_ == SchemaOf::kSpec) {
+  if (part_ == SchemaPart::kSpec) {
     if (field.minimum && *field.minimum != INT32_MIN) property["minimum"] = *field.minimum;
     if (field.maximum && *field.maximum != INT32_MAX) property["maximum"] = *field.maximum;
   }
@@ -112,7 +112,7 @@ void SchemaWriter::Number(const Field& field, double&) { Add(field, {{"type", "n
 
 void SchemaWriter::Text(const Field& field, std::string& value, bool& present) {
   Json property = {{"type", "string"}};
-  if (of_ == SchemaOf::kSpec) {
+  if (part_ == SchemaPart::kSpec) {
     if (field.form != nullptr && field.form->max_integer > 0) property = StringOrInteger(field);
     if (field.min_length != 0) property["minLength"] = field.min_length;
     if (field.max_length != 0) property["maxLength"] = field.max_length;
@@ -128,7 +128,7 @@ void SchemaWriter::Time(const Field& field, int64_t&) {
 void SchemaWriter::Choice(const Field& field, std::span<const std::string_view> names, size_t& index) {
   Json property = {{"type", "string"}};
   if (field.accepts_off) property = {{kPreserve, true}};
-  if (of_ == SchemaOf::kSpec) {
+  if (part_ == SchemaPart::kSpec) {
     property["enum"] = names;
     if (field.accepts_off) property["enum"].insert(property["enum"].end(), {Json("Off"), Json(false)});
   }
@@ -138,9 +138,9 @@ void SchemaWriter::Choice(const Field& field, std::span<const std::string_view> 
 }
 
 void SchemaWriter::Pairs(const Field& field, StringPairs&) {
-  Json values = field.scalars_too ? Json{{kIntOrString, true}} : Json{{"type", "string"}};
+  Json values = field.accepts_any_scalar ? Json{{kIntOrString, true}} : Json{{"type", "string"}};
   Json property = {{"type", "object"}, {"additionalProperties", std::move(values)}};
-  if (field.scalars_too && field.rules.empty()) property = UntypedMap(field);
+  if (field.accepts_any_scalar && field.rules.empty()) property = UntypedMap(field);
   if (field.max_items != 0) property["maxProperties"] = field.max_items;
   Add(field, std::move(property), nullptr);
 }
@@ -159,7 +159,7 @@ void SchemaWriter::Raw(const Field& field, RawJson& value) {
 void SchemaWriter::Object(const Field& field, bool& present,
                           absl::FunctionRef<void(FieldVisitor&)> describe) {
   Json property = {{"type", "object"}};
-  SchemaWriter writer(property, of_);
+  SchemaWriter writer(property, part_);
   describe(writer);
   // The API server applies the defaults of nested fields only if their parent exists, so the parent defaults
   // to an empty object. An optional object has no default and stays absent.
@@ -170,15 +170,15 @@ void SchemaWriter::Object(const Field& field, bool& present,
 
 void SchemaWriter::List(const Field& field, const ListAccess& list) {
   Json item = {{"type", "object"}};
-  SchemaWriter writer(item, of_);
+  SchemaWriter writer(item, part_);
   list.describe_new(writer);
-  if (of_ == SchemaOf::kSpec) AddRules(field.item_rules, item);
+  if (part_ == SchemaPart::kSpec) AddRules(field.item_rules, item);
   Json property = {{"type", "array"}, {"items", std::move(item)}, {"x-kubernetes-list-type", "atomic"}};
   if (!field.list_key.empty()) {
     property["x-kubernetes-list-type"] = "map";
     property["x-kubernetes-list-map-keys"] = {field.list_key};
   }
-  if (of_ == SchemaOf::kSpec) {
+  if (part_ == SchemaPart::kSpec) {
     if (field.min_items != 0) property["minItems"] = field.min_items;
     if (field.max_items != 0) property["maxItems"] = field.max_items;
   }

@@ -8,7 +8,7 @@
 
 namespace dohle::api {
 
-enum class SchemaOf {
+enum class SchemaPart {
   kSpec,  // The schema includes defaults, bounds and validation rules.
   // The schema omits them, so that an operator that is newer than the CRD can still write the status.
   kStatus,
@@ -17,7 +17,7 @@ enum class SchemaOf {
 class SchemaWriter : public FieldVisitor {
  public:
   // Adds the visited fields to `schema`, which is the schema of an object and must outlive the writer.
-  SchemaWriter(nlohmann::json& schema, SchemaOf of) : schema_(schema), of_(of) {}
+  SchemaWriter(nlohmann::json& schema, SchemaPart part) : schema_(schema), part_(part) {}
 
   void Boolean(const Field& field, bool& value) override;
   void Integer(const Field& field, int64_t& value, bool& present) override;
@@ -34,7 +34,7 @@ class SchemaWriter : public FieldVisitor {
   void Add(const Field& field, nlohmann::json property, const nlohmann::json* default_value);
 
   nlohmann::json& schema_;
-  const SchemaOf of_;
+  const SchemaPart part_;
 };
 
 // Appends `rules` to x-kubernetes-validations of `schema`.

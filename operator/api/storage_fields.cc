@@ -3,7 +3,7 @@
 #include <array>
 #include <span>
 
-#include "operator/api/forms.h"
+#include "operator/api/string_formats.h"
 
 namespace dohle::api {
 namespace {
@@ -21,7 +21,7 @@ void DescribeAutoGrow(FieldVisitor& v, AutoGrow& grow) {
                       "already grown beyond this size is replaced by a smaller one.",
                .required = true,
                .max_length = 32,
-               .form = &kSizeForm},
+               .form = &kSizeFormat},
               grow.max_size);
   v.Integer32({.name = "whenUsedPercent",
                .doc = "A volume grows when more than this percentage of it is used.",
@@ -40,7 +40,7 @@ void DescribeVolume(FieldVisitor& v, StorageVolume& volume) {
                .doc = "The name of the volume. The claim of broker N is called `NAME-CLUSTER-N`.",
                .required = true,
                .max_length = 20,
-               .form = &kNameForm},
+               .form = &kNameFormat},
               volume.name);
   v.PlainText(
       {.name = "size",
@@ -49,7 +49,7 @@ void DescribeVolume(FieldVisitor& v, StorageVolume& volume) {
               "one broker at a time and replaces its volume. If omitted, the volume keeps its size.",
        .kept_if_omitted = true,
        .max_length = 32,
-       .form = &kSizeForm},
+       .form = &kSizeFormat},
       volume.size);
   v.OptionalText({.name = "storageClassName",
                   .doc = "The StorageClass of the volume. When you change it, the operator drains one broker "

@@ -10,11 +10,11 @@ constexpr size_t kMaxBytes = 64;
 
 }  // namespace
 
-std::string TimeText(int64_t ms) {
+std::string FormatTimestamp(int64_t ms) {
   return absl::FormatTime(kFormat, absl::FromUnixMillis(ms), absl::UTCTimeZone());
 }
 
-std::optional<int64_t> ParseTimeText(std::string_view text) {
+std::optional<int64_t> ParseTimestamp(std::string_view text) {
   absl::Time time;
   if (text.size() > kMaxBytes) return std::nullopt;
   if (!absl::ParseTime(absl::RFC3339_full, std::string(text), &time, nullptr)) return std::nullopt;

@@ -1,7 +1,7 @@
 #include <array>
 
 #include "operator/api/fields.h"
-#include "operator/api/forms.h"
+#include "operator/api/string_formats.h"
 
 namespace dohle::api {
 namespace {
@@ -68,7 +68,7 @@ void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
               "The operator adds partitions when the rate exceeds the target for a minute, or twice the "
               "target for a few seconds. If omitted, the produce rate does not add partitions.",
        .max_length = 32,
-       .form = &kSizeForm},
+       .form = &kSizeFormat},
       a.target_bytes_per_second);
   v.OptionalInteger32(
       {.name = "targetLagSeconds",
@@ -92,19 +92,19 @@ void DescribeAddress(FieldVisitor& v, TopicSpec& s) {
                   .doc = "The name of the Cluster in the same namespace that holds the topic. Omit it only "
                          "if you set `bootstrapServers`. It cannot be changed or removed.",
                   .max_length = 40,
-                  .form = &kNameForm},
+                  .form = &kNameFormat},
                  s.cluster);
   v.OptionalText({.name = "bootstrapServers",
                   .doc = "The addresses of any Kafka cluster, as `host:port,host:port`. Omit it if you set "
                          "`cluster`. It cannot be changed or removed.",
                   .max_length = 1024,
-                  .form = &kBootstrapServersForm},
+                  .form = &kBootstrapServersFormat},
                  s.bootstrap_servers);
   v.OptionalText({.name = "topicName",
                   .doc = "The name of the topic in Kafka. If omitted, it is the name of this resource. It "
                          "cannot be changed or removed.",
                   .max_length = 249,
-                  .form = &kTopicNameForm,
+                  .form = &kTopicNameFormat,
                   .rules = TopicNameRules()},
                  s.topic_name);
 }
@@ -135,7 +135,7 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
                   "In that case the topic keeps its value, and `status.keptConfig` lists it. To shorten "
                   "retention, set the property explicitly.",
            .max_items = 128,
-           .scalars_too = true},
+           .accepts_any_scalar = true},
           s.config);
   v.OptionalEnumChoice(
       {.name = "deletionPolicy",

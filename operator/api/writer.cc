@@ -26,7 +26,7 @@ void Writer::Text(const Field& field, std::string& value, bool& present) {
 }
 
 void Writer::Time(const Field& field, int64_t& ms) {
-  if (ms != 0) Set(field, TimeText(ms));
+  if (ms != 0) Set(field, FormatTimestamp(ms));
 }
 
 void Writer::Choice(const Field& field, std::span<const std::string_view> names, size_t& index) {

@@ -72,11 +72,11 @@ class Watch {
  public:
   virtual ~Watch() = default;  // Closes the watch.
   // Returns the next event. Only one caller may wait at a time. The errors are:
-  // - kDeadlineExceeded: No event arrived within `patience`. The watch is still open.
+  // - kDeadlineExceeded: No event arrived within `timeout`. The watch is still open.
   // - kOutOfRange: The resource version is too old. The caller must list again.
   // - kUnavailable: The stream has ended. The caller can watch again from the last resource version.
   // - kCancelled: Close() was called.
-  virtual env::Task<StatusOr<WatchEvent>> Next(absl::Duration patience) = 0;
+  virtual env::Task<StatusOr<WatchEvent>> Next(absl::Duration timeout) = 0;
   // Closes the watch and wakes any caller that is blocked in Next(). Safe to call more than once.
   virtual void Close() = 0;
 };
@@ -128,6 +128,6 @@ Status WithRetryAfter(Status status, absl::Duration delay);
 
 // Converts a response to a Status with one of the codes above. If `body` is a metav1.Status, it provides the
 // reason and the message. Pass an `http_code` of 0 for the error event of a watch, whose code is in `body`.
-Status StatusFromAnswer(int http_code, const Json& body);
+Status StatusFromResponse(int http_code, const Json& body);
 
 }  // namespace dohle::k8s

@@ -27,8 +27,8 @@ std::string RequestOf(const CredentialPlugin& plugin, bool interactive, const Se
 
 }  // namespace
 
-Status AskPlugin(const CredentialPlugin& plugin, const PluginHost& host, ServerAccess* access) {
-  const std::string& program = plugin.question.argv.front();
+Status RunCredentialPlugin(const CredentialPlugin& plugin, const PluginHost& host, ServerAccess* access) {
+  const std::string& program = plugin.invocation.argv.front();
   if (plugin.api_version != "client.authentication.k8s.io/v1" &&
       plugin.api_version != "client.authentication.k8s.io/v1beta1") {
     return MakeStatus(
@@ -41,22 +41,22 @@ Status AskPlugin(const CredentialPlugin& plugin, const PluginHost& host, ServerA
         StatusCode::kInvalidArgument,
         "the credential plugin {} needs interactive input, but standard input is not a terminal", program);
   }
-  env::ProgramQuestion question = plugin.question;
-  question.may_ask = host.terminal && plugin.interactive_mode != "Never";
-  question.environment.emplace_back(kRequestVariable, RequestOf(plugin, question.may_ask, *access));
-  const StatusOr<std::string> printed = host.ask(question);
+  env::CommandSpec invocation = plugin.invocation;
+  invocation.inherit_stdin = host.terminal && plugin.interactive_mode != "Never";
+  invocation.environment.emplace_back(kRequestVariable, RequestOf(plugin, invocation.inherit_stdin, *access));
+  const StatusOr<std::string> printed = host.run_program(invocation);
   if (absl::IsNotFound(printed.status()) && !plugin.install_hint.empty()) {
     return MakeStatus(StatusCode::kNotFound, "{}\n{}", Message(printed.status()), plugin.install_hint);
   }
   DOHLE_RETURN_IF_ERROR(printed.status());
-  const StatusOr<Json> answer = ParseJson(*printed);
-  if (!answer.ok() || FindString(*answer, "kind") != "ExecCredential") {
+  const StatusOr<Json> response = ParseJson(*printed);
+  if (!response.ok() || FindString(*response, "kind") != "ExecCredential") {
     return MakeStatus(StatusCode::kInvalidArgument,
                       "the credential plugin {} did not return an ExecCredential", program);
   }
-  std::string token = FindString(*answer, "status.token");
-  std::string certificate = FindString(*answer, "status.clientCertificateData");
-  std::string key = FindString(*answer, "status.clientKeyData");
+  std::string token = FindString(*response, "status.token");
+  std::string certificate = FindString(*response, "status.clientCertificateData");
+  std::string key = FindString(*response, "status.clientKeyData");
   if (certificate.empty() != key.empty() || (token.empty() && certificate.empty())) {
     return MakeStatus(StatusCode::kInvalidArgument,
                       "the credential plugin {} returned neither a token nor a certificate with its key",

@@ -37,11 +37,11 @@ StatusOr<ServerAccess> InClusterAccess(env::FileSystem& files, const std::string
                       access.token_file);
   }
   access.ca_file = env::JoinPath(kServiceAccount, "ca.crt");
-  DOHLE_ASSIGN_OR_RETURN(access.ca, files.ReadWhole(access.ca_file, kMaxFileBytes));
+  DOHLE_ASSIGN_OR_RETURN(access.ca, files.ReadFileToString(access.ca_file, kMaxFileBytes));
   if (access.ca.empty()) {
     return MakeStatus(StatusCode::kFailedPrecondition, "the service account's ca.crt is empty");
   }
-  const auto ns = files.ReadWhole(env::JoinPath(kServiceAccount, "namespace"), kMaxFileBytes);
+  const auto ns = files.ReadFileToString(env::JoinPath(kServiceAccount, "namespace"), kMaxFileBytes);
   if (ns.ok()) access.ns = Stripped(*ns);
   return access;
 }
@@ -52,7 +52,7 @@ RotatingFile::RotatingFile(std::string path, std::string content, env::FileSyste
 
 StatusOr<std::string> RotatingFile::Read() {
   if (clock_.Now() < read_again_ && !content_.empty()) return content_;
-  StatusOr<std::string> now = files_.ReadWhole(path_, kMaxFileBytes);
+  StatusOr<std::string> now = files_.ReadFileToString(path_, kMaxFileBytes);
   const bool says_something = now.ok() && !Stripped(*now).empty();
   if (says_something) {
     content_ = *std::move(now);
@@ -76,8 +76,8 @@ StatusOr<std::string> TokenSource::Token() {
                     Message(content.status()));
 }
 
-void TokenSource::Refused() {
-  if (file_) file_->Refused();
+void TokenSource::Invalidate() {
+  if (file_) file_->Invalidate();
 }
 
 }  // namespace dohle::k8s

@@ -44,7 +44,7 @@ class RotatingFile {
   // an error only if there has never been any content.
   StatusOr<std::string> Read();
   // Expires the cache, so that the next Read() reads the file again.
-  void Refused() { read_again_ = env::MonotonicTime(); }
+  void Invalidate() { read_again_ = env::MonotonicTime(); }
 
  private:
   const std::string path_;
@@ -63,7 +63,7 @@ class TokenSource {
   // returns the last token that was read, or kUnauthenticated if there is none.
   StatusOr<std::string> Token();
   // Reports that the server has rejected the token, so that the next Token() reads the file again.
-  void Refused();
+  void Invalidate();
 
  private:
   const std::string token_;  // Used only if there is no token file.

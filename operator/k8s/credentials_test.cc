@@ -16,7 +16,7 @@ class CredentialsTest : public ::testing::Test {
  protected:
   void Write(const std::string& name, const std::string& content) {
     ASSERT_TRUE(files_.CreateDirectories(kFolder).ok());
-    ASSERT_TRUE(files_.WriteWhole(env::JoinPath(kFolder, name), content).ok());
+    ASSERT_TRUE(files_.WriteFileAtomically(env::JoinPath(kFolder, name), content).ok());
   }
 
   env::SimWorld world_{1};
@@ -66,7 +66,7 @@ TEST_F(CredentialsTest, FollowsATokenThatRotates) {
   world_.RunFor(absl::Seconds(61));
   EXPECT_EQ(*tokens.Token(), "second");
   Write("token", "third\n");
-  tokens.Refused();
+  tokens.Invalidate();
   EXPECT_EQ(*tokens.Token(), "third") << "A rejected token is reloaded immediately.";
   ASSERT_TRUE(files_.Remove(access.token_file).ok());
   world_.RunFor(absl::Seconds(61));

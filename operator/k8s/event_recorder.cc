@@ -26,7 +26,7 @@ std::string Cut(std::string_view text, size_t max) {
   return std::string(text.substr(0, max));
 }
 
-std::string KeyOf(const Regarding& regarding, EventType type, std::string_view reason,
+std::string KeyOf(const ObjectReference& regarding, EventType type, std::string_view reason,
                   std::string_view action, std::string_view note) {
   return fmt::format("{}\n{}\n{}\n{}\n{}\n{}\n{}\n{}", regarding.api_version, regarding.kind,
                      ToString(regarding.name), regarding.uid, type == EventType::kNormal, reason, action,
@@ -34,7 +34,7 @@ std::string KeyOf(const Regarding& regarding, EventType type, std::string_view r
 }
 
 // Returns the namespace of the Event. Events about cluster-scoped objects go into the default namespace.
-std::string NamespaceOf(const Regarding& regarding) {
+std::string NamespaceOf(const ObjectReference& regarding) {
   return regarding.name.ns.empty() ? "default" : regarding.name.ns;
 }
 
@@ -45,7 +45,7 @@ bool WorthRetrying(const Status& status) {
 
 }  // namespace
 
-Regarding RegardingOf(const Json& object) {
+ObjectReference ObjectReferenceOf(const Json& object) {
   return {.api_version = FindString(object, "apiVersion"),
           .kind = FindString(object, "kind"),
           .name = {FindString(object, "metadata.namespace"), FindString(object, "metadata.name")},
@@ -59,7 +59,7 @@ EventRecorder::EventRecorder(Client& client, env::Env& env, Options options)
       tokens_(options_.burst),
       tokens_at_(env.clock.Now()) {}
 
-void EventRecorder::Record(const Regarding& regarding, EventType type, std::string_view reason,
+void EventRecorder::Record(const ObjectReference& regarding, EventType type, std::string_view reason,
                            std::string_view action, std::string_view note) {
   const int64_t now_ms = env_.clock.WallTimeMs();
   const std::string short_note = Cut(note, kMaxNoteBytes);
@@ -96,12 +96,12 @@ void EventRecorder::Record(const Regarding& regarding, EventType type, std::stri
 // false if the queue is full or nothing can be evicted.
 bool EventRecorder::MakeRoom(int64_t now_ms) {
   if (queue_.size() >= options_.max_queued) return false;
-  if (known_.size() < options_.max_known) return true;
+  if (known_.size() < options_.max_cached) return true;
   const int64_t window_ms = absl::ToInt64Milliseconds(options_.series_window);
   absl::erase_if(known_, [&](const auto& item) {
     return !item.second.queued && now_ms - item.second.last_ms > window_ms;
   });
-  if (known_.size() < options_.max_known) return true;
+  if (known_.size() < options_.max_cached) return true;
   auto oldest = known_.end();
   for (auto it = known_.begin(); it != known_.end(); ++it) {
     if (it->second.queued) continue;
@@ -209,7 +209,7 @@ void EventRecorder::SetCreated(const std::string& key, const std::string& event_
   if (found != known_.end() && found->second.event_name == event_name) found->second.created = created;
 }
 
-std::string EventRecorder::NewName(const Regarding& regarding) {
+std::string EventRecorder::NewName(const ObjectReference& regarding) {
   std::string part = regarding.name.name.substr(0, kMaxNamePart);
   while (!part.empty() && std::isalnum(static_cast<unsigned char>(part.back())) == 0) part.pop_back();
   return fmt::format("{}.{:016x}", part, env_.random.Next());

@@ -26,21 +26,21 @@ inline constexpr char kReportingController[] = "dohle.dev/operator";
 enum class EventType { kNormal, kWarning };
 
 // Identifies the object that an event is about.
-struct Regarding {
+struct ObjectReference {
   std::string api_version;
   std::string kind;
   ObjectName name;
   std::string uid;
 };
 // Returns the reference to `object`, which was read from the API server.
-Regarding RegardingOf(const Json& object);
+ObjectReference ObjectReferenceOf(const Json& object);
 
 class EventRecorder {
  public:
   struct Options {
     std::string reporting_instance;  // The name of the operator's Pod.
     size_t max_queued = 256;         // The limit for events that wait to be written.
-    size_t max_known = 1024;         // The limit for events that are remembered to detect repetitions.
+    size_t max_cached = 1024;        // The limit for events that are remembered to detect repetitions.
     // An event that repeats after a longer pause than this creates a new Event.
     absl::Duration series_window = absl::Minutes(10);
     // The rate and the size of the token bucket that limits the writes.
@@ -57,8 +57,8 @@ class EventRecorder {
 
   // Queues an event without waiting. `reason` and `action` are in UpperCamelCase. `note` is a text for the
   // user, and it is truncated to 1 KiB.
-  void Record(const Regarding& regarding, EventType type, std::string_view reason, std::string_view action,
-              std::string_view note);
+  void Record(const ObjectReference& regarding, EventType type, std::string_view reason,
+              std::string_view action, std::string_view note);
   // Writes the queued events until Stop() is called. Call it only once. This object must outlive the
   // coroutine.
   env::Task<void> Run();
@@ -68,7 +68,7 @@ class EventRecorder {
 
  private:
   struct Entry {
-    Regarding regarding;
+    ObjectReference regarding;
     std::string event_name;  // The name of the Event object. Empty until the first write.
     bool created = false;    // True if the Event is believed to exist on the server.
     EventType type = EventType::kNormal;
@@ -84,7 +84,7 @@ class EventRecorder {
   bool MakeRoom(int64_t now_ms);
   void Enqueue(const std::string& key, Entry* entry);
   Json EventOf(const Entry& entry) const;
-  std::string NewName(const Regarding& regarding);
+  std::string NewName(const ObjectReference& regarding);
   env::Task<void> WaitForToken();
   env::Task<void> WriteWithRetries(std::string key);
   env::Task<Status> Write(std::string key);

@@ -182,7 +182,7 @@ TEST_F(EventRecorderTest, BoundsTheQueueAndTheRate) {
 
 TEST_F(EventRecorderTest, EvictsLeastRecentlyRecordedEvent) {
   EventRecorder::Options options;
-  options.max_known = 3;
+  options.max_cached = 3;
   Start(options);
   for (const char* note : {"a", "b", "c", "d"}) {
     Record(note);
@@ -223,9 +223,10 @@ TEST_F(EventRecorderTest, Stops) {
 }
 
 TEST(RegardingTest, IsReadFromAnObject) {
-  const Regarding regarding = RegardingOf({{"apiVersion", "v1"},
-                                           {"kind", "Pod"},
-                                           {"metadata", {{"name", "p"}, {"namespace", "n"}, {"uid", "u"}}}});
+  const ObjectReference regarding =
+      ObjectReferenceOf({{"apiVersion", "v1"},
+                         {"kind", "Pod"},
+                         {"metadata", {{"name", "p"}, {"namespace", "n"}, {"uid", "u"}}}});
   EXPECT_EQ(regarding.api_version, "v1");
   EXPECT_EQ(regarding.kind, "Pod");
   EXPECT_EQ(regarding.name, (ObjectName{"n", "p"}));

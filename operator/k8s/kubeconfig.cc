@@ -10,10 +10,10 @@
 namespace dohle::k8s {
 namespace {
 
-constexpr uint64_t kMostBytes = 1 << 20;
+constexpr uint64_t kMaxKubeconfigBytes = 1 << 20;
 
 template <typename... Args>
-Status Refuse(fmt::format_string<Args...> format, Args&&... args) {
+Status InvalidKubeconfigError(fmt::format_string<Args...> format, Args&&... args) {
   return MakeStatus(StatusCode::kInvalidArgument, format, std::forward<Args>(args)...);
 }
 
@@ -48,9 +48,10 @@ class Reader {
   }
 
   static StatusOr<YAML::Node> Context(const YAML::Node& root, const std::string& wanted) {
-    if (!root.IsMap()) return Refuse("the file is not a kubeconfig");
+    if (!root.IsMap()) return InvalidKubeconfigError("the file is not a kubeconfig");
     const std::string context = wanted.empty() ? Text(root["current-context"]) : wanted;
-    if (context.empty()) return Refuse("the file has no current-context, and no context was specified");
+    if (context.empty())
+      return InvalidKubeconfigError("the file has no current-context, and no context was specified");
     return Named(root, "contexts", "context", context);
   }
 
@@ -64,7 +65,7 @@ class Reader {
         return found && found.IsMap() ? found : YAML::Node(YAML::NodeType::Map);
       }
     }
-    return Refuse("the file has no {} \"{}\"", kind, name);
+    return InvalidKubeconfigError("the file has no {} \"{}\"", kind, name);
   }
 
   std::string Resolve(const std::string& path) const {
@@ -76,18 +77,20 @@ class Reader {
   StatusOr<std::string> Pem(const YAML::Node& node, const std::string& key) {
     if (const std::string data = Text(node[key + "-data"]); !data.empty()) {
       std::string decoded;
-      if (!absl::Base64Unescape(data, &decoded)) return Refuse("{}-data is not valid base64", key);
+      if (!absl::Base64Unescape(data, &decoded))
+        return InvalidKubeconfigError("{}-data is not valid base64", key);
       return decoded;
     }
     const std::string path = Text(node[key]);
     if (path.empty()) return std::string();
-    return files_.ReadWhole(Resolve(path), kMostBytes);
+    return files_.ReadFileToString(Resolve(path), kMaxKubeconfigBytes);
   }
 
   Status ReadCluster(const YAML::Node& cluster, ServerAccess* access) {
     access->server = Text(cluster["server"]);
     if (!access->server.starts_with("https://") && !access->server.starts_with("http://")) {
-      return Refuse("the cluster's server must be an https:// URL, not \"{}\"", access->server);
+      return InvalidKubeconfigError("the cluster's server must be an https:// URL, not \"{}\"",
+                                    access->server);
     }
     access->tls_server_name = Text(cluster["tls-server-name"]);
     if (const YAML::Node skip = cluster["insecure-skip-tls-verify"]) {
@@ -95,17 +98,17 @@ class Reader {
     }
     DOHLE_ASSIGN_OR_RETURN(access->ca, Pem(cluster, "certificate-authority"));
     if (access->skip_verification && !access->ca.empty()) {
-      return Refuse(
+      return InvalidKubeconfigError(
           "certificate-authority and insecure-skip-tls-verify cannot both be set. Remove one of them");
     }
     return OkStatus();
   }
 
   Status ReadUser(const YAML::Node& user, const std::string& name, ServerAccess* access) {
-    const bool runs_plugins = plugins_.ask != nullptr;
+    const bool runs_plugins = plugins_.run_program != nullptr;
     for (const char* unsupported : {"exec", "auth-provider", "username", "as"}) {
       if (user[unsupported] && !(runs_plugins && std::string_view(unsupported) == "exec")) {
-        return Refuse(
+        return InvalidKubeconfigError(
             "the user \"{}\" has \"{}\", which is not supported. Use a token or a client certificate", name,
             unsupported);
       }
@@ -113,7 +116,8 @@ class Reader {
     DOHLE_ASSIGN_OR_RETURN(access->client_certificate, Pem(user, "client-certificate"));
     DOHLE_ASSIGN_OR_RETURN(access->client_key, Pem(user, "client-key"));
     if (access->client_certificate.empty() != access->client_key.empty()) {
-      return Refuse("the user \"{}\" needs a client-certificate and a client-key, or neither", name);
+      return InvalidKubeconfigError("the user \"{}\" needs a client-certificate and a client-key, or neither",
+                                    name);
     }
     access->token = Text(user["token"]);
     const std::string token_file = Text(user["tokenFile"]);
@@ -122,22 +126,22 @@ class Reader {
     const YAML::Node exec = user["exec"];
     if (!exec || !access->token.empty() || !token_file.empty()) return OkStatus();
     DOHLE_ASSIGN_OR_RETURN(const CredentialPlugin plugin, ReadPlugin(exec));
-    return AskPlugin(plugin, plugins_, access);
+    return RunCredentialPlugin(plugin, plugins_, access);
   }
 
   StatusOr<CredentialPlugin> ReadPlugin(const YAML::Node& exec) const {
     CredentialPlugin plugin;
     const std::string command = Text(exec["command"]);
-    if (command.empty()) return Refuse("the user's exec section has no command");
-    plugin.question.argv = {command.find('/') == std::string::npos ? command : Resolve(command)};
+    if (command.empty()) return InvalidKubeconfigError("the user's exec section has no command");
+    plugin.invocation.argv = {command.find('/') == std::string::npos ? command : Resolve(command)};
     const YAML::Node arguments = exec["args"];
     if (arguments && arguments.IsSequence()) {
-      for (const YAML::Node& argument : arguments) plugin.question.argv.push_back(Text(argument));
+      for (const YAML::Node& argument : arguments) plugin.invocation.argv.push_back(Text(argument));
     }
     const YAML::Node variables = exec["env"];
     if (variables && variables.IsSequence()) {
       for (const YAML::Node& variable : variables)
-        plugin.question.environment.emplace_back(Text(variable["name"]), Text(variable["value"]));
+        plugin.invocation.environment.emplace_back(Text(variable["name"]), Text(variable["value"]));
     }
     plugin.api_version = Text(exec["apiVersion"]);
     plugin.interactive_mode = Text(exec["interactiveMode"]);
@@ -156,13 +160,13 @@ class Reader {
 // Parses the file and passes its root to `read`. Prefixes the message of any parsing error with `path`.
 template <typename T, typename Read>
 StatusOr<T> ReadFile(env::FileSystem& files, const std::string& path, Read read) {
-  DOHLE_ASSIGN_OR_RETURN(const std::string text, files.ReadWhole(path, kMostBytes));
+  DOHLE_ASSIGN_OR_RETURN(const std::string text, files.ReadFileToString(path, kMaxKubeconfigBytes));
   try {
     StatusOr<T> result = read(YAML::Load(text));
     if (result.ok()) return result;
     return MakeStatus(result.status().code(), "{}: {}", path, Message(result.status()));
   } catch (const YAML::Exception& e) {
-    return Refuse("{}: {}", path, e.what());
+    return InvalidKubeconfigError("{}: {}", path, e.what());
   }
 }
 

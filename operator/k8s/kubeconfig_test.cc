@@ -39,11 +39,11 @@ class KubeconfigTest : public ::testing::Test {
     for (const char* directory : {"/home/me/.kube/certs", "/keys"}) {
       ASSERT_TRUE(files_.CreateDirectories(directory).ok());
     }
-    ASSERT_TRUE(files_.WriteWhole("/home/me/.kube/certs/me.crt", "CERT").ok());
-    ASSERT_TRUE(files_.WriteWhole("/keys/me.key", "KEY").ok());
+    ASSERT_TRUE(files_.WriteFileAtomically("/home/me/.kube/certs/me.crt", "CERT").ok());
+    ASSERT_TRUE(files_.WriteFileAtomically("/keys/me.key", "KEY").ok());
   }
   StatusOr<ServerAccess> Read(const std::string& text, const std::string& context = "") {
-    EXPECT_TRUE(files_.WriteWhole(kPath, text).ok());
+    EXPECT_TRUE(files_.WriteFileAtomically(kPath, text).ok());
     return ReadKubeconfig(files_, kPath, context);
   }
   // Replaces `what` with `by` in kTwoContexts, and returns the message of the resulting error.
@@ -132,11 +132,11 @@ class PluginTest : public KubeconfigTest {
  protected:
   // Reads the kubeconfig `text` with a fake plugin whose output or error is `printed`.
   StatusOr<ServerAccess> Ask(const std::string& text, StatusOr<std::string> printed, bool terminal = false) {
-    EXPECT_TRUE(files_.WriteWhole(kPath, text).ok());
+    EXPECT_TRUE(files_.WriteFileAtomically(kPath, text).ok());
     PluginHost host;
     host.terminal = terminal;
-    host.ask = [this, printed = std::move(printed)](const env::ProgramQuestion& question) {
-      asked_.push_back(question);
+    host.run_program = [this, printed = std::move(printed)](const env::CommandSpec& invocation) {
+      asked_.push_back(invocation);
       return printed;
     };
     return ReadKubeconfig(files_, kPath, "", host);
@@ -152,7 +152,7 @@ class PluginTest : public KubeconfigTest {
            status + "}";
   }
 
-  std::vector<env::ProgramQuestion> asked_;
+  std::vector<env::CommandSpec> asked_;
 };
 
 TEST_F(PluginTest, ProvidesToken) {
@@ -162,7 +162,7 @@ TEST_F(PluginTest, ProvidesToken) {
   EXPECT_EQ(access->server, "https://eks.example");
   ASSERT_EQ(asked_.size(), 1U);
   EXPECT_EQ(asked_[0].argv, (std::vector<std::string>{"aws", "--region", "eu-west-1", "eks", "get-token"}));
-  EXPECT_FALSE(asked_[0].may_ask);
+  EXPECT_FALSE(asked_[0].inherit_stdin);
   const auto& environment = asked_[0].environment;
   ASSERT_EQ(environment.size(), 2U);
   EXPECT_EQ(environment[0], (std::pair<std::string, std::string>("AWS_PROFILE", "kafka")));
@@ -183,9 +183,9 @@ TEST_F(PluginTest, ProvidesCertificateAndMayPromptUser) {
   ASSERT_EQ(asked_.size(), 1U);
   EXPECT_EQ(asked_[0].argv[0], "/home/me/.kube/bin/me")
       << "A relative path starts at the kubeconfig's directory.";
-  EXPECT_TRUE(asked_[0].may_ask);
+  EXPECT_TRUE(asked_[0].inherit_stdin);
   ASSERT_TRUE(Ask(With("IfAvailable", "Never"), Credential(status), true).ok());
-  EXPECT_FALSE(asked_[1].may_ask);
+  EXPECT_FALSE(asked_[1].inherit_stdin);
 }
 
 TEST_F(PluginTest, IsNotRunIfUserHasToken) {
@@ -213,7 +213,7 @@ TEST_F(PluginTest, SaysWhatIsWrong) {
 
 // KubeconfigNamespace() serves commands that delegate to kubectl, which runs the plugin itself.
 TEST_F(PluginTest, IsNotRunToReadNamespace) {
-  ASSERT_TRUE(files_.WriteWhole(kPath, kWithPlugin).ok());
+  ASSERT_TRUE(files_.WriteFileAtomically(kPath, kWithPlugin).ok());
   EXPECT_EQ(KubeconfigNamespace(files_, kPath).value_or("none"), "kafka");
   EXPECT_THAT(std::string(Message(KubeconfigNamespace(files_, kPath, "x").status())),
               HasSubstr("config: the file has no context \"x\""));

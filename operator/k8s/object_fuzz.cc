@@ -11,7 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace dohle::k8s;
   const auto object = ParseJson({reinterpret_cast<const char*>(data), size});
   if (!object.ok()) return 0;
-  static_cast<void>(StatusFromAnswer(409, *object));
+  static_cast<void>(StatusFromResponse(409, *object));
   const auto again = ParseJson(object->dump());
   DOHLE_CHECK(again.ok());
   const auto meta = ReadMeta(*object);

@@ -28,7 +28,7 @@ Status Stopped() { return MakeStatus(StatusCode::kCancelled, "the client was clo
 // One HTTP request. If `invalid` is not OK, the request cannot be sent and fails with that error.
 struct RestClient::Request {
   HttpRequest http;
-  size_t max_answer_bytes = kMaxObjectBytes;
+  size_t max_response_bytes = kMaxObjectBytes;
   Status invalid;
 
   static Request Make(std::string method, StatusOr<std::string> path, const Query& query,
@@ -57,25 +57,25 @@ struct RestClient::Parts {
   // Adds the current bearer token. Every request passes through this function before it is sent.
   StatusOr<HttpRequest> Authorized(HttpRequest request) {
     if (calls == nullptr) return Stopped();
-    FollowAuthority();
+    ReloadCa();
     DOHLE_ASSIGN_OR_RETURN(request.bearer_token, tokens.Token());
     return request;
   }
   // Inspects the result of a request and returns it. After errors that stale credentials can cause, the next
   // request reads the credential files again.
-  Status Looked(Status status) {
-    if (status.code() == StatusCode::kUnauthenticated) tokens.Refused();
+  Status InvalidateCredentialsOnError(Status status) {
+    if (status.code() == StatusCode::kUnauthenticated) tokens.Invalidate();
     // The TLS handshake may have failed because the cluster's CA was rotated.
-    if (status.code() == StatusCode::kUnavailable && authority) authority->Refused();
+    if (status.code() == StatusCode::kUnavailable && authority) authority->Invalidate();
     return status;
   }
-  void FollowAuthority() {
+  void ReloadCa() {
     if (!authority) return;
     const StatusOr<std::string> now = authority->Read();
     if (!now.ok() || *now == trusted) return;
     trusted = *now;
     for (HttpChannel* channel : {calls.get(), watches.get()}) {
-      const Status status = channel->Trust(trusted);
+      const Status status = channel->SetTrustedCa(trusted);
       if (!status.ok())
         log::Warning("operator", "Cannot load the API server's new CA certificate: {}", Message(status));
     }
@@ -88,7 +88,7 @@ struct RestClient::Parts {
   std::string trusted;
   std::unique_ptr<HttpChannel> calls;  // Null after the client has been destroyed.
   std::unique_ptr<HttpChannel> watches;
-  absl::flat_hash_set<Call*> under_way;
+  absl::flat_hash_set<Call*> pending_calls;
   std::vector<std::weak_ptr<WatchStream>> streams;
 };
 
@@ -96,30 +96,30 @@ struct RestClient::Parts {
 // cancels the request.
 class RestClient::Call : public HttpObserver {
  public:
-  struct Answer {
-    HttpHead head;
+  struct Response {
+    HttpResponseHead head;
     std::string body;
   };
-  using Done = env::OneShot<StatusOr<Answer>>;
+  using Done = env::OneShot<StatusOr<Response>>;
 
   Call(std::shared_ptr<Parts> parts, size_t max_bytes)
       : parts_(std::move(parts)), max_bytes_(max_bytes), done_(std::make_shared<Done>()) {
-    parts_->under_way.insert(this);
+    parts_->pending_calls.insert(this);
   }
-  ~Call() override { parts_->under_way.erase(this); }
+  ~Call() override { parts_->pending_calls.erase(this); }
 
   void Begin(std::unique_ptr<HttpExchange> exchange) { exchange_ = std::move(exchange); }
   const std::shared_ptr<Done>& done() const { return done_; }
 
-  void OnHead(const HttpHead& head) override {
-    answer_.head = head;
+  void OnHead(const HttpResponseHead& head) override {
+    response_.head = head;
     const uint64_t length = head.content_length.value_or(0);
     if (length > max_bytes_) return Refuse();
-    answer_.body.reserve(length);
+    response_.body.reserve(length);
   }
   void OnBytes(std::string bytes, absl::AnyInvocable<void()> taken) override {
-    if (bytes.size() > max_bytes_ - answer_.body.size()) return Refuse();
-    answer_.body += bytes;
+    if (bytes.size() > max_bytes_ - response_.body.size()) return Refuse();
+    response_.body += bytes;
     taken();
   }
   void OnEnd(Status status) override {
@@ -127,7 +127,7 @@ class RestClient::Call : public HttpObserver {
     if (!status.ok()) {
       done_->Set(std::move(status));
     } else {
-      done_->Set(std::move(answer_));
+      done_->Set(std::move(response_));
     }
   }
 
@@ -140,20 +140,20 @@ class RestClient::Call : public HttpObserver {
   const size_t max_bytes_;
   std::unique_ptr<HttpExchange> exchange_;
   const std::shared_ptr<Done> done_;
-  Answer answer_;
+  Response response_;
 };
 
 namespace {
 
 // Returns the object in a successful response, or the error that the response represents.
-StatusOr<Json> Understood(const HttpHead& head, std::string body) {
+StatusOr<Json> ParseResponse(const HttpResponseHead& head, std::string body) {
   StatusOr<Json> json = ParseJson(body);
   if (head.code >= 200 && head.code < 300) {
     if (json.ok()) return json;
     return MakeStatus(StatusCode::kUnavailable, "the API server sent an invalid response: {}",
                       Message(json.status()));
   }
-  Status status = StatusFromAnswer(head.code, json.ok() ? *json : Json());
+  Status status = StatusFromResponse(head.code, json.ok() ? *json : Json());
   if (!head.retry_after || RetryAfter(status)) return status;
   return WithRetryAfter(std::move(status), *head.retry_after);
 }
@@ -164,16 +164,16 @@ StatusOr<std::string> PathOf(const Resource& resource, const Json& object, Subre
                     subresource);
 }
 
-StatusOr<ListPage> PageOf(const Resource& resource, Json answer) {
-  const Json* items = Find(answer, "items");
+StatusOr<ListPage> PageOf(const Resource& resource, Json response) {
+  const Json* items = Find(response, "items");
   if (items == nullptr || (!items->is_array() && !items->is_null())) {
     return MakeStatus(StatusCode::kUnavailable, "the API server sent a list without items");
   }
   ListPage page;
-  page.resource_version = FindString(answer, "metadata.resourceVersion");
-  page.continue_token = FindString(answer, "metadata.continue");
+  page.resource_version = FindString(response, "metadata.resourceVersion");
+  page.continue_token = FindString(response, "metadata.continue");
   if (items->is_null()) return page;  // Go encodes a nil slice as null.
-  page.items = std::move(answer["items"].get_ref<Json::array_t&>());
+  page.items = std::move(response["items"].get_ref<Json::array_t&>());
   for (Json& item : page.items) {
     if (!item.is_object())
       return MakeStatus(StatusCode::kUnavailable, "the API server sent a list item that is not an object");
@@ -216,7 +216,7 @@ RestClient::~RestClient() {
   for (const std::weak_ptr<WatchStream>& watched : parts_->streams) {
     if (const auto stream = watched.lock()) stream->End(Stopped());
   }
-  for (Call* call : parts_->under_way) call->OnEnd(Stopped());
+  for (Call* call : parts_->pending_calls) call->OnEnd(Stopped());
   parts_->calls.reset();
   parts_->watches.reset();
 }
@@ -225,17 +225,17 @@ env::Task<StatusOr<Json>> RestClient::Perform(std::shared_ptr<Parts> parts, Requ
   DOHLE_CO_RETURN_IF_ERROR(request.invalid);
   const std::string what = request.http.method + " " + request.http.path;
   DOHLE_CO_ASSIGN_OR_RETURN(HttpRequest http, parts->Authorized(std::move(request.http)));
-  const auto call = std::make_shared<Call>(parts, request.max_answer_bytes);
+  const auto call = std::make_shared<Call>(parts, request.max_response_bytes);
   call->Begin(parts->calls->Start(std::move(http), call));
   const std::shared_ptr<Call::Done> done = call->done();
-  std::optional<StatusOr<Call::Answer>> answer = co_await done->WaitFor(parts->options.request_timeout);
-  if (!answer) {
+  std::optional<StatusOr<Call::Response>> response = co_await done->WaitFor(parts->options.request_timeout);
+  if (!response) {
     co_return MakeStatus(StatusCode::kDeadlineExceeded, "{}: the API server did not respond within {}", what,
                          absl::FormatDuration(parts->options.request_timeout));
   }
-  DOHLE_CO_RETURN_IF_ERROR(parts->Looked(answer->status()));
-  StatusOr<Json> object = Understood((*answer)->head, std::move((*answer)->body));
-  static_cast<void>(parts->Looked(object.status()));
+  DOHLE_CO_RETURN_IF_ERROR(parts->InvalidateCredentialsOnError(response->status()));
+  StatusOr<Json> object = ParseResponse((*response)->head, std::move((*response)->body));
+  static_cast<void>(parts->InvalidateCredentialsOnError(object.status()));
   co_return object;
 }
 
@@ -246,9 +246,9 @@ env::Task<StatusOr<ListPage>> RestClient::ReadPage(std::shared_ptr<Parts> parts,
                        {"labelSelector", options.selector.labels},
                        {"fieldSelector", options.selector.fields}};
   Request request = Request::Make("GET", CollectionPath(resource, options.ns), query, "", Json());
-  request.max_answer_bytes = kMaxListBytes;
-  DOHLE_CO_ASSIGN_OR_RETURN(Json answer, co_await Perform(parts, std::move(request)));
-  co_return PageOf(resource, std::move(answer));
+  request.max_response_bytes = kMaxListBytes;
+  DOHLE_CO_ASSIGN_OR_RETURN(Json response, co_await Perform(parts, std::move(request)));
+  co_return PageOf(resource, std::move(response));
 }
 
 env::Task<StatusOr<std::unique_ptr<Watch>>> RestClient::OpenWatch(std::shared_ptr<Parts> parts,
@@ -275,13 +275,13 @@ env::Task<StatusOr<std::unique_ptr<Watch>>> RestClient::OpenWatch(std::shared_pt
                          "cannot watch {}: the API server did not respond within {}", resource.plural,
                          absl::FormatDuration(parts->options.request_timeout));
   }
-  DOHLE_CO_RETURN_IF_ERROR(parts->Looked(*status));
+  DOHLE_CO_RETURN_IF_ERROR(parts->InvalidateCredentialsOnError(*status));
   co_return std::make_unique<RestWatch>(stream);
 }
 
 env::Task<Status> RestClient::Remove(std::shared_ptr<Parts> parts, Request request) {
-  const StatusOr<Json> answer = co_await Perform(std::move(parts), std::move(request));
-  co_return answer.status();
+  const StatusOr<Json> response = co_await Perform(std::move(parts), std::move(request));
+  co_return response.status();
 }
 
 env::Task<StatusOr<Json>> RestClient::Get(Resource resource, ObjectName name) {

@@ -46,7 +46,7 @@ struct Report {
   std::string what;             // The request for error messages, such as "GET /api/v1/pods".
   std::shared_ptr<bool> ended;  // Accessed only on the executor.
 
-  void Head(HttpHead head) const {
+  void Head(HttpResponseHead head) const {
     bridge->Post([observer = observer, head] {
       if (const auto to = observer.lock()) to->OnHead(head);
     });
@@ -114,8 +114,8 @@ class BodySink : public streams::details::streambuf_state_manager<uint8_t> {
   const std::shared_ptr<const Report> report_;
 };
 
-HttpHead HeadOf(const http::http_response& response) {
-  HttpHead head;
+HttpResponseHead HeadOf(const http::http_response& response) {
+  HttpResponseHead head;
   head.code = response.status_code();
   uint64_t length = 0;
   if (response.headers().match(http::header_names::content_length, length)) head.content_length = length;
@@ -198,7 +198,7 @@ class Channel : public HttpChannel {
         client_(Connect(access)) {}
   ~Channel() override { bridge_->Close(); }
 
-  Status Trust(const std::string& ca) override {
+  Status SetTrustedCa(const std::string& ca) override {
     auto access = std::make_shared<ServerAccess>(*access_);
     access->ca = ca;
     DOHLE_RETURN_IF_ERROR(CheckTls(*access));
@@ -282,9 +282,9 @@ void StartThreads() {
   static_cast<void>(started);
 }
 
-Status Useless(const ServerAccess& access, std::string_view why) {
+Status InvalidAccessError(const ServerAccess& access, std::string_view reason) {
   return MakeStatus(StatusCode::kInvalidArgument,
-                    "the connection settings for the API server {} are invalid: {}", access.server, why);
+                    "the connection settings for the API server {} are invalid: {}", access.server, reason);
 }
 
 }  // namespace
@@ -297,9 +297,9 @@ StatusOr<std::unique_ptr<HttpChannel>> OpenHttpChannel(const ServerAccess& acces
     StartThreads();
     const Status usable = CheckTls(*shared);
     if (usable.ok()) return std::make_unique<Channel>(shared, std::move(options), executor);
-    return Useless(access, Message(usable));
+    return InvalidAccessError(access, Message(usable));
   } catch (const std::exception& e) {
-    return Useless(access, e.what());
+    return InvalidAccessError(access, e.what());
   }
 }
 

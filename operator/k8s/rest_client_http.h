@@ -24,7 +24,7 @@ struct HttpRequest {
   std::string bearer_token;
 };
 
-struct HttpHead {
+struct HttpResponseHead {
   int code = 0;
   std::optional<uint64_t> content_length;
   std::optional<absl::Duration> retry_after;
@@ -36,7 +36,7 @@ class HttpObserver {
  public:
   virtual ~HttpObserver() = default;
   // Receives the status line and the headers. It is called at most once, possibly after the first OnBytes().
-  virtual void OnHead(const HttpHead& head) = 0;
+  virtual void OnHead(const HttpResponseHead& head) = 0;
   // Receives a piece of the body. The next piece is not read until the observer calls `taken`. Destroying
   // `taken` without calling it aborts the request.
   virtual void OnBytes(std::string bytes, absl::AnyInvocable<void()> taken) = 0;
@@ -66,7 +66,7 @@ class HttpChannel {
   virtual std::unique_ptr<HttpExchange> Start(HttpRequest request, std::weak_ptr<HttpObserver> observer) = 0;
   // Replaces the trusted CA certificates with `ca` (PEM). Later requests use new connections, and requests in
   // progress continue. Returns kInvalidArgument and changes nothing if `ca` is invalid.
-  virtual Status Trust(const std::string& ca) = 0;
+  virtual Status SetTrustedCa(const std::string& ca) = 0;
 };
 
 // Creates a channel without connecting. Returns kInvalidArgument if the URL, a certificate or the key is

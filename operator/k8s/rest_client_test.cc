@@ -14,6 +14,7 @@ namespace {
 
 using testing::Chunk;
 using testing::ChunkedHead;
+using testing::CompleteResponse;
 using ::testing::HasSubstr;
 using testing::LastChunk;
 using ::testing::Not;
@@ -21,7 +22,6 @@ using testing::RestClientFixture;
 using testing::Script;
 using testing::ScriptedServer;
 using testing::Step;
-using testing::Whole;
 
 class RestClientTest : public RestClientFixture {};
 
@@ -39,7 +39,7 @@ env::Task<Status> GetP(Client* client) {
 }
 
 env::Task<void> Gets(RestClientFixture* t) {
-  t->server->Answer(Whole(200, R"({"metadata": {"name": "p"}})"));
+  t->server->QueueResponse(CompleteResponse(200, R"({"metadata": {"name": "p"}})"));
   auto client = t->Connect();
   ObjectName name{"n", "p"};
   const StatusOr<Json> pod = co_await client->Get(kPods, std::move(name));
@@ -56,7 +56,7 @@ env::Task<void> Gets(RestClientFixture* t) {
 TEST_F(RestClientTest, Gets) { Run(Gets(this)); }
 
 env::Task<void> Writes(RestClientFixture* t) {
-  for (int i = 0; i < 6; ++i) t->server->Answer(Whole(200, "{}"));
+  for (int i = 0; i < 6; ++i) t->server->QueueResponse(CompleteResponse(200, "{}"));
   auto client = t->Connect();
   const Json object = {{"metadata", {{"name", "a"}, {"namespace", "n"}}}};
   ApplyOptions apply;
@@ -118,11 +118,12 @@ env::Task<void> Refusals(RestClientFixture* t) {
   };
   auto client = t->Connect();
   for (const auto& c : cases) {
-    t->server->Answer(Whole(c.http_code, c.body, c.http_code == 302 ? "Location: /elsewhere\r\n" : ""));
+    t->server->QueueResponse(
+        CompleteResponse(c.http_code, c.body, c.http_code == 302 ? "Location: /elsewhere\r\n" : ""));
     EXPECT_EQ((co_await GetP(client.get())).code(), c.wanted) << c.http_code << c.body;
   }
   EXPECT_EQ(t->server->seen().size(), std::size(cases));
-  t->server->Answer(Whole(429, Failure(429, "TooManyRequests"), "Retry-After: 3\r\n"));
+  t->server->QueueResponse(CompleteResponse(429, Failure(429, "TooManyRequests"), "Retry-After: 3\r\n"));
   const Status busy = co_await GetP(client.get());
   EXPECT_EQ(busy.code(), StatusCode::kResourceExhausted);
   EXPECT_EQ(RetryAfter(busy), absl::Seconds(3));
@@ -144,19 +145,19 @@ TEST_F(RestClientTest, NeverDeletesACollectionByMistake) { Run(BadNames(this)); 
 
 env::Task<void> HalfAnswer(RestClientFixture* t) {
   auto client = t->Connect();
-  const std::string whole = Whole(200, R"({"metadata": {"name": "p"}})");
-  t->server->Answer(Script{Step{whole.substr(0, whole.size() - 5), nullptr, true}});
+  const std::string whole = CompleteResponse(200, R"({"metadata": {"name": "p"}})");
+  t->server->QueueResponse(Script{Step{whole.substr(0, whole.size() - 5), nullptr, true}});
   EXPECT_EQ((co_await GetP(client.get())).code(), StatusCode::kUnavailable);
-  t->server->Answer(Script{Step{ChunkedHead() + Chunk("{\"a\""), nullptr, true}});
+  t->server->QueueResponse(Script{Step{ChunkedHead() + Chunk("{\"a\""), nullptr, true}});
   EXPECT_EQ((co_await GetP(client.get())).code(), StatusCode::kUnavailable);
-  t->server->Answer(Script{Step{"HTTP/1.1 200 O", nullptr, true}});
+  t->server->QueueResponse(Script{Step{"HTTP/1.1 200 O", nullptr, true}});
   EXPECT_EQ((co_await GetP(client.get())).code(), StatusCode::kUnavailable);
-  t->server->Answer(Script{Step{"nonsense\r\n\r\n", nullptr, true}});
+  t->server->QueueResponse(Script{Step{"nonsense\r\n\r\n", nullptr, true}});
   EXPECT_EQ((co_await GetP(client.get())).code(), StatusCode::kUnavailable);
-  t->server->Answer(Script{Step{ChunkedHead() + "zz\r\n", nullptr, false}});
+  t->server->QueueResponse(Script{Step{ChunkedHead() + "zz\r\n", nullptr, false}});
   EXPECT_EQ((co_await GetP(client.get())).code(), StatusCode::kUnavailable);
   // The client still works after these failures.
-  t->server->Answer(whole);
+  t->server->QueueResponse(whole);
   EXPECT_TRUE((co_await GetP(client.get())).ok());
 }
 TEST_F(RestClientTest, SurvivesMalformedResponses) { Run(HalfAnswer(this)); }
@@ -174,7 +175,8 @@ env::Task<void> Stalls(RestClientFixture* t) {
   auto client = t->Connect(absl::Milliseconds(50));
   EXPECT_EQ((co_await GetP(client.get())).code(), StatusCode::kDeadlineExceeded);
   auto never = std::make_shared<env::OneShot<bool>>();
-  t->server->Answer(Script{Step{Whole(200, "{}").substr(0, 70), nullptr, false}, Step{"x", never, false}});
+  t->server->QueueResponse(
+      Script{Step{CompleteResponse(200, "{}").substr(0, 70), nullptr, false}, Step{"x", never, false}});
   EXPECT_EQ((co_await GetP(client.get())).code(), StatusCode::kDeadlineExceeded);
   never->Set(true);
 }
@@ -182,14 +184,14 @@ TEST_F(RestClientTest, GivesUpOnAStall) { Run(Stalls(this)); }
 
 env::Task<void> Pages(RestClientFixture* t) {
   const auto page = [](const std::string& name, const std::string& next) {
-    return Whole(200, Json{{"kind", "PodList"},
-                           {"metadata", {{"resourceVersion", "7"}, {"continue", next}}},
-                           {"items", {{{"metadata", {{"name", name}}}}}}}
-                          .dump());
+    return CompleteResponse(200, Json{{"kind", "PodList"},
+                                      {"metadata", {{"resourceVersion", "7"}, {"continue", next}}},
+                                      {"items", {{{"metadata", {{"name", name}}}}}}}
+                                     .dump());
   };
-  t->server->Answer(page("a", "t1/+"));
-  t->server->Answer(page("b", "t2"));
-  t->server->Answer(page("c", ""));
+  t->server->QueueResponse(page("a", "t1/+"));
+  t->server->QueueResponse(page("b", "t2"));
+  t->server->QueueResponse(page("c", ""));
   auto client = t->Connect();
   ListOptions options;
   options.ns = "n";
@@ -211,10 +213,10 @@ env::Task<void> Pages(RestClientFixture* t) {
   EXPECT_EQ(
       t->server->seen()[1].target,
       "/api/v1/namespaces/n/pods?limit=1&continue=t1%2F%2B&labelSelector=app%3Dx%2Ctier%20in%20%28a%2Cb%29");
-  t->server->Answer(Whole(410, Failure(410, "Expired")));
-  t->server->Answer(Whole(200, R"({"metadata": {"resourceVersion": "8"}, "items": null})"));
-  t->server->Answer(Whole(200, R"({"items": [5]})"));
-  t->server->Answer(Whole(200, R"({"kind": "PodList"})"));
+  t->server->QueueResponse(CompleteResponse(410, Failure(410, "Expired")));
+  t->server->QueueResponse(CompleteResponse(200, R"({"metadata": {"resourceVersion": "8"}, "items": null})"));
+  t->server->QueueResponse(CompleteResponse(200, R"({"items": [5]})"));
+  t->server->QueueResponse(CompleteResponse(200, R"({"kind": "PodList"})"));
   EXPECT_EQ((co_await client->List(kPods, options)).status().code(), StatusCode::kOutOfRange);
   const StatusOr<ListPage> empty = co_await client->List(kPods, options);
   EXPECT_TRUE(empty.ok() && empty->items.empty() && empty->resource_version == "8");
@@ -225,31 +227,31 @@ TEST_F(RestClientTest, ListsInPages) { Run(Pages(this)); }
 
 env::Task<void> TooLarge(RestClientFixture* t) {
   auto client = t->Connect();
-  t->server->Answer("HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n");
+  t->server->QueueResponse("HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n");
   const Status announced = co_await GetP(client.get());
   EXPECT_EQ(announced.code(), StatusCode::kUnavailable);
   EXPECT_THAT(Text(announced), HasSubstr("more than 4194304 bytes"));
   Script endless;
   endless.push_back({ChunkedHead(), nullptr, false});
   for (int i = 0; i < 100; ++i) endless.push_back({Chunk(std::string(100000, ' ')), nullptr, false});
-  t->server->Answer(std::move(endless));
+  t->server->QueueResponse(std::move(endless));
   const Status chunked = co_await GetP(client.get());
   EXPECT_THAT(Text(chunked), HasSubstr("more than 4194304 bytes"));
   // A response of exactly the maximum size is accepted.
   const std::string padding(kMaxObjectBytes - 2, ' ');
-  t->server->Answer(Whole(200, "{" + padding + "}"));
+  t->server->QueueResponse(CompleteResponse(200, "{" + padding + "}"));
   EXPECT_TRUE((co_await GetP(client.get())).ok());
 }
 TEST_F(RestClientTest, LimitsResponseSize) { Run(TooLarge(this)); }
 
 env::Task<void> Restart(RestClientFixture* t) {
   auto client = t->Connect();
-  t->server->Answer(Whole(200, "{}"));
+  t->server->QueueResponse(CompleteResponse(200, "{}"));
   EXPECT_TRUE((co_await GetP(client.get())).ok());
   const uint16_t port = t->server->port();
   t->server.reset();
   t->server = std::make_unique<ScriptedServer>(*t->env, port);
-  t->server->Answer(Whole(200, "{}"));
+  t->server->QueueResponse(CompleteResponse(200, "{}"));
   const Json object = {{"metadata", {{"name", "a"}, {"namespace", "n"}}}};
   StatusOr<Json> created = co_await client->Create(kPods, object);
   if (!created.ok()) {
@@ -276,7 +278,7 @@ env::Task<void> InParallel(RestClientFixture* t) {
   std::vector<Status> results(kRequests);
   int left = kRequests;
   for (int i = 0; i < kRequests; ++i) {
-    t->server->Answer(Whole(200, "{}"));
+    t->server->QueueResponse(CompleteResponse(200, "{}"));
     env::Spawn(*t->env->executors[0], CountDown(client.get(), &results[static_cast<size_t>(i)], &left, all));
   }
   co_await all->WaitForever();
@@ -284,7 +286,7 @@ env::Task<void> InParallel(RestClientFixture* t) {
   const int connections = t->server->connections();
   EXPECT_GT(connections, 1);
   for (int i = 0; i < kRequests; ++i) {
-    t->server->Answer(Whole(200, "{}"));
+    t->server->QueueResponse(CompleteResponse(200, "{}"));
     EXPECT_TRUE((co_await GetP(client.get())).ok());
   }
   EXPECT_LE(t->server->connections(), connections + 1) << "The connections must be reused.";

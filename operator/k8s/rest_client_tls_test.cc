@@ -167,7 +167,7 @@ env::Task<void> RotateAuthority(env::Env* env, ServerAccess access, std::string 
   const ObjectName name{"", "x"};
   const StatusOr<Json> refused = co_await (*client)->Get(kNodes, name);
   EXPECT_THAT(refused.status().ToString(), HasSubstr("SSL handshake"));
-  EXPECT_TRUE(env->file_system.WriteWhole(access.ca_file, second).ok());
+  EXPECT_TRUE(env->file_system.WriteFileAtomically(access.ca_file, second).ok());
   const StatusOr<Json> seen = co_await (*client)->Get(kNodes, name);
   EXPECT_TRUE(seen.ok()) << seen.status();
   // A watch that is open during the next rotation must continue.
@@ -175,7 +175,7 @@ env::Task<void> RotateAuthority(env::Env* env, ServerAccess access, std::string 
   const auto watch = co_await (*client)->StartWatch(kNodes, from);
   EXPECT_TRUE(watch.ok()) << watch.status();
   if (!watch.ok()) co_return;
-  EXPECT_TRUE(env->file_system.WriteWhole(access.ca_file, third).ok());
+  EXPECT_TRUE(env->file_system.WriteFileAtomically(access.ca_file, third).ok());
   const ObjectName broken{"", "broken"};
   const StatusOr<Json> failed = co_await (*client)->Get(kNodes, broken);
   EXPECT_EQ(failed.status().code(), StatusCode::kUnavailable)

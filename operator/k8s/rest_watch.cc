@@ -21,36 +21,36 @@ std::optional<WatchEvent::Type> TypeOf(std::string_view text) {
   return std::nullopt;
 }
 
-Status Broken(std::string_view why) {
-  return MakeStatus(StatusCode::kUnavailable, "the watch received {}", why);
+Status InvalidStreamError(std::string_view reason) {
+  return MakeStatus(StatusCode::kUnavailable, "the watch received {}", reason);
 }
 
 }  // namespace
 
 WatchStream::WatchStream() : opened_(std::make_shared<env::OneShot<Status>>()), lines_(kMaxLineBytes) {}
 
-void WatchStream::End(Status why) {
-  const bool now = why.code() == StatusCode::kCancelled;
+void WatchStream::End(Status reason) {
+  const bool now = reason.code() == StatusCode::kCancelled;
   if (!end_.ok() && !now) return;
-  end_ = std::move(why);
+  end_ = std::move(reason);
   exchange_.reset();
   taken_ = nullptr;
   opened_->Set(end_);
   Wake();
 }
 
-void WatchStream::OnHead(const HttpHead& head) {
+void WatchStream::OnHead(const HttpResponseHead& head) {
   head_ = head;
   if (head.code == 200) opened_->Set(OkStatus());
-  ReadOn();
+  ResumeReading();
   Wake();
 }
 
 void WatchStream::OnBytes(std::string bytes, absl::AnyInvocable<void()> taken) {
   lines_.Append(bytes);
   taken_ = std::move(taken);
-  if (lines_.too_long()) return End(Broken("a line that exceeds the size limit for an object"));
-  ReadOn();
+  if (lines_.too_long()) return End(InvalidStreamError("a line that exceeds the size limit for an object"));
+  ResumeReading();
   Wake();
 }
 
@@ -63,15 +63,15 @@ void WatchStream::OnEnd(Status status) {
   while (const std::optional<std::string> line = lines_.TakeLine()) body += *line;
   body += lines_.TakeRest();
   const StatusOr<Json> json = ParseJson(body);
-  Status refusal = StatusFromAnswer(head_->code, json.ok() ? *json : Json());
-  if (refusal.ok()) refusal = Broken(fmt::format("HTTP code {}", head_->code));
+  Status refusal = StatusFromResponse(head_->code, json.ok() ? *json : Json());
+  if (refusal.ok()) refusal = InvalidStreamError(fmt::format("HTTP code {}", head_->code));
   if (head_->retry_after && !RetryAfter(refusal)) {
     refusal = WithRetryAfter(std::move(refusal), *head_->retry_after);
   }
   End(std::move(refusal));
 }
 
-void WatchStream::ReadOn() {
+void WatchStream::ResumeReading() {
   // Keep reading if there is no complete line, because the consumer could not make progress otherwise.
   if (!taken_ || (lines_.buffered() > kReadAheadBytes && lines_.HasLine())) return;
   std::exchange(taken_, nullptr)();
@@ -84,26 +84,27 @@ void WatchStream::Wake() {
 
 StatusOr<WatchEvent> WatchStream::Decode(const std::string& line) {
   StatusOr<Json> parsed = ParseJson(line);
-  if (!parsed.ok()) return Broken(fmt::format("invalid JSON: {}", Message(parsed.status())));
+  if (!parsed.ok()) return InvalidStreamError(fmt::format("invalid JSON: {}", Message(parsed.status())));
   const Json* object = Find(*parsed, "object");
-  if (object == nullptr || !object->is_object()) return Broken("an event without an object");
+  if (object == nullptr || !object->is_object()) return InvalidStreamError("an event without an object");
   const std::string type = FindString(*parsed, "type");
   if (type == "ERROR") {
-    const Status status = StatusFromAnswer(0, *object);
+    const Status status = StatusFromResponse(0, *object);
     if (status.code() == StatusCode::kOutOfRange) return status;
     return MakeStatus(StatusCode::kUnavailable, "the server ended the watch with an error: {}",
                       Message(status));
   }
   const std::optional<WatchEvent::Type> known = TypeOf(type);
-  if (!known) return Broken(fmt::format("an event of the unknown type \"{}\"", type.substr(0, 100)));
+  if (!known)
+    return InvalidStreamError(fmt::format("an event of the unknown type \"{}\"", type.substr(0, 100)));
   return WatchEvent{*known, std::make_shared<const Json>(std::move((*parsed)["object"]))};
 }
 
 env::Task<StatusOr<WatchEvent>> WatchStream::Next(std::shared_ptr<WatchStream> stream,
-                                                  absl::Duration patience) {
+                                                  absl::Duration timeout) {
   while (stream->end_.code() != StatusCode::kCancelled) {
     if (const std::optional<std::string> line = stream->lines_.TakeLine()) {
-      stream->ReadOn();
+      stream->ResumeReading();
       StatusOr<WatchEvent> event = stream->Decode(*line);
       if (!event.ok()) {
         stream->lines_.Clear();
@@ -114,10 +115,10 @@ env::Task<StatusOr<WatchEvent>> WatchStream::Next(std::shared_ptr<WatchStream> s
     if (!stream->end_.ok()) break;
     auto waiter = std::make_shared<env::OneShot<bool>>();
     stream->waiter_ = waiter;
-    const std::optional<bool> woken = co_await waiter->WaitFor(patience);
+    const std::optional<bool> woken = co_await waiter->WaitFor(timeout);
     if (!woken) {
       co_return MakeStatus(StatusCode::kDeadlineExceeded, "the watch received no event for {}",
-                           absl::FormatDuration(patience));
+                           absl::FormatDuration(timeout));
     }
   }
   co_return stream->end_;

@@ -23,25 +23,25 @@ class WatchStream : public HttpObserver {
   void Begin(std::unique_ptr<HttpExchange> exchange) { exchange_ = std::move(exchange); }
   // Returns a result that is set when the server has accepted the watch, or when the request has failed.
   const std::shared_ptr<env::OneShot<Status>>& opened() const { return opened_; }
-  // Ends the stream. Next() returns `why` after it has returned the buffered events. If `why` is kCancelled,
+  // Ends the stream. Next() returns `reason` after it has returned the buffered events. If `reason` is kCancelled,
   // the buffered events are skipped.
-  void End(Status why);
+  void End(Status reason);
 
   // Implements Watch::Next(). It is static, so that the coroutine keeps the stream alive.
-  static env::Task<StatusOr<WatchEvent>> Next(std::shared_ptr<WatchStream> stream, absl::Duration patience);
+  static env::Task<StatusOr<WatchEvent>> Next(std::shared_ptr<WatchStream> stream, absl::Duration timeout);
 
-  void OnHead(const HttpHead& head) override;
+  void OnHead(const HttpResponseHead& head) override;
   void OnBytes(std::string bytes, absl::AnyInvocable<void()> taken) override;
   void OnEnd(Status status) override;
 
  private:
-  void ReadOn();
+  void ResumeReading();
   void Wake();
   StatusOr<WatchEvent> Decode(const std::string& line);
 
   std::unique_ptr<HttpExchange> exchange_;
   const std::shared_ptr<env::OneShot<Status>> opened_;
-  std::optional<HttpHead> head_;
+  std::optional<HttpResponseHead> head_;
   LineBuffer lines_;  // The buffered events, or the body of an error response.
   // Lets the HTTP client read the next piece of the body.
   absl::AnyInvocable<void()> taken_;
@@ -54,8 +54,8 @@ class RestWatch : public Watch {
  public:
   explicit RestWatch(std::shared_ptr<WatchStream> stream) : stream_(std::move(stream)) {}
   ~RestWatch() override { Close(); }
-  env::Task<StatusOr<WatchEvent>> Next(absl::Duration patience) override {
-    return WatchStream::Next(stream_, patience);
+  env::Task<StatusOr<WatchEvent>> Next(absl::Duration timeout) override {
+    return WatchStream::Next(stream_, timeout);
   }
   void Close() override { stream_->End(MakeStatus(StatusCode::kCancelled, "the watch was closed")); }
 

@@ -13,12 +13,12 @@ namespace {
 
 using testing::Chunk;
 using testing::ChunkedHead;
+using testing::CompleteResponse;
 using ::testing::HasSubstr;
 using testing::LastChunk;
 using testing::RestClientFixture;
 using testing::Script;
 using testing::Step;
-using testing::Whole;
 
 constexpr absl::Duration kLong = absl::Seconds(60);
 
@@ -39,8 +39,8 @@ env::Task<StatusOr<std::unique_ptr<Watch>>> Open(Client* client) {
 }
 
 // Returns the name of the object in the next event, or the error as text.
-env::Task<std::string> NextName(Watch* watch, absl::Duration patience = kLong) {
-  const StatusOr<WatchEvent> event = co_await watch->Next(patience);
+env::Task<std::string> NextName(Watch* watch, absl::Duration timeout = kLong) {
+  const StatusOr<WatchEvent> event = co_await watch->Next(timeout);
   co_return event.ok() ? FindString(*event->object, "metadata.name") : event.status().ToString();
 }
 
@@ -53,7 +53,7 @@ env::Task<void> AcrossChunks(RestClientFixture* t) {
   script.push_back({Chunk(Event("MODIFIED", "b") + Event("DELETED", "c") + bookmark.substr(0, 9))});
   script.push_back({Chunk(bookmark.substr(9) + "\n" + Event("ADDED", "d"))});
   script.push_back({LastChunk()});
-  t->server->Answer(std::move(script));
+  t->server->QueueResponse(std::move(script));
   auto client = t->Connect();
   auto watch = co_await Open(client.get());
   EXPECT_TRUE(watch.ok()) << watch.status();
@@ -82,12 +82,12 @@ TEST_F(RestWatchTest, ReadsEventsAcrossChunks) { Run(AcrossChunks(this)); }
 
 env::Task<void> Gone(RestClientFixture* t) {
   const Json status = {{"kind", "Status"}, {"code", 410}, {"reason", "Expired"}, {"message", "too old"}};
-  t->server->Answer(ChunkedHead() + Chunk(Event("ADDED", "a")) +
-                    Chunk(Json{{"type", "ERROR"}, {"object", status}}.dump() + "\n"));
-  t->server->Answer(Whole(410, status.dump()));
+  t->server->QueueResponse(ChunkedHead() + Chunk(Event("ADDED", "a")) +
+                           Chunk(Json{{"type", "ERROR"}, {"object", status}}.dump() + "\n"));
+  t->server->QueueResponse(CompleteResponse(410, status.dump()));
   Json busy = status;
   busy["code"] = 429;
-  t->server->Answer(Whole(429, busy.dump(2), "Retry-After: 2\r\n"));
+  t->server->QueueResponse(CompleteResponse(429, busy.dump(2), "Retry-After: 2\r\n"));
   auto client = t->Connect();
   auto watch = co_await Open(client.get());
   EXPECT_TRUE(watch.ok());
@@ -112,12 +112,12 @@ env::Task<void> Broken(RestClientFixture* t) {
                                        "\n"),
                                  Chunk(std::string(3000000, 'x')) + Chunk(std::string(3000000, 'x'))};
   for (const std::string& answer : answers) {
-    t->server->Answer(ChunkedHead() + answer);
+    t->server->QueueResponse(ChunkedHead() + answer);
     auto watch = co_await Open(client.get());
     EXPECT_TRUE(watch.ok());
     EXPECT_EQ((co_await (*watch)->Next(kLong)).status().code(), StatusCode::kUnavailable);
   }
-  t->server->Answer(Script{Step{ChunkedHead() + Chunk(Event("ADDED", "a") + "{\"ty"), nullptr, true}});
+  t->server->QueueResponse(Script{Step{ChunkedHead() + Chunk(Event("ADDED", "a") + "{\"ty"), nullptr, true}});
   auto watch = co_await Open(client.get());
   EXPECT_EQ(co_await NextName(watch->get()), "a");
   EXPECT_EQ((co_await (*watch)->Next(kLong)).status().code(), StatusCode::kUnavailable)
@@ -127,8 +127,8 @@ TEST_F(RestWatchTest, EndsOnMalformedStream) { Run(Broken(this)); }
 
 env::Task<void> Silent(RestClientFixture* t) {
   auto gate = std::make_shared<env::OneShot<bool>>();
-  t->server->Answer(Script{Step{ChunkedHead() + Chunk(Event("ADDED", "a")), nullptr, false},
-                           Step{Chunk(Event("ADDED", "b")), gate, false}});
+  t->server->QueueResponse(Script{Step{ChunkedHead() + Chunk(Event("ADDED", "a")), nullptr, false},
+                                  Step{Chunk(Event("ADDED", "b")), gate, false}});
   auto client = t->Connect();
   auto watch = co_await Open(client.get());
   EXPECT_EQ(co_await NextName(watch->get()), "a");
@@ -146,7 +146,7 @@ env::Task<void> KeepNext(Watch* watch, std::shared_ptr<env::OneShot<Status>> out
 }
 
 env::Task<void> Closed(RestClientFixture* t) {
-  t->server->Answer(ChunkedHead() + Chunk(Event("ADDED", "a") + Event("ADDED", "b")));
+  t->server->QueueResponse(ChunkedHead() + Chunk(Event("ADDED", "a") + Event("ADDED", "b")));
   auto client = t->Connect();
   auto watch = co_await Open(client.get());
   EXPECT_EQ(co_await NextName(watch->get()), "a");
@@ -159,7 +159,7 @@ env::Task<void> Closed(RestClientFixture* t) {
   EXPECT_EQ((co_await (*watch)->Next(kLong)).status().code(), StatusCode::kCancelled);
   // The connection was closed, so the next watch needs a new one.
   watch->reset();
-  t->server->Answer(ChunkedHead() + Chunk(Event("ADDED", "c")));
+  t->server->QueueResponse(ChunkedHead() + Chunk(Event("ADDED", "c")));
   watch = co_await Open(client.get());
   EXPECT_EQ(co_await NextName(watch->get()), "c");
   EXPECT_EQ(t->server->connections(), 2);
@@ -167,7 +167,7 @@ env::Task<void> Closed(RestClientFixture* t) {
 TEST_F(RestWatchTest, CloseWakesBlockedCaller) { Run(Closed(this)); }
 
 env::Task<void> ClientGone(RestClientFixture* t) {
-  t->server->Answer(ChunkedHead());
+  t->server->QueueResponse(ChunkedHead());
   auto client = t->Connect();
   auto watch = co_await Open(client.get());
   auto result = std::make_shared<env::OneShot<Status>>();
@@ -192,7 +192,7 @@ env::Task<void> Slow(RestClientFixture* t) {
     script.push_back({Chunk(Event("ADDED", std::to_string(i), 30000)), nullptr, false});
   }
   script.push_back({LastChunk(), nullptr, false});
-  t->server->Answer(std::move(script));
+  t->server->QueueResponse(std::move(script));
   auto client = t->Connect();
   auto watch = co_await Open(client.get());
   for (int i = 0; i < kEvents; ++i) {

@@ -60,7 +60,7 @@ Status WithRetryAfter(Status status, absl::Duration delay) {
   return status;
 }
 
-Status StatusFromAnswer(int http_code, const Json& body) {
+Status StatusFromResponse(int http_code, const Json& body) {
   const bool is_status = FindString(body, "kind") == "Status";
   // The error event of a watch has no HTTP code, so use the code in its Status object.
   if (http_code == 0 && is_status)

@@ -38,41 +38,41 @@ TEST(StatusTest, MapsCodesAndReasons) {
       {302, "", StatusCode::kUnavailable},
   };
   for (const auto& c : cases) {
-    const Status with_body = StatusFromAnswer(c.http_code, StatusObject(c.http_code, c.reason));
+    const Status with_body = StatusFromResponse(c.http_code, StatusObject(c.http_code, c.reason));
     EXPECT_EQ(with_body.code(), c.wanted) << c.http_code << " " << c.reason;
     EXPECT_THAT(std::string(Message(with_body)), HasSubstr("what went wrong"));
     // In the error event of a watch, the code is in the Status object.
-    EXPECT_EQ(StatusFromAnswer(0, StatusObject(c.http_code, c.reason)).code(), c.wanted);
+    EXPECT_EQ(StatusFromResponse(0, StatusObject(c.http_code, c.reason)).code(), c.wanted);
     if (std::string_view(c.reason) == "AlreadyExists") continue;
-    EXPECT_EQ(StatusFromAnswer(c.http_code, Json("<html>")).code(), c.wanted) << c.http_code;
+    EXPECT_EQ(StatusFromResponse(c.http_code, Json("<html>")).code(), c.wanted) << c.http_code;
   }
-  EXPECT_TRUE(StatusFromAnswer(200, Json()).ok());
-  EXPECT_TRUE(StatusFromAnswer(201, Json::object()).ok());
-  EXPECT_EQ(StatusFromAnswer(0, Json()).code(), StatusCode::kUnavailable);
+  EXPECT_TRUE(StatusFromResponse(200, Json()).ok());
+  EXPECT_TRUE(StatusFromResponse(201, Json::object()).ok());
+  EXPECT_EQ(StatusFromResponse(0, Json()).code(), StatusCode::kUnavailable);
 }
 
 TEST(StatusTest, CarriesRetryDelay) {
   const Status status =
-      StatusFromAnswer(429, StatusObject(429, "TooManyRequests", {{"retryAfterSeconds", 7}}));
+      StatusFromResponse(429, StatusObject(429, "TooManyRequests", {{"retryAfterSeconds", 7}}));
   EXPECT_EQ(RetryAfter(status), absl::Seconds(7));
-  EXPECT_EQ(RetryAfter(StatusFromAnswer(429, StatusObject(429, "TooManyRequests"))), std::nullopt);
+  EXPECT_EQ(RetryAfter(StatusFromResponse(429, StatusObject(429, "TooManyRequests"))), std::nullopt);
   EXPECT_EQ(RetryAfter(OkStatus()), std::nullopt);
   EXPECT_EQ(RetryAfter(WithRetryAfter(status, absl::Milliseconds(1500))), absl::Milliseconds(1500));
   EXPECT_EQ(
-      RetryAfter(StatusFromAnswer(503, StatusObject(503, "x", {{"retryAfterSeconds", int64_t{1} << 60}}))),
+      RetryAfter(StatusFromResponse(503, StatusObject(503, "x", {{"retryAfterSeconds", int64_t{1} << 60}}))),
       absl::Hours(1));
 }
 
 TEST(StatusTest, DistinguishesDisruptionBudgetFromOverload) {
   const Json details = {{"causes", {{{"reason", "DisruptionBudget"}, {"message", "needs 2 healthy pods"}}}}};
-  EXPECT_EQ(StatusFromAnswer(429, StatusObject(429, "TooManyRequests", details)).code(),
+  EXPECT_EQ(StatusFromResponse(429, StatusObject(429, "TooManyRequests", details)).code(),
             StatusCode::kFailedPrecondition);
 }
 
 TEST(StatusTest, BoundsTheMessage) {
   Json body = StatusObject(422, "Invalid");
   body["message"] = std::string(1000000, 'x');
-  EXPECT_LT(Message(StatusFromAnswer(422, body)).size(), 5000u);
+  EXPECT_LT(Message(StatusFromResponse(422, body)).size(), 5000u);
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 dohle_library(operator_local
-  SRCS api_store.cc api_store_deletion.cc cel.cc cel_parser.cc claim_directories.cc container_life.cc container_log.cc
-       field_fault.cc field_ownership.cc kinds.cc manifest_directory.cc object_follower.cc object_log.cc object_store.cc
+  SRCS api_store.cc api_store_deletion.cc cel.cc cel_parser.cc claim_directories.cc container_runner.cc container_log.cc
+       admission_error.cc field_ownership.cc kinds.cc manifest_directory.cc object_follower.cc object_log.cc object_store.cc
        pod_plan.cc pod_runner.cc regular_expression.cc schema.cc schema_validator.cc selector.cc
        service_proxy.cc store_watch.cc yaml_document.cc
        deletion_request.cc yaml_builder.cc yaml_scalar.cc

@@ -6,7 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
-#include "operator/local/field_fault.h"
+#include "operator/local/admission_error.h"
 #include "operator/local/field_ownership.h"
 #include "operator/local/selector.h"
 #include "operator/local/store_watch.h"
@@ -116,13 +116,13 @@ ApiStore::~ApiStore() {
   store_->Close();
 }
 
-void ApiStore::AddRule(const Resource& resource, ObjectRule rule) {
+void ApiStore::AddRule(const Resource& resource, AdmissionRule rule) {
   const Kind* kind = FindKind(resource);
   DOHLE_CHECK(kind != nullptr);
   rules_[kind].push_back(std::move(rule));
 }
 
-bool ApiStore::HoldsNothing(const Json& object) {
+bool ApiStore::CanBeErased(const Json& object) {
   const Json* finalizers = k8s::Find(object, "metadata.finalizers");
   const bool held = finalizers != nullptr && finalizers->is_array() && !finalizers->empty();
   return !held && k8s::FindInt(object, "metadata.deletionGracePeriodSeconds", 0) == 0;
@@ -166,7 +166,7 @@ StatusOr<ApiStore::Target> ApiStore::LocateNamed(const Resource& resource, const
 Status ApiStore::RunRules(const Kind& kind, Json& object, const Json* before) const {
   const auto rules = rules_.find(&kind);
   if (rules != rules_.end()) {
-    for (const ObjectRule& rule : rules->second) {
+    for (const AdmissionRule& rule : rules->second) {
       const Status status = rule(object, before);
       if (status.ok()) continue;
       if (status.code() != StatusCode::kInvalidArgument) return status;
@@ -202,7 +202,7 @@ StatusOr<Json> ApiStore::CreateNow(const Target& target, Json object, Json appli
   object["metadata"]["resourceVersion"] = std::to_string(store_->version());
   if (k8s::Find(object, "metadata.ownerReferences") != nullptr)
     CollectLater({target.kind, target.name}, k8s::FindString(object, "metadata.uid"));
-  if (target.kind->resource == k8s::kEvents) ForgetOldEvents();
+  if (target.kind->resource == k8s::kEvents) DeleteExpiredEvents();
   return object;
 }
 
@@ -231,7 +231,7 @@ StatusOr<Json> ApiStore::UpdateNow(const Target& target, Json object, Subresourc
   }
   if (SpecDiffers(object, before))
     object["metadata"]["generation"] = k8s::FindInt(before, "metadata.generation", 0) + 1;
-  const bool gone = Deleting(object) && HoldsNothing(object);
+  const bool gone = Deleting(object) && CanBeErased(object);
   DOHLE_RETURN_IF_ERROR(store_->Put(*target.kind, target.name, object, std::move(applied)));
   object["metadata"]["resourceVersion"] = std::to_string(store_->version());
   if (!gone) return object;

@@ -30,7 +30,7 @@ namespace dohle::local {
 // Sets defaults in `object` and validates it before it is stored. `before` is the stored object, or null on
 // creation. To reject the object, return kInvalidArgument with the field's path. A rule may change the spec
 // and the status, but not the name or the namespace.
-using ObjectRule = std::function<Status(k8s::Json& object, const k8s::Json* before)>;
+using AdmissionRule = std::function<Status(k8s::Json& object, const k8s::Json* before)>;
 
 class ApiStore : public k8s::Client {
  public:
@@ -44,7 +44,7 @@ class ApiStore : public k8s::Client {
 
   // Adds a rule that runs on every write to an object of the kind `resource`. Rules run in the order in which
   // they were added. Add them before the first write.
-  void AddRule(const k8s::Resource& resource, ObjectRule rule);
+  void AddRule(const k8s::Resource& resource, AdmissionRule rule);
 
   // Returns the resource version of the latest change. It increases with every change to any object.
   uint64_t version() const { return store_->version(); }
@@ -92,7 +92,7 @@ class ApiStore : public k8s::Client {
   Status RunRules(const Kind& kind, k8s::Json& object, const k8s::Json* before) const;
   Status Erase(const Target& target);
   // Returns true if neither a finalizer nor a grace period delays the removal of `object`.
-  static bool HoldsNothing(const k8s::Json& object);
+  static bool CanBeErased(const k8s::Json& object);
   std::string NewUid();
 
   // Queues an object for the garbage collector. It may be an owner that was deleted or awaits a foreground
@@ -100,7 +100,7 @@ class ApiStore : public k8s::Client {
   void CollectLater(ObjectStore::Key key, std::string uid);
   void CollectAll();
   // Deletes expired Events. It does nothing if it has run within the last minute.
-  void ForgetOldEvents();
+  void DeleteExpiredEvents();
   // Processes the whole queue. If a disk write fails, it retries after a delay.
   void CollectGarbage();
   // Processes one entry of the queue. This method and the ones below return an error if a disk write fails.
@@ -115,11 +115,11 @@ class ApiStore : public k8s::Client {
   env::Env& env_;
   env::Executor& executor_;
   const std::shared_ptr<ObjectStore> store_;
-  std::map<const Kind*, std::vector<ObjectRule>> rules_;
+  std::map<const Kind*, std::vector<AdmissionRule>> rules_;
   std::deque<std::pair<ObjectStore::Key, std::string>> garbage_;
   // True while the garbage collector is failing on a disk error, so that the error is logged only once.
-  bool disk_refuses_ = false;
-  env::MonotonicTime next_look_for_events_;
+  bool disk_error_logged_ = false;
+  env::MonotonicTime next_event_expiry_check_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

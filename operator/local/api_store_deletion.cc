@@ -18,10 +18,10 @@ constexpr const char* kForegroundFinalizer = "foregroundDeletion";
 // Kubernetes keeps this finalizer in spec.finalizers, whereas this store uses metadata.finalizers.
 constexpr const char* kNamespaceFinalizer = "kubernetes";
 constexpr int64_t kDefaultGraceSeconds = 30;
-constexpr absl::Duration kCollectAgainAfter = absl::Seconds(1);
+constexpr absl::Duration kCollectRetryDelay = absl::Seconds(1);
 // The default of kube-apiserver's --event-ttl, and the interval between two checks.
 constexpr int64_t kEventLifeMs = 3'600'000;
-constexpr absl::Duration kLookForOldEventsEvery = absl::Minutes(1);
+constexpr absl::Duration kEventExpiryCheckInterval = absl::Minutes(1);
 
 void AddFinalizer(Json& object, const char* name) {
   Json& finalizers = object["metadata"]["finalizers"];
@@ -146,10 +146,10 @@ void ApiStore::CollectGarbage() {
     const auto [next, uid] = garbage_.front();
     const Status collected = Collect(next, uid);
     const bool refused = !collected.ok();
-    if (!std::exchange(disk_refuses_, refused) && refused)
+    if (!std::exchange(disk_error_logged_, refused) && refused)
       log::Warning("store", "Garbage collection failed and will be retried: {}", Message(collected));
     if (refused) {
-      executor_.RunAfter(kCollectAgainAfter, [this, alive = alive_] {
+      executor_.RunAfter(kCollectRetryDelay, [this, alive = alive_] {
         if (*alive) CollectGarbage();
       });
       return;
@@ -159,7 +159,7 @@ void ApiStore::CollectGarbage() {
 }
 
 void ApiStore::CollectAll() {
-  ForgetOldEvents();
+  DeleteExpiredEvents();
   for (const Kind& kind : AllKinds()) {
     for (const auto& [name, record] : store_->All(kind)) {
       // Searching the text avoids parsing the many objects that have neither field.
@@ -174,9 +174,9 @@ void ApiStore::CollectAll() {
   }
 }
 
-void ApiStore::ForgetOldEvents() {
-  if (env_.clock.Now() < next_look_for_events_) return;
-  next_look_for_events_ = env_.clock.Now() + kLookForOldEventsEvery;
+void ApiStore::DeleteExpiredEvents() {
+  if (env_.clock.Now() < next_event_expiry_check_) return;
+  next_event_expiry_check_ = env_.clock.Now() + kEventExpiryCheckInterval;
   std::vector<ObjectName> old;
   for (const auto& [name, record] : store_->All(*FindKind(k8s::kEvents))) {
     const Json event = record.Object();
@@ -245,7 +245,7 @@ Status ApiStore::Collect(const ObjectStore::Key& key, const std::string& uid) {
     return orphan ? DeleteGarbage(*kind, name) : OkStatus();
   }
   // The process may have been killed between removing the last finalizer and erasing the object.
-  if (HoldsNothing(object)) return Erase(target);
+  if (CanBeErased(object)) return Erase(target);
   Json after = object;
   if (kind->resource == k8s::kNamespaces) {
     DOHLE_ASSIGN_OR_RETURN(const bool empty, EmptyNamespace(name.name));

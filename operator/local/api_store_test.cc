@@ -337,8 +337,8 @@ TEST_F(ApiStoreTest, DropsTruncatedLineAndReportsDamagedLine) {
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("b"))).ok());
   const std::string path = "/state/objects.log";
   env::FileSystem& files = node().env().file_system;
-  const std::string whole = files.ReadWhole(path).value();
-  ASSERT_TRUE(files.WriteWhole(path, whole.substr(0, whole.size() - 5)).ok());
+  const std::string whole = files.ReadFileToString(path).value();
+  ASSERT_TRUE(files.WriteFileAtomically(path, whole.substr(0, whole.size() - 5)).ok());
   Restart();
   EXPECT_EQ(Do(store().List(k8s::kConfigMaps, {})).value().items.size(), 1u);
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("c"))).ok());
@@ -352,12 +352,12 @@ TEST_F(ApiStoreTest, DropsTruncatedLineAndReportsDamagedLine) {
 
 TEST_F(ApiStoreTest, AFullDiskRefusesTheChange) {
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("a"))).ok());
-  const int fault =
+  const int error =
       node().disk().AddFault({"*objects.log", env::DiskOp::kWrite, env::DiskFaultKind::kNoSpace});
   EXPECT_EQ(Do(store().Create(k8s::kConfigMaps, ConfigMap("b"))).status().code(),
             StatusCode::kResourceExhausted);
   EXPECT_EQ(Do(store().List(k8s::kConfigMaps, {})).value().items.size(), 1u);
-  node().disk().RemoveFault(fault);
+  node().disk().RemoveFault(error);
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("b"))).ok());
   Restart();
   EXPECT_EQ(Do(store().List(k8s::kConfigMaps, {})).value().items.size(), 2u);
@@ -368,12 +368,12 @@ TEST_F(ApiStoreTest, GarbageCollectionResumesAfterDiskIsFreed) {
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, OwnedBy(ConfigMap("a"), owner))).ok());
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, OwnedBy(ConfigMap("b"), owner))).ok());
   // The fault skips one write, so the deletion of the owner itself succeeds.
-  const int fault =
+  const int error =
       node().disk().AddFault({"*objects.log", env::DiskOp::kWrite, env::DiskFaultKind::kNoSpace, 1});
   ASSERT_TRUE(Do(store().Delete(k8s::kTopics, {"default", "owner"}, {})).ok());
   world().RunFor(absl::Seconds(10));
   EXPECT_EQ(Do(store().List(k8s::kConfigMaps, {})).value().items.size(), 2u);
-  node().disk().RemoveFault(fault);
+  node().disk().RemoveFault(error);
   world().RunFor(absl::Seconds(2));
   EXPECT_TRUE(Do(store().List(k8s::kConfigMaps, {})).value().items.empty());
 }
@@ -418,7 +418,7 @@ TEST_F(ApiStoreTest, RewritesLogToBoundItsSize) {
         Do(store().Apply(k8s::kConfigMaps, ConfigMap("a", {{"i", std::to_string(i) + filler}}), {"one"}))
             .ok());
   }
-  const std::string log = node().env().file_system.ReadWhole("/state/objects.log").value();
+  const std::string log = node().env().file_system.ReadFileToString("/state/objects.log").value();
   EXPECT_LT(log.size(), Scaled(6'000'000u, 20'000'000u));
   Restart();
   EXPECT_THAT(Do(store().Get(k8s::kConfigMaps, {"default", "a"})).value()["data"]["i"].get<std::string>(),

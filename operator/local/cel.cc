@@ -25,10 +25,12 @@ struct Value {
 Value Own(Json json) { return {nullptr, std::move(json)}; }
 Value Borrow(const Json& json) { return {&json, {}}; }
 
-Status Fault(std::string message) {
+Status EvaluationError(std::string message) {
   return MakeStatus(StatusCode::kInvalidArgument, "evaluation error: {}", message);
 }
-Status NoOverload(std::string_view name) { return Fault(fmt::format("no such overload: {}", name)); }
+Status NoOverload(std::string_view name) {
+  return EvaluationError(fmt::format("no such overload: {}", name));
+}
 
 bool IsInteger(const Json& json) { return json.is_number_integer(); }
 
@@ -91,7 +93,7 @@ class Evaluation {
       case CelNode::Kind::kMacro:
         return Macro(node);
     }
-    return Fault("unknown expression");
+    return EvaluationError("unknown expression");
   }
 
  private:
@@ -105,7 +107,7 @@ class Evaluation {
     for (auto variable = variables_.rbegin(); variable != variables_.rend(); ++variable) {
       if (variable->first == name) return Borrow(variable->second.json());
     }
-    return Fault("undeclared reference to '" + name + "'");
+    return EvaluationError("undeclared reference to '" + name + "'");
   }
 
   StatusOr<Value> Select(const CelNode& node) {
@@ -113,7 +115,7 @@ class Evaluation {
     if (!object.json().is_object()) return NoOverload("." + node.name);
     const auto found = object.json().find(node.name);
     if (node.kind == CelNode::Kind::kHas) return Own(found != object.json().end());
-    if (found == object.json().end()) return Fault("no such key: " + node.name);
+    if (found == object.json().end()) return EvaluationError("no such key: " + node.name);
     return object.borrowed != nullptr ? Borrow(*found) : Own(*found);
   }
 
@@ -123,11 +125,13 @@ class Evaluation {
     const Json* found = nullptr;
     if (container.json().is_object() && index.json().is_string()) {
       const auto entry = container.json().find(index.json().get_ref<const std::string&>());
-      if (entry == container.json().end()) return Fault("no such key: " + index.json().get<std::string>());
+      if (entry == container.json().end())
+        return EvaluationError("no such key: " + index.json().get<std::string>());
       found = &*entry;
     } else if (container.json().is_array() && IsInteger(index.json())) {
       const auto at = index.json().get<int64_t>();
-      if (at < 0 || static_cast<size_t>(at) >= container.json().size()) return Fault("index out of bounds");
+      if (at < 0 || static_cast<size_t>(at) >= container.json().size())
+        return EvaluationError("index out of bounds");
       found = &container.json()[static_cast<size_t>(at)];
     } else {
       return NoOverload("[]");
@@ -208,12 +212,12 @@ class Evaluation {
     if (name == "+" && a.is_string() && b.is_string()) {
       const auto& x = a.get_ref<const std::string&>();
       const auto& y = b.get_ref<const std::string&>();
-      if (x.size() + y.size() > kMaxValueBytes) return Fault("the string is too long");
+      if (x.size() + y.size() > kMaxValueBytes) return EvaluationError("the string is too long");
       DOHLE_RETURN_IF_ERROR(Pay(x.size() + y.size()));
       return Own(x + y);
     }
     if (name == "+" && a.is_array() && b.is_array()) {
-      if (a.size() + b.size() > kMaxValueBytes) return Fault("the list is too long");
+      if (a.size() + b.size() > kMaxValueBytes) return EvaluationError("the list is too long");
       DOHLE_RETURN_IF_ERROR(Pay(Weight(a) + Weight(b)));
       Json sum = a;
       sum.insert(sum.end(), b.begin(), b.end());
@@ -229,11 +233,11 @@ class Evaluation {
     if (name == "-") overflow = __builtin_sub_overflow(a, b, &result);
     if (name == "*") overflow = __builtin_mul_overflow(a, b, &result);
     if (name == "/" || name == "%") {
-      if (b == 0) return Fault("division by zero");
+      if (b == 0) return EvaluationError("division by zero");
       overflow = a == INT64_MIN && b == -1;
       if (!overflow) result = name == "/" ? a / b : a % b;
     }
-    if (overflow) return Fault("integer overflow");
+    if (overflow) return EvaluationError("integer overflow");
     return Own(result);
   }
 
@@ -276,13 +280,13 @@ class Evaluation {
         return Own(static_cast<int64_t>(value.get<double>()));
       if (value.is_string() && absl::SimpleAtoi(value.get_ref<const std::string&>(), &number))
         return Own(number);
-      if (value.is_string()) return Fault("cannot convert to int");
+      if (value.is_string()) return EvaluationError("cannot convert to int");
     } else if (name == "double") {
       double number = 0;
       if (value.is_number()) return Own(value.get<double>());
       if (value.is_string() && absl::SimpleAtod(value.get_ref<const std::string&>(), &number))
         return Own(number);
-      if (value.is_string()) return Fault("cannot convert to double");
+      if (value.is_string()) return EvaluationError("cannot convert to double");
     } else if (value.is_string()) {
       const auto& text = value.get_ref<const std::string&>();
       if (name == "isQuantity") return Own(api::ParseQuantity(text).has_value());

@@ -21,8 +21,9 @@ struct Token {
   size_t at = 0;
 };
 
-Status Malformed(size_t at, std::string_view why) {
-  return MakeStatus(StatusCode::kInvalidArgument, "invalid CEL expression at character {}: {}", at + 1, why);
+Status Malformed(size_t at, std::string_view reason) {
+  return MakeStatus(StatusCode::kInvalidArgument, "invalid CEL expression at character {}: {}", at + 1,
+                    reason);
 }
 
 class Lexer {

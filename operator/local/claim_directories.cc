@@ -90,8 +90,8 @@ env::Task<Status> ClaimDirectories::TryBind(ObjectName name, std::shared_ptr<con
   }
   const Json claim = BoundStatus(name, *object);
   const k8s::ApplyOptions options{kKubeletManager, true, k8s::Subresource::kStatus};
-  const StatusOr<Json> told = co_await client_.Apply(k8s::kPersistentVolumeClaims, claim, options);
-  co_return told.status();
+  const StatusOr<Json> status_update = co_await client_.Apply(k8s::kPersistentVolumeClaims, claim, options);
+  co_return status_update.status();
 }
 
 env::Task<void> ClaimDirectories::Bind(ObjectName name, std::shared_ptr<const Json> object) {

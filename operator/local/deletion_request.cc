@@ -28,8 +28,8 @@ Status StoreDeletionRequests(env::Env& env, const std::string& manifest_director
   }
   const std::string directory = DeletionDirectory(manifest_directory);
   DOHLE_RETURN_IF_ERROR(env.file_system.CreateDirectories(directory));
-  return env.file_system.WriteWhole(env::JoinPath(directory, fmt::format("{:016x}.json", env.random.Next())),
-                                    k8s::WriteJson(objects));
+  return env.file_system.WriteFileAtomically(
+      env::JoinPath(directory, fmt::format("{:016x}.json", env.random.Next())), k8s::WriteJson(objects));
 }
 
 std::vector<DeletionRequest> TakeDeletionRequests(env::Env& env, const std::string& manifest_directory) {
@@ -40,7 +40,7 @@ std::vector<DeletionRequest> TakeDeletionRequests(env::Env& env, const std::stri
   for (const env::DirectoryEntry& entry : *entries) {
     if (!entry.name.ends_with(".json")) continue;
     const std::string path = env::JoinPath(directory, entry.name);
-    const StatusOr<std::string> text = env.file_system.ReadWhole(path);
+    const StatusOr<std::string> text = env.file_system.ReadFileToString(path);
     if (!text.ok() || !env.file_system.Remove(path).ok()) continue;
     const StatusOr<Json> objects = k8s::ParseJson(*text);
     if (!objects.ok() || !objects->is_array()) continue;

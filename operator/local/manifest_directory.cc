@@ -8,7 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
-#include "operator/local/field_fault.h"
+#include "operator/local/admission_error.h"
 
 namespace dohle::local {
 namespace {
@@ -28,7 +28,7 @@ std::string FieldAtBegin(std::string_view message) {
 }
 
 // Returns true if the error is transient, so that a retry may succeed.
-bool MayPass(const Status& status) {
+bool IsTransient(const Status& status) {
   return status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kDeadlineExceeded ||
          status.code() == StatusCode::kResourceExhausted;
 }
@@ -43,9 +43,9 @@ std::string KeptNotice(const Kind& kind, const k8s::ObjectName& name, const std:
 
 }  // namespace
 
-std::string ToString(const ManifestFault& fault) {
-  return fmt::format("{}:{}: {}{}{}", fault.file, fault.line, fault.field, fault.field.empty() ? "" : ": ",
-                     fault.sentence);
+std::string ToString(const ManifestError& error) {
+  return fmt::format("{}:{}: {}{}{}", error.file, error.line, error.field, error.field.empty() ? "" : ": ",
+                     error.message);
 }
 
 bool IsManifestName(std::string_view name) {
@@ -58,11 +58,11 @@ std::string CommandLineName(const k8s::ObjectName& name) {
 }
 
 ManifestDirectory::ManifestDirectory(env::Env& env, k8s::Client& client, std::string directory,
-                                     OnFaults on_faults, std::string ns)
+                                     ErrorCallback on_errors, std::string ns)
     : env_(env),
       client_(client),
       directory_(std::move(directory)),
-      on_faults_(std::move(on_faults)),
+      on_errors_(std::move(on_errors)),
       namespace_(std::move(ns)) {}
 
 StatusOr<std::pair<int64_t, uint64_t>> ManifestDirectory::SignatureOf(const std::string& path) const {
@@ -75,16 +75,16 @@ StatusOr<std::pair<int64_t, uint64_t>> ManifestDirectory::SignatureOf(const std:
 
 bool ManifestDirectory::Scan() {
   const StatusOr<std::vector<env::DirectoryEntry>> entries = env_.file_system.List(directory_);
-  directory_fault_ = entries.ok() ? "" : std::string(Message(entries.status()));
+  directory_error_ = entries.ok() ? "" : std::string(Message(entries.status()));
   // A directory that cannot be listed must not be treated as empty.
   if (!entries.ok()) return false;
   // The first scan always counts as a change.
-  bool changed = !std::exchange(looked_, true);
+  bool changed = !std::exchange(scanned_, true);
   std::set<std::string> seen;
   for (const env::DirectoryEntry& entry : *entries) {
     if (entry.is_directory || !IsManifestName(entry.name)) continue;
     if (seen.size() == kMaxManifestFiles) {
-      directory_fault_ =
+      directory_error_ =
           fmt::format("The directory has more than {} manifest files. Combine several resources in one file.",
                       kMaxManifestFiles);
       break;
@@ -115,7 +115,7 @@ bool ManifestDirectory::Scan() {
 void ManifestDirectory::KeepSettled(const File& before, File& file) {
   std::map<Key, const Item*> known;
   for (const Item& item : before.items) {
-    if (item.settled && item.faults.empty()) known.emplace(item.key, &item);
+    if (item.settled && item.errors.empty()) known.emplace(item.key, &item);
   }
   for (Item& item : file.items) {
     const auto found = known.find(item.key);
@@ -135,56 +135,55 @@ int ManifestDirectory::LineOf(const Item& item, const std::string& path) {
 ManifestDirectory::File ManifestDirectory::ReadFile(const std::string& name) const {
   File file;
   const StatusOr<std::string> text =
-      env_.file_system.ReadWhole(env::JoinPath(directory_, name), kMaxYamlBytes);
+      env_.file_system.ReadFileToString(env::JoinPath(directory_, name), kMaxYamlBytes);
   if (!text.ok()) {
-    file.faults.push_back({name, 1, "", std::string(Message(text.status()))});
+    file.errors.push_back({name, 1, "", std::string(Message(text.status()))});
     file.incomplete = true;
     return file;
   }
   file.postponed = !text->ends_with('\n');
-  std::vector<YamlFault> faults;
+  std::vector<YamlError> errors;
   size_t documents = 0;
   const auto add = [&](YamlDocument document) {
     ++documents;
     AddItem(name, std::move(document), file);
   };
-  ParseYaml(*text, add, &faults);
-  file.incomplete = !faults.empty() || file.items.size() < documents;
-  for (const YamlFault& fault : faults)
-    file.faults.push_back({name, fault.line, fault.field, fault.sentence});
+  ParseYaml(*text, add, &errors);
+  file.incomplete = !errors.empty() || file.items.size() < documents;
+  for (const YamlError& error : errors) file.errors.push_back({name, error.line, error.field, error.message});
   file.items.shrink_to_fit();
   return file;
 }
 
 void ManifestDirectory::AddItem(const std::string& name, YamlDocument document, File& file) const {
   const Json& value = *document.value;
-  const auto fault = [&](const std::string& field, std::string sentence) {
-    file.faults.push_back({name, document.LineOf(field), field, std::move(sentence)});
+  const auto error = [&](const std::string& field, std::string message) {
+    file.errors.push_back({name, document.LineOf(field), field, std::move(message)});
   };
-  for (const YamlFault& warning : document.warnings)
-    file.faults.push_back({name, warning.line, warning.field, warning.sentence});
+  for (const YamlError& warning : document.warnings)
+    file.errors.push_back({name, warning.line, warning.field, warning.message});
   if (!value.is_object())
-    return fault("", "The document must be a mapping with apiVersion, kind, metadata and spec.");
+    return error("", "The document must be a mapping with apiVersion, kind, metadata and spec.");
   const std::string api_version = k8s::FindString(value, "apiVersion");
   const std::string kind_name = k8s::FindString(value, "kind");
-  if (api_version.empty()) return fault("apiVersion", "Required value");
-  if (kind_name.empty()) return fault("kind", "Required value");
+  if (api_version.empty()) return error("apiVersion", "Required value");
+  if (kind_name.empty()) return error("kind", "Required value");
   const Kind* kind = FindKind(api_version, kind_name);
   if (kind == nullptr) {
-    return fault("kind", fmt::format("Local mode does not support the kind {} in {}. It supports Cluster and "
+    return error("kind", fmt::format("Local mode does not support the kind {} in {}. It supports Cluster and "
                                      "Topic in dohle.dev/v1alpha1, and core kinds in v1.",
                                      kind_name, api_version));
   }
-  if (k8s::FindString(value, "metadata.name").empty()) return fault("metadata.name", "Required value");
+  if (k8s::FindString(value, "metadata.name").empty()) return error("metadata.name", "Required value");
   Json object = value;
   if (kind->resource.namespaced && k8s::FindString(object, "metadata.namespace").empty())
     object["metadata"]["namespace"] = namespace_;
   // The garbage collector would delete a resource whose owner does not exist.
   if (object["metadata"].erase("ownerReferences") > 0)
-    fault("metadata.ownerReferences", "The field is ignored in local mode. Remove it.");
+    error("metadata.ownerReferences", "The field is ignored in local mode. Remove it.");
   Json& annotations = object["metadata"]["annotations"];
   if (!annotations.is_object() && !annotations.is_null())
-    return fault("metadata.annotations", "Invalid value: must be a map");
+    return error("metadata.annotations", "Invalid value: must be a map");
   annotations[kManifestAnnotation] = name;
   Item item;
   item.key = {kind,
@@ -203,14 +202,14 @@ void ManifestDirectory::FindDuplicates() {
     for (Item& item : file.items) {
       const auto [place, first] = places.try_emplace(item.key, &name, item.line);
       const bool was_duplicate =
-          !item.faults.empty() && item.faults.front().sentence.starts_with("Duplicate of ");
+          !item.errors.empty() && item.errors.front().message.starts_with("Duplicate of ");
       if (first) {
         if (!was_duplicate) continue;
-        item.faults.clear();
+        item.errors.clear();
         item.settled = false;
       } else {
         const auto& [file_name, line] = place->second;
-        item.faults = {
+        item.errors = {
             {name, item.name_line, "metadata.name",
              fmt::format("Duplicate of the resource at {}:{}. Remove one of the two.", *file_name, line)}};
         item.settled = true;
@@ -223,11 +222,11 @@ env::Task<void> ManifestDirectory::ApplyItem(const std::string& name, Item& item
   const k8s::ApplyOptions options{kManifestManager};
   Json object = k8s::ReadJson(item.object);
   const StatusOr<Json> applied = co_await client_.Apply(item.key.first->resource, std::move(object), options);
-  item.faults.clear();
+  item.errors.clear();
   // The document may have been restored while its old object is still being deleted. The apply then either
   // disappears with that object or is rejected because of it, so repeat it until it creates a new object.
   bool deleting = applied.ok() && k8s::Find(*applied, "metadata.deletionTimestamp") != nullptr;
-  const bool refused = !applied.ok() && !MayPass(applied.status());
+  const bool refused = !applied.ok() && !IsTransient(applied.status());
   if (refused) deleting = co_await IsBeingDeleted(item.key);
   item.settled = !deleting && (applied.ok() || refused);
   if (deleting) co_return;
@@ -236,13 +235,13 @@ env::Task<void> ManifestDirectory::ApplyItem(const std::string& name, Item& item
     log::Info("manifests", "Applied {} {}.", item.key.first->resource.kind, k8s::ToString(item.key.second));
     co_return;
   }
-  for (const FieldFault& fault : FaultsOf(applied.status()))
-    item.faults.push_back({name, LineOf(item, fault.path), fault.path, fault.message});
-  if (!item.faults.empty()) co_return;
+  for (const AdmissionError& error : AdmissionErrorsOf(applied.status()))
+    item.errors.push_back({name, LineOf(item, error.path), error.path, error.message});
+  if (!item.errors.empty()) co_return;
   std::string message(Message(applied.status()));
   const std::string field = FieldAtBegin(message);
   if (!field.empty()) message = message.substr(field.size() + 2);
-  item.faults.push_back({name, LineOf(item, field), field, std::move(message)});
+  item.errors.push_back({name, LineOf(item, field), field, std::move(message)});
 }
 
 env::Task<bool> ManifestDirectory::IsBeingDeleted(Key key) {
@@ -261,7 +260,7 @@ std::set<ManifestDirectory::Key> ManifestDirectory::DescribedResources() const {
 env::Task<void> ManifestDirectory::DeleteRequested(std::vector<DeletionRequest> requests) {
   kept_is_stale_ = true;
   const std::set<Key> described = DescribedResources();
-  const bool incomplete = !directory_fault_.empty() || std::ranges::any_of(files_, [](const auto& file) {
+  const bool incomplete = !directory_error_.empty() || std::ranges::any_of(files_, [](const auto& file) {
     return file.second.incomplete;
   });
   for (const DeletionRequest& request : requests) {
@@ -319,29 +318,29 @@ env::Task<void> ManifestDirectory::FindKeptResources() {
   }
 }
 
-void ManifestDirectory::TellFaults() {
-  faults_.clear();
-  if (!directory_fault_.empty()) faults_.push_back({directory_, 1, "", directory_fault_});
+void ManifestDirectory::ReportErrors() {
+  errors_.clear();
+  if (!directory_error_.empty()) errors_.push_back({directory_, 1, "", directory_error_});
   for (const auto& [name, file] : files_) {
-    std::vector<ManifestFault> of_file = file.faults;
-    for (const Item& item : file.items) of_file.insert(of_file.end(), item.faults.begin(), item.faults.end());
-    std::sort(of_file.begin(), of_file.end(), [](const ManifestFault& a, const ManifestFault& b) {
-      return std::tie(a.line, a.field, a.sentence) < std::tie(b.line, b.field, b.sentence);
+    std::vector<ManifestError> of_file = file.errors;
+    for (const Item& item : file.items) of_file.insert(of_file.end(), item.errors.begin(), item.errors.end());
+    std::sort(of_file.begin(), of_file.end(), [](const ManifestError& a, const ManifestError& b) {
+      return std::tie(a.line, a.field, a.message) < std::tie(b.line, b.field, b.message);
     });
-    faults_.insert(faults_.end(), of_file.begin(), of_file.end());
+    errors_.insert(errors_.end(), of_file.begin(), of_file.end());
   }
-  faults_.insert(faults_.end(), kept_.begin(), kept_.end());
+  errors_.insert(errors_.end(), kept_.begin(), kept_.end());
   std::string all;
-  for (const ManifestFault& fault : faults_) all += ToString(fault) + "\n";
-  if (std::exchange(told_, all) != all) on_faults_(faults_);
+  for (const ManifestError& error : errors_) all += ToString(error) + "\n";
+  if (std::exchange(reported_errors_, all) != all) on_errors_(errors_);
 }
 
 env::Task<void> ManifestDirectory::Synchronise() {
-  const std::string fault_before = directory_fault_;
+  const std::string fault_before = directory_error_;
   // The requests are taken first, so that the scan sees the edits that the command made before storing them.
   std::vector<DeletionRequest> requests = TakeDeletionRequests(env_, directory_);
   const bool changed = Scan();
-  if (done_ && !changed && requests.empty() && directory_fault_ == fault_before) co_return;
+  if (done_ && !changed && requests.empty() && directory_error_ == fault_before) co_return;
   done_ = false;
   if (!requests.empty()) co_await DeleteRequested(std::move(requests));
   bool settled = true;
@@ -362,9 +361,9 @@ env::Task<void> ManifestDirectory::Synchronise() {
     }
   }
   // A file that is being rewritten lacks documents for a moment, which is not worth a notice.
-  if (!changed && kept_is_stale_ && directory_fault_.empty()) co_await FindKeptResources();
+  if (!changed && kept_is_stale_ && directory_error_.empty()) co_await FindKeptResources();
   done_ = settled && !kept_is_stale_;
-  TellFaults();
+  ReportErrors();
 }
 
 env::Task<void> ManifestDirectory::Run() {

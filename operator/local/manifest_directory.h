@@ -31,14 +31,14 @@ inline constexpr const char* kManifestAnnotation = "dohle.dev/manifest";
 inline constexpr absl::Duration kManifestPollInterval = absl::Milliseconds(500);
 inline constexpr size_t kMaxManifestFiles = 1000;
 
-struct ManifestFault {
+struct ManifestError {
   std::string file;  // The name of the file in the directory, or the directory itself.
   int line = 1;
   std::string field;  // Empty if the error is not about one field.
-  std::string sentence;
+  std::string message;
 };
 // Formats the error as "FILE:LINE: FIELD: message".
-std::string ToString(const ManifestFault& fault);
+std::string ToString(const ManifestError& error);
 
 // Returns true if a file with this name is read as a manifest.
 bool IsManifestName(std::string_view name);
@@ -48,10 +48,10 @@ std::string CommandLineName(const k8s::ObjectName& name);
 class ManifestDirectory {
  public:
   // Is called with all current errors whenever they change. An empty list means that all are resolved.
-  using OnFaults = std::function<void(const std::vector<ManifestFault>&)>;
+  using ErrorCallback = std::function<void(const std::vector<ManifestError>&)>;
 
   // `env` and `client` must outlive this object. Objects without a namespace are placed in `ns`.
-  ManifestDirectory(env::Env& env, k8s::Client& client, std::string directory, OnFaults on_faults,
+  ManifestDirectory(env::Env& env, k8s::Client& client, std::string directory, ErrorCallback on_errors,
                     std::string ns = "default");
 
   // Applies the files that have changed, and carries out the deletion requests. The directory need not exist.
@@ -60,7 +60,7 @@ class ManifestDirectory {
   env::Task<void> Run();
   void Stop() { stop_.Stop(); }
 
-  const std::vector<ManifestFault>& faults() const { return faults_; }
+  const std::vector<ManifestError>& errors() const { return errors_; }
 
  private:
   using Key = std::pair<const Kind*, k8s::ObjectName>;
@@ -71,12 +71,12 @@ class ManifestDirectory {
     int name_line = 1;
     std::map<std::string, int> lines;  // A copy of YamlDocument::lines, until the item is applied.
     bool settled = false;              // True if the item was applied or permanently rejected.
-    std::vector<ManifestFault> faults;
+    std::vector<ManifestError> errors;
   };
   struct File {
     std::pair<int64_t, uint64_t> signature;  // The modification time and the size.
     std::vector<Item> items;
-    std::vector<ManifestFault> faults;  // The errors and warnings that belong to no item.
+    std::vector<ManifestError> errors;  // The errors and warnings that belong to no item.
     // True until the next scan if the last line is incomplete. The file may be half written, and a truncated
     // number such as a retention time is still valid.
     bool postponed = false;
@@ -98,22 +98,22 @@ class ManifestDirectory {
   env::Task<void> DeleteRequested(std::vector<DeletionRequest> requests);
   // Fills in `kept_`.
   env::Task<void> FindKeptResources();
-  void TellFaults();
+  void ReportErrors();
 
   env::Env& env_;
   k8s::Client& client_;
   const std::string directory_;
-  const OnFaults on_faults_;
+  const ErrorCallback on_errors_;
   const std::string namespace_;
   std::map<std::string, File> files_;
-  bool looked_ = false;
+  bool scanned_ = false;
   bool kept_is_stale_ = true;
-  std::vector<ManifestFault> kept_;  // Notices about the resources that no manifest describes any more.
+  std::vector<ManifestError> kept_;  // Notices about the resources that no manifest describes any more.
   // True if there is no work until a file changes. It avoids iterating over thousands of items in every poll.
   bool done_ = false;
-  std::vector<ManifestFault> faults_;
-  std::string directory_fault_;
-  std::string told_;
+  std::vector<ManifestError> errors_;
+  std::string directory_error_;
+  std::string reported_errors_;
   env::StopSignal stop_;
 };
 

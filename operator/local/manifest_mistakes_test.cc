@@ -58,12 +58,12 @@ class ManifestMistakesTest : public StoreTest {
 
   void StartOperator() {
     manifests_ = std::make_unique<ManifestDirectory>(node().env(), store(), "/manifests",
-                                                     [](const std::vector<ManifestFault>&) {});
+                                                     [](const std::vector<ManifestError>&) {});
   }
   // Writes the manifest, and scans it often enough for any delayed reaction.
   void Apply(std::string_view text) {
     world().RunFor(absl::Milliseconds(2));  // This gives the file a new modification time.
-    ASSERT_TRUE(node().env().file_system.WriteWhole("/manifests/all.yaml", text).ok());
+    ASSERT_TRUE(node().env().file_system.WriteFileAtomically("/manifests/all.yaml", text).ok());
     const auto scan = [](ManifestDirectory* manifests) -> env::Task<bool> {
       for (int i = 0; i < 3; ++i) co_await manifests->Synchronise();
       co_return true;
@@ -88,7 +88,7 @@ class ManifestMistakesTest : public StoreTest {
       ASSERT_TRUE(Do(store().Delete(object.first, object.second, {})).ok());
     StartOperator();
     Apply(kCorrectManifest);
-    ASSERT_TRUE(manifests_->faults().empty()) << ToString(manifests_->faults().front());
+    ASSERT_TRUE(manifests_->errors().empty()) << ToString(manifests_->errors().front());
     original_ = Existing();
     ASSERT_EQ(original_.size(), 3U);
   }
@@ -97,8 +97,8 @@ class ManifestMistakesTest : public StoreTest {
     return std::ranges::all_of(original_, [&](const auto& entry) { return existing.contains(entry.first); });
   }
   bool IsReportedAsInvalid() const {
-    return std::ranges::any_of(manifests_->faults(), [](const ManifestFault& fault) {
-      return fault.sentence.find("is kept") == std::string::npos;
+    return std::ranges::any_of(manifests_->errors(), [](const ManifestError& error) {
+      return error.message.find("is kept") == std::string::npos;
     });
   }
 

@@ -163,7 +163,7 @@ void ObjectStore::RewriteLogIfLong() {
   if (!rewritten.ok()) log::Warning("store", "Cannot compact the object log: {}", Message(rewritten));
 }
 
-void ObjectStore::Remember(Change change) {
+void ObjectStore::AddToHistory(Change change) {
   history_bytes_ += BytesOf(change);
   history_.push_back(std::move(change));
   while (history_.size() > kHistoryEvents || (history_bytes_ > kHistoryBytes && history_.size() > 1)) {
@@ -188,7 +188,7 @@ Status ObjectStore::Put(const Kind& kind, const ObjectName& name, Json object, J
   version_ = change.version;
   change.after = record.text;
   Insert(kind, name, std::move(record), object);
-  Remember(std::move(change));
+  AddToHistory(std::move(change));
   return OkStatus();
 }
 
@@ -216,7 +216,7 @@ Status ObjectStore::Erase(const Kind& kind, const ObjectName& name) {
   last["metadata"]["resourceVersion"] = std::to_string(change.version);
   change.after = TextOf(last);
   Remove(kind, name);
-  Remember(std::move(change));
+  AddToHistory(std::move(change));
   return OkStatus();
 }
 

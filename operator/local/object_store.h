@@ -89,7 +89,7 @@ class ObjectStore {
   Status Replay(const k8s::Json& record);
   void Insert(const Kind& kind, const k8s::ObjectName& name, Record record, const k8s::Json& object);
   void Remove(const Kind& kind, const k8s::ObjectName& name);
-  void Remember(Change change);
+  void AddToHistory(Change change);
   Status Log(const std::string& record);
   void RewriteLogIfLong();
 

@@ -24,8 +24,8 @@ const Json& ArrayAt(const Json& object, const char* path) {
   return found != nullptr && found->is_array() ? *found : *none;
 }
 
-Status Fault(const std::string& path, std::string_view why) {
-  return MakeStatus(StatusCode::kInvalidArgument, "{}: {}", path, why);
+Status InvalidFieldError(const std::string& path, std::string_view reason) {
+  return MakeStatus(StatusCode::kInvalidArgument, "{}: {}", path, reason);
 }
 
 // Returns true if `name` is safe to use as one component of a path.
@@ -63,11 +63,11 @@ bool IsLabelCharacter(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c 
 
 class Planner {
  public:
-  Planner(const Json& pod, const PodSurroundings& surroundings)
+  Planner(const Json& pod, const PodContext& pod_context)
       : pod_(pod),
-        around_(surroundings),
+        pod_context_(pod_context),
         name_{k8s::FindString(pod, "metadata.namespace"), k8s::FindString(pod, "metadata.name")},
-        directory_(PodDirectory(surroundings.data_directory, name_)),
+        directory_(PodDirectory(pod_context.data_directory, name_)),
         domain_(fmt::format(".{}.svc", name_.ns)) {}
 
   StatusOr<PodPlan> Plan() {
@@ -75,11 +75,11 @@ class Planner {
     for (size_t i = 0; i < volumes.size(); ++i)
       DOHLE_RETURN_IF_ERROR(PlanVolume(volumes[i], fmt::format("spec.volumes[{}]", i)));
     const Json& containers = ArrayAt(pod_, "spec.containers");
-    if (containers.empty()) return Fault("spec.containers", "Required value");
+    if (containers.empty()) return InvalidFieldError("spec.containers", "Required value");
     if (!ArrayAt(pod_, "spec.initContainers").empty())
-      return Fault("spec.initContainers", "not supported in local mode");
+      return InvalidFieldError("spec.initContainers", "not supported in local mode");
     plan_.directories.push_back(directory_);
-    plan_.directories.push_back(env::JoinPath(around_.data_directory, "logs"));
+    plan_.directories.push_back(env::JoinPath(pod_context_.data_directory, "logs"));
     for (size_t i = 0; i < containers.size(); ++i)
       DOHLE_RETURN_IF_ERROR(PlanContainer(containers[i], fmt::format("spec.containers[{}]", i)));
     return std::move(plan_);
@@ -88,16 +88,18 @@ class Planner {
  private:
   Status PlanVolume(const Json& volume, const std::string& path) {
     const std::string name = k8s::FindString(volume, "name");
-    if (!IsSafeName(name)) return Fault(path + ".name", "Required value");
+    if (!IsSafeName(name)) return InvalidFieldError(path + ".name", "Required value");
     std::string directory = env::JoinPath(env::JoinPath(directory_, "volumes"), name);
     if (const std::string claim = k8s::FindString(volume, "persistentVolumeClaim.claimName");
         !claim.empty()) {
-      if (!IsSafeName(claim)) return Fault(path + ".persistentVolumeClaim.claimName", "must be a valid name");
-      directory = ClaimDirectory(around_.data_directory, {name_.ns, claim});
+      if (!IsSafeName(claim))
+        return InvalidFieldError(path + ".persistentVolumeClaim.claimName", "must be a valid name");
+      directory = ClaimDirectory(pod_context_.data_directory, {name_.ns, claim});
     } else if (k8s::Find(volume, "configMap") != nullptr) {
       DOHLE_RETURN_IF_ERROR(PlanConfigMap(volume, directory, path + ".configMap"));
     } else if (k8s::Find(volume, "emptyDir") == nullptr) {
-      return Fault(path, "only persistentVolumeClaim, configMap and emptyDir are supported in local mode");
+      return InvalidFieldError(
+          path, "only persistentVolumeClaim, configMap and emptyDir are supported in local mode");
     }
     plan_.directories.push_back(directory);
     volumes_.emplace_back(name, directory);
@@ -106,7 +108,7 @@ class Planner {
 
   Status PlanConfigMap(const Json& volume, const std::string& directory, const std::string& path) {
     const std::string name = k8s::FindString(volume, "configMap.name");
-    const Json* map = around_.config_map(name);
+    const Json* map = pod_context_.config_map(name);
     if (map == nullptr) {
       if (k8s::FindBool(volume, "configMap.optional", false)) return OkStatus();
       return MakeStatus(StatusCode::kNotFound, "{}: the ConfigMap {} does not exist", path, name);
@@ -124,7 +126,7 @@ class Planner {
         file = k8s::FindString(*item, "path", key);
       }
       if (!IsSafeName(file) || !value.is_string())
-        return Fault(path, "the key " + key + " cannot be written as a file");
+        return InvalidFieldError(path, "the key " + key + " cannot be written as a file");
       plan_.files.emplace_back(env::JoinPath(directory, file), value.get<std::string>());
     }
     return OkStatus();
@@ -134,24 +136,25 @@ class Planner {
     ContainerPlan plan;
     plan.name = k8s::FindString(container, "name");
     plan.image = k8s::FindString(container, "image");
-    if (!IsSafeName(plan.name)) return Fault(path + ".name", "Required value");
-    plan.log_file = ContainerLogFile(around_.data_directory, name_, plan.name);
+    if (!IsSafeName(plan.name)) return InvalidFieldError(path + ".name", "Required value");
+    plan.log_file = ContainerLogFile(pod_context_.data_directory, name_, plan.name);
     plan.working_directory = directory_;
     DOHLE_ASSIGN_OR_RETURN(const std::vector<Mount> mounts, MountsOf(container, path));
     DOHLE_ASSIGN_OR_RETURN(const Pairs environment, EnvironmentOf(container, path));
     const Json& command = ArrayAt(container, "command");
     if (command.empty() || !command[0].is_string())
-      return Fault(path + ".command", "Required value: local mode cannot read the command from an image");
+      return InvalidFieldError(path + ".command",
+                               "Required value: local mode cannot read the command from an image");
     for (const char* field : {"command", "args"}) {
       for (const Json& part : ArrayAt(container, field)) {
-        if (!part.is_string()) return Fault(path + "." + field, "must contain only strings");
+        if (!part.is_string()) return InvalidFieldError(path + "." + field, "must contain only strings");
         plan.argv.push_back(
             ReplaceNames(ReplaceMounts(ExpandVariables(part.get<std::string>(), environment), mounts)));
       }
     }
     const std::string program = plan.argv[0].substr(plan.argv[0].rfind('/') + 1);
-    if (!IsSafeName(program)) return Fault(path + ".command", "must name a program");
-    plan.argv[0] = env::JoinPath(around_.program_directory, program);
+    if (!IsSafeName(program)) return InvalidFieldError(path + ".command", "must name a program");
+    plan.argv[0] = env::JoinPath(pod_context_.program_directory, program);
     plan.environment.emplace_back("PATH", "/usr/local/bin:/usr/bin:/bin");
     for (const auto& [name, value] : environment)
       plan.environment.emplace_back(name, ReplaceNames(ReplaceMounts(value, mounts)));
@@ -170,7 +173,7 @@ class Planner {
 
   // Replaces each name POD.SERVICE.NAMESPACE.svc with the Pod's address, regardless of the Service.
   std::string ReplaceNames(std::string text) const {
-    if (around_.address_of == nullptr) return text;
+    if (pod_context_.address_of == nullptr) return text;
     for (size_t at = 0; (at = text.find(domain_, at)) != std::string::npos;) {
       const size_t service = LabelBefore(text, at);
       const size_t pod = service == at || service == 0 || text[service - 1] != '.'
@@ -180,7 +183,7 @@ class Planner {
         at += domain_.size();
         continue;
       }
-      const std::string address = around_.address_of(text.substr(pod, service - 1 - pod));
+      const std::string address = pod_context_.address_of(text.substr(pod, service - 1 - pod));
       text.replace(pod, at + domain_.size() - pod, address);
       at = pod + address.size();
     }
@@ -201,13 +204,15 @@ class Planner {
       const auto volume = std::find_if(volumes_.begin(), volumes_.end(),
                                        [&](const auto& candidate) { return candidate.first == name; });
       const std::string field = fmt::format("{}.volumeMounts[{}]", path, i);
-      if (volume == volumes_.end()) return Fault(field + ".name", "must name a volume of the Pod");
+      if (volume == volumes_.end())
+        return InvalidFieldError(field + ".name", "must name a volume of the Pod");
       while (mount_path.size() > 1 && mount_path.ends_with('/')) mount_path.pop_back();
       if (!mount_path.starts_with('/') || mount_path == "/")
-        return Fault(field + ".mountPath", "must be an absolute path below /");
+        return InvalidFieldError(field + ".mountPath", "must be an absolute path below /");
       std::string directory = volume->second;
       const std::string sub_path = k8s::FindString(list[i], "subPath");
-      if (sub_path.find("..") != std::string::npos) return Fault(field + ".subPath", "must not contain ..");
+      if (sub_path.find("..") != std::string::npos)
+        return InvalidFieldError(field + ".subPath", "must not contain ..");
       if (!sub_path.empty()) directory = env::JoinPath(directory, sub_path);
       mounts.push_back({std::move(mount_path), std::move(directory)});
     }
@@ -223,12 +228,13 @@ class Planner {
       const std::string name = k8s::FindString(list[i], "name");
       const std::string field = fmt::format("{}.env[{}]", path, i);
       if (name.empty() || name.find('=') != std::string::npos)
-        return Fault(field + ".name", "must be a valid name");
+        return InvalidFieldError(field + ".name", "must be a valid name");
       std::string value = ExpandVariables(k8s::FindString(list[i], "value"), environment);
       if (k8s::Find(list[i], "valueFrom") != nullptr) {
         const std::string reference = k8s::FindString(list[i], "valueFrom.fieldRef.fieldPath");
         if (!FieldOf(reference, value))
-          return Fault(field + ".valueFrom", "local mode does not support this source: " + reference);
+          return InvalidFieldError(field + ".valueFrom",
+                                   "local mode does not support this source: " + reference);
       }
       environment.emplace_back(name, std::move(value));
     }
@@ -237,11 +243,11 @@ class Planner {
 
   bool FieldOf(const std::string& reference, std::string& value) const {
     if (reference == "status.podIP") {
-      value = around_.pod_ip;
+      value = pod_context_.pod_ip;
     } else if (reference == "status.hostIP") {
-      value = around_.host_ip;
+      value = pod_context_.host_ip;
     } else if (reference == "spec.nodeName") {
-      value = around_.node_name;
+      value = pod_context_.node_name;
     } else if (reference == "metadata.name" || reference == "metadata.namespace" ||
                reference == "metadata.uid" || reference == "spec.serviceAccountName") {
       value = k8s::FindString(pod_, reference);
@@ -269,9 +275,9 @@ class Planner {
       }
     }
     if (port == nullptr || !port->is_number_integer())
-      return Fault(path, "must name a port of the container");
+      return InvalidFieldError(path, "must name a port of the container");
     const auto number = port->get<int64_t>();
-    if (number < 1 || number > 65535) return Fault(path, "must be between 1 and 65535");
+    if (number < 1 || number > 65535) return InvalidFieldError(path, "must be between 1 and 65535");
     return static_cast<uint16_t>(number);
   }
 
@@ -280,7 +286,7 @@ class Planner {
     const Json* http = k8s::Find(probe, "httpGet");
     const Json* tcp = k8s::Find(probe, "tcpSocket");
     if (http == nullptr && tcp == nullptr)
-      return Fault(path, "only httpGet and tcpSocket are supported in local mode");
+      return InvalidFieldError(path, "only httpGet and tcpSocket are supported in local mode");
     const Json& action = http != nullptr ? *http : *tcp;
     plan.http = http != nullptr;
     DOHLE_ASSIGN_OR_RETURN(plan.port, PortOf(k8s::Find(action, "port"), container, path));
@@ -300,7 +306,7 @@ class Planner {
   }
 
   const Json& pod_;
-  const PodSurroundings& around_;
+  const PodContext& pod_context_;
   const k8s::ObjectName name_;
   const std::string directory_;
   const std::string domain_;  // The suffix ".NAMESPACE.svc" of DNS names.
@@ -323,8 +329,8 @@ std::string ContainerLogFile(const std::string& data_directory, const k8s::Objec
   return fmt::format("{}/logs/{}_{}_{}.log", data_directory, pod.ns, pod.name, container);
 }
 
-PodNeeds NeedsOf(const Json& pod) {
-  PodNeeds needs;
+PodDependencies DependenciesOf(const Json& pod) {
+  PodDependencies needs;
   for (const Json& volume : ArrayAt(pod, "spec.volumes")) {
     if (const std::string claim = k8s::FindString(volume, "persistentVolumeClaim.claimName"); !claim.empty())
       needs.claims.push_back(claim);
@@ -335,8 +341,8 @@ PodNeeds NeedsOf(const Json& pod) {
   return needs;
 }
 
-StatusOr<PodPlan> PlanPod(const Json& pod, const PodSurroundings& surroundings) {
-  return Planner(pod, surroundings).Plan();
+StatusOr<PodPlan> PlanPod(const Json& pod, const PodContext& pod_context) {
+  return Planner(pod, pod_context).Plan();
 }
 
 std::string ExpandVariables(const std::string& text, const Pairs& environment) {

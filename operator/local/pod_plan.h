@@ -52,7 +52,7 @@ struct PodPlan {
   std::vector<std::pair<std::string, std::string>> files;  // The path and the content of each file to write.
 };
 
-struct PodSurroundings {
+struct PodContext {
   std::string data_directory;
   std::string program_directory;
   std::string pod_ip, host_ip, node_name;
@@ -69,16 +69,16 @@ std::string ContainerLogFile(const std::string& data_directory, const k8s::Objec
                              const std::string& container);
 
 // The objects that must exist before a Pod can start.
-struct PodNeeds {
+struct PodDependencies {
   std::vector<std::string> claims;
   std::vector<std::string> config_maps;
   std::vector<std::string> optional_config_maps;  // These are mounted if they exist.
 };
-PodNeeds NeedsOf(const k8s::Json& pod);
+PodDependencies DependenciesOf(const k8s::Json& pod);
 
 // Returns kInvalidArgument with the field's path if the Pod uses a feature that local mode does not support,
 // and kNotFound if a required ConfigMap is missing.
-StatusOr<PodPlan> PlanPod(const k8s::Json& pod, const PodSurroundings& surroundings);
+StatusOr<PodPlan> PlanPod(const k8s::Json& pod, const PodContext& pod_context);
 
 // Replaces each "$(NAME)" with its value in `environment`, as the kubelet does. "$$(NAME)" becomes "$(NAME)",
 // and unknown variables are left unchanged.

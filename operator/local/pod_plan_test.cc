@@ -55,7 +55,7 @@ class PodPlanTest : public testing::Test {
     return PlanPod(pod, around_);
   }
   Json config_ = k8s::ReadJson(R"({"data": {"server.properties": "a=b\n"}})");
-  PodSurroundings around_;
+  PodContext around_;
 };
 
 TEST_F(PodPlanTest, TranslatesBrokerPod) {
@@ -80,7 +80,7 @@ TEST_F(PodPlanTest, TranslatesBrokerPod) {
   EXPECT_EQ(broker.readiness->failure_threshold, 3);
   EXPECT_FALSE(broker.liveness->http);
   EXPECT_EQ(broker.liveness->period, absl::Seconds(10));
-  const PodNeeds needs = NeedsOf(k8s::ReadJson(kPod));
+  const PodDependencies needs = DependenciesOf(k8s::ReadJson(kPod));
   EXPECT_THAT(needs.claims, ElementsAre("data-c-0"));
   EXPECT_THAT(needs.config_maps, ElementsAre("c-config"));
 }

@@ -49,7 +49,7 @@ struct PodRunner::Pod {
   std::shared_ptr<const Json> object;
   std::string ip;
   std::vector<std::string> claims;
-  std::vector<std::shared_ptr<ContainerLife>> containers;
+  std::vector<std::shared_ptr<ContainerRunner>> containers;
   size_t containers_left = 0;
   bool planning = false;  // True while Plan() reads the Pod's claims and ConfigMaps.
   bool begun = false;     // True once the containers have been started.
@@ -108,10 +108,10 @@ env::Task<void> PodRunner::RegisterNode() {
                        {"message", "The Node represents the local machine."},
                        {"lastTransitionTime", k8s::FormatTime(now_ms)}}}}};
   const k8s::ApplyOptions by_kubelet = ByKubelet();
-  const StatusOr<Json> told = co_await client_.Apply(k8s::kNodes, node, by_kubelet);
-  if (!made.ok() || !told.ok())
+  const StatusOr<Json> status_update = co_await client_.Apply(k8s::kNodes, node, by_kubelet);
+  if (!made.ok() || !status_update.ok())
     log::Warning("pods", "Cannot register the local Node: {}",
-                 Message(made.ok() ? told.status() : made.status()));
+                 Message(made.ok() ? status_update.status() : made.status()));
 }
 
 void PodRunner::StopPod(Pod& pod, absl::Duration grace) {
@@ -146,7 +146,7 @@ void PodRunner::Begin(const ObjectName& name, const std::shared_ptr<const Json>&
   pod->name = name;
   pod->uid = k8s::FindString(*object, "metadata.uid");
   pod->object = object;
-  pod->claims = NeedsOf(*object).claims;
+  pod->claims = DependenciesOf(*object).claims;
   pod->start_time_ms = env_.clock.WallTimeMs();
   const std::string before = k8s::FindString(*object, "status.podIP");
   if (!before.empty() && !addresses_.contains(name) && !Taken(before)) addresses_[name] = before;
@@ -219,7 +219,7 @@ env::Task<void> PodRunner::Remove(std::shared_ptr<Pod> pod) {
 }
 
 env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
-  const PodNeeds needs = NeedsOf(*pod->object);
+  const PodDependencies needs = DependenciesOf(*pod->object);
   for (const std::string& claim : needs.claims) {
     const ObjectName name{pod->name.ns, claim};
     const StatusOr<Json> found = co_await client_.Get(k8s::kPersistentVolumeClaims, name);
@@ -243,18 +243,20 @@ env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
     if (!found.ok()) co_return found.status();
     maps[map] = std::move(*found);
   }
-  PodSurroundings around;
-  around.data_directory = options_.data_directory;
-  around.program_directory = options_.program_directory;
-  around.pod_ip = pod->ip;
-  around.host_ip = options_.host_ip;
-  around.node_name = options_.node_name;
-  around.config_map = [&maps](const std::string& name) -> const Json* {
+  PodContext pod_context;
+  pod_context.data_directory = options_.data_directory;
+  pod_context.program_directory = options_.program_directory;
+  pod_context.pod_ip = pod->ip;
+  pod_context.host_ip = options_.host_ip;
+  pod_context.node_name = options_.node_name;
+  pod_context.config_map = [&maps](const std::string& name) -> const Json* {
     const auto found = maps.find(name);
     return found == maps.end() ? nullptr : &found->second;
   };
-  around.address_of = [this, ns = pod->name.ns](const std::string& name) { return AddressOf({ns, name}); };
-  co_return PlanPod(*pod->object, around);
+  pod_context.address_of = [this, ns = pod->name.ns](const std::string& name) {
+    return AddressOf({ns, name});
+  };
+  co_return PlanPod(*pod->object, pod_context);
 }
 
 Status PodRunner::CheckCapacity() const {
@@ -269,7 +271,7 @@ Status PodRunner::WriteFiles(const PodPlan& plan) {
   for (const std::string& directory : plan.directories)
     DOHLE_RETURN_IF_ERROR(env_.file_system.CreateDirectories(directory));
   for (const auto& [path, content] : plan.files)
-    DOHLE_RETURN_IF_ERROR(env_.file_system.WriteWhole(path, content));
+    DOHLE_RETURN_IF_ERROR(env_.file_system.WriteFileAtomically(path, content));
   return OkStatus();
 }
 
@@ -306,7 +308,7 @@ void PodRunner::StartContainers(const std::shared_ptr<Pod>& pod, const PodPlan& 
   pod->begun = true;
   pod->containers_left = plan.containers.size();
   for (const ContainerPlan& container : plan.containers) {
-    ContainerLife::Settings settings;
+    ContainerRunner::Settings settings;
     settings.plan = container;
     settings.pod_ip = pod->ip;
     settings.label = k8s::ToString(pod->name) + "/" + container.name;
@@ -315,7 +317,7 @@ void PodRunner::StartContainers(const std::shared_ptr<Pod>& pod, const PodPlan& 
     settings.restarts = RestartsOf(*pod->object, container.name);
     const std::weak_ptr<Pod> weak = pod;
     pod->containers.push_back(
-        std::make_shared<ContainerLife>(env_, executor_, launcher_, std::move(settings), [this, weak] {
+        std::make_shared<ContainerRunner>(env_, executor_, launcher_, std::move(settings), [this, weak] {
           if (const auto p = weak.lock()) MarkChanged(p);
         }));
   }
@@ -323,7 +325,8 @@ void PodRunner::StartContainers(const std::shared_ptr<Pod>& pod, const PodPlan& 
   for (const auto& container : containers) env::Spawn(executor_, RunContainer(pod, container));
 }
 
-env::Task<void> PodRunner::RunContainer(std::shared_ptr<Pod> pod, std::shared_ptr<ContainerLife> container) {
+env::Task<void> PodRunner::RunContainer(std::shared_ptr<Pod> pod,
+                                        std::shared_ptr<ContainerRunner> container) {
   co_await container->Run();
   if (--pod->containers_left == 0) pod->ended.Stop();
 }

@@ -16,7 +16,7 @@
 #include "lib/env/process.h"
 #include "operator/k8s/client.h"
 #include "operator/local/claim_directories.h"
-#include "operator/local/container_life.h"
+#include "operator/local/container_runner.h"
 #include "operator/local/object_follower.h"
 
 namespace dohle::local {
@@ -60,7 +60,7 @@ class PodRunner {
   Status CheckCapacity() const;
   Status WriteFiles(const PodPlan& plan);
   void StartContainers(const std::shared_ptr<Pod>& pod, const PodPlan& plan);
-  env::Task<void> RunContainer(std::shared_ptr<Pod> pod, std::shared_ptr<ContainerLife> container);
+  env::Task<void> RunContainer(std::shared_ptr<Pod> pod, std::shared_ptr<ContainerRunner> container);
   env::Task<void> Remove(std::shared_ptr<Pod> pod);
   static void StopPod(Pod& pod, absl::Duration grace);
 

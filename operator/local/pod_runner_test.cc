@@ -141,13 +141,13 @@ TEST_F(PodRunnerTest, ReportsLogTailOfFailedContainer) {
   AddPod(Pod());
   const std::string log = broker()->spec.output_file;
   env::FileSystem& files = node().env().file_system;
-  ASSERT_TRUE(files.WriteWhole(log, std::string(3000, 'x') + "\nfirst\nthe port is in use\n").ok());
+  ASSERT_TRUE(files.WriteFileAtomically(log, std::string(3000, 'x') + "\nfirst\nthe port is in use\n").ok());
   broker()->Exit({1, 0});
   world().RunFor(absl::Seconds(1));
   EXPECT_EQ(Container()["lastState"]["terminated"]["message"], "first\nthe port is in use\n");
   EXPECT_FALSE(files.Exists(log + ".1"));
   // An oversized log is rotated.
-  ASSERT_TRUE(files.WriteWhole(log, std::string(kMaxContainerLogBytes + 1, 'x')).ok());
+  ASSERT_TRUE(files.WriteFileAtomically(log, std::string(kMaxContainerLogBytes + 1, 'x')).ok());
   broker()->Exit({1, 0});
   world().RunFor(absl::Minutes(1));
   EXPECT_TRUE(files.Exists(log + ".1"));
@@ -253,7 +253,7 @@ TEST_F(PodRunnerTest, AClaimInUseKeepsItsData) {
 TEST_F(PodRunnerTest, AnotherClaimOfTheSameNameIsEmpty) {
   AddPod(Pod());
   const std::string file = "/data/volumes/default/claim/x";
-  ASSERT_TRUE(node().env().file_system.WriteWhole(file, "data").ok());
+  ASSERT_TRUE(node().env().file_system.WriteFileAtomically(file, "data").ok());
   ASSERT_TRUE(Do(store().Delete(k8s::kPersistentVolumeClaims, {"default", "claim"}, {})).ok());
   EXPECT_EQ(Do(store().Create(k8s::kPersistentVolumeClaims, Claim())).status().code(),
             StatusCode::kAlreadyExists)
@@ -324,8 +324,9 @@ TEST_F(PodRunnerTest, MountsOptionalConfigMapsThatExist) {
     pod["spec"]["volumes"].push_back(volume);
   }
   AddPod(pod);
-  EXPECT_EQ(node().env().file_system.ReadWhole("/data/pods/default/p/volumes/present/file").value_or(""),
-            "text");
+  EXPECT_EQ(
+      node().env().file_system.ReadFileToString("/data/pods/default/p/volumes/present/file").value_or(""),
+      "text");
 }
 
 TEST_F(PodRunnerTest, APodBeyondTheLimitWaitsForAFreeSlot) {

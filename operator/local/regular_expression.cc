@@ -24,8 +24,8 @@ struct Piece {
   int maximum = kNoMaximum;
 };
 
-Status Malformed(std::string_view pattern, std::string_view why) {
-  return MakeStatus(StatusCode::kInvalidArgument, "not a regular expression: {}: {}", pattern, why);
+Status Malformed(std::string_view pattern, std::string_view reason) {
+  return MakeStatus(StatusCode::kInvalidArgument, "not a regular expression: {}: {}", pattern, reason);
 }
 
 void SetRange(std::bitset<256>& bytes, uint8_t from, uint8_t to) {

@@ -87,7 +87,7 @@ bool HasType(const Json& value, const Schema& schema) {
 
 class Validation {
  public:
-  std::vector<FieldFault> faults;
+  std::vector<AdmissionError> errors;
 
   // Checks the type, the bounds and the structure of a value.
   void Check(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
@@ -107,31 +107,31 @@ class Validation {
   }
 
   // Evaluates the CEL rules for a value that has passed Check().
-  void Judge(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
+  void EvaluateRules(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
     if (Full() || value.is_null()) return;
-    for (const SchemaRule& rule : schema.rules) JudgeOne(rule, value, before, path);
+    for (const SchemaRule& rule : schema.rules) EvaluateRule(rule, value, before, path);
     if (value.is_array() && schema.items != nullptr) {
       for (size_t i = 0; i < value.size(); ++i)
-        Judge(*schema.items, value[i], Former(schema, value[i], before), At(path, i));
+        EvaluateRules(*schema.items, value[i], Former(schema, value[i], before), At(path, i));
     }
     if (!value.is_object()) return;
     for (const auto& [name, inner] : value.items()) {
       const auto property = schema.properties.find(name);
       if (property != schema.properties.end()) {
-        Judge(property->second, inner, Child(before, name), Below(path, name));
+        EvaluateRules(property->second, inner, Child(before, name), Below(path, name));
       } else if (schema.additional != nullptr) {
-        Judge(*schema.additional, inner, Child(before, name), Below(path, name));
+        EvaluateRules(*schema.additional, inner, Child(before, name), Below(path, name));
       }
     }
   }
 
  private:
-  bool Full() const { return faults.size() > kMaxFieldFaults; }
-  void Invalid(const std::string& path, const Json& value, const std::string& why) {
-    faults.push_back({path, fmt::format("Invalid value: {}: {}", Shown(value), why)});
+  bool Full() const { return errors.size() > kMaxAdmissionErrors; }
+  void Invalid(const std::string& path, const Json& value, const std::string& reason) {
+    errors.push_back({path, fmt::format("Invalid value: {}: {}", Shown(value), reason)});
   }
 
-  void JudgeOne(const SchemaRule& rule, const Json& value, const Json* before, const std::string& path) {
+  void EvaluateRule(const SchemaRule& rule, const Json& value, const Json* before, const std::string& path) {
     if (rule.program.uses_old_self() && before == nullptr) return;
     const StatusOr<bool> holds = rule.program.Evaluate(value, before);
     if (holds.ok() && *holds) return;
@@ -152,7 +152,7 @@ class Validation {
     if (std::find(schema.choices.begin(), schema.choices.end(), value) != schema.choices.end()) return;
     std::string supported;
     for (const Json& choice : schema.choices) supported += (supported.empty() ? "" : ", ") + Shown(choice);
-    faults.push_back(
+    errors.push_back(
         {path, fmt::format("Unsupported value: {}: supported values: {}", Shown(value), supported)});
   }
 
@@ -181,12 +181,12 @@ class Validation {
     if (schema.min_length && characters < *schema.min_length)
       Invalid(path, value, fmt::format("should be at least {} chars long", *schema.min_length));
     if (schema.max_length && characters > *schema.max_length)
-      faults.push_back({path, fmt::format("Too long: may not be more than {} bytes", *schema.max_length)});
+      errors.push_back({path, fmt::format("Too long: may not be more than {} bytes", *schema.max_length)});
     if (schema.expression && !schema.expression->MatchesPartOf(text)) {
       // A rule of the same field explains the format better than the pattern does.
-      const size_t before = faults.size();
-      for (const SchemaRule& rule : schema.rules) JudgeOne(rule, value, nullptr, path);
-      if (faults.size() == before) Invalid(path, value, fmt::format("should match '{}'", schema.pattern));
+      const size_t before = errors.size();
+      for (const SchemaRule& rule : schema.rules) EvaluateRule(rule, value, nullptr, path);
+      if (errors.size() == before) Invalid(path, value, fmt::format("should match '{}'", schema.pattern));
     }
   }
 
@@ -195,7 +195,7 @@ class Validation {
     if (schema.min_items && size < *schema.min_items)
       Invalid(path, value, fmt::format("should have at least {} items", *schema.min_items));
     if (schema.max_items && size > *schema.max_items) {
-      faults.push_back(
+      errors.push_back(
           {path, fmt::format("Too many: {}: must have at most {} items", size, *schema.max_items)});
       return;
     }
@@ -218,7 +218,7 @@ class Validation {
       }
       std::string text = k8s::WriteJson(key);
       if (std::find(seen.begin(), seen.end(), text) != seen.end())
-        faults.push_back({At(path, i), "Duplicate value: " + text});
+        errors.push_back({At(path, i), "Duplicate value: " + text});
       seen.push_back(std::move(text));
     }
   }
@@ -228,10 +228,10 @@ class Validation {
     if (schema.min_properties && size < *schema.min_properties)
       Invalid(path, value, fmt::format("should have at least {} properties", *schema.min_properties));
     if (schema.max_properties && size > *schema.max_properties)
-      faults.push_back(
+      errors.push_back(
           {path, fmt::format("Too many: {}: must have at most {} items", size, *schema.max_properties)});
     for (const std::string& name : schema.required) {
-      if (!value.contains(name)) faults.push_back({Below(path, name), "Required value"});
+      if (!value.contains(name)) errors.push_back({Below(path, name), "Required value"});
     }
     for (const auto& [name, inner] : value.items()) {
       if (Full()) return;
@@ -242,7 +242,7 @@ class Validation {
         Check(*schema.additional, inner, Child(before, name), Below(path, name));
       } else if (!schema.preserve_unknown && Child(before, name) == nullptr) {
         const std::string nearest = Nearest(name, schema);
-        faults.push_back({Below(path, name), nearest.empty()
+        errors.push_back({Below(path, name), nearest.empty()
                                                  ? "unknown field"
                                                  : fmt::format("unknown field, did you mean {}?", nearest)});
       }
@@ -275,15 +275,15 @@ StatusOr<SchemaValidator> SchemaValidator::FromDefinition(const Json& definition
                     k8s::FindString(definition, "metadata.name"), version);
 }
 
-std::vector<FieldFault> SchemaValidator::Admit(Json& object, const Json* before) const {
+std::vector<AdmissionError> SchemaValidator::Admit(Json& object, const Json* before) const {
   SetDefaults(*schema_, object);
   Validation validation;
   validation.Check(*schema_, object, before, "");
-  if (validation.faults.empty()) validation.Judge(*schema_, object, before, "");
-  return std::move(validation.faults);
+  if (validation.errors.empty()) validation.EvaluateRules(*schema_, object, before, "");
+  return std::move(validation.errors);
 }
 
-ObjectRule SchemaValidator::Rule() const {
+AdmissionRule SchemaValidator::Rule() const {
   return [validator = *this](Json& object, const Json* before) {
     return StatusOf(validator.Admit(object, before));
   };

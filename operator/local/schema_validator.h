@@ -19,8 +19,8 @@
 
 #include "lib/base/status.h"
 #include "operator/k8s/json.h"
+#include "operator/local/admission_error.h"
 #include "operator/local/api_store.h"
-#include "operator/local/field_fault.h"
 
 namespace dohle::local {
 
@@ -34,9 +34,9 @@ class SchemaValidator {
 
   // Sets the defaults in `object` and returns its validation errors. `before` is the stored object, or null
   // on creation.
-  std::vector<FieldFault> Admit(k8s::Json& object, const k8s::Json* before) const;
+  std::vector<AdmissionError> Admit(k8s::Json& object, const k8s::Json* before) const;
   // Returns Admit() as a rule for ApiStore::AddRule(). The rule holds its own copy of the validator.
-  ObjectRule Rule() const;
+  AdmissionRule Rule() const;
 
  private:
   std::shared_ptr<const Schema> schema_;

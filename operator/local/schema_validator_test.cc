@@ -40,10 +40,10 @@ class SchemaValidatorTest : public testing::Test {
     Json object = {{"metadata", {{"name", "a"}, {"labels", {{"x", "y"}}}}}, {"spec", k8s::ReadJson(spec)}};
     Json former;
     if (!before.empty()) former = {{"metadata", {{"name", "a"}}}, {"spec", k8s::ReadJson(before)}};
-    const std::vector<FieldFault> faults = validator_.Admit(object, before.empty() ? nullptr : &former);
+    const std::vector<AdmissionError> errors = validator_.Admit(object, before.empty() ? nullptr : &former);
     admitted_ = object["spec"];
     std::string text;
-    for (const FieldFault& fault : faults) text += fault.path + ": " + fault.message + "\n";
+    for (const AdmissionError& error : errors) text += error.path + ": " + error.message + "\n";
     return text;
   }
 
@@ -122,9 +122,9 @@ TEST_F(SchemaValidatorTest, WorksAsApiStoreRule) {
   EXPECT_EQ(Message(status),
             "[spec.partitions: Invalid value: 0: should be greater than or equal to 1, spec.polcy: unknown "
             "field, did you mean policy?]");
-  const std::vector<FieldFault> faults = FaultsOf(WithMessage(status, "other"));
-  ASSERT_EQ(faults.size(), 2u);
-  EXPECT_EQ(faults[1].path, "spec.polcy");
+  const std::vector<AdmissionError> errors = AdmissionErrorsOf(WithMessage(status, "other"));
+  ASSERT_EQ(errors.size(), 2u);
+  EXPECT_EQ(errors[1].path, "spec.polcy");
 }
 
 TEST_F(SchemaValidatorTest, RejectsInvalidDefinition) {

@@ -31,10 +31,10 @@ uint16_t AsPort(int64_t number) { return number > 0 && number < 65536 ? static_c
 uint16_t LocalPortOf(const Json& service) {
   const Json* annotations = k8s::Find(service, "metadata.annotations");
   if (annotations == nullptr || !annotations->is_object()) return 0;
-  const auto asked = annotations->find(kLocalPortAnnotation);
+  const auto annotation = annotations->find(kLocalPortAnnotation);
   int32_t port = 0;
-  const bool is_number = asked != annotations->end() && asked->is_string() &&
-                         absl::SimpleAtoi(asked->get_ref<const std::string&>(), &port);
+  const bool is_number = annotation != annotations->end() && annotation->is_string() &&
+                         absl::SimpleAtoi(annotation->get_ref<const std::string&>(), &port);
   return is_number ? AsPort(port) : 0;
 }
 
@@ -130,14 +130,14 @@ void ServiceProxy::OnService() {
 
 env::Task<void> ServiceProxy::ListenAgain() {
   for (;;) {
-    const bool stopped = co_await stop_.SleepFor(kListenAgainAfter);
+    const bool stopped = co_await stop_.SleepFor(kListenRetryDelay);
     if (stopped) break;
     Listen();
   }
 }
 
 void ServiceProxy::Listen() {
-  faults_ = contended_;
+  errors_ = contended_;
   for (const auto& [port, wanted] : wanted_) {
     if (listeners_.contains(port)) continue;
     env::Executor* const executors[] = {&executor_};
@@ -149,7 +149,7 @@ void ServiceProxy::Listen() {
     if (listener.ok()) {
       listeners_[port] = std::move(*listener);
     } else {
-      faults_.push_back(fmt::format("Cannot expose Service {} on port {}: {}", k8s::ToString(wanted.service),
+      errors_.push_back(fmt::format("Cannot expose Service {} on port {}: {}", k8s::ToString(wanted.service),
                                     port, Message(listener.status())));
     }
   }

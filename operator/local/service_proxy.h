@@ -2,7 +2,7 @@
 // the port in its annotation dohle.dev/local-port. It forwards each connection to the targetPort of a ready
 // Pod that the Service selects.
 //
-// If a port is in use, the proxy reports that in faults() and keeps retrying. Until it succeeds, clients
+// If a port is in use, the proxy reports that in errors() and keeps retrying. Until it succeeds, clients
 // reach the other program on that port. The class is not thread-safe and must be used on one executor.
 #pragma once
 
@@ -27,7 +27,7 @@ inline constexpr const char* kLocalPortAnnotation = "dohle.dev/local-port";
 inline constexpr int kMaxProxiedConnections = 1024;
 inline constexpr size_t kProxyBufferBytes = size_t{32} << 10;  // The buffer size for each direction.
 inline constexpr absl::Duration kProxyConnectTimeout = absl::Seconds(5);
-inline constexpr absl::Duration kListenAgainAfter = absl::Seconds(1);
+inline constexpr absl::Duration kListenRetryDelay = absl::Seconds(1);
 
 class ServiceProxy {
  public:
@@ -42,7 +42,7 @@ class ServiceProxy {
   void Stop();
 
   // Returns a message for each port of a Service that the proxy cannot listen on.
-  const std::vector<std::string>& faults() const { return faults_; }
+  const std::vector<std::string>& errors() const { return errors_; }
 
  private:
   struct Wanted {
@@ -74,7 +74,7 @@ class ServiceProxy {
   uint64_t next_relay_ = 0;
   uint64_t turn_ = 0;
   std::vector<std::string> contended_;  // The errors about ports that another Service has claimed.
-  std::vector<std::string> faults_;
+  std::vector<std::string> errors_;
   env::StopSignal stop_;
 };
 

@@ -130,13 +130,13 @@ TEST_F(ServiceProxyTest, TakesAPortOnceItIsFree) {
   ASSERT_TRUE(other.ok());
   AddService(30092);
   EXPECT_EQ(Ask(30092), "p0hello");
-  ASSERT_EQ(proxy_->faults().size(), 1U);
-  EXPECT_TRUE(proxy_->faults()[0].starts_with("Cannot expose Service default/s on port 9092: "))
-      << proxy_->faults()[0];
+  ASSERT_EQ(proxy_->errors().size(), 1U);
+  EXPECT_TRUE(proxy_->errors()[0].starts_with("Cannot expose Service default/s on port 9092: "))
+      << proxy_->errors()[0];
   other->reset();
-  world().RunFor(kListenAgainAfter);
+  world().RunFor(kListenRetryDelay);
   EXPECT_EQ(Ask(9092), "p0hello");
-  EXPECT_TRUE(proxy_->faults().empty());
+  EXPECT_TRUE(proxy_->errors().empty());
 }
 
 // The older Service wins even though the name of the newer one sorts first.
@@ -144,14 +144,14 @@ TEST_F(ServiceProxyTest, TheOldestServiceKeepsItsPort) {
   AddService(30092);
   world().RunFor(absl::Seconds(2));
   AddService(30093, "a");
-  world().RunFor(kListenAgainAfter);
-  ASSERT_EQ(proxy_->faults().size(), 1U);
-  EXPECT_EQ(proxy_->faults()[0],
+  world().RunFor(kListenRetryDelay);
+  ASSERT_EQ(proxy_->errors().size(), 1U);
+  EXPECT_EQ(proxy_->errors()[0],
             "Cannot expose Service default/a on port 9092: Service default/s already uses the port. Give one "
             "of them another port.");
   ASSERT_TRUE(Do(store().Delete(k8s::kServices, {"default", "s"}, {})).ok());
-  world().RunFor(kListenAgainAfter);
-  EXPECT_TRUE(proxy_->faults().empty());
+  world().RunFor(kListenRetryDelay);
+  EXPECT_TRUE(proxy_->errors().empty());
 }
 
 TEST_F(ServiceProxyTest, StopClosesConnections) {

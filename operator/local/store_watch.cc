@@ -18,7 +18,7 @@ StoreWatch::StoreWatch(std::shared_ptr<ObjectStore> store, const Kind& kind, std
       ns_(std::move(ns)),
       selector_(std::move(selector)),
       clock_(clock),
-      last_told_(clock.Now()) {}
+      last_event_time_(clock.Now()) {}
 
 StoreWatch::~StoreWatch() { StoreWatch::Close(); }
 
@@ -73,19 +73,19 @@ StatusOr<WatchEvent> StoreWatch::Take() {
   }
 }
 
-env::Task<StatusOr<WatchEvent>> StoreWatch::Next(absl::Duration patience) {
-  const env::MonotonicTime deadline = clock_.Now() + patience;
+env::Task<StatusOr<WatchEvent>> StoreWatch::Next(absl::Duration timeout) {
+  const env::MonotonicTime deadline = clock_.Now() + timeout;
   for (;;) {
     if (closed_) co_return MakeStatus(StatusCode::kCancelled, "the watch was closed");
     StatusOr<WatchEvent> event = Take();
     if (event.ok() || event.status().code() != StatusCode::kNotFound) {
-      last_told_ = clock_.Now();
+      last_event_time_ = clock_.Now();
       co_return event;
     }
     const env::MonotonicTime now = clock_.Now();
-    const env::MonotonicTime bookmark = last_told_ + kBookmarkInterval;
+    const env::MonotonicTime bookmark = last_event_time_ + kBookmarkInterval;
     if (now >= bookmark) {
-      last_told_ = now;
+      last_event_time_ = now;
       Json object = {{"kind", kind_.resource.kind},
                      {"apiVersion", kind_.resource.ApiVersion()},
                      {"metadata", {{"resourceVersion", std::to_string(version_)}}}};

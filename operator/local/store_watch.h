@@ -26,7 +26,7 @@ class StoreWatch : public k8s::Watch {
                                                      uint64_t version, const env::Clock& clock);
   ~StoreWatch() override;
 
-  env::Task<StatusOr<k8s::WatchEvent>> Next(absl::Duration patience) override;
+  env::Task<StatusOr<k8s::WatchEvent>> Next(absl::Duration timeout) override;
   void Close() override;
 
  private:
@@ -45,7 +45,7 @@ class StoreWatch : public k8s::Watch {
   const env::Clock& clock_;
   uint64_t version_ = 0;
   std::deque<k8s::WatchEvent> first_;
-  env::MonotonicTime last_told_;
+  env::MonotonicTime last_event_time_;
   bool closed_ = false;
   std::shared_ptr<env::OneShot<bool>> wakeup_;
 };

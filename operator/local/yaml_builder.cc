@@ -30,7 +30,7 @@ class YamlBuilder : public YAML::EventHandler {
   YamlBuilder(int first_line, size_t* alias_budget_bytes, YamlDocument* document)
       : first_line_(first_line), alias_budget_bytes_(*alias_budget_bytes), document_(*document) {}
 
-  const std::optional<YamlFault>& error() const { return error_; }
+  const std::optional<YamlError>& error() const { return error_; }
   Json TakeRoot() { return std::move(root_); }
 
   void OnDocumentStart(const YAML::Mark& mark) override {
@@ -100,13 +100,13 @@ class YamlBuilder : public YAML::EventHandler {
     if (!parent.key || parent.merging) return parent.path;
     return (parent.path.empty() ? "" : parent.path + ".") + parent.key->substr(0, kMaxYamlPathBytes);
   }
-  void Fail(std::string sentence) {
-    error_ = YamlFault{line_, Path(), std::move(sentence)};
+  void Fail(std::string message) {
+    error_ = YamlError{line_, Path(), std::move(message)};
     ignoring_ = true;
   }
-  void Warn(std::string path, std::string sentence) {
+  void Warn(std::string path, std::string message) {
     if (document_.warnings.size() < kMaxYamlWarnings)
-      document_.warnings.push_back({line_, std::move(path), std::move(sentence)});
+      document_.warnings.push_back({line_, std::move(path), std::move(message)});
   }
   bool Charge(const Node& node) {
     if (node.bytes > alias_budget_bytes_) {
@@ -214,12 +214,12 @@ class YamlBuilder : public YAML::EventHandler {
   int line_ = 1;  // The line of the latest event.
   bool started_ = false;
   bool ignoring_ = false;
-  std::optional<YamlFault> error_;
+  std::optional<YamlError> error_;
 };
 
 }  // namespace
 
-std::optional<YamlFault> BuildYamlDocument(std::string_view text, int first_line, size_t* alias_budget_bytes,
+std::optional<YamlError> BuildYamlDocument(std::string_view text, int first_line, size_t* alias_budget_bytes,
                                            YamlDocument* document) {
   YamlBuilder builder(first_line, alias_budget_bytes, document);
   // Without the end marker, yaml-cpp accepts a string whose closing quote is missing.
@@ -231,7 +231,7 @@ std::optional<YamlFault> BuildYamlDocument(std::string_view text, int first_line
     if (parser.HandleNextDocument(builder)) parser.HandleNextDocument(builder);
   } catch (const YAML::Exception& e) {
     if (!builder.error())
-      return YamlFault{first_line + std::max(e.mark.line, 0), "", "invalid YAML: " + e.msg};
+      return YamlError{first_line + std::max(e.mark.line, 0), "", "invalid YAML: " + e.msg};
   }
   if (builder.error()) return builder.error();
   document->value = std::make_shared<const Json>(builder.TakeRoot());

@@ -14,7 +14,7 @@ namespace dohle::local {
 // Parses the document in `text`, which starts at the line `first_line` of its file, and fills in `document`.
 // The value of an empty document is JSON's null. Anchors and aliases are charged to `alias_budget_bytes`.
 // Returns the first error, in which case `document` has no value.
-std::optional<YamlFault> BuildYamlDocument(std::string_view text, int first_line, size_t* alias_budget_bytes,
+std::optional<YamlError> BuildYamlDocument(std::string_view text, int first_line, size_t* alias_budget_bytes,
                                            YamlDocument* document);
 
 }  // namespace dohle::local

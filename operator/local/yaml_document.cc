@@ -113,14 +113,14 @@ YamlDocument ListItem(const YamlDocument& list, size_t index) {
 // Parses the sections between the separators of one file.
 class YamlSectionParser {
  public:
-  YamlSectionParser(const std::function<void(YamlDocument)>& take, std::vector<YamlFault>* faults)
-      : take_(take), faults_(*faults) {}
+  YamlSectionParser(const std::function<void(YamlDocument)>& take, std::vector<YamlError>* errors)
+      : take_(take), errors_(*errors) {}
 
   void Parse(std::string_view text, int first_line) {
     if (ParseJsonObjects(text, first_line)) return;
     YamlDocument document;
     if (auto error = BuildYamlDocument(text, first_line, &alias_budget_bytes_, &document)) {
-      faults_.push_back(*std::move(error));
+      errors_.push_back(*std::move(error));
     } else {
       Emit(std::move(document));
     }
@@ -157,7 +157,7 @@ class YamlSectionParser {
 
   void Emit(YamlDocument document) {
     if (document.value->is_null()) {
-      faults_.insert(faults_.end(), document.warnings.begin(), document.warnings.end());
+      errors_.insert(errors_.end(), document.warnings.begin(), document.warnings.end());
       return;
     }
     const Json* items = k8s::Find(*document.value, "items");
@@ -168,7 +168,7 @@ class YamlSectionParser {
   }
 
   const std::function<void(YamlDocument)>& take_;
-  std::vector<YamlFault>& faults_;
+  std::vector<YamlError>& errors_;
   size_t alias_budget_bytes_ = kMaxYamlAliasBytes;
 };
 
@@ -190,18 +190,18 @@ bool IsYamlSeparator(std::string_view line) {
          (line.size() == 3 || std::string_view(" \t\r\n#").find(line[3]) != std::string_view::npos);
 }
 
-void ParseYaml(std::string_view text, std::vector<YamlDocument>* documents, std::vector<YamlFault>* faults) {
-  ParseYaml(text, [documents](YamlDocument document) { documents->push_back(std::move(document)); }, faults);
+void ParseYaml(std::string_view text, std::vector<YamlDocument>* documents, std::vector<YamlError>* errors) {
+  ParseYaml(text, [documents](YamlDocument document) { documents->push_back(std::move(document)); }, errors);
 }
 
 void ParseYaml(std::string_view text, const std::function<void(YamlDocument)>& take,
-               std::vector<YamlFault>* faults) {
+               std::vector<YamlError>* errors) {
   if (text.size() > kMaxYamlBytes) {
-    faults->push_back({1, "", fmt::format("The file has more than {} bytes. Split it up.", kMaxYamlBytes)});
+    errors->push_back({1, "", fmt::format("The file has more than {} bytes. Split it up.", kMaxYamlBytes)});
     return;
   }
   const std::string normalized = NormalizeYamlText(text);
-  YamlSectionParser parser(take, faults);
+  YamlSectionParser parser(take, errors);
   std::string section;
   int first_line = 1;
   bool has_content = false;  // False while the section holds only comments and directives.

@@ -9,8 +9,8 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace dohle;
   std::vector<local::YamlDocument> documents;
-  std::vector<local::YamlFault> faults;
-  local::ParseYaml({reinterpret_cast<const char*>(data), size}, &documents, &faults);
+  std::vector<local::YamlError> errors;
+  local::ParseYaml({reinterpret_cast<const char*>(data), size}, &documents, &errors);
   for (const local::YamlDocument& document : documents) {
     const StatusOr<k8s::Json> again = k8s::ParseJson(document.value->dump());
     DOHLE_CHECK(again.ok() && *again == *document.value);

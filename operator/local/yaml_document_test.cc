@@ -13,23 +13,23 @@ using testing::HasSubstr;
 
 Json Value(const std::string& text) {
   std::vector<YamlDocument> documents;
-  std::vector<YamlFault> faults;
-  ParseYaml("v: " + text + "\n", &documents, &faults);
-  if (!faults.empty()) return "fault: " + faults[0].sentence;
+  std::vector<YamlError> errors;
+  ParseYaml("v: " + text + "\n", &documents, &errors);
+  if (!errors.empty()) return "fault: " + errors[0].message;
   return (*documents.at(0).value)["v"];
 }
 
 // Returns the documents of a file as JSON, followed by the lines of their warnings and of the file's faults.
 std::string Parsed(std::string_view text) {
   std::vector<YamlDocument> documents;
-  std::vector<YamlFault> faults;
-  ParseYaml(text, &documents, &faults);
+  std::vector<YamlError> errors;
+  ParseYaml(text, &documents, &errors);
   std::string result;
   for (const YamlDocument& document : documents) {
     result += k8s::WriteJson(*document.value);
-    for (const YamlFault& warning : document.warnings) result += fmt::format("warning@{}", warning.line);
+    for (const YamlError& warning : document.warnings) result += fmt::format("warning@{}", warning.line);
   }
-  for (const YamlFault& fault : faults) result += fmt::format("fault@{}", fault.line);
+  for (const YamlError& error : errors) result += fmt::format("fault@{}", error.line);
   return result;
 }
 
@@ -92,8 +92,8 @@ TEST(YamlDocument, AcceptsAllFormsOfFiles) {
 
 TEST(YamlDocument, TheItemsOfAListHaveTheirOwnLines) {
   std::vector<YamlDocument> documents;
-  std::vector<YamlFault> faults;
-  ParseYaml("apiVersion: x/v1\nkind: TopicList\nitems:\n- a: 1\n- a: 2\n  b: {c: 3}\n", &documents, &faults);
+  std::vector<YamlError> errors;
+  ParseYaml("apiVersion: x/v1\nkind: TopicList\nitems:\n- a: 1\n- a: 2\n  b: {c: 3}\n", &documents, &errors);
   ASSERT_EQ(documents.size(), 2u);
   EXPECT_EQ(k8s::WriteJson(*documents[0].value), R"({"a":1,"apiVersion":"x/v1","kind":"Topic"})");
   EXPECT_EQ(documents[1].line, 5);
@@ -110,12 +110,12 @@ TEST(YamlDocument, WarnsOfLikelyMistakes) {
 
 TEST(YamlDocument, RecordsLinesOfFields) {
   std::vector<YamlDocument> documents;
-  std::vector<YamlFault> faults;
+  std::vector<YamlError> errors;
   ParseYaml(
       "# comment\na: 1\nspec:\n  list:\n  - port: 1\n    name: x\n  - port: 2\n---\n\nb:\n  c: |\n    text\n",
-      &documents, &faults);
+      &documents, &errors);
   ASSERT_EQ(documents.size(), 2u);
-  EXPECT_TRUE(faults.empty());
+  EXPECT_TRUE(errors.empty());
   EXPECT_EQ(documents[0].LineOf("a"), 2);
   EXPECT_EQ(documents[0].LineOf("spec.list[0].name"), 6);
   EXPECT_EQ(documents[0].LineOf("spec.list[1].missing"), 7);
@@ -126,14 +126,14 @@ TEST(YamlDocument, RecordsLinesOfFields) {
 
 TEST(YamlDocument, AFaultDoesNotStopTheOthers) {
   std::vector<YamlDocument> documents;
-  std::vector<YamlFault> faults;
-  ParseYaml("a: 1\n---\na: [1\nb: 2\n---\na: 3\n---\na: 1\nb:\n  c: 1\n  d: .inf\n", &documents, &faults);
+  std::vector<YamlError> errors;
+  ParseYaml("a: 1\n---\na: [1\nb: 2\n---\na: 3\n---\na: 1\nb:\n  c: 1\n  d: .inf\n", &documents, &errors);
   ASSERT_EQ(documents.size(), 2u);
-  ASSERT_EQ(faults.size(), 2u);
-  EXPECT_THAT(faults[0].sentence, HasSubstr("invalid YAML: "));
-  EXPECT_GE(faults[0].line, 3);
-  EXPECT_EQ(faults[1].field, "b.d");
-  EXPECT_EQ(faults[1].line, 11);
+  ASSERT_EQ(errors.size(), 2u);
+  EXPECT_THAT(errors[0].message, HasSubstr("invalid YAML: "));
+  EXPECT_GE(errors[0].line, 3);
+  EXPECT_EQ(errors[1].field, "b.d");
+  EXPECT_EQ(errors[1].line, 11);
 }
 
 TEST(YamlDocument, IsBounded) {
@@ -144,18 +144,18 @@ TEST(YamlDocument, IsBounded) {
     bomb += "]\n";
   }
   std::vector<YamlDocument> documents;
-  std::vector<YamlFault> faults;
-  ParseYaml(bomb, &documents, &faults);
-  ASSERT_EQ(faults.size(), 1u);
-  EXPECT_THAT(faults[0].sentence, HasSubstr("too large"));
+  std::vector<YamlError> errors;
+  ParseYaml(bomb, &documents, &errors);
+  ASSERT_EQ(errors.size(), 1u);
+  EXPECT_THAT(errors[0].message, HasSubstr("too large"));
   std::string long_strings = "[&a " + std::string(size_t{1} << 20, 'x');
   for (int i = 0; i < 100; ++i) long_strings += ", *a";
   EXPECT_THAT(k8s::WriteJson(Value(long_strings + "]")), HasSubstr("too large"));
   EXPECT_THAT(k8s::WriteJson(Value(std::string(100, '[') + std::string(100, ']'))),
               HasSubstr("nested too deeply"));
-  faults.clear();
-  ParseYaml(std::string(kMaxYamlBytes + 1, ' '), &documents, &faults);
-  EXPECT_EQ(faults.size(), 1u);
+  errors.clear();
+  ParseYaml(std::string(kMaxYamlBytes + 1, ' '), &documents, &errors);
+  EXPECT_EQ(errors.size(), 1u);
 }
 
 }  // namespace

@@ -56,7 +56,7 @@ Json Annotate(std::string_view key, const std::string& value) {
 
 struct Change {
   Json patch;
-  std::string told;
+  std::string message;
 };
 
 StatusOr<Change> ChangeFor(const PluginCommand& command, const k8s::ObjectMeta& cluster, int64_t now_ms) {
@@ -152,7 +152,7 @@ env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand co
   const StatusOr<Json> changed =
       co_await client->MergePatch(k8s::kClusters, name, change->patch, k8s::Subresource::kNone);
   if (!changed.ok()) co_return changed.status();
-  co_return change->told;
+  co_return change->message;
 }
 
 std::vector<std::string> LogsArguments(const PluginCommand& command, const std::string& ns) {

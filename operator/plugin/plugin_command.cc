@@ -31,12 +31,12 @@ constexpr Verb kVerbs[] = {
 };
 
 bool IsBrokerId(std::string_view text) {
-  constexpr size_t kMostDigits = 9;
-  return !text.empty() && text.size() <= kMostDigits &&
+  constexpr size_t kMaxBrokerIdDigits = 9;
+  return !text.empty() && text.size() <= kMaxBrokerIdDigits &&
          std::all_of(text.begin(), text.end(), [](unsigned char c) { return std::isdigit(c) != 0; });
 }
 
-Status Misused(const Verb& verb) {
+Status UsageError(const Verb& verb) {
   return MakeStatus(StatusCode::kInvalidArgument, "usage: kubectl dohle {}", verb.form);
 }
 
@@ -61,23 +61,23 @@ Status TakeWords(const std::vector<std::string>& words, PluginCommand& command) 
   if (verb == std::end(kVerbs)) {
     return MakeStatus(StatusCode::kInvalidArgument, "unknown command {}; see kubectl dohle --help", words[0]);
   }
-  if (words.size() < 2) return Misused(*verb);
+  if (words.size() < 2) return UsageError(*verb);
   command.action = verb->action;
   command.cluster = words[1];
   const std::span<const std::string> rest = std::span(words).subspan(2);
   switch (verb->rest) {
     case Rest::kNothing:
-      return rest.empty() ? OkStatus() : Misused(*verb);
+      return rest.empty() ? OkStatus() : UsageError(*verb);
     case Rest::kPlanId:
-      if (rest.size() != 1) return Misused(*verb);
+      if (rest.size() != 1) return UsageError(*verb);
       command.plan_id = rest[0];
       return OkStatus();
     case Rest::kBrokers:
-      return rest.empty() ? Misused(*verb) : TakeBrokers(*verb, rest, command);
+      return rest.empty() ? UsageError(*verb) : TakeBrokers(*verb, rest, command);
     case Rest::kOneBrokerOrNone:
-      return rest.size() > 1 ? Misused(*verb) : TakeBrokers(*verb, rest, command);
+      return rest.size() > 1 ? UsageError(*verb) : TakeBrokers(*verb, rest, command);
   }
-  return Misused(*verb);
+  return UsageError(*verb);
 }
 
 struct TextFlag {

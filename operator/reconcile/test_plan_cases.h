@@ -17,7 +17,7 @@
 namespace dohle::reconcile {
 
 struct PlanCase {
-  std::string name, scene, planned;
+  std::string name, scenario, planned;
 };
 
 inline std::vector<PlanCase> ReadPlanCases(const std::string& file) {
@@ -34,7 +34,7 @@ inline std::vector<PlanCase> ReadPlanCases(const std::string& file) {
     } else if (line == "----") {
       planned = true;
     } else {
-      (planned ? cases.back().planned : cases.back().scene) += line + "\n";
+      (planned ? cases.back().planned : cases.back().scenario) += line + "\n";
     }
   }
   return cases;
@@ -46,15 +46,16 @@ inline void CheckPlanCases(const std::string& file, const std::function<std::str
   const std::vector<PlanCase> cases = ReadPlanCases(file);
   ASSERT_GT(cases.size(), 15U);
   const bool rewrite = std::getenv("DOHLE_REWRITE_TESTDATA") != nullptr;
-  std::string whole;
+  std::string contents;
   for (const PlanCase& one : cases) {
     const std::string planned = plan(one);
     if (!rewrite) {
       EXPECT_EQ(planned, one.planned) << one.name;
     }
-    whole += fmt::format("{}{}\n{}----\n{}", whole.empty() ? "" : "\n", one.name, one.scene, planned);
+    contents +=
+        fmt::format("{}{}\n{}----\n{}", contents.empty() ? "" : "\n", one.name, one.scenario, planned);
   }
-  if (rewrite) std::ofstream(file) << whole;
+  if (rewrite) std::ofstream(file) << contents;
 }
 
 }  // namespace dohle::reconcile

@@ -21,22 +21,22 @@
 namespace dohle::reconcile {
 
 // The delay before each reconcile pass. Changes that arrive during this time are handled in the same pass.
-inline constexpr absl::Duration kTopicLinger = absl::Milliseconds(20);
+inline constexpr absl::Duration kTopicBatchDelay = absl::Milliseconds(20);
 
 class TopicController {
  public:
   // The dependencies of the controller. In the callbacks, `key` is the KafkaKey() of a Kafka cluster.
-  struct Parts {
+  struct Dependencies {
     env::Env& env;
     env::Executor& executor;
     k8s::Client& client;
     EventSink& events;
-    std::string ns;                 // The namespace to watch, or "" for all namespaces.
-    std::function<bool()> may_act;  // Returns true if this operator is the elected leader.
+    std::string ns;                   // The namespace to watch, or "" for all namespaces.
+    std::function<bool()> is_leader;  // Returns true if this operator is the elected leader.
     // Returns the current address and state of the Kafka cluster that a Cluster resource describes.
     std::function<KafkaCluster(const k8s::ObjectName& cluster)> locate;
     // Returns the measurements of a topic, or nullopt if there are none yet. This callback is optional.
-    std::function<std::optional<TopicMeasures>(const std::string& key, const std::string& topic)> measures;
+    std::function<std::optional<TopicMetrics>(const std::string& key, const std::string& topic)> metrics;
     runtime::ReconcileObserver observer;
     // Returns the autoscaler's decision for a topic, if there is one. This callback is optional.
     std::function<std::optional<TopicScaling>(const std::string& key, const std::string& topic)> scaling;
@@ -44,13 +44,13 @@ class TopicController {
     // is not set, copying is always allowed.
     std::function<bool(const std::string& key, const std::set<std::string>& topics)> may_copy;
   };
-  // The objects that `parts` refers to must outlive the controller.
-  explicit TopicController(Parts parts);
+  // The objects that `dependencies` refers to must outlive the controller.
+  explicit TopicController(Dependencies dependencies);
 
-  // Starts the informer, which runs until `stop` is signalled. Nothing is reconciled before Act() is called.
+  // Starts the informer, which runs until `stop` is signalled. Nothing is reconciled before StartReconciling() is called.
   void Watch(env::StopSignal& stop);
   // Starts to reconcile all Topics. Call it each time that this operator becomes the leader.
-  void Act();
+  void StartReconciling();
   // Stops accepting work and completes when all reconcile loops have ended. Call it after signalling the
   // StopSignal that was passed to Watch().
   env::Task<void> Stop();
@@ -65,28 +65,28 @@ class TopicController {
   const runtime::Informer<TopicResource>& topics() const { return topics_; }
 
   // The reconcile loop of one Kafka cluster. `key` is the KafkaKey() of its Topics.
-  struct Group {
-    explicit Group(std::string k) : key(std::move(k)) {}
+  struct ClusterWorker {
+    explicit ClusterWorker(std::string k) : key(std::move(k)) {}
     const std::string key;
     std::unique_ptr<TopicReconciler> reconciler;
     std::shared_ptr<env::OneShot<bool>> wake;
     bool changed = true;
     bool running = false;
   };
-  // Returns the groups by key. A group is removed some time after its last Topic has been deleted.
-  const std::map<std::string, std::unique_ptr<Group>>& groups() const { return groups_; }
+  // Returns the workers by key. A worker is removed some time after its last Topic has been deleted.
+  const std::map<std::string, std::unique_ptr<ClusterWorker>>& groups() const { return groups_; }
 
  private:
   void Wake(const std::string& key);
-  Group& GroupOf(const std::string& key);
-  env::Task<void> Loop(Group* group);
-  TopicInputs InputsOf(const Group& group) const;
+  ClusterWorker& WorkerFor(const std::string& key);
+  env::Task<void> Loop(ClusterWorker* group);
+  TopicInputs InputsOf(const ClusterWorker& group) const;
 
-  Parts parts_;
+  Dependencies dependencies_;
   runtime::Informer<TopicResource> topics_;
-  TopicOwners owners_;  // Shared by all groups, because several groups can lead to the same Kafka cluster.
-  std::map<std::string, std::unique_ptr<Group>> groups_;
-  bool acting_ = false;
+  TopicOwners owners_;  // Shared by all workers, because several workers can lead to the same Kafka cluster.
+  std::map<std::string, std::unique_ptr<ClusterWorker>> groups_;
+  bool reconciling_ = false;
   bool stopped_ = false;
   int running_ = 0;
   std::shared_ptr<env::OneShot<bool>> all_ended_;

@@ -51,7 +51,7 @@ std::string KafkaListenerName(const api::Listener& listener) {
   return upper;
 }
 
-const api::Listener& InnerListener(const api::ClusterSpec& spec) {
+const api::Listener& InterBrokerListener(const api::ClusterSpec& spec) {
   const auto internal = std::find_if(spec.listeners.begin(), spec.listeners.end(), [](const auto& listener) {
     return listener.type == api::ListenerType::kInternal;
   });
@@ -74,7 +74,7 @@ std::string LogDirs(const api::ClusterSpec& spec) {
   return fmt::format("{}", fmt::join(directories, ","));
 }
 
-std::string QuorumVoters(const Subject& subject) {
+std::string QuorumVoters(const ClusterContext& subject) {
   std::vector<std::string> voters;
   for (int32_t id = 0; id < subject.quorum.controllers; ++id) {
     voters.push_back(
@@ -83,16 +83,17 @@ std::string QuorumVoters(const Subject& subject) {
   return fmt::format("{}", fmt::join(voters, ","));
 }
 
-std::string FirstVoters(const Subject& subject) {
+std::string InitialControllers(const ClusterContext& subject) {
   std::vector<std::string> voters;
-  for (const int32_t id : subject.quorum.founders) {
+  for (const int32_t id : subject.quorum.initial_voters) {
     voters.push_back(fmt::format("{}@{}:{}:{}", id, PodHost(subject.name(), subject.ns(), id),
-                                 api::kControllerPort, FounderDirectory(subject.quorum.cluster_id, id)));
+                                 api::kControllerPort,
+                                 InitialVoterDirectoryId(subject.quorum.cluster_id, id)));
   }
   return fmt::format("{}", fmt::join(voters, ","));
 }
 
-std::string QuorumBootstrap(const Subject& subject) {
+std::string QuorumBootstrap(const ClusterContext& subject) {
   std::vector<std::string> servers;
   const auto add = [&](const std::string& service, int32_t first) {
     if (subject.options.addressing == Addressing::kDns)
@@ -130,7 +131,7 @@ ConfigValues DefaultConfig(const api::ClusterSpec& spec) {
           {"transaction.state.log.min.isr", in_sync}};
 }
 
-std::string ServerProperties(const Subject& subject) {
+std::string ServerProperties(const ClusterContext& subject) {
   const api::ClusterSpec& spec = subject.spec;
   ConfigValues properties = DefaultConfig(spec);
   // The broker has no transactions, and it logs a warning for each of their settings.
@@ -138,7 +139,7 @@ std::string ServerProperties(const Subject& subject) {
   // Dynamic properties must not be in the file. Otherwise the file's value would take effect again when the
   // user removes the property.
   for (const auto& [key, value] : spec.config) {
-    if (!IsLiveKey(key)) properties[key] = value;
+    if (!IsDynamicConfigKey(key)) properties[key] = value;
   }
 
   std::vector<std::string> protocols;
@@ -154,7 +155,7 @@ std::string ServerProperties(const Subject& subject) {
     properties["dohle.cluster.id"] = subject.quorum.cluster_id;
   }
   properties["listener.security.protocol.map"] = fmt::format("{}", fmt::join(protocols, ","));
-  properties["inter.broker.listener.name"] = KafkaListenerName(InnerListener(spec));
+  properties["inter.broker.listener.name"] = KafkaListenerName(InterBrokerListener(spec));
 
   std::string text = "# Written by dohle-operator from the Cluster's spec: change it there.\n";
   for (const auto& [key, value] : properties) text += PropertiesLine(key, value);

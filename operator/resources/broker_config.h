@@ -6,15 +6,15 @@
 #include <string_view>
 
 #include "operator/api/cluster.h"
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/live_config.h"
-#include "operator/resources/subject.h"
 
 namespace dohle::resources {
 
 // Returns the name by which Kafka knows the listener, such as "INTERNAL".
 std::string KafkaListenerName(const api::Listener& listener);
 // Returns the first listener of type internal. The brokers and the operator connect through it.
-const api::Listener& InnerListener(const api::ClusterSpec& spec);
+const api::Listener& InterBrokerListener(const api::ClusterSpec& spec);
 
 // The name of the controller listener.
 inline constexpr std::string_view kControllerListenerName = "CONTROLLER";
@@ -40,17 +40,17 @@ ConfigValues DefaultConfig(const api::ClusterSpec& spec);
 // controller_pod.cc), where local mode can rewrite the paths. The roles of a node that is not both a broker
 // and a controller are arguments too, so that they do not depend on the version of the file that it starts
 // with.
-std::string ServerProperties(const Subject& subject);
+std::string ServerProperties(const ClusterContext& subject);
 
 // Returns controller.quorum.voters for a static quorum, as "0@POD.SERVICE.NAMESPACE.svc:9093,...".
-std::string QuorumVoters(const Subject& subject);
+std::string QuorumVoters(const ClusterContext& subject);
 // Returns dohle.initial.controllers for an initial voter, as
 // "0@POD.SERVICE.NAMESPACE.svc:9093:DIRECTORY,...".
-std::string FirstVoters(const Subject& subject);
+std::string InitialControllers(const ClusterContext& subject);
 // Returns controller.quorum.bootstrap.servers. New nodes use it to find the quorum, whereas other nodes know
 // the voters from their metadata log. The value does not depend on the number of brokers. It includes the
 // brokers for as long as they have the controller role.
-std::string QuorumBootstrap(const Subject& subject);
+std::string QuorumBootstrap(const ClusterContext& subject);
 
 // Returns the line "key=value" and a newline, escaped for java.util.Properties. UTF-8 is not escaped.
 std::string PropertiesLine(std::string_view key, std::string_view value);

@@ -9,7 +9,7 @@
 
 namespace dohle::resources {
 
-// Returns the canonical form of `value`, which is the field `field` of a Pod's settings record (made_of.h).
+// Returns the canonical form of `value`, which is the field `field` of a Pod's settings record (pod_settings.h).
 // Two values have the same form if they differ only in the spelling of numbers and quantities, in the order
 // of unordered lists, in empty collections, or in values that the API server fills in by default.
 //

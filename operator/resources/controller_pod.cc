@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "operator/resources/broker_config.h"
-#include "operator/resources/made_of.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
 #include "operator/resources/pod_parts.h"
+#include "operator/resources/pod_settings.h"
 
 namespace dohle::resources {
 namespace {
@@ -21,14 +21,14 @@ constexpr std::string_view kVolumeOfPod = "volume-data";
 
 // Returns spec.dedicatedControllers. If the field has been removed, the departing controllers use its
 // defaults.
-api::DedicatedControllers Asked(const Subject& subject) {
+api::DedicatedControllers DedicatedControllersSpec(const ClusterContext& subject) {
   return subject.spec.dedicated_controllers.value_or(api::DedicatedControllers{});
 }
 
 std::string MountPath() { return fmt::format("{}/{}", kDataMountPath, kControllerVolume); }
 
 // Returns the arguments of the container. The kubelet expands the $(...) references.
-Json Arguments(const Subject& subject, const Member& member) {
+Json Arguments(const ClusterContext& subject, const Member& member) {
   const bool own_address = subject.options.addressing == Addressing::kPodIp;
   Json arguments = Json::array({fmt::format("{}/{}", kConfigMountPath, kPropertiesFile)});
   const auto add = [&](std::string_view key, std::string_view value) {
@@ -38,7 +38,7 @@ Json Arguments(const Subject& subject, const Member& member) {
   add("node.id", "$(NODE_ID)");
   add("process.roles", "controller");
   add("controller.quorum.bootstrap.servers", QuorumBootstrap(subject));
-  if (member.founder) add("dohle.initial.controllers", FirstVoters(subject));
+  if (member.initial_voter) add("dohle.initial.controllers", InitialControllers(subject));
   add("listeners", fmt::format("{}://{}:{}", kControllerListenerName, own_address ? "$(POD_IP)" : "",
                                api::kControllerPort));
   add("advertised.listeners",
@@ -50,7 +50,7 @@ Json Arguments(const Subject& subject, const Member& member) {
   return arguments;
 }
 
-Json Container(const Subject& subject, const Member& member) {
+Json Container(const ClusterContext& subject, const Member& member) {
   const Json environment = Json::array({{{"name", "NODE_ID"}, {"value", fmt::format("{}", member.id)}},
                                         FromField("POD_NAME", "metadata.name"),
                                         FromField("POD_IP", "status.podIP")});
@@ -66,7 +66,7 @@ Json Container(const Subject& subject, const Member& member) {
                     {"args", Arguments(subject, member)},
                     {"env", environment},
                     {"ports", ports},
-                    {"resources", ParsedOr(Asked(subject).resources, Json::object())},
+                    {"resources", ParsedOr(DedicatedControllersSpec(subject).resources, Json::object())},
                     {"volumeMounts", mounts},
                     {"securityContext", ContainerSecurity()}};
   AddProbes(subject.spec, container);
@@ -75,11 +75,11 @@ Json Container(const Subject& subject, const Member& member) {
 
 }  // namespace
 
-DesiredObject BuildControllerPod(const Subject& subject, const Member& member) {
+DesiredObject BuildControllerPod(const ClusterContext& subject, const Member& member) {
   const std::string name = ControllerPodName(subject.name(), member.id);
-  DesiredObject pod{k8s::kPods, Skeleton(subject, k8s::kPods, name, Ownership::kOwned, kControllerComponent),
-                    ""};
-  Json spec = PodFrame(subject, name, ControllerServiceName(subject.name()));
+  DesiredObject pod{k8s::kPods,
+                    NewClusterObject(subject, k8s::kPods, name, Ownership::kOwned, kControllerComponent), ""};
+  Json spec = BasePodSpec(subject, name, ControllerServiceName(subject.name()));
   spec["containers"] = Json::array({Container(subject, member)});
   const std::string claim = ControllerClaimName(subject.name(), member.id);
   spec["volumes"] = Json::array(
@@ -87,26 +87,28 @@ DesiredObject BuildControllerPod(const Subject& subject, const Member& member) {
   AddScheduling(subject, kControllerComponent, spec);
 
   pod.body["metadata"]["labels"][std::string(kControllerIdLabel)] = fmt::format("{}", member.id);
-  CompletePod(subject, std::move(spec), ControllerMadeOf(subject, member), &pod.body);
+  CompletePod(subject, std::move(spec), ControllerPodSettings(subject, member), &pod.body);
   return pod;
 }
 
-DesiredObject BuildControllerClaim(const Subject& subject, const Member& member) {
-  const api::DedicatedControllers asked = Asked(subject);
+DesiredObject BuildControllerClaim(const ClusterContext& subject, const Member& member) {
+  const api::DedicatedControllers controller_spec = DedicatedControllersSpec(subject);
   const bool owned = subject.spec.storage.deletion_policy == api::DeletionPolicy::kDelete;
-  Json body = Skeleton(subject, k8s::kPersistentVolumeClaims, ControllerClaimName(subject.name(), member.id),
+  Json body =
+      NewClusterObject(subject, k8s::kPersistentVolumeClaims, ControllerClaimName(subject.name(), member.id),
                        owned ? Ownership::kOwned : Ownership::kOutlivesCluster, kControllerComponent);
   body["metadata"]["labels"][std::string(kControllerIdLabel)] = fmt::format("{}", member.id);
   body["metadata"]["annotations"] = ClaimAnnotations(subject, member);
   body["spec"] = {{"accessModes", Json::array({"ReadWriteOnce"})},
-                  {"resources", {{"requests", {{"storage", asked.size}}}}}};
-  if (asked.storage_class_name) body["spec"]["storageClassName"] = *asked.storage_class_name;
+                  {"resources", {{"requests", {{"storage", controller_spec.size}}}}}};
+  if (controller_spec.storage_class_name)
+    body["spec"]["storageClassName"] = *controller_spec.storage_class_name;
   return {k8s::kPersistentVolumeClaims, std::move(body), ""};
 }
 
-DesiredObject BuildControllerService(const Subject& subject) {
-  Json body = Skeleton(subject, k8s::kServices, ControllerServiceName(subject.name()), Ownership::kOwned,
-                       kControllerComponent);
+DesiredObject BuildControllerService(const ClusterContext& subject) {
+  Json body = NewClusterObject(subject, k8s::kServices, ControllerServiceName(subject.name()),
+                               Ownership::kOwned, kControllerComponent);
   AddPairs(subject.spec.service_labels, body["metadata"]["labels"]);
   if (!subject.spec.service_annotations.empty()) {
     body["metadata"]["annotations"] = Json::object();
@@ -124,16 +126,16 @@ DesiredObject BuildControllerService(const Subject& subject) {
                   {"publishNotReadyAddresses", true},
                   {"selector", SelectorLabels(subject, kControllerComponent)},
                   {"ports", ports}};
-  NoteWhatIsAsked(&body);
+  AddDesiredStateDigest(&body);
   return {k8s::kServices, std::move(body), ""};
 }
 
-DesiredObject BuildControllerBudget(const Subject& subject) {
-  Json body = Skeleton(subject, k8s::kPodDisruptionBudgets, ControllerBudgetName(subject.name()),
-                       Ownership::kOwned, kControllerComponent);
+DesiredObject BuildControllerBudget(const ClusterContext& subject) {
+  Json body = NewClusterObject(subject, k8s::kPodDisruptionBudgets, ControllerBudgetName(subject.name()),
+                               Ownership::kOwned, kControllerComponent);
   // Always allow one eviction. A brief outage of a single controller is better than blocking a node drain
   // forever.
-  const int32_t voters = CountStaying(ControllersOf(subject));
+  const int32_t voters = CountNotRemoved(ControllersOf(subject));
   const int32_t spare = std::max(1, (voters - 1) / 2);
   body["spec"] = {{"minAvailable", std::max(0, voters - spare)},
                   {"unhealthyPodEvictionPolicy", "AlwaysAllow"},
@@ -141,7 +143,7 @@ DesiredObject BuildControllerBudget(const Subject& subject) {
   return {k8s::kPodDisruptionBudgets, std::move(body), ""};
 }
 
-std::vector<DesiredObject> BuildControllers(const Subject& subject) {
+std::vector<DesiredObject> BuildControllers(const ClusterContext& subject) {
   std::vector<DesiredObject> objects;
   const std::vector<Member> controllers = ControllersOf(subject);
   if (controllers.empty()) return objects;

@@ -9,22 +9,22 @@
 #include <vector>
 
 #include "operator/k8s/json.h"
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/desired_object.h"
-#include "operator/resources/subject.h"
 
 namespace dohle::resources {
 
-// Builds the Pod. It has the same annotations as a broker's Pod (see pod.h and made_of.h).
-DesiredObject BuildControllerPod(const Subject& subject, const Member& member);
+// Builds the Pod. It has the same annotations as a broker's Pod (see pod.h and pod_settings.h).
+DesiredObject BuildControllerPod(const ClusterContext& subject, const Member& member);
 // Builds the claim. The Cluster owns it only if storage.deletionPolicy is Delete.
-DesiredObject BuildControllerClaim(const Subject& subject, const Member& member);
-DesiredObject BuildControllerService(const Subject& subject);
+DesiredObject BuildControllerClaim(const ClusterContext& subject, const Member& member);
+DesiredObject BuildControllerService(const ClusterContext& subject);
 // Builds a PodDisruptionBudget that keeps a majority of the controllers available. A single controller may be
 // evicted.
-DesiredObject BuildControllerBudget(const Subject& subject);
+DesiredObject BuildControllerBudget(const ClusterContext& subject);
 
 // Builds all of these objects, with each claim before its Pod. The result is empty if the Cluster has no
 // dedicated controllers.
-std::vector<DesiredObject> BuildControllers(const Subject& subject);
+std::vector<DesiredObject> BuildControllers(const ClusterContext& subject);
 
 }  // namespace dohle::resources

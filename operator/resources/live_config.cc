@@ -73,14 +73,14 @@ constexpr std::array<std::string_view, 60> kKeys = {
 
 }  // namespace
 
-std::span<const std::string_view> LiveKeys() { return kKeys; }
+std::span<const std::string_view> DynamicConfigKeys() { return kKeys; }
 
-bool IsLiveKey(std::string_view key) { return std::binary_search(kKeys.begin(), kKeys.end(), key); }
+bool IsDynamicConfigKey(std::string_view key) { return std::binary_search(kKeys.begin(), kKeys.end(), key); }
 
 ConfigValues LiveConfig(const api::ClusterSpec& spec) {
   ConfigValues values;
   for (const auto& [key, value] : spec.config) {
-    if (IsLiveKey(key)) values[key] = value;
+    if (IsDynamicConfigKey(key)) values[key] = value;
   }
   return values;
 }

@@ -20,8 +20,8 @@ inline constexpr std::string_view kLiveConfigAnnotation = "dohle.dev/live-config
 
 // Returns the names of these properties in sorted order. Replication throttles are excluded, because they are
 // managed automatically.
-std::span<const std::string_view> LiveKeys();
-bool IsLiveKey(std::string_view key);
+std::span<const std::string_view> DynamicConfigKeys();
+bool IsDynamicConfigKey(std::string_view key);
 // Returns the dynamic properties in spec.config.
 ConfigValues LiveConfig(const api::ClusterSpec& spec);
 

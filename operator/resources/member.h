@@ -19,8 +19,8 @@ enum class Removal {
 
 struct Member {
   int32_t id = 0;
-  bool runs = true;      // True if the node should have a Pod.
-  bool founder = false;  // True if the node formats its storage as an initial voter (see quorum.h).
+  bool runs = true;            // True if the node should have a Pod.
+  bool initial_voter = false;  // True if the node formats its storage as an initial voter (see quorum.h).
   Removal removal = Removal::kNone;
   // True if the node's claims have kRemovalAnnotation. The annotation remains if a removal is cancelled.
   bool marked = false;

@@ -22,18 +22,18 @@ inline constexpr std::string_view kManagedByLabel = "app.kubernetes.io/managed-b
 inline constexpr std::string_view kManagedBy = "dohle-operator";
 // On Pods: a digest of the Pod's generated spec and of server.properties (see pod.h).
 inline constexpr std::string_view kRevisionAnnotation = "dohle.dev/revision";
-// On Pods: the settings that the Pod was created with (see made_of.h).
-inline constexpr std::string_view kMadeOfAnnotation = "dohle.dev/made-of";
+// On Pods: the settings that the Pod was created with (see pod_settings.h).
+inline constexpr std::string_view kPodSettingsAnnotation = "dohle.dev/made-of";
 
 // On claims: the metadata quorum that the data belongs to (see quorum.h).
 inline constexpr std::string_view kControllersAnnotation = "dohle.dev/controllers";
 inline constexpr std::string_view kClusterIdAnnotation = "dohle.dev/cluster-id";
-inline constexpr std::string_view kFoundersAnnotation = "dohle.dev/founders";
+inline constexpr std::string_view kInitialVotersAnnotation = "dohle.dev/founders";
 inline constexpr std::string_view kFormedAnnotation = "dohle.dev/formed";
 // On claims: "true" if the brokers lack the controller role, because the Cluster has dedicated controllers.
 inline constexpr std::string_view kDedicatedAnnotation = "dohle.dev/dedicated-controllers";
 // On claims: "true" if the claim's node formats its storage as an initial voter.
-inline constexpr std::string_view kFounderAnnotation = "dohle.dev/founder";
+inline constexpr std::string_view kIsInitialVoterAnnotation = "dohle.dev/founder";
 // On claims: the progress of the node's removal (see member.h).
 inline constexpr std::string_view kRemovalAnnotation = "dohle.dev/removal";
 

@@ -16,28 +16,28 @@ namespace dohle::resources {
 
 using k8s::Json;
 
-DesiredObject BuildConfigMap(const Subject& subject) {
-  Json body = Skeleton(subject, k8s::kConfigMaps, ConfigMapName(subject.name()));
+DesiredObject BuildConfigMap(const ClusterContext& subject) {
+  Json body = NewClusterObject(subject, k8s::kConfigMaps, ConfigMapName(subject.name()));
   body["data"][std::string(kPropertiesFile)] = ServerProperties(subject);
   return {k8s::kConfigMaps, std::move(body), ""};
 }
 
-DesiredObject BuildPropertiesMap(const Subject& subject) {
+DesiredObject BuildPropertiesMap(const ClusterContext& subject) {
   DesiredObject map = BuildConfigMap(subject);
   map.body["metadata"]["name"] = PropertiesMapName(subject);
   map.body["immutable"] = true;
   return map;
 }
 
-DesiredObject BuildServiceAccount(const Subject& subject) {
-  Json body = Skeleton(subject, k8s::kServiceAccounts, ServiceAccountName(subject.name()));
+DesiredObject BuildServiceAccount(const ClusterContext& subject) {
+  Json body = NewClusterObject(subject, k8s::kServiceAccounts, ServiceAccountName(subject.name()));
   body["automountServiceAccountToken"] = false;
   return {k8s::kServiceAccounts, std::move(body), ""};
 }
 
-DesiredObject BuildPodDisruptionBudget(const Subject& subject) {
-  Json body = Skeleton(subject, k8s::kPodDisruptionBudgets, DisruptionBudgetName(subject.name()));
-  body["spec"] = {{"minAvailable", std::max(0, CountStaying(MembersOf(subject)) - 1)},
+DesiredObject BuildPodDisruptionBudget(const ClusterContext& subject) {
+  Json body = NewClusterObject(subject, k8s::kPodDisruptionBudgets, DisruptionBudgetName(subject.name()));
+  body["spec"] = {{"minAvailable", std::max(0, CountNotRemoved(MembersOf(subject)) - 1)},
                   {"unhealthyPodEvictionPolicy", "AlwaysAllow"},
                   {"selector", {{"matchLabels", SelectorLabels(subject)}}}};
   return {k8s::kPodDisruptionBudgets, std::move(body), ""};
@@ -69,9 +69,9 @@ Removal ReadRemoval(const k8s::ObjectMeta& claim) {
   return Removal::kNone;
 }
 
-Json ClaimAnnotations(const Subject& subject, const Member& member) {
+Json ClaimAnnotations(const ClusterContext& subject, const Member& member) {
   Json annotations = subject.quorum.standalone() ? Json::object() : QuorumAnnotations(subject.quorum);
-  if (member.founder) annotations[std::string(kFounderAnnotation)] = "true";
+  if (member.initial_voter) annotations[std::string(kIsInitialVoterAnnotation)] = "true";
   if (member.removal != Removal::kNone || member.marked)
     annotations[std::string(kRemovalAnnotation)] = TextOf(member.removal);
   if (subject.spec.storage.deletion_policy == api::DeletionPolicy::kRetain) {
@@ -82,10 +82,12 @@ Json ClaimAnnotations(const Subject& subject, const Member& member) {
   return annotations;
 }
 
-DesiredObject BuildClaim(const Subject& subject, const api::StorageVolume& volume, const Member& member) {
+DesiredObject BuildClaim(const ClusterContext& subject, const api::StorageVolume& volume,
+                         const Member& member) {
   const int32_t id = member.id;
   const bool owned = subject.spec.storage.deletion_policy == api::DeletionPolicy::kDelete;
-  Json body = Skeleton(subject, k8s::kPersistentVolumeClaims, ClaimName(volume.name, subject.name(), id),
+  Json body =
+      NewClusterObject(subject, k8s::kPersistentVolumeClaims, ClaimName(volume.name, subject.name(), id),
                        owned ? Ownership::kOwned : Ownership::kOutlivesCluster);
   body["metadata"]["labels"][std::string(kBrokerIdLabel)] = fmt::format("{}", id);
   body["spec"] = {{"accessModes", Json::array({"ReadWriteOnce"})},
@@ -96,7 +98,8 @@ DesiredObject BuildClaim(const Subject& subject, const api::StorageVolume& volum
   return {k8s::kPersistentVolumeClaims, std::move(body), ""};
 }
 
-std::vector<DesiredObject> BuildObjects(const Subject& subject, const ServiceFactsByName& services) {
+std::vector<DesiredObject> BuildObjects(const ClusterContext& subject,
+                                        const ServiceAddressesByName& services) {
   std::vector<DesiredObject> objects;
   objects.push_back(BuildServiceAccount(subject));
   objects.push_back(BuildConfigMap(subject));

@@ -29,7 +29,7 @@ struct Case {
   std::string name;
   std::string spec;
   Addressing addressing = Addressing::kDns;
-  ServiceFactsByName services;
+  ServiceAddressesByName services;
   Quorum quorum = {};
   std::vector<Member> members = {};
   std::vector<Member> controllers = {};
@@ -81,7 +81,7 @@ const std::vector<Case>& Cases() {
       {.name = "dynamic_quorum",
        .spec = R"({"brokers":3})",
        .quorum = {0, "AAAAAAAAQACAAAAAAAAAAQ", {0, 1, 2}, true},
-       .members = {{.id = 0, .founder = true},
+       .members = {{.id = 0, .initial_voter = true},
                    {.id = 3, .removal = Removal::kDraining},
                    {.id = 5, .runs = false, .marked = true}}},
       // Dedicated controllers: an initial voter, one that was added later, and one that has been removed.
@@ -91,7 +91,7 @@ const std::vector<Case>& Cases() {
                    "serviceMetadata":{"annotations":{"n":"o"}},"tolerations":[{"operator":"Exists"}]})",
        .quorum = {0, "AAAAAAAAQACAAAAAAAAAAQ", {1000, 1001, 1002}, true, true, true},
        .members = {{.id = 0}},
-       .controllers = {{.id = 1000, .founder = true},
+       .controllers = {{.id = 1000, .initial_voter = true},
                        {.id = 1002},
                        {.id = 1003, .runs = false, .removal = Removal::kDone}}},
       // A migration to dedicated controllers, during which the brokers are still voters.
@@ -115,12 +115,13 @@ struct Built {
     quorum = from.quorum;
     members = from.members;
     controllers = from.controllers;
-    auto decoded = api::DecodeClusterSpec({{"spec", k8s::ReadJson(from.spec)}}, api::UnknownFields::kFaults);
-    EXPECT_EQ(api::ToString(decoded.faults), "");
+    auto decoded =
+        api::DecodeClusterSpec({{"spec", k8s::ReadJson(from.spec)}}, api::UnknownFields::kRejected);
+    EXPECT_EQ(api::ToString(decoded.errors), "");
     spec = std::move(decoded.value);
   }
-  Subject subject() const { return {meta, spec, options, quorum, members, controllers}; }
-  std::string Revision(int32_t id = 0, const ServiceFactsByName& services = {}) const {
+  ClusterContext subject() const { return {meta, spec, options, quorum, members, controllers}; }
+  std::string Revision(int32_t id = 0, const ServiceAddressesByName& services = {}) const {
     return BuildPod(subject(), {.id = id}, services)
         .body["metadata"]["annotations"][std::string(kRevisionAnnotation)];
   }
@@ -170,7 +171,7 @@ TEST(PodTest, WaitsForAddresses) {
 
 TEST(PodTest, RevisionChangesOnlyIfRestartIsNeeded) {
   const Built base(Cases()[0]);
-  // If this value changes, Pods without a settings record (see made_of.h) are restarted.
+  // If this value changes, Pods without a settings record (see pod_settings.h) are restarted.
   EXPECT_EQ(base.Revision(), "50cbe66bf86075bb");
   const auto with = [](const std::string& spec) { return Built({.name = "", .spec = spec}).Revision(); };
   EXPECT_EQ(with("{}"), base.Revision());
@@ -205,20 +206,20 @@ TEST(DigestTest, IsFnv1a) {
 }
 
 TEST(ServicesTest, ReadsAssignedAddressesFromAnyJson) {
-  const ServiceFacts facts = ReadServiceFacts(k8s::ReadJson(
+  const ServiceAddresses facts = ReadServiceAddresses(k8s::ReadJson(
       R"({"spec":{"ports":[{"nodePort":31000}]},"status":{"loadBalancer":{"ingress":[{"ip":"1.2.3.4"}]}}})"));
   EXPECT_EQ(facts.node_port, 31000);
   EXPECT_EQ(facts.load_balancer, "1.2.3.4");
   for (const char* text :
        {"null", "[]", R"({"spec":{"ports":[7]}})", R"({"spec":{"ports":[{"nodePort":-1}]}})",
         R"({"status":{"loadBalancer":{"ingress":[{}]}}})"}) {
-    EXPECT_EQ(ReadServiceFacts(k8s::ReadJson(text)).node_port, 0) << text;
-    EXPECT_EQ(ReadServiceFacts(k8s::ReadJson(text)).load_balancer, "") << text;
+    EXPECT_EQ(ReadServiceAddresses(k8s::ReadJson(text)).node_port, 0) << text;
+    EXPECT_EQ(ReadServiceAddresses(k8s::ReadJson(text)).load_balancer, "") << text;
   }
 }
 
 TEST(ServicesTest, ReturnsBootstrapAddresses) {
-  const auto bootstraps = [](const Built& built, const ServiceFactsByName& services,
+  const auto bootstraps = [](const Built& built, const ServiceAddressesByName& services,
                              const std::string& node) {
     std::vector<std::string> texts;
     for (const auto& listener : ListenerAddresses(built.subject(), services, node))

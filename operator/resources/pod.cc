@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "operator/resources/broker_config.h"
-#include "operator/resources/made_of.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_parts.h"
+#include "operator/resources/pod_settings.h"
 
 namespace dohle::resources {
 namespace {
@@ -21,7 +21,7 @@ std::string AnnotationPath(std::string_view annotation) {
   return fmt::format("metadata.annotations['{}']", annotation);
 }
 
-Json Environment(const Subject& subject, int32_t id) {
+Json Environment(const ClusterContext& subject, int32_t id) {
   Json variables = Json::array({{{"name", "BROKER_ID"}, {"value", fmt::format("{}", id)}},
                                 FromField("POD_NAME", "metadata.name"),
                                 FromField("POD_IP", "status.podIP"),
@@ -32,7 +32,7 @@ Json Environment(const Subject& subject, int32_t id) {
 
 // Returns the arguments of the container, which carry the properties that differ between brokers or contain
 // paths. The kubelet expands the $(...) references.
-Json Arguments(const Subject& subject, const Member& member, const std::string& advertised) {
+Json Arguments(const ClusterContext& subject, const Member& member, const std::string& advertised) {
   const int32_t id = member.id;
   const bool own_address = subject.options.addressing == Addressing::kPodIp;
   std::vector<std::string> listeners;
@@ -54,7 +54,7 @@ Json Arguments(const Subject& subject, const Member& member, const std::string& 
   if (subject.quorum.dynamic()) {
     if (!controller) add("process.roles", "broker");
     add("controller.quorum.bootstrap.servers", QuorumBootstrap(subject));
-    if (member.founder && controller) add("dohle.initial.controllers", FirstVoters(subject));
+    if (member.initial_voter && controller) add("dohle.initial.controllers", InitialControllers(subject));
   } else if (!subject.quorum.standalone()) {
     add("process.roles", controller ? "broker,controller" : "broker");
     add("controller.quorum.voters", QuorumVoters(subject));
@@ -95,7 +95,7 @@ Json Mounts(const api::ClusterSpec& spec) {
   return mounts;
 }
 
-Json Volumes(const Subject& subject, int32_t id) {
+Json Volumes(const ClusterContext& subject, int32_t id) {
   Json volumes = Json::array({ConfigVolume(subject)});
   for (const api::StorageVolume& volume : subject.spec.storage.volumes) {
     const std::string claim = ClaimName(volume.name, subject.name(), id);
@@ -110,7 +110,7 @@ Json Volumes(const Subject& subject, int32_t id) {
 
 // Returns the init container that waits for the rack. It requests the same resources as the broker, which
 // costs nothing, because the two containers never run at the same time.
-Json RackContainer(const Subject& subject) {
+Json RackContainer(const ClusterContext& subject) {
   const api::ClusterSpec& spec = subject.spec;
   return {{"name", "rack"},
           {"image", ImageOf(subject)},
@@ -123,7 +123,7 @@ Json RackContainer(const Subject& subject) {
           {"securityContext", ContainerSecurity()}};
 }
 
-Json Container(const Subject& subject, const Member& member, const std::string& advertised) {
+Json Container(const ClusterContext& subject, const Member& member, const std::string& advertised) {
   const api::ClusterSpec& spec = subject.spec;
   Json container = {{"name", kBrokerContainer},
                     {"image", ImageOf(subject)},
@@ -141,19 +141,20 @@ Json Container(const Subject& subject, const Member& member, const std::string& 
 
 }  // namespace
 
-DesiredObject BuildPod(const Subject& subject, const Member& member, const ServiceFactsByName& services) {
+DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
+                       const ServiceAddressesByName& services) {
   const int32_t id = member.id;
   const std::string name = PodName(subject.name(), id);
-  DesiredObject pod{k8s::kPods, Skeleton(subject, k8s::kPods, name), ""};
+  DesiredObject pod{k8s::kPods, NewClusterObject(subject, k8s::kPods, name), ""};
   const std::string advertised = AdvertisedListeners(subject, id, services, &pod.blocked_by);
-  Json spec = PodFrame(subject, name, HeadlessServiceName(subject.name()));
+  Json spec = BasePodSpec(subject, name, HeadlessServiceName(subject.name()));
   spec["containers"] = Json::array({Container(subject, member, advertised)});
   spec["volumes"] = Volumes(subject, id);
   if (subject.has_racks()) spec["initContainers"] = Json::array({RackContainer(subject)});
   AddScheduling(subject, kBrokerComponent, spec);
 
   pod.body["metadata"]["labels"][std::string(kBrokerIdLabel)] = fmt::format("{}", id);
-  CompletePod(subject, std::move(spec), MadeOf(subject, member, services), &pod.body);
+  CompletePod(subject, std::move(spec), BrokerPodSettings(subject, member, services), &pod.body);
   return pod;
 }
 

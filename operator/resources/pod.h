@@ -17,18 +17,19 @@
 #include <string>
 #include <string_view>
 
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/desired_object.h"
 #include "operator/resources/services.h"
-#include "operator/resources/subject.h"
 
 namespace dohle::resources {
 
-// Builds the Pod with two annotations. kMadeOfAnnotation records its settings and determines when it is
-// restarted (see made_of.h). kRevisionAnnotation is a digest of the Pod's spec and of server.properties, and
+// Builds the Pod with two annotations. kPodSettingsAnnotation records its settings and determines when it is
+// restarted (see pod_settings.h). kRevisionAnnotation is a digest of the Pod's spec and of server.properties, and
 // identifies Pods that were built from an older template. Neither covers labels and annotations, because
 // those can change without a restart.
 //
 // Sets `blocked_by` in the result if an advertised address is not known yet.
-DesiredObject BuildPod(const Subject& subject, const Member& member, const ServiceFactsByName& services);
+DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
+                       const ServiceAddressesByName& services);
 
 }  // namespace dohle::resources

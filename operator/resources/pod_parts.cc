@@ -28,7 +28,7 @@ Json ProbeOf(const api::Probe& probe, std::string_view path) {
           {"failureThreshold", probe.failure_threshold}};
 }
 
-Json DefaultAffinity(const Subject& subject, std::string_view component) {
+Json DefaultAffinity(const ClusterContext& subject, std::string_view component) {
   Json term = {{"labelSelector", {{"matchLabels", SelectorLabels(subject, component)}}},
                {"topologyKey", "kubernetes.io/hostname"}};
   Json preferred = {{"weight", kAntiAffinityWeight}, {"podAffinityTerm", std::move(term)}};
@@ -36,7 +36,7 @@ Json DefaultAffinity(const Subject& subject, std::string_view component) {
            {{"preferredDuringSchedulingIgnoredDuringExecution", Json::array({std::move(preferred)})}}}};
 }
 
-Json DefaultSpread(const Subject& subject, std::string_view component) {
+Json DefaultSpread(const ClusterContext& subject, std::string_view component) {
   const std::string key = subject.spec.rack_topology_key.value_or("topology.kubernetes.io/zone");
   return Json::array({{{"maxSkew", 1},
                        {"topologyKey", key},
@@ -44,10 +44,10 @@ Json DefaultSpread(const Subject& subject, std::string_view component) {
                        {"labelSelector", {{"matchLabels", SelectorLabels(subject, component)}}}}});
 }
 
-std::string RevisionOf(const Subject& subject, const Json& spec) {
+std::string RevisionOf(const ClusterContext& subject, const Json& spec) {
   // Users change this annotation to restart all brokers.
-  const std::string asked_roll(subject.meta.Annotation(kRollAnnotation));
-  return Digest(k8s::WriteJson(spec) + ServerProperties(subject) + asked_roll);
+  const std::string requested_roll(subject.meta.Annotation(kRollAnnotation));
+  return Digest(k8s::WriteJson(spec) + ServerProperties(subject) + requested_roll);
 }
 
 }  // namespace
@@ -56,7 +56,7 @@ Json FromField(std::string_view name, std::string_view path) {
   return {{"name", name}, {"valueFrom", {{"fieldRef", {{"fieldPath", path}}}}}};
 }
 
-std::string ImageOf(const Subject& subject) {
+std::string ImageOf(const ClusterContext& subject) {
   return subject.spec.image.empty() ? subject.options.broker_image : subject.spec.image;
 }
 
@@ -76,7 +76,7 @@ Json ContainerSecurity() {
 }
 
 // The fields hostname and subdomain give the Pod its DNS name in the headless Service.
-Json PodFrame(const Subject& subject, const std::string& name, const std::string& service) {
+Json BasePodSpec(const ClusterContext& subject, const std::string& name, const std::string& service) {
   return {{"hostname", name},
           {"subdomain", service},
           {"serviceAccountName", ServiceAccountName(subject.name())},
@@ -93,7 +93,7 @@ Json PodFrame(const Subject& subject, const std::string& name, const std::string
             {"seccompProfile", {{"type", "RuntimeDefault"}}}}}};
 }
 
-void AddScheduling(const Subject& subject, std::string_view component, Json& pod) {
+void AddScheduling(const ClusterContext& subject, std::string_view component, Json& pod) {
   const api::ClusterSpec& spec = subject.spec;
   pod["affinity"] = ParsedOr(spec.affinity, DefaultAffinity(subject, component));
   pod["topologySpreadConstraints"] =
@@ -108,11 +108,11 @@ void AddScheduling(const Subject& subject, std::string_view component, Json& pod
   }
 }
 
-std::string PropertiesMapName(const Subject& subject) {
+std::string PropertiesMapName(const ClusterContext& subject) {
   return fmt::format("{}-{}", ConfigMapName(subject.name()), Digest(ServerProperties(subject)));
 }
 
-Json ConfigVolume(const Subject& subject) {
+Json ConfigVolume(const ClusterContext& subject) {
   return {{"name", kConfigVolume}, {"configMap", {{"name", PropertiesMapName(subject)}}}};
 }
 
@@ -125,22 +125,22 @@ std::string PropertiesMapOf(const Json& pod) {
   return "";
 }
 
-void CompletePod(const Subject& subject, Json spec, const Json& made_of, Json* pod) {
+void CompletePod(const ClusterContext& subject, Json spec, const Json& pod_settings, Json* pod) {
   Json& metadata = (*pod)["metadata"];
   Json& annotations = metadata["annotations"] = Json::object();
   AddPairs(subject.spec.pod_labels, metadata["labels"]);
   AddPairs(subject.spec.pod_annotations, annotations);
   // The digest covers only the metadata, because any other change requires a restart.
-  NoteWhatIsAsked(pod);
+  AddDesiredStateDigest(pod);
   annotations[std::string(kRevisionAnnotation)] = RevisionOf(subject, spec);
-  annotations[std::string(kMadeOfAnnotation)] = k8s::WriteJson(made_of);
+  annotations[std::string(kPodSettingsAnnotation)] = k8s::WriteJson(pod_settings);
   // This policy lets the Cluster's status explain why a container exited. It is added after the revision has
   // been computed, so that it does not cause restarts.
   for (Json& container : spec["containers"]) container["terminationMessagePolicy"] = "FallbackToLogsOnError";
   (*pod)["spec"] = std::move(spec);
 }
 
-void NoteWhatIsAsked(Json* object) {
+void AddDesiredStateDigest(Json* object) {
   std::string digest = Digest(k8s::WriteJson(*object));
   (*object)["metadata"]["annotations"]["dohle.dev/asked"] = std::move(digest);
 }

@@ -6,35 +6,36 @@
 #include <string_view>
 
 #include "operator/k8s/json.h"
-#include "operator/resources/subject.h"
+#include "operator/resources/cluster_context.h"
 
 namespace dohle::resources {
 
 // Returns an environment variable whose value is the Pod's field at `path` (downward API).
 k8s::Json FromField(std::string_view name, std::string_view path);
 // Returns spec.image, or the operator's default image if that is empty.
-std::string ImageOf(const Subject& subject);
+std::string ImageOf(const ClusterContext& subject);
 // Adds the liveness, readiness and startup probes to `container`. They use its port "metrics".
 void AddProbes(const api::ClusterSpec& spec, k8s::Json& container);
 k8s::Json ContainerSecurity();
 // Returns a Pod spec without containers and volumes. The Pod gets the host name `name` in the headless
 // Service `service`.
-k8s::Json PodFrame(const Subject& subject, const std::string& name, const std::string& service);
+k8s::Json BasePodSpec(const ClusterContext& subject, const std::string& name, const std::string& service);
 // Adds the affinity, the tolerations and the other scheduling fields to the Pod spec `pod`. By default, a Pod
 // prefers nodes that run no other Pod of the same `component`.
-void AddScheduling(const Subject& subject, std::string_view component, k8s::Json& pod);
+void AddScheduling(const ClusterContext& subject, std::string_view component, k8s::Json& pod);
 // Returns the name of the ConfigMap with the server.properties for new Pods. Each version of the file has its
 // own ConfigMap, for three reasons. A restarted container sees the file that its Pod was created with. A bad
 // setting affects only the Pods that were recreated with it. And the kubelet's cache of ConfigMaps cannot
 // start a new Pod with an old file.
-std::string PropertiesMapName(const Subject& subject);
+std::string PropertiesMapName(const ClusterContext& subject);
 // Returns the volume "config", which refers to that ConfigMap.
-k8s::Json ConfigVolume(const Subject& subject);
+k8s::Json ConfigVolume(const ClusterContext& subject);
 // Returns the name of the ConfigMap in the volume "config" of an existing Pod, or an empty string.
 std::string PropertiesMapOf(const k8s::Json& pod);
 // Sets the spec of `pod`. Also adds the user's labels and annotations, the revision, and the settings record
-// `made_of`.
-void CompletePod(const Subject& subject, k8s::Json spec, const k8s::Json& made_of, k8s::Json* pod);
+// `pod_settings`.
+void CompletePod(const ClusterContext& subject, k8s::Json spec, const k8s::Json& pod_settings,
+                 k8s::Json* pod);
 
 // Returns the 64-bit FNV-1a hash as 16 hexadecimal digits. It is the same in every build and on every
 // machine.
@@ -43,6 +44,6 @@ std::string Digest(std::string_view text);
 // Adds an annotation with a digest of `object`, so that the operator notices when a field is removed from the
 // desired object. A comparison alone would miss that. It ignores extra fields in the stored object, because
 // other controllers may have added them.
-void NoteWhatIsAsked(k8s::Json* object);
+void AddDesiredStateDigest(k8s::Json* object);
 
 }  // namespace dohle::resources

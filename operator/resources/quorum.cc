@@ -67,11 +67,11 @@ uint64_t Hash(std::string_view text, uint64_t start) {
 
 }  // namespace
 
-bool Quorum::IsFounder(int32_t id) const {
-  return std::find(founders.begin(), founders.end(), id) != founders.end();
+bool Quorum::IsInitialVoter(int32_t id) const {
+  return std::find(initial_voters.begin(), initial_voters.end(), id) != initial_voters.end();
 }
 
-int32_t VotersAmong(int32_t brokers) {
+int32_t DefaultVoterCount(int32_t brokers) {
   constexpr int32_t kForThree = 3;  // Three voters tolerate one failure.
   constexpr int32_t kForFive = 7;   // Five voters tolerate one failure during a restart.
   return brokers >= kForFive ? 5 : brokers >= kForThree ? 3 : 1;
@@ -80,12 +80,12 @@ int32_t VotersAmong(int32_t brokers) {
 Quorum NewQuorum(const std::string& cluster_uid, int32_t voters, int32_t first) {
   Quorum quorum;
   quorum.cluster_id = ToString(IdFrom(cluster_uid));
-  for (int32_t id = first; id < first + voters; ++id) quorum.founders.push_back(id);
-  quorum.dedicated = quorum.dedicated_said = first >= api::kFirstControllerId;
+  for (int32_t id = first; id < first + voters; ++id) quorum.initial_voters.push_back(id);
+  quorum.dedicated = quorum.dedicated_recorded = first >= api::kFirstControllerId;
   return quorum;
 }
 
-std::string FounderDirectory(const std::string& cluster_id, int32_t id) {
+std::string InitialVoterDirectoryId(const std::string& cluster_id, int32_t id) {
   const std::string text = fmt::format("{}/{}", cluster_id, id);
   std::array<uint8_t, 16> bytes{};
   const std::array<uint64_t, 2> halves = {Hash(text, 0xcbf29ce484222325), Hash(text, 0x9ae16a3b2f90404f)};
@@ -117,11 +117,11 @@ std::optional<Quorum> ReadQuorum(const k8s::ObjectMeta& claim) {
   Quorum quorum;
   quorum.cluster_id = claim.Annotation(kClusterIdAnnotation);
   if (!Uuid::Parse(quorum.cluster_id)) return std::nullopt;
-  quorum.founders = ParseIds(claim.Annotation(kFoundersAnnotation));
+  quorum.initial_voters = ParseIds(claim.Annotation(kInitialVotersAnnotation));
   quorum.formed = claim.Annotation(kFormedAnnotation) == "true";
   const std::string_view dedicated = claim.Annotation(kDedicatedAnnotation);
   quorum.dedicated = dedicated == "true";
-  quorum.dedicated_said = !dedicated.empty();
+  quorum.dedicated_recorded = !dedicated.empty();
   if (quorum.dynamic()) return quorum;
   const std::vector<int32_t> controllers = ParseIds(claim.Annotation(kControllersAnnotation));
   if (controllers.size() != 1 || controllers.front() < 1 || controllers.front() > api::kMaxBrokers)
@@ -136,9 +136,9 @@ k8s::Json QuorumAnnotations(const Quorum& quorum) {
     annotations[std::string(kControllersAnnotation)] = fmt::format("{}", quorum.controllers);
     return annotations;
   }
-  annotations[std::string(kFoundersAnnotation)] = IdsText(quorum.founders);
+  annotations[std::string(kInitialVotersAnnotation)] = IdsText(quorum.initial_voters);
   if (quorum.formed) annotations[std::string(kFormedAnnotation)] = "true";
-  if (quorum.dedicated || quorum.dedicated_said)
+  if (quorum.dedicated || quorum.dedicated_recorded)
     annotations[std::string(kDedicatedAnnotation)] = quorum.dedicated ? "true" : "false";
   return annotations;
 }

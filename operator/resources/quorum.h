@@ -34,25 +34,26 @@
 namespace dohle::resources {
 
 struct Quorum {
-  int32_t controllers = 0;        // In a static quorum, brokers 0 to controllers - 1 vote. Otherwise 0.
-  std::string cluster_id;         // Kafka's cluster id. Empty if a standalone broker chooses it.
-  std::vector<int32_t> founders;  // The sorted ids of the initial voters. Empty unless the quorum is dynamic.
-  bool formed = false;            // True once the dynamic quorum has responded.
-  bool dedicated = false;         // True if the brokers have no controller role.
-  bool dedicated_said = false;    // True if the claims record `dedicated` even when it is false.
+  int32_t controllers = 0;  // In a static quorum, brokers 0 to controllers - 1 vote. Otherwise 0.
+  std::string cluster_id;   // Kafka's cluster id. Empty if a standalone broker chooses it.
+  std::vector<int32_t>
+      initial_voters;      // The sorted ids of the initial voters. Empty unless the quorum is dynamic.
+  bool formed = false;     // True once the dynamic quorum has responded.
+  bool dedicated = false;  // True if the brokers have no controller role.
+  bool dedicated_recorded = false;  // True if the claims record `dedicated` even when it is false.
 
-  bool dynamic() const { return !founders.empty(); }
+  bool dynamic() const { return !initial_voters.empty(); }
   bool standalone() const { return controllers == 0 && !dynamic(); }
   // Returns true if the node `id` has the controller role.
   bool IsController(int32_t id) const {
     return dynamic() ? !dedicated || id >= api::kFirstControllerId : id < controllers;
   }
-  bool IsFounder(int32_t id) const;
+  bool IsInitialVoter(int32_t id) const;
   friend bool operator==(const Quorum&, const Quorum&) = default;
 };
 
 // Returns the default number of voters: 1 for up to 2 brokers, 3 for up to 6 brokers, and otherwise 5.
-int32_t VotersAmong(int32_t brokers);
+int32_t DefaultVoterCount(int32_t brokers);
 
 // Returns the dynamic quorum of a new Cluster. Its initial voters are `voters` consecutive node ids that
 // start at `first`. The cluster id is derived from the Cluster's uid.
@@ -65,7 +66,7 @@ k8s::Json QuorumAnnotations(const Quorum& quorum);
 
 // Returns the directory id with which an initial voter formats its metadata directory. It is deterministic,
 // so that all initial voters know each other's ids in advance.
-std::string FounderDirectory(const std::string& cluster_id, int32_t id);
+std::string InitialVoterDirectoryId(const std::string& cluster_id, int32_t id);
 
 // Convert between node ids and a text such as "0,2,5". ParseIds() skips entries that are not valid ids of
 // brokers or dedicated controllers.

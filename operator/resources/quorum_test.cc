@@ -18,16 +18,16 @@ constexpr char kUid[] = "0f0e0d0c-0b0a-4908-8706-050403020100";
 TEST(QuorumTest, ChoosesOneThreeOrFiveVoters) {
   const std::vector<int32_t> voters = {1, 1, 3, 3, 3, 3, 5, 5};
   for (int32_t brokers = 1; brokers <= 8; ++brokers)
-    EXPECT_EQ(VotersAmong(brokers), voters[static_cast<size_t>(brokers - 1)]) << brokers;
-  EXPECT_EQ(VotersAmong(100), 5);
+    EXPECT_EQ(DefaultVoterCount(brokers), voters[static_cast<size_t>(brokers - 1)]) << brokers;
+  EXPECT_EQ(DefaultVoterCount(100), 5);
 }
 
 TEST(QuorumTest, NewQuorumIsDynamicAndAllBrokersAreControllers) {
   const Quorum quorum = NewQuorum(kUid, 3);
-  EXPECT_EQ(quorum.founders, (std::vector<int32_t>{0, 1, 2}));
+  EXPECT_EQ(quorum.initial_voters, (std::vector<int32_t>{0, 1, 2}));
   EXPECT_TRUE(quorum.dynamic() && !quorum.standalone() && !quorum.formed);
   EXPECT_TRUE(quorum.IsController(7));
-  EXPECT_FALSE(quorum.IsFounder(3));
+  EXPECT_FALSE(quorum.IsInitialVoter(3));
   const Quorum fixed{3, quorum.cluster_id, {}, false};
   EXPECT_TRUE(fixed.IsController(2) && !fixed.IsController(3) && !fixed.dynamic() && !fixed.standalone());
   EXPECT_TRUE(Quorum{}.standalone());
@@ -37,13 +37,13 @@ TEST(QuorumTest, InitialVotersHaveDistinctDirectoryIds) {
   std::set<std::string> seen;
   for (const char* cluster : {"Dw4NDAsKSQiHBgUEAwIBAA", "Dw4NDAsKSQiHBgUEAwIBAQ"}) {
     for (int32_t id = 0; id < 100; ++id) {
-      const std::string directory = FounderDirectory(cluster, id);
+      const std::string directory = InitialVoterDirectoryId(cluster, id);
       EXPECT_TRUE(Uuid::Parse(directory) && !directory.starts_with('-')) << directory;
       EXPECT_TRUE(seen.insert(directory).second) << directory;
     }
   }
   // The id must be the same in every build, because an initial voter may restart before it is formatted.
-  EXPECT_EQ(FounderDirectory("Dw4NDAsKSQiHBgUEAwIBAA", 0), "x_jL2o_sRJCFLyumb83YHQ");
+  EXPECT_EQ(InitialVoterDirectoryId("Dw4NDAsKSQiHBgUEAwIBAA", 0), "x_jL2o_sRJCFLyumb83YHQ");
 }
 
 TEST(QuorumTest, IdsAreReadAndWritten) {
@@ -76,7 +76,7 @@ TEST(QuorumTest, RoundTripsThroughAnnotationsAndRejectsInvalidOnes) {
   quorum.formed = true;
   EXPECT_EQ(read(QuorumAnnotations(quorum)), quorum);
   Quorum dedicated = NewQuorum(kUid, 3, api::kFirstControllerId);
-  EXPECT_TRUE(dedicated.dedicated && dedicated.IsFounder(1002) && !dedicated.IsFounder(0));
+  EXPECT_TRUE(dedicated.dedicated && dedicated.IsInitialVoter(1002) && !dedicated.IsInitialVoter(0));
   EXPECT_TRUE(dedicated.IsController(1000) && !dedicated.IsController(0));
   EXPECT_EQ(read(QuorumAnnotations(dedicated)), dedicated);
   dedicated.dedicated = false;
@@ -90,7 +90,7 @@ TEST(QuorumTest, RoundTripsThroughAnnotationsAndRejectsInvalidOnes) {
     EXPECT_EQ(read(annotations), std::nullopt) << controllers;
   }
   EXPECT_EQ(read({{std::string(kControllersAnnotation), "3"}}), std::nullopt);
-  EXPECT_EQ(read({{std::string(kFoundersAnnotation), "0,1,2"}}), std::nullopt);
+  EXPECT_EQ(read({{std::string(kInitialVotersAnnotation), "0,1,2"}}), std::nullopt);
   EXPECT_EQ(read(k8s::Json::object()), std::nullopt);
 }
 

@@ -17,10 +17,10 @@ using api::Listener;
 using api::ListenerType;
 using k8s::Json;
 
-bool Local(const Subject& subject) { return subject.options.addressing == Addressing::kPodIp; }
+bool Local(const ClusterContext& subject) { return subject.options.addressing == Addressing::kPodIp; }
 
 // Local mode needs no external Services, because every broker is reachable at its own address.
-bool External(const Subject& subject, const Listener& listener) {
+bool External(const ClusterContext& subject, const Listener& listener) {
   return !Local(subject) && listener.type != ListenerType::kInternal;
 }
 
@@ -29,8 +29,8 @@ Json Port(const Listener& listener) {
       {"name", listener.name}, {"port", listener.port}, {"targetPort", listener.name}, {"protocol", "TCP"}};
 }
 
-DesiredObject Service(const Subject& subject, const std::string& name, Json spec) {
-  Json body = Skeleton(subject, k8s::kServices, name);
+DesiredObject Service(const ClusterContext& subject, const std::string& name, Json spec) {
+  Json body = NewClusterObject(subject, k8s::kServices, name);
   AddPairs(subject.spec.service_labels, body["metadata"]["labels"]);
   if (!subject.spec.service_annotations.empty()) {
     Json annotations = Json::object();
@@ -38,11 +38,11 @@ DesiredObject Service(const Subject& subject, const std::string& name, Json spec
     body["metadata"]["annotations"] = std::move(annotations);
   }
   body["spec"] = std::move(spec);
-  NoteWhatIsAsked(&body);
+  AddDesiredStateDigest(&body);
   return {k8s::kServices, std::move(body), ""};
 }
 
-DesiredObject HeadlessService(const Subject& subject) {
+DesiredObject HeadlessService(const ClusterContext& subject) {
   Json ports = Json::array();
   for (const Listener& listener : subject.spec.listeners) ports.push_back(Port(listener));
   if (!subject.quorum.standalone()) {
@@ -62,7 +62,7 @@ DesiredObject HeadlessService(const Subject& subject) {
                   {"ports", std::move(ports)}});
 }
 
-DesiredObject BootstrapService(const Subject& subject) {
+DesiredObject BootstrapService(const ClusterContext& subject) {
   Json ports = Json::array();
   for (const Listener& listener : subject.spec.listeners) {
     if (External(subject, listener)) continue;
@@ -76,7 +76,8 @@ DesiredObject BootstrapService(const Subject& subject) {
                   {"ports", std::move(ports)}});
 }
 
-void AddExternalServices(const Subject& subject, const Listener& listener, std::vector<DesiredObject>& out) {
+void AddExternalServices(const ClusterContext& subject, const Listener& listener,
+                         std::vector<DesiredObject>& out) {
   const char* type = listener.type == ListenerType::kNodePort ? "NodePort" : "LoadBalancer";
   Json port = Port(listener);
   if (listener.node_port) port["nodePort"] = *listener.node_port;
@@ -124,7 +125,8 @@ struct Address {
   std::string host, port;  // Empty if not known yet.
 };
 
-Address DefaultAddress(const Subject& subject, const Listener& listener, const ServiceFacts& facts) {
+Address DefaultAddress(const ClusterContext& subject, const Listener& listener,
+                       const ServiceAddresses& facts) {
   const std::string port = fmt::format("{}", listener.port);
   if (Local(subject)) return {"$(POD_IP)", port};
   switch (listener.type) {
@@ -138,7 +140,8 @@ Address DefaultAddress(const Subject& subject, const Listener& listener, const S
   return {};
 }
 
-Address AddressOf(const Subject& subject, const Listener& listener, int32_t id, const ServiceFacts& facts) {
+Address AddressOf(const ClusterContext& subject, const Listener& listener, int32_t id,
+                  const ServiceAddresses& facts) {
   Address address = DefaultAddress(subject, listener, facts);
   const std::string number = fmt::format("{}", id);
   if (listener.advertised_host) {
@@ -159,15 +162,15 @@ Address AddressOf(const Subject& subject, const Listener& listener, int32_t id, 
   return address;
 }
 
-ServiceFacts FactsOf(const ServiceFactsByName& services, const std::string& name) {
+ServiceAddresses FactsOf(const ServiceAddressesByName& services, const std::string& name) {
   const auto found = services.find(name);
-  return found == services.end() ? ServiceFacts{} : found->second;
+  return found == services.end() ? ServiceAddresses{} : found->second;
 }
 
 }  // namespace
 
-ServiceFacts ReadServiceFacts(const Json& service) {
-  ServiceFacts facts;
+ServiceAddresses ReadServiceAddresses(const Json& service) {
+  ServiceAddresses facts;
   const Json* ports = k8s::Find(service, "spec.ports");
   if (ports != nullptr && ports->is_array() && !ports->empty()) {
     const int64_t port = k8s::FindInt(ports->front(), "nodePort", 0);
@@ -181,7 +184,7 @@ ServiceFacts ReadServiceFacts(const Json& service) {
   return facts;
 }
 
-std::vector<DesiredObject> BuildServices(const Subject& subject) {
+std::vector<DesiredObject> BuildServices(const ClusterContext& subject) {
   std::vector<DesiredObject> services;
   services.push_back(HeadlessService(subject));
   DesiredObject bootstrap = BootstrapService(subject);
@@ -192,8 +195,8 @@ std::vector<DesiredObject> BuildServices(const Subject& subject) {
   return services;
 }
 
-std::string AdvertisedListeners(const Subject& subject, int32_t id, const ServiceFactsByName& services,
-                                std::string* blocked_by) {
+std::string AdvertisedListeners(const ClusterContext& subject, int32_t id,
+                                const ServiceAddressesByName& services, std::string* blocked_by) {
   std::vector<std::string> texts;
   for (const Listener& listener : subject.spec.listeners) {
     const std::string service = ExternalBrokerName(subject.name(), listener.name, id);
@@ -208,11 +211,12 @@ std::string AdvertisedListeners(const Subject& subject, int32_t id, const Servic
   return fmt::format("{}", fmt::join(texts, ","));
 }
 
-std::vector<api::ListenerStatus> ListenerAddresses(const Subject& subject, const ServiceFactsByName& services,
+std::vector<api::ListenerStatus> ListenerAddresses(const ClusterContext& subject,
+                                                   const ServiceAddressesByName& services,
                                                    const std::string& node_address) {
   std::vector<api::ListenerStatus> addresses;
   for (const Listener& listener : subject.spec.listeners) {
-    const ServiceFacts facts = FactsOf(services, ExternalBootstrapName(subject.name(), listener.name));
+    const ServiceAddresses facts = FactsOf(services, ExternalBootstrapName(subject.name(), listener.name));
     std::string host = fmt::format("{}.{}.svc", BootstrapServiceName(subject.name()), subject.ns());
     int32_t port = listener.port;
     if (listener.type == ListenerType::kNodePort) {

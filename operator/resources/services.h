@@ -19,31 +19,32 @@
 #include <string>
 #include <vector>
 
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/desired_object.h"
-#include "operator/resources/subject.h"
 
 namespace dohle::resources {
 
 // The addresses that Kubernetes has assigned to a Service of type NodePort or LoadBalancer.
-struct ServiceFacts {
+struct ServiceAddresses {
   int32_t node_port = 0;      // The node port of the first port, or 0 if it is not assigned yet.
   std::string load_balancer;  // A host name or an IP address. Empty if it is not assigned yet.
 };
-using ServiceFactsByName = std::map<std::string, ServiceFacts>;
+using ServiceAddressesByName = std::map<std::string, ServiceAddresses>;
 
 // Reads the assigned addresses from a stored Service. Missing or malformed fields are treated as unassigned.
-ServiceFacts ReadServiceFacts(const k8s::Json& service);
+ServiceAddresses ReadServiceAddresses(const k8s::Json& service);
 
-std::vector<DesiredObject> BuildServices(const Subject& subject);
+std::vector<DesiredObject> BuildServices(const ClusterContext& subject);
 
 // Returns advertised.listeners for the broker `id`. The result may contain $(POD_NAME), $(POD_IP) and
 // $(NODE_IP), which the kubelet expands. Sets `*blocked_by` if an address is not known yet.
-std::string AdvertisedListeners(const Subject& subject, int32_t id, const ServiceFactsByName& services,
-                                std::string* blocked_by);
+std::string AdvertisedListeners(const ClusterContext& subject, int32_t id,
+                                const ServiceAddressesByName& services, std::string* blocked_by);
 
 // Returns the bootstrap address of each listener, which is empty if it is not known yet. `node_address` is
 // the address of any node that runs a broker, or empty if there is none.
-std::vector<api::ListenerStatus> ListenerAddresses(const Subject& subject, const ServiceFactsByName& services,
+std::vector<api::ListenerStatus> ListenerAddresses(const ClusterContext& subject,
+                                                   const ServiceAddressesByName& services,
                                                    const std::string& node_address);
 
 }  // namespace dohle::resources

@@ -1,4 +1,4 @@
-// Exponential back-off for retries. The delay doubles from `initial` up to `most`. It has jitter, so that
+// Exponential back-off for retries. The delay doubles from `initial` up to `maximum`. It has jitter, so that
 // clients that failed together do not retry together. The class is not thread-safe.
 #pragma once
 
@@ -9,7 +9,7 @@ namespace dohle::runtime {
 
 struct BackOffLimits {
   absl::Duration initial = absl::Milliseconds(100);
-  absl::Duration most = absl::Seconds(30);
+  absl::Duration maximum = absl::Seconds(30);
 };
 
 class BackOff {

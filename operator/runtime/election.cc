@@ -4,7 +4,7 @@
 
 namespace dohle::runtime {
 
-Election::Action Election::Decide(const std::optional<Seen>& seen, env::MonotonicTime now) {
+Election::Action Election::Decide(const std::optional<ObservedLease>& seen, env::MonotonicTime now) {
   if (!seen) {
     Lost();
     version_.clear();

@@ -16,7 +16,7 @@ namespace dohle::runtime {
 // The timing of the election. After the leader dies, another candidate leads within `lease` plus twice
 // `retry`, which is 3.6 s including jitter. If the API server does not respond for `renew_deadline`, the
 // leader pauses until it can renew the Lease again.
-struct ElectionLimits {
+struct ElectionTimeouts {
   // The duration of the Lease. It must be a whole number of seconds and must exceed `renew_deadline`.
   absl::Duration lease = absl::Seconds(3);
   // The time for which a renewal entitles the leader to act. It must exceed the sum of `renew`, `request` and
@@ -33,10 +33,10 @@ struct ElectionLimits {
 
 class Election {
  public:
-  Election(std::string identity, ElectionLimits limits) : identity_(std::move(identity)), limits_(limits) {}
+  Election(std::string identity, ElectionTimeouts limits) : identity_(std::move(identity)), limits_(limits) {}
 
   // The relevant fields of a Lease that was read.
-  struct Seen {
+  struct ObservedLease {
     std::string holder;  // Empty if the Lease was released.
     std::string version;
     absl::Duration lease;  // The duration that the holder wrote into the Lease.
@@ -45,20 +45,20 @@ class Election {
 
   // Returns the action to take for the Lease that was read at `now`. `seen` is empty if no Lease exists.
   // Leadership ends immediately unless this process is the holder.
-  Action Decide(const std::optional<Seen>& seen, env::MonotonicTime now);
+  Action Decide(const std::optional<ObservedLease>& seen, env::MonotonicTime now);
   // Records that the write for the last action, which started at `began`, has succeeded.
   void Succeeded(env::MonotonicTime began) { renewed_ = began; }
   // Ends this process's leadership, because the Lease was released or has another holder.
   void Lost() { renewed_.reset(); }
 
   // Returns true if this process may act as the leader at `now`.
-  bool Leads(env::MonotonicTime now) const { return renewed_ && now < *renewed_ + limits_.renew_deadline; }
+  bool IsLeader(env::MonotonicTime now) const { return renewed_ && now < *renewed_ + limits_.renew_deadline; }
   const std::string& identity() const { return identity_; }
-  const ElectionLimits& limits() const { return limits_; }
+  const ElectionTimeouts& limits() const { return limits_; }
 
  private:
   const std::string identity_;
-  const ElectionLimits limits_;
+  const ElectionTimeouts limits_;
   // The start of the last successful write. Unset if this process does not hold the Lease.
   std::optional<env::MonotonicTime> renewed_;
   std::string version_;  // The resource version that was read last.

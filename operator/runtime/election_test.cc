@@ -10,17 +10,17 @@ using Action = Election::Action;
 env::MonotonicTime At(double seconds) {
   return env::MonotonicTime() + absl::Seconds(1000) + absl::Seconds(seconds);
 }
-std::optional<Election::Seen> HeldBy(const char* holder, const char* version) {
-  return Election::Seen{holder, version, absl::Seconds(3)};
+std::optional<Election::ObservedLease> HeldBy(const char* holder, const char* version) {
+  return Election::ObservedLease{holder, version, absl::Seconds(3)};
 }
 
 TEST(ElectionTest, FirstCandidateCreatesLeaseAndLeadsFromStartOfWrite) {
   Election a("a", {});
   EXPECT_EQ(a.Decide(std::nullopt, At(0)), Action::kCreate);
-  EXPECT_FALSE(a.Leads(At(0)));
+  EXPECT_FALSE(a.IsLeader(At(0)));
   a.Succeeded(At(0));
-  EXPECT_TRUE(a.Leads(At(1.9)));
-  EXPECT_FALSE(a.Leads(At(2)));
+  EXPECT_TRUE(a.IsLeader(At(1.9)));
+  EXPECT_FALSE(a.IsLeader(At(2)));
 }
 
 TEST(ElectionTest, LeaderRenews) {
@@ -28,7 +28,7 @@ TEST(ElectionTest, LeaderRenews) {
   a.Succeeded(At(0));
   EXPECT_EQ(a.Decide(HeldBy("a", "1"), At(1)), Action::kRenew);
   a.Succeeded(At(1));
-  EXPECT_TRUE(a.Leads(At(2.9)));
+  EXPECT_TRUE(a.IsLeader(At(2.9)));
 }
 
 TEST(ElectionTest, CandidateWaitsUntilLeaseIsUnchangedForItsDuration) {
@@ -48,7 +48,7 @@ TEST(ElectionTest, OldLeaderStopsBeforeNewLeaderTakesOver) {
   EXPECT_EQ(b.Decide(HeldBy("a", "1"), At(0)), Action::kWait);
   for (double t = 0; t < 6; t += 0.1) {
     if (b.Decide(HeldBy("a", "1"), At(t)) == Action::kTake) {
-      EXPECT_FALSE(a.Leads(At(t)));
+      EXPECT_FALSE(a.IsLeader(At(t)));
       return;
     }
   }
@@ -56,7 +56,7 @@ TEST(ElectionTest, OldLeaderStopsBeforeNewLeaderTakesOver) {
 }
 
 TEST(ElectionTest, DefaultLimitsAreConsistent) {
-  const ElectionLimits limits;
+  const ElectionTimeouts limits;
   EXPECT_LT(limits.renew_deadline, limits.lease);
   EXPECT_EQ(limits.lease, absl::Seconds(absl::ToInt64Seconds(limits.lease)));
   // Even with 20% of jitter, the leader can retry one failed renewal before it loses leadership.
@@ -72,12 +72,12 @@ TEST(ElectionTest, LeaderStopsWhenItSeesAnotherHolder) {
   Election a("a", {});
   a.Succeeded(At(0));
   EXPECT_EQ(a.Decide(HeldBy("b", "2"), At(0.5)), Action::kWait);
-  EXPECT_FALSE(a.Leads(At(0.5)));
+  EXPECT_FALSE(a.IsLeader(At(0.5)));
 }
 
 TEST(ElectionTest, HonoursLongerLeaseDurationOfHolder) {
   Election b("b", {});
-  const std::optional<Election::Seen> seen = Election::Seen{"a", "1", absl::Seconds(15)};
+  const std::optional<Election::ObservedLease> seen = Election::ObservedLease{"a", "1", absl::Seconds(15)};
   EXPECT_EQ(b.Decide(seen, At(0)), Action::kWait);
   EXPECT_EQ(b.Decide(seen, At(14)), Action::kWait);
   EXPECT_EQ(b.Decide(seen, At(15)), Action::kTake);

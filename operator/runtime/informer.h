@@ -85,7 +85,8 @@ class Informer : private ReflectorSink {
   void Upsert(const k8s::Json& object) override {
     StatusOr<T> decoded = decode_(object);
     if (!decoded.ok()) {
-      log::Warning("operator", "Ignoring one of the {}, because it cannot be decoded: {}", plural_, Message(decoded.status()));
+      log::Warning("operator", "Ignoring one of the {}, because it cannot be decoded: {}", plural_,
+                   Message(decoded.status()));
       // The object still exists, so EndList() must not report it as deleted.
       if (listing_)
         listed_.insert(k8s::ObjectName{k8s::FindString(object, "metadata.namespace"),

@@ -13,8 +13,8 @@ namespace {
 
 using Action = Election::Action;
 
-Election::Seen SeenIn(const k8s::Json& lease) {
-  Election::Seen seen;
+Election::ObservedLease SeenIn(const k8s::Json& lease) {
+  Election::ObservedLease seen;
   seen.holder = k8s::FindString(lease, "spec.holderIdentity");
   seen.version = k8s::FindString(lease, "metadata.resourceVersion");
   seen.lease = absl::Seconds(k8s::FindInt(lease, "spec.leaseDurationSeconds", 0));
@@ -24,7 +24,7 @@ Election::Seen SeenIn(const k8s::Json& lease) {
 }  // namespace
 
 LeaderElection::LeaderElection(k8s::Client& client, const env::Clock& clock, env::Random& random,
-                               k8s::ObjectName lease, std::string identity, ElectionLimits limits,
+                               k8s::ObjectName lease, std::string identity, ElectionTimeouts limits,
                                std::function<void(bool leads)> on_change)
     : client_(client),
       clock_(clock),
@@ -36,27 +36,27 @@ LeaderElection::LeaderElection(k8s::Client& client, const env::Clock& clock, env
 env::Task<void> LeaderElection::Run(env::StopSignal& stop) {
   constexpr uint64_t kSteps = 1000;
   for (;;) {
-    const Status status = co_await Turn();
+    const Status status = co_await TryAcquireOrRenew();
     if (!status.ok() && !absl::IsAborted(status) && !absl::IsAlreadyExists(status)) {
       log::Warning("operator", "Cannot acquire or renew the Lease {}: {}", ToString(lease_), Message(status));
     }
-    Tell();
+    NotifyIfChanged();
     // Add up to 20% of jitter, so that candidates that started together do not stay in lockstep.
-    const ElectionLimits& limits = election_.limits();
-    const absl::Duration pause = status.ok() && Leads() ? limits.renew : limits.retry;
+    const ElectionTimeouts& limits = election_.limits();
+    const absl::Duration pause = status.ok() && IsLeader() ? limits.renew : limits.retry;
     const absl::Duration jitter = pause * static_cast<double>(random_.Below(kSteps)) / (5 * kSteps);
     const bool stopped = co_await stop.SleepFor(pause + jitter);
     if (stopped) break;
   }
   co_await Release();
-  Tell();
+  NotifyIfChanged();
 }
 
-env::Task<Status> LeaderElection::Turn() {
-  const absl::Duration patience = election_.limits().request;
-  StatusOr<k8s::Json> stored = co_await env::Within(patience, client_.Get(k8s::kLeases, lease_));
+env::Task<Status> LeaderElection::TryAcquireOrRenew() {
+  const absl::Duration timeout = election_.limits().request;
+  StatusOr<k8s::Json> stored = co_await env::Within(timeout, client_.Get(k8s::kLeases, lease_));
   if (!stored.ok() && !absl::IsNotFound(stored.status())) co_return stored.status();
-  std::optional<Election::Seen> seen;
+  std::optional<Election::ObservedLease> seen;
   if (stored.ok()) seen = SeenIn(*stored);
   const Action action = election_.Decide(seen, clock_.Now());
   if (action == Action::kWait) co_return OkStatus();
@@ -88,22 +88,22 @@ env::Task<Status> LeaderElection::Write(Action action, k8s::Json object) {
 }
 
 env::Task<void> LeaderElection::Release() {
-  if (!Leads()) co_return;
-  const absl::Duration patience = election_.limits().request;
-  StatusOr<k8s::Json> stored = co_await env::Within(patience, client_.Get(k8s::kLeases, lease_));
+  if (!IsLeader()) co_return;
+  const absl::Duration timeout = election_.limits().request;
+  StatusOr<k8s::Json> stored = co_await env::Within(timeout, client_.Get(k8s::kLeases, lease_));
   election_.Lost();
   if (!stored.ok() || SeenIn(*stored).holder != election_.identity()) co_return;
   (*stored)["spec"]["holderIdentity"] = "";
   (*stored)["spec"]["renewTime"] = k8s::FormatMicroTime(clock_.WallTimeMs());
   const StatusOr<k8s::Json> written = co_await env::Within(
-      patience, client_.Replace(k8s::kLeases, std::move(*stored), k8s::Subresource::kNone));
+      timeout, client_.Replace(k8s::kLeases, std::move(*stored), k8s::Subresource::kNone));
   if (!written.ok()) log::Warning("operator", "Cannot release the Lease: {}", Message(written.status()));
 }
 
-void LeaderElection::Tell() {
-  const bool leads = Leads();
-  if (leads == told_) return;
-  told_ = leads;
+void LeaderElection::NotifyIfChanged() {
+  const bool leads = IsLeader();
+  if (leads == reported_leader_) return;
+  reported_leader_ = leads;
   log::Info("operator", "Operator {} {} the Lease {}.", election_.identity(),
             leads ? "has acquired" : "has lost", ToString(lease_));
   if (on_change_) on_change_(leads);

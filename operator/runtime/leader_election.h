@@ -2,7 +2,7 @@
 // The class is not thread-safe and must be used on one executor.
 //
 // Leadership can expire at any moment, merely because time passes. Writes therefore go through a GatedClient,
-// which checks Leads() before each one. A process that loses leadership becomes a candidate again and does
+// which checks IsLeader() before each one. A process that loses leadership becomes a candidate again and does
 // not need to restart.
 #pragma once
 
@@ -23,19 +23,19 @@ class LeaderElection {
   // must be unique to this process. `on_change` is called when leadership is acquired, and when its loss is
   // noticed.
   LeaderElection(k8s::Client& client, const env::Clock& clock, env::Random& random, k8s::ObjectName lease,
-                 std::string identity, ElectionLimits limits, std::function<void(bool leads)> on_change);
+                 std::string identity, ElectionTimeouts limits, std::function<void(bool leads)> on_change);
 
   // Takes part in the election until `stop` is signalled. Then releases the Lease, so that another candidate
-  // need not wait for its expiry. Stopping takes at most four times ElectionLimits::request.
+  // need not wait for its expiry. Stopping takes at most four times ElectionTimeouts::request.
   env::Task<void> Run(env::StopSignal& stop);
   // Returns true if this process may act as the leader now.
-  bool Leads() const { return election_.Leads(clock_.Now()); }
+  bool IsLeader() const { return election_.IsLeader(clock_.Now()); }
 
  private:
-  env::Task<Status> Turn();
+  env::Task<Status> TryAcquireOrRenew();
   env::Task<Status> Write(Election::Action action, k8s::Json stored);
   env::Task<void> Release();
-  void Tell();
+  void NotifyIfChanged();
 
   k8s::Client& client_;
   const env::Clock& clock_;
@@ -44,7 +44,7 @@ class LeaderElection {
   Election election_;
   const std::function<void(bool)> on_change_;
   // The value that was last passed to on_change_.
-  bool told_ = false;
+  bool reported_leader_ = false;
 };
 
 }  // namespace dohle::runtime

@@ -43,7 +43,7 @@ env::Task<void> Reflector::Run(env::StopSignal& stop) {
     if (fruitful) back_off.Reset();
     if (fruitful && status.ok()) continue;
     absl::Duration delay = back_off.Next(random_);
-    if (const auto asked = k8s::RetryAfter(status)) delay = std::max(delay, *asked);
+    if (const auto retry_after = k8s::RetryAfter(status)) delay = std::max(delay, *retry_after);
     const bool stopped = co_await stop.SleepFor(delay);
     if (stopped) break;
   }
@@ -86,7 +86,7 @@ env::Task<Status> Reflector::FollowWatch() {
   if (interrupted_) watch_->Close();
   Status ended = OkStatus();
   while (ended.ok()) {
-    StatusOr<k8s::WatchEvent> event = co_await watch_->Next(kWatchPatience);
+    StatusOr<k8s::WatchEvent> event = co_await watch_->Next(kWatchIdleTimeout);
     if (!event.ok()) {
       ended = event.status();
       break;

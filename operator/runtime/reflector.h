@@ -1,7 +1,7 @@
 // Mirrors the objects of one kind into a sink, which is usually an Informer. The reflector lists the objects
 // and then watches for changes. It lists again when its resource version has expired.
 //
-// Failed requests are retried with back-off. A watch that is silent for longer than kWatchPatience is
+// Failed requests are retried with back-off. A watch that is silent for longer than kWatchIdleTimeout is
 // reopened. The class is not thread-safe and must be used on one executor.
 #pragma once
 
@@ -31,7 +31,7 @@ class ReflectorSink {
 };
 
 // API servers send a bookmark about once a minute, so a watch that is silent for longer may be dead.
-inline constexpr absl::Duration kWatchPatience = absl::Seconds(90);
+inline constexpr absl::Duration kWatchIdleTimeout = absl::Seconds(90);
 
 class Reflector {
  public:

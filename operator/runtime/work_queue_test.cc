@@ -15,7 +15,7 @@ namespace {
 class WorkQueueTest : public testing::Test {
  protected:
   WorkQueueTest() : world_(1), node_(world_.AddNode("operator")), executor_(*node_.env().executors[0]) {}
-  ~WorkQueueTest() override { node_.Crash(env::SimNode::Death::kProcess); }
+  ~WorkQueueTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
   // Runs `work` on the executor, and then everything that becomes runnable without advancing the time.
   void Do(absl::AnyInvocable<void()> work) {

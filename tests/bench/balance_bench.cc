@@ -36,7 +36,7 @@ Topology Make(const Size& size, int filled, bool anywhere, bool skewed) {
   std::mt19937_64 random(1);
   Topology topology;
   for (int b = 0; b < size.brokers; ++b) {
-    BrokerPlace broker;
+    BrokerInfo broker;
     broker.id = NodeId(b);
     broker.rack = fmt::format("rack-{}", b % kRacks);
     broker.disk_bytes = int64_t{100} << 40;
@@ -47,13 +47,13 @@ Topology Make(const Size& size, int filled, bool anywhere, bool skewed) {
   ClientTraffic traffic;
   for (int p = 0; p < size.partitions; ++p) {
     if (p % kPartitionsPerTopic == 0) {
-      TopicPlace topic;
+      TopicInfo topic;
       topic.name = fmt::format("topic-{}", topology.topics.size());
       traffic.in_bytes_per_second = 1e6 * spread(random) / kPartitionsPerTopic;
       traffic.out_bytes_per_second = 2e6 * spread(random) / kPartitionsPerTopic;
       topology.topics.push_back(topic);
     }
-    PartitionPlace partition;
+    PartitionInfo partition;
     partition.topic = static_cast<uint32_t>(topology.topics.size() - 1);
     partition.index = p % kPartitionsPerTopic;
     partition.steady_traffic = traffic;
@@ -94,7 +94,7 @@ void Measure(const std::string& name, const Topology& topology, const BalanceGoa
       name, took.count(), CpuSeconds(after) - cpu, static_cast<double>(after.ru_maxrss) / 1024,
       plan.moves.size(),
       static_cast<double>(plan.bytes) / (bytes.mean * static_cast<double>(topology.brokers.size())),
-      bytes.most / bytes.mean, plan.blocks.size());
+      bytes.max / bytes.mean, plan.blocks.size());
 }
 
 void Run(const Size& size, const std::string& only) {

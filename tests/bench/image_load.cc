@@ -93,7 +93,7 @@ int Main(int argc, char** argv) {
   began = Seconds();
   const double cpu_before = CpuSeconds();
   LogReplay replay(std::make_shared<const MetadataImage>());
-  replay.MarkEverything();
+  replay.MarkFullImage();
   auto stored = ListSnapshots(files, directory);
   if (!stored.ok() || stored->size() != 1) Fail(MakeStatus(StatusCode::kDataLoss, "no snapshot"));
   if (const Status status = ReadSnapshot(files, stored->front(), &replay); !status.ok()) Fail(status);

@@ -6,12 +6,12 @@ dohle_test(operator_live_config_test
   DEPS operator_resources broker_config)
 
 # The base fixtures.
-dohle_library(operator_api_world
-  SRCS api_world.cc event_log.cc faulty_client.cc
+dohle_library(operator_api_fixture
+  SRCS api_fixture.cc event_log.cc faulty_client.cc
   DEPS operator_runtime operator_local env_sim GTest::gtest)
-dohle_library(operator_cluster_world
-  SRCS cluster_world.cc kafka_model.cc
-  DEPS operator_api_world reconcile_cluster)
+dohle_library(operator_cluster_fixture
+  SRCS cluster_fixture.cc kafka_model.cc
+  DEPS operator_api_fixture reconcile_cluster)
 
 dohle_test(operator_feature_levels_test
   SRCS feature_levels_test.cc
@@ -21,41 +21,41 @@ dohle_test(operator_feature_levels_test
 # with the sanitizers.
 dohle_test(operator_runtime_faults_test
   SRCS runtime_test.cc
-  DEPS operator_api_world
+  DEPS operator_api_fixture
   LABELS sim)
 
 dohle_test(operator_stop_test
   SRCS operator_stop_test.cc
-  DEPS operator operator_api_world
+  DEPS operator operator_api_fixture
   LABELS sim)
 
 dohle_test(operator_cluster_test
   SRCS cluster_controller_test.cc
-  DEPS operator_cluster_world
+  DEPS operator_cluster_fixture
   TIMEOUT 900
   LABELS sim)
 
 dohle_test(operator_scale_test
   SRCS scale_test.cc
-  DEPS operator_cluster_world
+  DEPS operator_cluster_fixture
   TIMEOUT 900
   LABELS sim)
 
 dohle_test(operator_roll_test
   SRCS roll_test.cc
-  DEPS operator_cluster_world
+  DEPS operator_cluster_fixture
   TIMEOUT 900
   LABELS sim)
 
 dohle_test(operator_controllers_test
   SRCS controllers_test.cc
-  DEPS operator_cluster_world
+  DEPS operator_cluster_fixture
   TIMEOUT 900
   LABELS sim)
 
 dohle_test(operator_heal_test
   SRCS heal_test.cc
-  DEPS operator_cluster_world
+  DEPS operator_cluster_fixture
   TIMEOUT 900
   LABELS sim)
 
@@ -63,5 +63,5 @@ dohle_test(kubectl_dohle_test SRCS plugin_test.cc DEPS operator_plugin operator_
 
 dohle_test(operator_autoscaling_test
   SRCS broker_scaler_test.cc
-  DEPS operator_api_world reconcile_scalers
+  DEPS operator_api_fixture reconcile_scalers
   LABELS sim)

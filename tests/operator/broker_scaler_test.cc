@@ -24,7 +24,7 @@
 #include "lib/kafka/messages/metadata_response.h"
 #include "operator/reconcile/cluster/test_objects.h"
 #include "operator/resources/names.h"
-#include "tests/operator/api_world.h"
+#include "tests/operator/api_fixture.h"
 
 namespace dohle::tests {
 namespace {
@@ -37,10 +37,10 @@ using testing::IsEmpty;
 constexpr double kMiB = 1 << 20;
 constexpr uint16_t kKafkaPort = 9092;  // A port in the simulated network.
 
-class BrokerScalerTest : public ApiWorld, public testing::Test {
+class BrokerScalerTest : public ApiFixture, public testing::Test {
  protected:
   BrokerScalerTest()
-      : ApiWorld(1),
+      : ApiFixture(1),
         clusters_(*store_, node_.env().random, {k8s::kClusters, "", {}}, &reconcile::ReadCluster),
         kafka_(node_.env().transport, executor_) {
     for (int id = 0; id < 3; ++id) Serve(fmt::format("broker-{}", id));
@@ -51,12 +51,14 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
 
   void StartScaler() {
     scaler_stop_ = std::make_unique<env::StopSignal>();
-    scaler_ =
-        std::make_unique<reconcile::autoscaling::BrokerScaler>(reconcile::autoscaling::BrokerScaler::Parts{
+    scaler_ = std::make_unique<reconcile::autoscaling::BrokerScaler>(
+        reconcile::autoscaling::BrokerScaler::Dependencies{
             node_.env(), executor_, *store_, events_, kafka_, clusters_,
             [this](const k8s::ObjectName&) { return pages_; },
             [this](const k8s::ObjectName&) { return kafka_address_; }, [] { return true; },
-            [this](const k8s::ObjectName& name) { return reconcile::AsAsked(*clusters_.Get(name)); }});
+            [this](const k8s::ObjectName& name) {
+              return reconcile::ConvergedObjects(*clusters_.Get(name));
+            }});
     Do(scaler_->Run(scaler_stop_.get()));
   }
 
@@ -82,7 +84,7 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
 
   // Simulates three brokers whose disks are filled to `disk_share`, and a topic with `replicas` replicas.
   void ServeKafka(double disk_share, int32_t replicas) {
-    world_.network().set_pieces(false);
+    world_.network().set_partial_io(false);
     broker_ = std::make_unique<kafka::client::TestBroker>(world_.AddNode("kafka"), kKafkaPort);
     broker_->On<kafka::MetadataRequest, kafka::MetadataResponse>(
         [replicas](const kafka::MetadataRequest&, int16_t) {
@@ -128,7 +130,7 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
   }
 
   // Sets the status that the Cluster reconciler reports for a healthy cluster.
-  env::Task<void> BeReady(int64_t brokers) {
+  env::Task<void> MarkReady(int64_t brokers) {
     Json patch = Json::object();
     patch["status"] = {{"phase", "Ready"}, {"readyReplicas", brokers}, {"observedGeneration", 1}};
     const k8s::ObjectName name{"ns", "main"};
@@ -137,7 +139,7 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
     EXPECT_TRUE(patched.ok()) << patched.status();
   }
 
-  void Make(const std::string& spec) {
+  void CreateCluster(const std::string& spec) {
     Json cluster = k8s::NewObject(k8s::kClusters, {"ns", "main"});
     cluster["spec"] = k8s::ReadJson(spec);
     Do(Apply(k8s::kClusters, std::move(cluster)));
@@ -159,7 +161,7 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
 };
 
 TEST_F(BrokerScalerTest, ScalesOutThroughTheScaleSubresource) {
-  Make(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
+  CreateCluster(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
                                          "targetBytesPerSecondPerBroker": "10Mi"}})");
   world_.RunFor(absl::Seconds(50));
   EXPECT_EQ(Brokers(), 3) << "the stabilization period has not ended yet";
@@ -176,7 +178,8 @@ TEST_F(BrokerScalerTest, ScalesOutThroughTheScaleSubresource) {
 
 TEST_F(BrokerScalerTest, ScalesOutWhenDisksFill) {
   ServeKafka(0.75, 3);
-  Make(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8, "targetDiskPercent": 50}})");
+  CreateCluster(
+      R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8, "targetDiskPercent": 50}})");
   world_.RunFor(absl::Seconds(90));
   EXPECT_EQ(Brokers(), 5);
   EXPECT_THAT(events_.lines, Contains(HasSubstr("ScaledOut: Scaled from 3 to 5 brokers. The average disk "
@@ -186,12 +189,13 @@ TEST_F(BrokerScalerTest, ScalesOutWhenDisksFill) {
 TEST_F(BrokerScalerTest, DoesNotScaleInBelowReplicationFactor) {
   load_ = 0;
   ServeKafka(0, 4);
-  Make(R"({"brokers": 6, "autoscaling": {"minBrokers": 1, "maxBrokers": 8, "scaleInStabilizationSeconds": 60,
+  CreateCluster(
+      R"({"brokers": 6, "autoscaling": {"minBrokers": 1, "maxBrokers": 8, "scaleInStabilizationSeconds": 60,
                                          "targetBytesPerSecondPerBroker": "10Mi"}})");
   for (const char* name : {"broker-3", "broker-4", "broker-5"}) Serve(name);
   world_.RunFor(absl::Minutes(2));
   EXPECT_EQ(Brokers(), 6) << "the Cluster is not Ready";
-  Do(BeReady(6));
+  Do(MarkReady(6));
   world_.RunFor(absl::Minutes(2));
   EXPECT_EQ(Brokers(), 4);
   EXPECT_THAT(events_.lines, Contains(HasSubstr("ScaledIn: Scaled from 6 to 4 brokers. ")));
@@ -199,7 +203,7 @@ TEST_F(BrokerScalerTest, DoesNotScaleInBelowReplicationFactor) {
 
 TEST_F(BrokerScalerTest, DryRunReportsAdviceOnce) {
   load_ = 19 * kMiB;
-  Make(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8, "dryRun": true,
+  CreateCluster(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8, "dryRun": true,
                                          "targetBytesPerSecondPerBroker": "10Mi"}})");
   world_.RunFor(absl::Minutes(10));
   EXPECT_EQ(Brokers(), 3);
@@ -208,7 +212,7 @@ TEST_F(BrokerScalerTest, DryRunReportsAdviceOnce) {
 }
 
 TEST_F(BrokerScalerTest, ANewOperatorKeepsTheCooldown) {
-  Make(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
+  CreateCluster(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
                                          "targetBytesPerSecondPerBroker": "10Mi"}})");
   world_.RunFor(absl::Seconds(90));
   ASSERT_EQ(Brokers(), 6);
@@ -223,12 +227,12 @@ TEST_F(BrokerScalerTest, ANewOperatorKeepsTheCooldown) {
 }
 
 TEST_F(BrokerScalerTest, RemovesStatusWhenAutoscalingIsDisabled) {
-  Make(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
+  CreateCluster(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
                                          "targetBytesPerSecondPerBroker": "100Mi"}})");
   world_.RunFor(absl::Minutes(2));
   EXPECT_EQ(k8s::FindString(Cluster(), "status.autoscaling.reason"), "WithinTargets");
   EXPECT_THAT(events_.lines, IsEmpty());
-  Make(R"({"brokers": 3})");
+  CreateCluster(R"({"brokers": 3})");
   world_.RunFor(absl::Seconds(20));
   EXPECT_FALSE(Cluster()["status"].contains("autoscaling"));
 }

@@ -11,7 +11,7 @@
 
 #include "lib/env/sleep.h"
 #include "operator/resources/pod_parts.h"
-#include "tests/operator/cluster_world.h"
+#include "tests/operator/cluster_fixture.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::tests {
@@ -19,12 +19,12 @@ namespace {
 
 using k8s::Json;
 
-env::Task<StatusOr<std::string>> Tell(std::string version) { co_return version; }
+env::Task<StatusOr<std::string>> ReportVersion(std::string version) { co_return version; }
 
-class WellKafka : public reconcile::KafkaControl {
+class HealthyKafka : public reconcile::KafkaControl {
  public:
   env::Task<StatusOr<reconcile::Topology>> Observe(std::string) override {
-    if (!answers) co_return MakeStatus(StatusCode::kUnavailable, "nobody answers");
+    if (!reachable) co_return MakeStatus(StatusCode::kUnavailable, "nobody answers");
     ++observations;
     if (delay > absl::ZeroDuration()) co_await env::Sleep(delay);
     reconcile::Topology topology;
@@ -32,32 +32,32 @@ class WellKafka : public reconcile::KafkaControl {
     co_return topology;
   }
   env::Task<reconcile::Features> DescribeFeatures(std::string) override { co_return features; }
-  env::Task<Status> Take(std::string, reconcile::KafkaAction action) override {
+  env::Task<Status> Execute(std::string, reconcile::KafkaAction action) override {
     if (const auto* update = std::get_if<reconcile::UpdateFeature>(&action)) {
       features[update->feature].level = update->level;
       co_return OkStatus();
     }
     co_return MakeStatus(StatusCode::kUnimplemented, "nothing is asked of a single broker");
   }
-  bool answers = true;
+  bool reachable = true;
   int observations = 0;
   absl::Duration delay;  // The time that a successful observation takes.
   reconcile::Features features = {{"metadata.version", {29, 29}}};
 };
 
-class ClusterControllerTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
+class ClusterControllerTest : public ClusterFixture, public testing::TestWithParam<uint64_t> {
  protected:
-  ClusterControllerTest() : ClusterWorld(GetParam()) { Do(Kubelet()); }
+  ClusterControllerTest() : ClusterFixture(GetParam()) { Do(Kubelet()); }
   ~ClusterControllerTest() override { Crash(); }
 
   void StartOperator() {
-    ClusterWorld::StartOperator(kafka_, [this](std::string) { return Tell(version_); });
+    ClusterFixture::StartOperator(kafka_, [this](std::string) { return ReportVersion(version_); });
   }
 
   // Sets `brokers` explicitly, because the operator would otherwise write the field and raise the generation.
   env::Task<void> ApplyCluster(Json spec, Json annotations = Json::object()) {
     spec.emplace("brokers", 1);
-    return ClusterWorld::ApplyCluster(std::move(spec), std::move(annotations));
+    return ClusterFixture::ApplyCluster(std::move(spec), std::move(annotations));
   }
 
   env::Task<void> DeleteCluster() {
@@ -70,25 +70,25 @@ class ClusterControllerTest : public ClusterWorld, public testing::TestWithParam
   // Pods become ready shortly after their creation, and disappear shortly after their deletion.
   env::Task<void> RunPod(Json pod) override {
     if (pods_.insert(k8s::FindString(pod, "metadata.uid")).second) ++started_;
-    if (IsLeaving(pod)) {
+    if (IsTerminating(pod)) {
       co_await Remove(std::move(pod));
       co_return;
     }
     if (IsRunning(pod)) co_return;
     if (k8s::FindString(pod, "spec.nodeName").empty()) {
       const Json on_node = OnNode();
-      co_await Tamper(k8s::kPods, k8s::FindString(pod, "metadata.name"), on_node);
+      co_await Patch(k8s::kPods, k8s::FindString(pod, "metadata.name"), on_node);
     }
     // Simulates the init container that waits for the rack.
     if (k8s::Find(pod, "spec.initContainers") != nullptr) {
-      const auto* told = k8s::Find(pod, "metadata.annotations");
-      if (told == nullptr || !told->contains("dohle.dev/rack-node")) co_return;
-      racks_.push_back(told->value("dohle.dev/rack", "?"));
+      const auto* pod_annotations = k8s::Find(pod, "metadata.annotations");
+      if (pod_annotations == nullptr || !pod_annotations->contains("dohle.dev/rack-node")) co_return;
+      racks_.push_back(pod_annotations->value("dohle.dev/rack", "?"));
     }
     const bool newer = pod["spec"]["containers"][0]["image"] == "b";
     version_ = newer ? "2.0.0" : "1.2.3";
     kafka_.features["metadata.version"].max = newer ? 30 : 29;
-    co_await ShowRunning(std::move(pod));
+    co_await MarkRunning(std::move(pod));
   }
   // This is built outside of the coroutine, because g++ 12 cannot handle braced JSON literals in one.
   static Json OnNode() { return {{"spec", {{"nodeName", "n1"}}}}; }
@@ -123,7 +123,7 @@ class ClusterControllerTest : public ClusterWorld, public testing::TestWithParam
     ASSERT_TRUE(BecomesReady(2));
   }
 
-  WellKafka kafka_;
+  HealthyKafka kafka_;
   std::string version_;  // The version of the running broker.
   std::set<std::string> pods_;
   int started_ = 0;
@@ -145,11 +145,8 @@ TEST_P(ClusterControllerTest, BecomesReadyAndThenStopsWriting) {
 }
 
 TEST_P(ClusterControllerTest, ConvergesDespiteFaultsAndOperatorRestarts) {
-  faulty_->Set({.before = 0.15,
-                .after = 0.15,
-                .conflict = 0.05,
-                .watch = 0.02,
-                .most_delay = absl::Milliseconds(500)});
+  faulty_->Set(
+      {.before = 0.15, .after = 0.15, .conflict = 0.05, .watch = 0.02, .max_delay = absl::Milliseconds(500)});
   StartOperator();
   Do(ApplyCluster(Json::object()));
   ASSERT_TRUE(BecomesReady(1));
@@ -168,7 +165,7 @@ TEST_P(ClusterControllerTest, ConvergesDespiteFaultsAndOperatorRestarts) {
 // The new operator generates different Pods, a different server.properties and a different default image for
 // the same Cluster.
 TEST_P(ClusterControllerTest, OperatorUpgradeRestartsNoBroker) {
-  faulty_->Set({.before = 0.1, .after = 0.1, .conflict = 0.05, .most_delay = absl::Milliseconds(200)});
+  faulty_->Set({.before = 0.1, .after = 0.1, .conflict = 0.05, .max_delay = absl::Milliseconds(200)});
   StartOperator();
   Do(ApplyCluster(Json::object()));
   ASSERT_TRUE(BecomesReady(1));
@@ -178,9 +175,9 @@ TEST_P(ClusterControllerTest, OperatorUpgradeRestartsNoBroker) {
   options_.addressing = resources::Addressing::kPodIp;
   options_.broker_image = "dohle-broker:tomorrow";
   const Json theirs = {{"data", {{"server.properties", "an.older.operator=wrote it"}}}};
-  Do(Tamper(k8s::kConfigMaps, "quickstart-config", theirs));
+  Do(Patch(k8s::kConfigMaps, "quickstart-config", theirs));
   const Json label = {{"metadata", {{"labels", {{"app.kubernetes.io/part-of", nullptr}}}}}};
-  Do(Tamper(k8s::kPods, "quickstart-broker-0", label));
+  Do(Patch(k8s::kPods, "quickstart-broker-0", label));
   StartOperator();
   world_.RunFor(absl::Minutes(5));
   EXPECT_TRUE(ReadyAt(1)) << k8s::WriteJson(Get(k8s::kClusters, "quickstart")["status"], 1);
@@ -199,7 +196,7 @@ TEST_P(ClusterControllerTest, OperatorUpgradeRestartsNoBroker) {
 
   // The next restart applies the new Pod spec, whatever its cause. The new image is applied only on request.
   const Json roll = {{"metadata", {{"annotations", {{"dohle.dev/roll", "1"}}}}}};
-  Do(Tamper(k8s::kClusters, "quickstart", roll));
+  Do(Patch(k8s::kClusters, "quickstart", roll));
   world_.RunFor(absl::Minutes(1));
   EXPECT_EQ(started_, 2);
   pod = Get(k8s::kPods, "quickstart-broker-0");
@@ -273,12 +270,12 @@ TEST_P(ClusterControllerTest, AllowsRollbackDuringSoak) {
   EXPECT_EQ(started_, 3);
 }
 
-TEST_P(ClusterControllerTest, DriftIsMended) {
+TEST_P(ClusterControllerTest, RepairsDrift) {
   StartOperator();
   Do(ApplyCluster(Json::object()));
   ASSERT_TRUE(BecomesReady(1));
-  Do(Tamper(k8s::kServices, "quickstart-bootstrap",
-            {{"spec", {{"selector", {{"dohle.dev/cluster", "another"}}}}}}));
+  Do(Patch(k8s::kServices, "quickstart-bootstrap",
+           {{"spec", {{"selector", {{"dohle.dev/cluster", "another"}}}}}}));
   world_.RunFor(absl::Seconds(15));
   const Json selector = Get(k8s::kServices, "quickstart-bootstrap")["spec"]["selector"];
   EXPECT_EQ(selector["dohle.dev/cluster"], "quickstart");
@@ -304,9 +301,9 @@ TEST_P(ClusterControllerTest, RejectedServiceDoesNotBlockPodCreation) {
   StartOperator();
   Do(ApplyCluster(Json::object()));
   ASSERT_TRUE(BecomesReady(1));
-  faulty_->Refuse("quickstart-bootstrap");
-  Do(Tamper(k8s::kServices, "quickstart-bootstrap",
-            {{"spec", {{"selector", {{"dohle.dev/cluster", "another"}}}}}}));
+  faulty_->RejectApply("quickstart-bootstrap");
+  Do(Patch(k8s::kServices, "quickstart-bootstrap",
+           {{"spec", {{"selector", {{"dohle.dev/cluster", "another"}}}}}}));
   const std::string before = k8s::FindString(Get(k8s::kPods, "quickstart-broker-0"), "metadata.uid");
   Do(Remove(Get(k8s::kPods, "quickstart-broker-0")));
   world_.RunFor(absl::Minutes(2));
@@ -316,18 +313,18 @@ TEST_P(ClusterControllerTest, RejectedServiceDoesNotBlockPodCreation) {
   EXPECT_EQ(Phase(), "Degraded");
   const std::string text = k8s::WriteJson(Cluster()["status"]);
   EXPECT_NE(text.find("Service/quickstart-bootstrap"), std::string::npos) << text;
-  faulty_->Refuse("");
+  faulty_->RejectApply("");
   EXPECT_TRUE(BecomesReady(1));
 }
 
 // This happens, for example, if the CRDs of an earlier version are installed.
 TEST_P(ClusterControllerTest, ReportsRejectedStatusUpdate) {
   StartOperator();
-  faulty_->Refuse("quickstart");
+  faulty_->RejectApply("quickstart");
   Do(ApplyCluster(Json::object()));
   world_.RunFor(absl::Minutes(2));
   EXPECT_GT(events_.Count("StatusRefused"), 0) << events_.Text();
-  faulty_->Refuse("");
+  faulty_->RejectApply("");
   EXPECT_TRUE(BecomesReady(1));
 }
 
@@ -353,11 +350,11 @@ TEST_P(ClusterControllerTest, KeepsPodIfItsReplacementWouldBeRejected) {
       "rejects its replacement: Pod \"quickstart-broker-0\" is invalid: no PriorityClass with name missing "
       "was found";
   const Json status = Cluster()["status"];
-  const bool told =
+  const bool pod_annotations =
       std::any_of(status["conditions"].begin(), status["conditions"].end(), [&](const Json& condition) {
         return condition["type"] == "Degraded" && condition["message"] == refusal;
       });
-  EXPECT_TRUE(told) << k8s::WriteJson(status, 1);
+  EXPECT_TRUE(pod_annotations) << k8s::WriteJson(status, 1);
   EXPECT_NE(events_.Text().find("StepFailed: " + refusal), std::string::npos) << events_.Text();
   Do(ApplyCluster(Json::object()));
   EXPECT_TRUE(BecomesReady(3));
@@ -381,10 +378,10 @@ TEST_P(ClusterControllerTest, QuotaUsedByOldPodDoesNotBlockRestart) {
 TEST_P(ClusterControllerTest, FormerLeaderSendsNoKafkaChanges) {
   ASSERT_NO_FATAL_FAILURE(UpgradeFromAToB());
   world_.RunFor(absl::Minutes(7));
-  leads_ = false;
+  is_leader_ = false;
   world_.RunFor(absl::Minutes(30));
   EXPECT_EQ(kafka_.features["metadata.version"].level, 29);
-  leads_ = true;
+  is_leader_ = true;
   world_.RunFor(absl::Minutes(30));
   EXPECT_EQ(kafka_.features["metadata.version"].level, 30);
 }
@@ -393,10 +390,10 @@ TEST_P(ClusterControllerTest, ReportsUnresponsiveBroker) {
   StartOperator();
   Do(ApplyCluster(Json::object()));
   ASSERT_TRUE(BecomesReady(1));
-  kafka_.answers = false;
+  kafka_.reachable = false;
   world_.RunFor(absl::Seconds(15));
   EXPECT_EQ(Phase(), "Degraded");
-  kafka_.answers = true;
+  kafka_.reachable = true;
   EXPECT_TRUE(BecomesReady(1, absl::Seconds(15)));
   EXPECT_EQ(started_, 1);
 }
@@ -429,7 +426,7 @@ TEST_P(ClusterControllerTest, ARecreatedClusterDoesNotGetTheStatusOfItsPredecess
   Do(ApplyCluster(Json::object()));
   ASSERT_TRUE(world_.RunUntil([&] { return kafka_.observations > 0; }, absl::Minutes(1)));
   // The Cluster is replaced while the only successful observation is in progress.
-  kafka_.answers = false;
+  kafka_.reachable = false;
   Do(DeleteCluster());
   world_.RunFor(absl::Milliseconds(100));
   Do(ApplyCluster(Json::object()));

@@ -9,7 +9,7 @@
 namespace dohle::tests {
 namespace {
 
-constexpr absl::Duration kSilence = absl::Seconds(30);  // The request timeout of rest_client.h.
+constexpr absl::Duration kCallTimeout = absl::Seconds(30);  // The request timeout of rest_client.h.
 
 const Status& StatusOf(const Status& status) { return status; }
 template <typename T>
@@ -29,12 +29,12 @@ class FaultyWatch : public k8s::Watch {
   FaultyWatch(std::unique_ptr<k8s::Watch> inner, FaultyClient& client)
       : inner_(std::move(inner)), client_(client) {}
 
-  env::Task<StatusOr<k8s::WatchEvent>> Next(absl::Duration patience) override {
-    if (!silent_ && client_.Happens(client_.faults_.watch)) {
-      if (client_.Happens(0.5)) return End();
-      silent_ = true;
+  env::Task<StatusOr<k8s::WatchEvent>> Next(absl::Duration timeout) override {
+    if (!stalled_ && client_.Happens(client_.faults_.watch)) {
+      if (client_.Happens(0.5)) return EndWatch();
+      stalled_ = true;
     }
-    return silent_ ? BeSilent(patience) : inner_->Next(patience);
+    return stalled_ ? Stall(timeout) : inner_->Next(timeout);
   }
   void Close() override {
     inner_->Close();
@@ -42,11 +42,11 @@ class FaultyWatch : public k8s::Watch {
   }
 
  private:
-  static env::Task<StatusOr<k8s::WatchEvent>> End() {
+  static env::Task<StatusOr<k8s::WatchEvent>> EndWatch() {
     co_return MakeStatus(StatusCode::kUnavailable, "the stream ended");
   }
-  env::Task<StatusOr<k8s::WatchEvent>> BeSilent(absl::Duration patience) {
-    const bool closed = co_await closed_.SleepFor(patience);
+  env::Task<StatusOr<k8s::WatchEvent>> Stall(absl::Duration timeout) {
+    const bool closed = co_await closed_.SleepFor(timeout);
     if (closed) co_return MakeStatus(StatusCode::kCancelled, "closed");
     co_return MakeStatus(StatusCode::kDeadlineExceeded, "nothing came");
   }
@@ -54,7 +54,7 @@ class FaultyWatch : public k8s::Watch {
   const std::unique_ptr<k8s::Watch> inner_;
   FaultyClient& client_;
   env::StopSignal closed_;
-  bool silent_ = false;
+  bool stalled_ = false;
 };
 
 bool FaultyClient::Happens(double chance) {
@@ -64,13 +64,13 @@ bool FaultyClient::Happens(double chance) {
 
 env::Task<Status> FaultyClient::Before(bool write) {
   if (!write && !faults_.reads) co_return OkStatus();
-  if (faults_.most_delay > absl::ZeroDuration()) {
+  if (faults_.max_delay > absl::ZeroDuration()) {
     constexpr uint64_t kSteps = 1000;
-    co_await env::Sleep(faults_.most_delay * static_cast<double>(random_.Below(kSteps)) / kSteps);
+    co_await env::Sleep(faults_.max_delay * static_cast<double>(random_.Below(kSteps)) / kSteps);
   }
   // No random number is drawn if this fault is disabled, so that it does not change the runs of other tests.
-  if (faults_.silent > 0 && Happens(faults_.silent)) {
-    co_await env::Sleep(kSilence);
+  if (faults_.timeout_probability > 0 && Happens(faults_.timeout_probability)) {
+    co_await env::Sleep(kCallTimeout);
     co_return MakeStatus(StatusCode::kDeadlineExceeded, "no answer");
   }
   if (Happens(faults_.before)) co_return MakeStatus(StatusCode::kUnavailable, "no connection");
@@ -86,7 +86,7 @@ Status FaultyClient::After(bool write) {
 }
 
 template <typename T>
-env::Task<T> FaultyClient::Through(bool write, env::Task<T> call) {
+env::Task<T> FaultyClient::WithFaults(bool write, env::Task<T> call) {
   const Status before = co_await Before(write);
   if (!before.ok()) co_return before;
   T result = co_await std::move(call);
@@ -97,38 +97,38 @@ env::Task<T> FaultyClient::Through(bool write, env::Task<T> call) {
 }
 
 env::Task<StatusOr<k8s::Json>> FaultyClient::Get(k8s::Resource resource, k8s::ObjectName name) {
-  return Through(false, inner_.Get(resource, std::move(name)));
+  return WithFaults(false, inner_.Get(resource, std::move(name)));
 }
 env::Task<StatusOr<k8s::ListPage>> FaultyClient::List(k8s::Resource resource, k8s::ListOptions options) {
-  return Through(false, inner_.List(resource, std::move(options)));
+  return WithFaults(false, inner_.List(resource, std::move(options)));
 }
 env::Task<StatusOr<std::unique_ptr<k8s::Watch>>> FaultyClient::StartWatch(k8s::Resource resource,
                                                                           k8s::WatchOptions options) {
-  auto started = co_await Through(false, inner_.StartWatch(resource, std::move(options)));
+  auto started = co_await WithFaults(false, inner_.StartWatch(resource, std::move(options)));
   if (!started.ok()) co_return started.status();
   std::unique_ptr<k8s::Watch> watch = std::make_unique<FaultyWatch>(std::move(*started), *this);
   co_return watch;
 }
 env::Task<StatusOr<k8s::Json>> FaultyClient::Create(k8s::Resource resource, k8s::Json object) {
-  return Through(true, inner_.Create(resource, std::move(object)));
+  return WithFaults(true, inner_.Create(resource, std::move(object)));
 }
 env::Task<StatusOr<k8s::Json>> FaultyClient::Replace(k8s::Resource resource, k8s::Json object,
                                                      k8s::Subresource subresource) {
-  return Through(true, inner_.Replace(resource, std::move(object), subresource));
+  return WithFaults(true, inner_.Replace(resource, std::move(object), subresource));
 }
 env::Task<StatusOr<k8s::Json>> FaultyClient::Apply(k8s::Resource resource, k8s::Json object,
                                                    k8s::ApplyOptions options) {
-  if (!refused_.empty() && object["metadata"]["name"] == refused_) return Invalid();
+  if (!rejected_name_.empty() && object["metadata"]["name"] == rejected_name_) return Invalid();
   const bool write = !options.dry_run;
-  return Through(write, inner_.Apply(resource, std::move(object), std::move(options)));
+  return WithFaults(write, inner_.Apply(resource, std::move(object), std::move(options)));
 }
 env::Task<StatusOr<k8s::Json>> FaultyClient::MergePatch(k8s::Resource resource, k8s::ObjectName name,
                                                         k8s::Json patch, k8s::Subresource subresource) {
-  return Through(true, inner_.MergePatch(resource, std::move(name), std::move(patch), subresource));
+  return WithFaults(true, inner_.MergePatch(resource, std::move(name), std::move(patch), subresource));
 }
 env::Task<Status> FaultyClient::Delete(k8s::Resource resource, k8s::ObjectName name,
                                        k8s::DeleteOptions options) {
-  return Through(true, inner_.Delete(resource, std::move(name), std::move(options)));
+  return WithFaults(true, inner_.Delete(resource, std::move(name), std::move(options)));
 }
 
 }  // namespace dohle::tests

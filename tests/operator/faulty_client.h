@@ -16,21 +16,21 @@ class FaultyClient : public k8s::Client {
  public:
   // Each `double` is a probability between 0 and 1.
   struct Faults {
-    double before = 0;    // A call fails without taking effect.
-    double after = 0;     // A call takes effect, but still fails.
-    double conflict = 0;  // A write is rejected with a conflict.
-    double silent = 0;    // A call has no effect and times out after 30 seconds.
-    double watch = 0;     // At each event, the watch stalls or ends.
-    bool reads = true;    // If false, reads are neither failed nor delayed.
+    double before = 0;               // A call fails without taking effect.
+    double after = 0;                // A call takes effect, but still fails.
+    double conflict = 0;             // A write is rejected with a conflict.
+    double timeout_probability = 0;  // A call has no effect and times out after 30 seconds.
+    double watch = 0;                // At each event, the watch stalls or ends.
+    bool reads = true;               // If false, reads are neither failed nor delayed.
     // The longest random delay of a call.
-    absl::Duration most_delay = absl::ZeroDuration();
+    absl::Duration max_delay = absl::ZeroDuration();
   };
   // `inner` and `random` must outlive this object.
   FaultyClient(k8s::Client& inner, env::Random& random) : inner_(inner), random_(random) {}
 
   void Set(const Faults& faults) { faults_ = faults; }
   // Rejects every Apply() of an object with this name as invalid. An empty name turns this off.
-  void Refuse(std::string name) { refused_ = std::move(name); }
+  void RejectApply(std::string name) { rejected_name_ = std::move(name); }
   // Returns the number of writes that the inner client has completed successfully.
   int64_t writes() const { return writes_; }
 
@@ -53,12 +53,12 @@ class FaultyClient : public k8s::Client {
   env::Task<Status> Before(bool write);
   Status After(bool write);
   template <typename T>
-  env::Task<T> Through(bool write, env::Task<T> call);
+  env::Task<T> WithFaults(bool write, env::Task<T> call);
 
   k8s::Client& inner_;
   env::Random& random_;
   Faults faults_;
-  std::string refused_;
+  std::string rejected_name_;
   int64_t writes_ = 0;
 };
 

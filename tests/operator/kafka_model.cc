@@ -35,28 +35,28 @@ void KafkaModel::Start(int32_t id, const std::set<int32_t>& first_voters, Roles 
   Broker& broker = brokers_[id];
   const bool fresh = broker.disk == 0;
   if (fresh) broker.disk = ++disks_;
-  if (!broker.runs) broker.began_at = executor_.clock().Now();
+  if (!broker.runs) broker.started_at = executor_.clock().Now();
   if (!fresh && !broker.runs)
     broker.caught_up_at = executor_.clock().Now() + absl::Milliseconds(200 + random_.Below(2000));
   broker.permit_until_ms = 0;
-  if (std::exchange(broker.to_be_filled, false))
+  if (std::exchange(broker.needs_refill, false))
     broker.full_at = executor_.clock().Now() + absl::Milliseconds(1000 + random_.Below(5000));
   broker.runs = true;
   broker.registered = roles.broker;
   broker.controller = roles.controller;
   if (!roles.controller && voters_.contains(id))
-    harm_.push_back(fmt::format("voter {} runs without being a controller", id));
+    violations_.push_back(fmt::format("voter {} runs without being a controller", id));
   broker.cordoned = cordons_.contains(id);
   if (!fresh || !first_voters.contains(id)) return;
   if (!voters_.empty() && voters_.contains(id) && voters_.at(id) != DirectoryOf(id))
-    harm_.push_back(fmt::format("voter {} was formatted again as an initial voter", id));
+    violations_.push_back(fmt::format("voter {} was formatted again as an initial voter", id));
   voters_[id] = DirectoryOf(id);
 }
 
-void KafkaModel::End(int32_t id) {
+void KafkaModel::Shutdown(int32_t id) {
   if (!brokers_[id].runs) return;
-  const std::string needed = must_serve_ ? WhoNeeds(id, /*permits=*/false) : "";
-  if (!needed.empty()) harm_.push_back(fmt::format("{} is stopped: {}", id, needed));
+  const std::string needed = must_serve_ ? StopBlocker(id, /*permits=*/false) : "";
+  if (!needed.empty()) violations_.push_back(fmt::format("{} is stopped: {}", id, needed));
   Fail(id);
 }
 
@@ -64,13 +64,13 @@ void KafkaModel::Fail(int32_t id) {
   if (std::exchange(brokers_[id].runs, false)) brokers_[id].ended_at = executor_.clock().Now();
 }
 
-std::string KafkaModel::WhoNeeds(int32_t id, bool permits) const {
-  const auto may_go = [&, now_ms = executor_.clock().WallTimeMs()](int32_t other) {
+std::string KafkaModel::StopBlocker(int32_t id, bool permits) const {
+  const auto holds_permit = [&, now_ms = executor_.clock().WallTimeMs()](int32_t other) {
     return permits && brokers_.at(other).permit_until_ms > now_ms;
   };
-  const auto stays = [&](int32_t other) { return other != id && !may_go(other); };
+  const auto stays = [&](int32_t other) { return other != id && !holds_permit(other); };
   const bool alone = std::none_of(brokers_.begin(), brokers_.end(), [&](const auto& other) {
-    return other.first != id && may_go(other.first);
+    return other.first != id && holds_permit(other.first);
   });
   for (const Partition& partition : partitions_) {
     if (!InSync(id, partition)) continue;
@@ -93,22 +93,23 @@ std::string KafkaModel::WhoNeeds(int32_t id, bool permits) const {
 
 void KafkaModel::Wipe(int32_t id) {
   brokers_[id].disk = 0;
-  if (Holds(id)) harm_.push_back(fmt::format("the disk of broker {} was deleted while it held replicas", id));
+  if (Holds(id))
+    violations_.push_back(fmt::format("the disk of broker {} was deleted while it held replicas", id));
 }
 
-bool KafkaModel::HasAll(int32_t id, const Partition& partition) const {
+bool KafkaModel::IsFullyCopied(int32_t id, const Partition& partition) const {
   const Broker& broker = brokers_.at(id);
   const env::MonotonicTime now = executor_.clock().Now();
   return broker.runs && now >= broker.full_at && now >= broker.caught_up_at && !Has(partition.adding, id);
 }
 
 bool KafkaModel::InSync(int32_t id, const Partition& partition) const {
-  if (HasAll(id, partition)) return true;
+  if (IsFullyCopied(id, partition)) return true;
   const Broker& broker = brokers_.at(id);
   if (!broker.runs || executor_.clock().Now() < broker.full_at || Has(partition.adding, id)) return false;
   // If all replicas were down, no records were written that this one could have missed.
   return std::none_of(partition.replicas.begin(), partition.replicas.end(),
-                      [&](int32_t other) { return HasAll(other, partition); });
+                      [&](int32_t other) { return IsFullyCopied(other, partition); });
 }
 
 void KafkaModel::ReplaceDisk(int32_t id) {
@@ -118,12 +119,12 @@ void KafkaModel::ReplaceDisk(int32_t id) {
         std::any_of(partition.replicas.begin(), partition.replicas.end(),
                     [&](int32_t other) { return other != id && InSync(other, partition); });
     if (!elsewhere)
-      harm_.push_back(fmt::format("{}-{} has lost its last copy", partition.topic, partition.index));
+      violations_.push_back(fmt::format("{}-{} has lost its last copy", partition.topic, partition.index));
   }
   Broker& broker = brokers_[id];
   Fail(id);
   broker.disk = 0;
-  broker.to_be_filled = true;
+  broker.needs_refill = true;
 }
 
 void KafkaModel::CreateTopic(const std::string& name, int32_t partitions, int32_t replicas,
@@ -191,10 +192,10 @@ bool KafkaModel::Votes(int32_t id, DirectoryId directory) const {
          DirectoryOf(id) == directory;
 }
 
-bool KafkaModel::Agrees() const {
-  size_t there = 0;
-  for (const auto& [id, directory] : voters_) there += Votes(id, directory) ? 1 : 0;
-  return !voters_.empty() && there >= voters_.size() / 2 + 1;
+bool KafkaModel::HasMajority() const {
+  size_t available = 0;
+  for (const auto& [id, directory] : voters_) available += Votes(id, directory) ? 1 : 0;
+  return !voters_.empty() && available >= voters_.size() / 2 + 1;
 }
 
 bool KafkaModel::Holds(int32_t id) const {
@@ -202,13 +203,13 @@ bool KafkaModel::Holds(int32_t id) const {
                      [&](const Partition& partition) { return Has(partition.replicas, id); });
 }
 
-void KafkaModel::Settle() {
+void KafkaModel::AdvanceState() {
   const env::MonotonicTime now = executor_.clock().Now();
   std::erase_if(moves_, [&](const Move& move) {
     Partition& partition = partitions_[move.partition];
-    const bool there = std::all_of(partition.adding.begin(), partition.adding.end(),
-                                   [&](int32_t id) { return brokers_[id].runs; });
-    if (move.done > now || !there) return false;
+    const bool available = std::all_of(partition.adding.begin(), partition.adding.end(),
+                                       [&](int32_t id) { return brokers_[id].runs; });
+    if (move.done > now || !available) return false;
     std::erase_if(partition.replicas, [&](int32_t id) { return Has(partition.removing, id); });
     partition.adding.clear();
     partition.removing.clear();
@@ -218,37 +219,37 @@ void KafkaModel::Settle() {
 
 env::Task<StatusOr<reconcile::Topology>> KafkaModel::Observe(std::string) {
   co_await env::Sleep(absl::Milliseconds(5));
-  Settle();
-  if (!Agrees()) co_return MakeStatus(StatusCode::kUnavailable, "the quorum has no leader");
+  AdvanceState();
+  if (!HasMajority()) co_return MakeStatus(StatusCode::kUnavailable, "the quorum has no leader");
   reconcile::Topology topology;
   topology.cluster_id = "the-cluster";
   for (const auto& [id, broker] : brokers_) {
     if (!broker.registered) continue;
-    reconcile::BrokerPlace place;
-    place.id = NodeId(id);
-    place.fenced = !broker.runs;
-    place.cordoned = broker.runs && broker.cordoned;
-    topology.brokers.push_back(std::move(place));
+    reconcile::BrokerInfo info;
+    info.id = NodeId(id);
+    info.fenced = !broker.runs;
+    info.cordoned = broker.runs && broker.cordoned;
+    topology.brokers.push_back(std::move(info));
   }
   std::map<std::string, uint32_t> topics;
   for (const Partition& partition : partitions_) {
     const auto [topic, added] = topics.emplace(partition.topic, topology.topics.size());
     if (added) {
-      reconcile::TopicPlace& place = topology.topics.emplace_back();
-      place.name = partition.topic;
-      place.min_in_sync_replicas = partition.min_in_sync;
+      reconcile::TopicInfo& info = topology.topics.emplace_back();
+      info.name = partition.topic;
+      info.min_in_sync_replicas = partition.min_in_sync;
     }
-    reconcile::PartitionPlace place;
-    place.topic = topic->second;
-    place.index = partition.index;
-    place.replicas = ToReplicas(partition.replicas);
-    place.adding = ToReplicas(partition.adding);
-    place.removing = ToReplicas(partition.removing);
+    reconcile::PartitionInfo info;
+    info.topic = topic->second;
+    info.index = partition.index;
+    info.replicas = ToReplicas(partition.replicas);
+    info.adding = ToReplicas(partition.adding);
+    info.removing = ToReplicas(partition.removing);
     for (const int32_t id : partition.replicas) {
-      if (InSync(id, partition)) place.in_sync.push_back(NodeId(id));
+      if (InSync(id, partition)) info.in_sync.push_back(NodeId(id));
     }
-    if (!place.in_sync.empty()) place.leader = place.in_sync.front();
-    topology.partitions.push_back(std::move(place));
+    if (!info.in_sync.empty()) info.leader = info.in_sync.front();
+    topology.partitions.push_back(std::move(info));
   }
   topology.quorum = Quorum();
   topology.broker_defaults = defaults_;
@@ -256,9 +257,9 @@ env::Task<StatusOr<reconcile::Topology>> KafkaModel::Observe(std::string) {
   co_return topology;
 }
 
-reconcile::QuorumPlace KafkaModel::Quorum() const {
+reconcile::QuorumInfo KafkaModel::Quorum() const {
   const env::MonotonicTime now = executor_.clock().Now();
-  reconcile::QuorumPlace quorum;
+  reconcile::QuorumInfo quorum;
   for (const auto& [id, directory] : voters_) {
     if (quorum.leader == kNoNode && Votes(id, directory)) quorum.leader = NodeId(id);
   }
@@ -267,10 +268,10 @@ reconcile::QuorumPlace KafkaModel::Quorum() const {
     // The leader is the first running voter. It knows nothing of voters that stopped before it became the
     // leader.
     const bool known =
-        NodeId(id) > quorum.leader && brokers_.at(quorum.leader.value()).began_at < voter.ended_at;
+        NodeId(id) > quorum.leader && brokers_.at(quorum.leader.value()).started_at < voter.ended_at;
     const int64_t gone_ms = known ? absl::ToInt64Milliseconds(now - voter.ended_at) : -1;
-    const bool there = Votes(id, directory);
-    quorum.voters.push_back({NodeId(id), directory, there ? 100 : -1, there ? 0 : gone_ms});
+    const bool available = Votes(id, directory);
+    quorum.voters.push_back({NodeId(id), directory, available ? 100 : -1, available ? 0 : gone_ms});
   }
   for (const auto& [id, broker] : brokers_) {
     const auto voter = voters_.find(id);
@@ -286,25 +287,25 @@ reconcile::QuorumPlace KafkaModel::Quorum() const {
   return quorum;
 }
 
-env::Task<reconcile::CanarySong> KafkaModel::Sing(std::string, int32_t) {
+env::Task<reconcile::CanaryResult> KafkaModel::RunCanaryProbe(std::string, int32_t) {
   co_await env::Sleep(absl::Milliseconds(5));
-  reconcile::CanarySong song;
-  if (canary_trouble_.empty()) {
-    song.longest = absl::Milliseconds(5);
+  reconcile::CanaryResult probe_result;
+  if (canary_error_.empty()) {
+    probe_result.longest = absl::Milliseconds(5);
   } else {
-    song.status = MakeStatus(StatusCode::kUnavailable, "{}", canary_trouble_);
+    probe_result.status = MakeStatus(StatusCode::kUnavailable, "{}", canary_error_);
   }
-  co_return song;
+  co_return probe_result;
 }
 
-env::Task<Status> KafkaModel::Take(std::string, reconcile::KafkaAction action) {
+env::Task<Status> KafkaModel::Execute(std::string, reconcile::KafkaAction action) {
   co_await env::Sleep(absl::Milliseconds(10));
-  Settle();
+  AdvanceState();
   const auto happens = [&](double chance) {
     return random_.Below(1000) < static_cast<uint64_t>(chance * 1000);
   };
   if (happens(fails_before_)) co_return MakeStatus(StatusCode::kUnavailable, "the request was lost");
-  if (!Agrees()) co_return MakeStatus(StatusCode::kUnavailable, "the quorum has no leader");
+  if (!HasMajority()) co_return MakeStatus(StatusCode::kUnavailable, "the quorum has no leader");
   Status done = std::visit([this](const auto& step) { return Do(step); }, action);
   if (happens(fails_after_)) co_return MakeStatus(StatusCode::kDeadlineExceeded, "the response was lost");
   co_return done;
@@ -323,7 +324,7 @@ Status KafkaModel::Do(const reconcile::ReassignPartitions& action) {
       std::vector<int32_t> target;
       for (const NodeId id : wanted.replicas) target.push_back(id.value());
       if (target.size() < partition.replicas.size())
-        harm_.push_back(fmt::format("{}-{} loses replicas", partition.topic, partition.index));
+        violations_.push_back(fmt::format("{}-{} loses replicas", partition.topic, partition.index));
       for (const int32_t id : partition.replicas) {
         if (!Has(target, id)) partition.removing.push_back(id);
       }
@@ -339,10 +340,10 @@ Status KafkaModel::Do(const reconcile::ReassignPartitions& action) {
 }
 
 Status KafkaModel::Do(const reconcile::UpdateFeature& action) {
-  reconcile::FeaturePlace& place = features_[action.feature];
-  if (action.level < place.level || action.level > place.max)
-    harm_.push_back(fmt::format("{} to {}", action.feature, action.level));
-  place.level = action.level;
+  reconcile::FeatureInfo& info = features_[action.feature];
+  if (action.level < info.level || action.level > info.max)
+    violations_.push_back(fmt::format("{} to {}", action.feature, action.level));
+  info.level = action.level;
   return OkStatus();
 }
 
@@ -362,7 +363,7 @@ Status KafkaModel::Do(const reconcile::AlterConfigs& action) {
     }
     const int32_t id = std::stoi(change.name);
     if (change.key == "dohle.restart.permit.until.ms") {
-      if (!WhoNeeds(id, /*permits=*/true).empty()) {
+      if (!StopBlocker(id, /*permits=*/true).empty()) {
         const auto refused = static_cast<int16_t>(kafka::ErrorCode::kPolicyViolation);
         return kafka::client::StatusFromKafka(refused);
       }
@@ -386,7 +387,7 @@ Status KafkaModel::Do(const reconcile::AddVoter& action) {
   // A real leader knows the old directory ID and finds the node alive, so it would accept this mismatch.
   if (brokers_[id].runs && removed_.contains(id) && removed_.at(id) == action.directory &&
       DirectoryOf(id) != action.directory) {
-    harm_.push_back(fmt::format("voter {} was added with a deleted disk", id));
+    violations_.push_back(fmt::format("voter {} was added with a deleted disk", id));
   }
   if (!brokers_[id].runs || !brokers_[id].controller || DirectoryOf(id) != action.directory)
     return MakeStatus(StatusCode::kDeadlineExceeded, "the node has not caught up");
@@ -400,8 +401,9 @@ Status KafkaModel::Do(const reconcile::RemoveVoter& action) {
     return MakeStatus(StatusCode::kNotFound, "VOTER_NOT_FOUND");
   removed_[voter->first] = voter->second;
   voters_.erase(voter);
-  if (!Agrees())
-    harm_.push_back(fmt::format("removing voter {} left the quorum without a majority", action.id.value()));
+  if (!HasMajority())
+    violations_.push_back(
+        fmt::format("removing voter {} left the quorum without a majority", action.id.value()));
   return OkStatus();
 }
 
@@ -409,7 +411,8 @@ Status KafkaModel::Do(const reconcile::UnregisterBroker& action) {
   Broker& broker = brokers_[action.id.value()];
   if (broker.runs) return MakeStatus(StatusCode::kFailedPrecondition, "the broker is still running");
   if (Holds(action.id.value()))
-    harm_.push_back(fmt::format("broker {} was unregistered while it held replicas", action.id.value()));
+    violations_.push_back(
+        fmt::format("broker {} was unregistered while it held replicas", action.id.value()));
   broker.registered = false;
   return OkStatus();
 }

@@ -28,10 +28,10 @@ class KafkaModel : public reconcile::KafkaControl {
   void Start(int32_t id, const std::set<int32_t>& first_voters, Roles roles);
   void Start(int32_t id, const std::set<int32_t>& first_voters) { Start(id, first_voters, Roles()); }
   // Shuts the node down cleanly. The node has to catch up after its next start.
-  void End(int32_t id);
+  void Shutdown(int32_t id);
   // Makes the node fail unexpectedly, as in a hang, a crash or a network partition.
   void Fail(int32_t id);
-  // Sets whether the cluster must stay available, which is the default. If so, End() records a violation when
+  // Sets whether the cluster must stay available, which is the default. If so, Shutdown() records a violation when
   // min.insync.replicas or the quorum's majority needs the node, unless no order of restarts could avoid
   // that.
   void MustServe(bool must) { must_serve_ = must; }
@@ -46,7 +46,9 @@ class KafkaModel : public reconcile::KafkaControl {
   void DeleteTopic(const std::string& name);
 
   // Sets the finalized `level` of `feature`, and the highest level that the brokers support.
-  void Serve(const std::string& feature, int16_t level, int16_t max) { features_[feature] = {level, max}; }
+  void SetFeature(const std::string& feature, int16_t level, int16_t max) {
+    features_[feature] = {level, max};
+  }
   const reconcile::Features& features() const { return features_; }
 
   // Sets the probabilities that an action fails before and after it takes effect.
@@ -56,7 +58,7 @@ class KafkaModel : public reconcile::KafkaControl {
   }
 
   // Makes the canary probe fail with this message. An empty string makes it succeed again.
-  void Refuse(std::string canary_trouble) { canary_trouble_ = std::move(canary_trouble); }
+  void SetCanaryError(std::string canary_error) { canary_error_ = std::move(canary_error); }
 
   std::set<int32_t> voters() const;
   std::set<int32_t> registered() const;
@@ -69,12 +71,12 @@ class KafkaModel : public reconcile::KafkaControl {
   // Returns the replicas of all partitions of `topic`, sorted by broker ID.
   std::vector<int32_t> ReplicasOf(const std::string& topic) const;
   // Returns a description of each violation. A correct operator causes none.
-  const std::vector<std::string>& harm() const { return harm_; }
+  const std::vector<std::string>& violations() const { return violations_; }
 
   env::Task<StatusOr<reconcile::Topology>> Observe(std::string bootstrap) override;
-  env::Task<Status> Take(std::string bootstrap, reconcile::KafkaAction action) override;
+  env::Task<Status> Execute(std::string bootstrap, reconcile::KafkaAction action) override;
   env::Task<reconcile::Features> DescribeFeatures(std::string) override { co_return features_; }
-  env::Task<reconcile::CanarySong> Sing(std::string bootstrap, int32_t brokers) override;
+  env::Task<reconcile::CanaryResult> RunCanaryProbe(std::string bootstrap, int32_t brokers) override;
 
  private:
   struct Broker {
@@ -83,10 +85,10 @@ class KafkaModel : public reconcile::KafkaControl {
     bool cordoned = false;
     bool controller = true;
     uint64_t disk = 0;
-    bool to_be_filled = false;
+    bool needs_refill = false;
     env::MonotonicTime full_at;       // The time at which a replaced disk has all its replicas again.
     env::MonotonicTime caught_up_at;  // The time at which the broker has caught up after a restart.
-    env::MonotonicTime began_at, ended_at;
+    env::MonotonicTime started_at, ended_at;
     int64_t permit_until_ms = 0;  // The expiry time of the broker's restart permit.
   };
   struct Partition {
@@ -103,16 +105,16 @@ class KafkaModel : public reconcile::KafkaControl {
   // Returns whether node `id` is running as a controller with this directory ID.
   bool Votes(int32_t id, DirectoryId directory) const;
   // Returns whether a majority of the voters is running.
-  bool Agrees() const;
+  bool HasMajority() const;
   bool Holds(int32_t id) const;
-  bool HasAll(int32_t id, const Partition& partition) const;
+  bool IsFullyCopied(int32_t id, const Partition& partition) const;
   bool InSync(int32_t id, const Partition& partition) const;
   // Describes the partition or quorum that needs node `id`, or returns an empty string if it can stop. If
   // `permits` is true, other permit holders count as down, as on the active controller
   // (broker/controller/restart_permits.h).
-  std::string WhoNeeds(int32_t id, bool permits) const;
-  reconcile::QuorumPlace Quorum() const;
-  void Settle();
+  std::string StopBlocker(int32_t id, bool permits) const;
+  reconcile::QuorumInfo Quorum() const;
+  void AdvanceState();
   DirectoryId DirectoryOf(int32_t id) const;
   Status Do(const reconcile::ReassignPartitions& action);
   Status Do(const reconcile::ElectPreferredLeaders&) { return OkStatus(); }
@@ -134,9 +136,9 @@ class KafkaModel : public reconcile::KafkaControl {
   std::set<int32_t> permitted_;
   std::map<std::string, std::string> defaults_;  // The cluster-wide dynamic configuration.
   std::map<std::string, std::string> throttled_topics_;
-  std::string canary_trouble_;
+  std::string canary_error_;
   bool must_serve_ = true;
-  std::vector<std::string> harm_;
+  std::vector<std::string> violations_;
   reconcile::Features features_;
   double fails_before_ = 0, fails_after_ = 0;
   uint64_t disks_ = 0;

@@ -29,11 +29,12 @@ TEST(LiveConfigTest, MatchesDynamicBrokerKeys) {
     if (live && !needs_restart && !IsThrottle(key.name)) expected.emplace_back(key.name);
   }
   std::sort(expected.begin(), expected.end());
-  const std::vector<std::string> keys(resources::LiveKeys().begin(), resources::LiveKeys().end());
+  const std::vector<std::string> keys(resources::DynamicConfigKeys().begin(),
+                                      resources::DynamicConfigKeys().end());
   EXPECT_EQ(keys, expected);
-  for (const std::string& key : expected) EXPECT_TRUE(resources::IsLiveKey(key)) << key;
-  EXPECT_FALSE(resources::IsLiveKey("log.retention.hours"));
-  EXPECT_FALSE(resources::IsLiveKey("num.replica.fetchers"));
+  for (const std::string& key : expected) EXPECT_TRUE(resources::IsDynamicConfigKey(key)) << key;
+  EXPECT_FALSE(resources::IsDynamicConfigKey("log.retention.hours"));
+  EXPECT_FALSE(resources::IsDynamicConfigKey("num.replica.fetchers"));
 }
 
 }  // namespace

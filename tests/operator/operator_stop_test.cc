@@ -9,14 +9,14 @@
 #include <string>
 
 #include "operator/k8s/object.h"
-#include "tests/operator/api_world.h"
+#include "tests/operator/api_fixture.h"
 
 namespace dohle::tests {
 namespace {
 
-class OperatorStopTest : public ApiWorld, public testing::TestWithParam<uint64_t> {
+class OperatorStopTest : public ApiFixture, public testing::TestWithParam<uint64_t> {
  protected:
-  OperatorStopTest() : ApiWorld(GetParam()) {}
+  OperatorStopTest() : ApiFixture(GetParam()) {}
   ~OperatorStopTest() override { Crash(); }
 
   static env::Task<void> Start(Operator* dohle) {
@@ -43,7 +43,7 @@ TEST_P(OperatorStopTest, StopReleasesLeaseBeforeReturning) {
   ASSERT_TRUE(world_.RunUntil([&] { return operator_->synced(); }, absl::Minutes(1)));
   world_.RunFor(absl::Seconds(1));
   ASSERT_EQ(Leader(), "a");
-  faulty_->Set({.most_delay = absl::Milliseconds(500)});
+  faulty_->Set({.max_delay = absl::Milliseconds(500)});
   bool stopped = false;
   Do(Stop(operator_.get(), &stopped));
   ASSERT_TRUE(world_.RunUntil([&] { return stopped; }, absl::Minutes(1)));

@@ -37,8 +37,8 @@ class PluginTest : public local::StoreTest {
   std::string Run(std::vector<const char*> arguments) {
     const auto command = ParsePluginCommand(arguments);
     if (!command.ok()) return std::string(Message(command.status()));
-    const StatusOr<std::string> told = Do(RunPlugin(&store(), *command, "kafka", 1'800'000'000'000));
-    return told.ok() ? *told : std::string(Message(told.status()));
+    const StatusOr<std::string> output = Do(RunPlugin(&store(), *command, "kafka", 1'800'000'000'000));
+    return output.ok() ? *output : std::string(Message(output.status()));
   }
   std::string Annotation(const std::string& key) {
     const StatusOr<Json> cluster = Do(store().Get(k8s::kClusters, kName));

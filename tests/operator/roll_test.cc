@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "tests/operator/scale_world.h"
+#include "tests/operator/scale_fixture.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::tests {
@@ -17,14 +17,14 @@ namespace {
 
 using Uids = std::map<int32_t, std::string>;
 
-class RollTest : public ScaleWorld, public testing::TestWithParam<uint64_t> {
+class RollTest : public ScaleFixture, public testing::TestWithParam<uint64_t> {
  protected:
-  RollTest() : ScaleWorld(GetParam()) {}
+  RollTest() : ScaleFixture(GetParam()) {}
 
   // Returns a spec that sets queued.max.requests, which a broker applies only after a restart.
-  static Json With(int requests, const char* at_once) {
+  static Json RollSpec(int requests, const char* max_unavailable) {
     return {{"config", {{"queued.max.requests", std::to_string(requests)}}},
-            {"roll", {{"maxUnavailable", at_once}}}};
+            {"roll", {{"maxUnavailable", max_unavailable}}}};
   }
   Uids Pods(const Ids& brokers) {
     Uids uids;
@@ -32,7 +32,7 @@ class RollTest : public ScaleWorld, public testing::TestWithParam<uint64_t> {
       uids[id] = k8s::FindString(Get(k8s::kPods, "quickstart-broker-" + std::to_string(id)), "metadata.uid");
     return uids;
   }
-  static int64_t Kept(const Uids& before, const Uids& after) {
+  static int64_t CountUnchanged(const Uids& before, const Uids& after) {
     return std::count_if(before.begin(), before.end(),
                          [&](const auto& pod) { return after.at(pod.first) == pod.second; });
   }
@@ -47,12 +47,12 @@ class RollTest : public ScaleWorld, public testing::TestWithParam<uint64_t> {
 TEST_P(RollTest, FailingCanaryHaltsRollingRestart) {
   const Ids all = {0, 1, 2, 3, 4, 5, 6, 7, 8};
   StartOperator();
-  Ask(9, With(400, "1"));
+  ApplySpec(9, RollSpec(400, "1"));
   ASSERT_TRUE(Ready(all));
   kafka_.CreateTopic("t", 18, 3, 2);
   const Uids before = Pods(all);
-  kafka_.Refuse("the record is too large");
-  Ask(9, With(401, "1"));
+  kafka_.SetCanaryError("the record is too large");
+  ApplySpec(9, RollSpec(401, "1"));
   world_.RunFor(absl::Minutes(1));
   const Json degraded = Degraded();
   EXPECT_EQ(degraded["reason"], "RollHalted") << k8s::WriteJson(degraded, 1);
@@ -63,26 +63,27 @@ TEST_P(RollTest, FailingCanaryHaltsRollingRestart) {
   EXPECT_NE(message.find("the record is too large"), std::string::npos) << message;
   EXPECT_GE(events_.Count("RollHalted"), 1) << events_.Text();
   const Uids halted = Pods(all);
-  EXPECT_GE(Kept(before, halted), 1);
-  EXPECT_LT(Kept(before, halted), 9);
+  EXPECT_GE(CountUnchanged(before, halted), 1);
+  EXPECT_LT(CountUnchanged(before, halted), 9);
   EXPECT_EQ(kafka_.running(), all);
 
   const int64_t written = faulty_->writes();
   world_.RunFor(absl::Minutes(2));
   EXPECT_EQ(Pods(all), halted);
   EXPECT_LE(faulty_->writes() - written, 20) << "a status that counts seconds would be written every second";
-  kafka_.Refuse("");
+  kafka_.SetCanaryError("");
   ASSERT_TRUE(Ready(all));
-  EXPECT_EQ(Kept(before, Pods(all)), 0);
-  EXPECT_EQ(Kept(halted, Pods(all)), 9 - Kept(before, halted)) << "no broker is restarted twice";
-  ExpectNoHarm();
+  EXPECT_EQ(CountUnchanged(before, Pods(all)), 0);
+  EXPECT_EQ(CountUnchanged(halted, Pods(all)), 9 - CountUnchanged(before, halted))
+      << "no broker is restarted twice";
+  ExpectNoViolations();
 }
 
 TEST_P(RollTest, KeepsMinInSyncReplicasDespiteFaultsAndOperatorRestarts) {
   const Ids all = {0, 1, 2, 3, 4, 5};
   env::Random& random = node_.env().random;
   StartOperator();
-  Ask(6, With(400, "33%"));
+  ApplySpec(6, RollSpec(400, "33%"));
   ASSERT_TRUE(Ready(all));
   kafka_.CreateTopic("strict", 12, 3, 2);
   kafka_.CreateTopic("pairs", 6, 2, 1);
@@ -91,19 +92,19 @@ TEST_P(RollTest, KeepsMinInSyncReplicasDespiteFaultsAndOperatorRestarts) {
   for (int round = 0; round < Scaled(3, 8); ++round) {
     // Each change interrupts the previous rolling restart, and the operator is sometimes restarted too.
     const char* const widths[] = {"1", "33%", "100%"};
-    Ask(6, With(401 + round, widths[random.Below(3)]));
+    ApplySpec(6, RollSpec(401 + round, widths[random.Below(3)]));
     world_.RunFor(absl::Milliseconds(static_cast<int64_t>(random.Below(40'000))));
     if (random.Below(2) == 0) StartOperator();
   }
   const Uids before = Pods(all);
-  Ask(6, With(500, "100%"));
+  ApplySpec(6, RollSpec(500, "100%"));
   world_.RunFor(absl::Seconds(20));
   Faults(false);
-  ASSERT_TRUE(Becomes("Ready", all, absl::Minutes(15)));
-  EXPECT_EQ(Kept(before, Pods(all)), 0);
+  ASSERT_TRUE(AwaitPhase("Ready", all, absl::Minutes(15)));
+  EXPECT_EQ(CountUnchanged(before, Pods(all)), 0);
   EXPECT_EQ(kafka_.permitted(), all) << "a permit was requested for each serving broker";
   EXPECT_EQ(kafka_.ReplicasOf("strict").size(), 36U);
-  ExpectNoHarm();
+  ExpectNoViolations();
   world_.RunFor(absl::Minutes(2));
   const int64_t writes = faulty_->writes();
   world_.RunFor(absl::Minutes(Scaled(1, 10)));

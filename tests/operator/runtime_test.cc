@@ -10,7 +10,7 @@
 #include "lib/env/sleep.h"
 #include "operator/runtime/informer.h"
 #include "operator/runtime/leader_election.h"
-#include "tests/operator/api_world.h"
+#include "tests/operator/api_fixture.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::tests {
@@ -39,14 +39,14 @@ class ExpiredWatchClient : public FaultyClient {
   }
 };
 
-class RuntimeTest : public ApiWorld, public testing::TestWithParam<uint64_t> {
+class RuntimeTest : public ApiFixture, public testing::TestWithParam<uint64_t> {
  protected:
-  RuntimeTest() : ApiWorld(GetParam()) {}
+  RuntimeTest() : ApiFixture(GetParam()) {}
   ~RuntimeTest() override { Crash(); }
 
   // Randomly creates, changes and deletes objects, as another client would.
-  env::Task<void> Stir(int turns) {
-    for (int i = 0; i < turns; ++i) {
+  env::Task<void> MutateRandomly(int rounds) {
+    for (int i = 0; i < rounds; ++i) {
       const k8s::ObjectName name{"ns", "map-" + std::to_string(world_.random().Below(20))};
       if (world_.random().Below(3) == 0) {
         k8s::DeleteOptions options;
@@ -58,7 +58,7 @@ class RuntimeTest : public ApiWorld, public testing::TestWithParam<uint64_t> {
       }
       co_await env::Sleep(absl::Milliseconds(world_.random().Below(2000)));
     }
-    stirred_ = true;
+    mutations_done_ = true;
   }
   env::Task<void> ListAll(std::map<std::string, std::string>* out) {
     k8s::ListOptions options;
@@ -69,26 +69,26 @@ class RuntimeTest : public ApiWorld, public testing::TestWithParam<uint64_t> {
   }
 
   env::StopSignal stop_;
-  bool stirred_ = false;
+  bool mutations_done_ = false;
 };
 
 TEST_P(RuntimeTest, InformerConvergesDespiteFaults) {
   runtime::Reflector::Scope scope;
   scope.resource = k8s::kConfigMaps;
   runtime::Informer<ConfigMap> informer(*faulty_, node_.env().random, scope, &ReadConfigMap);
-  std::map<std::string, std::string> told;  // The state that the handlers have observed.
+  std::map<std::string, std::string> observed;  // The state that the handlers have observed.
   informer.AddHandler([&](const auto& before, const auto& after) {
     if (after == nullptr) {
-      EXPECT_EQ(told.erase(before->meta.name.name), 1U);
+      EXPECT_EQ(observed.erase(before->meta.name.name), 1U);
     } else {
-      EXPECT_EQ(told.contains(after->meta.name.name), before != nullptr);
-      told[after->meta.name.name] = after->text;
+      EXPECT_EQ(observed.contains(after->meta.name.name), before != nullptr);
+      observed[after->meta.name.name] = after->text;
     }
   });
-  faulty_->Set({.before = 0.1, .after = 0.1, .watch = 0.05, .most_delay = absl::Milliseconds(300)});
+  faulty_->Set({.before = 0.1, .after = 0.1, .watch = 0.05, .max_delay = absl::Milliseconds(300)});
   Do(informer.Run(stop_));
-  Do(Stir(300));
-  ASSERT_TRUE(world_.RunUntil([&] { return stirred_; }));
+  Do(MutateRandomly(300));
+  ASSERT_TRUE(world_.RunUntil([&] { return mutations_done_; }));
   faulty_->Set({});
   world_.RunFor(absl::Minutes(5));
 
@@ -96,7 +96,7 @@ TEST_P(RuntimeTest, InformerConvergesDespiteFaults) {
   Do(ListAll(&expected));
   world_.RunFor(absl::Seconds(1));
   EXPECT_TRUE(informer.synced());
-  EXPECT_EQ(told, expected);
+  EXPECT_EQ(observed, expected);
   std::map<std::string, std::string> stored;
   for (const auto& [name, map] : informer.all()) stored[name.name] = map->text;
   EXPECT_EQ(stored, expected);
@@ -113,29 +113,29 @@ TEST_P(RuntimeTest, ElectsAtMostOneLeaderAndFailsOverQuickly) {
   env::StopSignal stop_b;
   Do(a.Run(stop_));
   world_.RunFor(absl::Seconds(1));
-  EXPECT_TRUE(a.Leads());
+  EXPECT_TRUE(a.IsLeader());
   Do(b.Run(stop_b));
   const auto watch = [&](absl::Duration duration, const std::function<bool()>& until) {
     const env::MonotonicTime end = world_.now() + duration;
     while (world_.now() < end && !until()) {
       world_.RunFor(absl::Milliseconds(20));
-      EXPECT_FALSE(a.Leads() && b.Leads());
+      EXPECT_FALSE(a.IsLeader() && b.IsLeader());
     }
     return until();
   };
-  EXPECT_FALSE(watch(absl::Minutes(1), [&] { return b.Leads(); }));
-  EXPECT_TRUE(a.Leads());
+  EXPECT_FALSE(watch(absl::Minutes(1), [&] { return b.IsLeader(); }));
+  EXPECT_TRUE(a.IsLeader());
   // Lost responses and conflicts do not lead to a second leader.
-  cut.Set({.before = 0.2, .after = 0.2, .conflict = 0.1, .most_delay = absl::Milliseconds(200)});
+  cut.Set({.before = 0.2, .after = 0.2, .conflict = 0.1, .max_delay = absl::Milliseconds(200)});
   watch(absl::Minutes(2), [] { return false; });
   cut.Set({.before = 1});
-  EXPECT_TRUE(watch(absl::Seconds(4), [&] { return b.Leads(); }));
-  EXPECT_FALSE(a.Leads());
+  EXPECT_TRUE(watch(absl::Seconds(4), [&] { return b.IsLeader(); }));
+  EXPECT_FALSE(a.IsLeader());
   cut.Set({});
-  EXPECT_FALSE(watch(absl::Seconds(30), [&] { return a.Leads(); }));
+  EXPECT_FALSE(watch(absl::Seconds(30), [&] { return a.IsLeader(); }));
   // A candidate that stops releases the lease immediately.
   stop_b.Stop();
-  EXPECT_TRUE(watch(absl::Seconds(2), [&] { return a.Leads(); }));
+  EXPECT_TRUE(watch(absl::Seconds(2), [&] { return a.IsLeader(); }));
 }
 
 // A single request is lost, as when one of several API servers dies behind a persistent connection.
@@ -145,15 +145,15 @@ TEST_P(RuntimeTest, KeepsLeadershipWhenOneRequestIsLost) {
   Do(leader.Run(stop_));
   world_.RunFor(absl::Seconds(1));
   for (int i = 0; i < 10; ++i) {
-    ASSERT_TRUE(leader.Leads());
-    faulty_->Set({.silent = 1});
+    ASSERT_TRUE(leader.IsLeader());
+    faulty_->Set({.timeout_probability = 1});
     // This is longer than the renewal interval and shorter than the request timeout.
     world_.RunFor(absl::Milliseconds(650));
     faulty_->Set({});
     const env::MonotonicTime end = world_.now() + absl::Seconds(5);
     while (world_.now() < end) {
       world_.RunFor(absl::Milliseconds(10));
-      ASSERT_TRUE(leader.Leads());
+      ASSERT_TRUE(leader.IsLeader());
     }
   }
 }

@@ -6,30 +6,30 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "tests/operator/scale_world.h"
+#include "tests/operator/scale_fixture.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::tests {
 namespace {
 
-class ScaleTest : public ScaleWorld, public testing::TestWithParam<uint64_t> {
+class ScaleTest : public ScaleFixture, public testing::TestWithParam<uint64_t> {
  protected:
-  ScaleTest() : ScaleWorld(GetParam()) {}
+  ScaleTest() : ScaleFixture(GetParam()) {}
 };
 
 TEST_P(ScaleTest, ScalesOutAndIn) {
   StartOperator();
-  Ask(1);
+  ApplySpec(1);
   ASSERT_TRUE(Ready({0}));
   EXPECT_EQ(kafka_.voters(), (Ids{0}));
-  Ask(3);
+  ApplySpec(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
-  Ask(5);
+  ApplySpec(5);
   ASSERT_TRUE(Ready({0, 1, 2, 3, 4}));
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
   kafka_.CreateTopic("t", 20, 3);
-  Ask(3);
+  ApplySpec(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
   EXPECT_EQ(kafka_.registered(), (Ids{0, 1, 2}));
   EXPECT_EQ(kafka_.ReplicasOf("t").size(), 60U);
@@ -37,23 +37,23 @@ TEST_P(ScaleTest, ScalesOutAndIn) {
       Get(k8s::kPersistentVolumeClaims, "data-quickstart-4")["metadata"]["annotations"]["dohle.dev/removal"],
       "done");
   // The scale-in is refused, and no replica is moved.
-  Ask(1);
-  ASSERT_TRUE(Becomes("Degraded", {0, 1, 2}));
+  ApplySpec(1);
+  ASSERT_TRUE(AwaitPhase("Degraded", {0, 1, 2}));
   EXPECT_NE(k8s::WriteJson(Cluster()["status"]).find("topic t has 3 replicas"), std::string::npos);
   kafka_.DeleteTopic("t");
   ASSERT_TRUE(Ready({0}));
   EXPECT_EQ(kafka_.voters(), (Ids{0}));
   EXPECT_EQ(kafka_.registered(), (Ids{0}));
   // The retained claims are reused.
-  Ask(3);
+  ApplySpec(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
-  ExpectNoHarm();
+  ExpectNoViolations();
 }
 
-TEST_P(ScaleTest, OmittingTheNumberKeepsTheBrokersThroughFaultsAndRestarts) {
+TEST_P(ScaleTest, OmittedBrokerCountKeepsBrokersDespiteFaultsAndRestarts) {
   StartOperator();
-  Ask(5);
+  ApplySpec(5);
   ASSERT_TRUE(Ready({0, 1, 2, 3, 4}));
   Faults(true);
   Do(ApplyCluster(Json::object()));
@@ -65,19 +65,19 @@ TEST_P(ScaleTest, OmittingTheNumberKeepsTheBrokersThroughFaultsAndRestarts) {
   Faults(false);
   ASSERT_TRUE(Ready({0, 1, 2, 3, 4}));
   EXPECT_EQ(k8s::FindInt(Cluster(), "spec.brokers", 0), 5);
-  ExpectNoHarm();
+  ExpectNoViolations();
 }
 
-TEST_P(ScaleTest, ThroughFaultsAndRestartsFromEverywhere) {
+TEST_P(ScaleTest, ConvergesDespiteFaultsAndOperatorRestarts) {
   Faults(true);
   StartOperator();
-  int asked = 3;
-  Ask(asked);
+  int desired_brokers = 3;
+  ApplySpec(desired_brokers);
   Ids all;
   for (int round = 0; round < 8; ++round) {
     // Each change interrupts the previous one, and the operator is sometimes restarted too.
-    asked = 1 + static_cast<int>(node_.env().random.Below(7));
-    Ask(asked);
+    desired_brokers = 1 + static_cast<int>(node_.env().random.Below(7));
+    ApplySpec(desired_brokers);
     world_.RunFor(absl::Milliseconds(static_cast<int64_t>(node_.env().random.Below(20'000))));
     if (node_.env().random.Below(2) == 0) StartOperator();
     if (round == 2 && !kafka_.registered().empty()) kafka_.CreateTopic("t", 6, 1);
@@ -85,13 +85,16 @@ TEST_P(ScaleTest, ThroughFaultsAndRestartsFromEverywhere) {
   Faults(false);
   world_.RunFor(absl::Minutes(2));
   const env::MonotonicTime end = world_.now() + absl::Minutes(10);
-  while (world_.now() < end && (Phase() != "Ready" || static_cast<int>(kafka_.running().size()) != asked))
+  while (world_.now() < end &&
+         (Phase() != "Ready" || static_cast<int>(kafka_.running().size()) != desired_brokers))
     world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(Phase(), "Ready") << k8s::WriteJson(Cluster()["status"], 1);
-  EXPECT_EQ(static_cast<int>(kafka_.running().size()), asked);
+  EXPECT_EQ(static_cast<int>(kafka_.running().size()), desired_brokers);
   EXPECT_EQ(kafka_.registered(), kafka_.running());
-  EXPECT_EQ(static_cast<int>(kafka_.voters().size()), asked >= 7 ? 5 : asked >= 3 ? 3 : 1);
-  ExpectNoHarm();
+  EXPECT_EQ(static_cast<int>(kafka_.voters().size()), desired_brokers >= 7   ? 5
+                                                      : desired_brokers >= 3 ? 3
+                                                                             : 1);
+  ExpectNoViolations();
   world_.RunFor(absl::Seconds(30));
   const int64_t writes = faulty_->writes();
   world_.RunFor(absl::Minutes(10));
@@ -100,21 +103,21 @@ TEST_P(ScaleTest, ThroughFaultsAndRestartsFromEverywhere) {
 
 TEST_P(ScaleTest, RemovesBrokersNamedInAnnotation) {
   StartOperator();
-  Ask(4);
+  ApplySpec(4);
   ASSERT_TRUE(Ready({0, 1, 2, 3}));
   kafka_.CreateTopic("t", 8, 2);
-  Ask(3, Json::object(), {{"dohle.dev/remove-brokers", "0"}});
+  ApplySpec(3, Json::object(), {{"dohle.dev/remove-brokers", "0"}});
   ASSERT_TRUE(Ready({1, 2, 3}));
   EXPECT_EQ(kafka_.voters(), (Ids{1, 2, 3}));
-  ExpectNoHarm();
+  ExpectNoViolations();
 }
 
 TEST_P(ScaleTest, DeletesClaimsWithDeletePolicy) {
   StartOperator();
   const Json policy = {{"storage", {{"scaleDownPolicy", "Delete"}}}};
-  Ask(3, policy);
+  ApplySpec(3, policy);
   ASSERT_TRUE(Ready({0, 1, 2}));
-  Ask(2, policy);
+  ApplySpec(2, policy);
   ASSERT_TRUE(Ready({0, 1}));
   EXPECT_EQ(kafka_.voters().size(), 1U);
   EXPECT_TRUE(Get(k8s::kPersistentVolumeClaims, "data-quickstart-2").is_null());
@@ -128,12 +131,12 @@ Json Storage(const char* storage_class, const char* size) {
 
 TEST_P(ScaleTest, ReplacesVolumesOneBrokerAtATime) {
   StartOperator();
-  Ask(3, Storage("slow", "20Gi"));
+  ApplySpec(3, Storage("slow", "20Gi"));
   ASSERT_TRUE(Ready({0, 1, 2}));
   kafka_.CreateTopic("spread", 6, 3);
   kafka_.CreateTopic("single", 6, 1);
-  Ask(3, Storage("fast", "10Gi"));
-  size_t fewest = 3;
+  ApplySpec(3, Storage("fast", "10Gi"));
+  size_t min_voters = 3;
   const env::MonotonicTime end = world_.now() + absl::Minutes(10);
   const auto done = [&] {
     int fast = 0;
@@ -147,34 +150,34 @@ TEST_P(ScaleTest, ReplacesVolumesOneBrokerAtATime) {
   };
   while (world_.now() < end && !done()) {
     world_.RunFor(absl::Milliseconds(100));
-    fewest = std::min(fewest, kafka_.running().size());
+    min_voters = std::min(min_voters, kafka_.running().size());
   }
   ASSERT_TRUE(Ready({0, 1, 2}));
-  EXPECT_EQ(fewest, 2U);
+  EXPECT_EQ(min_voters, 2U);
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
   world_.RunFor(absl::Minutes(2));  // The replicas are rebalanced during this time.
   EXPECT_EQ(kafka_.ReplicasOf("spread").size(), 18U);
   EXPECT_EQ(kafka_.ReplicasOf("single").size(), 6U);
-  ExpectNoHarm();
+  ExpectNoViolations();
 }
 
 TEST_P(ScaleTest, ReplacesVolumesDespiteFaultsAndSpecChanges) {
   Faults(true);
   StartOperator();
-  Ask(3, Storage("slow", "20Gi"));
+  ApplySpec(3, Storage("slow", "20Gi"));
   world_.RunFor(absl::Minutes(1));
   kafka_.CreateTopic("spread", 6, 3);
   kafka_.CreateTopic("single", 6, 1);
   for (int round = 0; round < 6; ++round) {
     const bool fast = node_.env().random.Below(2) == 0;
-    Ask(3 + static_cast<int>(node_.env().random.Below(2)),
-        Storage(fast ? "fast" : "slow", fast ? "10Gi" : "20Gi"));
+    ApplySpec(3 + static_cast<int>(node_.env().random.Below(2)),
+              Storage(fast ? "fast" : "slow", fast ? "10Gi" : "20Gi"));
     world_.RunFor(absl::Milliseconds(static_cast<int64_t>(node_.env().random.Below(60'000))));
     if (node_.env().random.Below(2) == 0) StartOperator();
   }
-  Ask(3, Storage("fast", "10Gi"));
+  ApplySpec(3, Storage("fast", "10Gi"));
   Faults(false);
-  ASSERT_TRUE(Becomes("Ready", {0, 1, 2}, absl::Minutes(20)));
+  ASSERT_TRUE(AwaitPhase("Ready", {0, 1, 2}, absl::Minutes(20)));
   for (const char* id : {"0", "1", "2"}) {
     const Json claim = Get(k8s::kPersistentVolumeClaims, std::string("data-quickstart-") + id);
     EXPECT_EQ(k8s::FindString(claim, "spec.storageClassName"), "fast");
@@ -182,36 +185,36 @@ TEST_P(ScaleTest, ReplacesVolumesDespiteFaultsAndSpecChanges) {
   world_.RunFor(absl::Seconds(30));  // The last broker becomes a voter once it has caught up.
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
   EXPECT_EQ(kafka_.ReplicasOf("spread").size(), 18U);
-  ExpectNoHarm();
+  ExpectNoViolations();
 }
 
 // The spec requests new volumes and a scale-in that is refused. The operator must not lose track of a broker
 // while its claims are being replaced.
 TEST_P(ScaleTest, ReplacesVolumesWhileScaleInIsRefused) {
   StartOperator();
-  Ask(3, Storage("slow", "20Gi"));
+  ApplySpec(3, Storage("slow", "20Gi"));
   ASSERT_TRUE(Ready({0, 1, 2}));
   kafka_.CreateTopic("spread", 6, 3);
-  Ask(2, Storage("fast", "20Gi"));
+  ApplySpec(2, Storage("fast", "20Gi"));
   world_.RunFor(absl::Minutes(10));
   EXPECT_EQ(kafka_.running(), (Ids{0, 1, 2}));
   for (const char* id : {"0", "1", "2"}) {
     const Json claim = Get(k8s::kPersistentVolumeClaims, std::string("data-quickstart-") + id);
     EXPECT_EQ(k8s::FindString(claim, "spec.storageClassName"), "fast") << id;
   }
-  ExpectNoHarm();
+  ExpectNoViolations();
 }
 
 // A quota rejects the new broker's Pod. The volumes of the existing brokers must still be expanded.
 TEST_P(ScaleTest, RejectedNewBrokerDoesNotBlockOtherChanges) {
   StartOperator();
-  Ask(3, Storage("slow", "10Gi"));
+  ApplySpec(3, Storage("slow", "10Gi"));
   ASSERT_TRUE(Ready({0, 1, 2}));
   store_->AddRule(k8s::kPods, [](Json& pod, const Json*) -> Status {
     if (k8s::FindString(pod, "metadata.name") != "quickstart-broker-3") return OkStatus();
     return MakeStatus(StatusCode::kPermissionDenied, "exceeded quota: pods");
   });
-  Ask(4, Storage("slow", "20Gi"));
+  ApplySpec(4, Storage("slow", "20Gi"));
   world_.RunFor(absl::Minutes(1));
   const Json claim = Get(k8s::kPersistentVolumeClaims, "data-quickstart-0");
   EXPECT_EQ(k8s::FindString(claim, "spec.resources.requests.storage"), "20Gi");
@@ -221,60 +224,60 @@ TEST_P(ScaleTest, RejectedNewBrokerDoesNotBlockOtherChanges) {
 
 TEST_P(ScaleTest, HibernatesAndResumes) {
   StartOperator();
-  Ask(3);
+  ApplySpec(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
   kafka_.CreateTopic("t", 3, 3);
   kafka_.MustServe(false);
-  Ask(3, {{"hibernated", true}});
-  ASSERT_TRUE(Becomes("Hibernated", {}));
+  ApplySpec(3, {{"hibernated", true}});
+  ASSERT_TRUE(AwaitPhase("Hibernated", {}));
   StartOperator();
   world_.RunFor(absl::Minutes(5));
   EXPECT_EQ(Phase(), "Hibernated");
   EXPECT_EQ(kafka_.running(), (Ids{}));
-  Ask(3);
+  ApplySpec(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
-  ExpectNoHarm();
+  ExpectNoViolations();
 }
 
 TEST_P(ScaleTest, FencedBrokersStayStopped) {
   StartOperator();
-  Ask(3);
+  ApplySpec(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
-  Ask(3, Json::object(), {{"dohle.dev/fence", "1"}});
+  ApplySpec(3, Json::object(), {{"dohle.dev/fence", "1"}});
   world_.RunFor(absl::Minutes(1));
   EXPECT_EQ(kafka_.running(), (Ids{0, 2}));
-  Ask(3);
+  ApplySpec(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
-  ExpectNoHarm();
+  ExpectNoViolations();
 }
 
 // The lost voter may have been the active controller, in which case its successor has never had contact with
 // it.
 TEST_P(ScaleTest, ReplacesUnavailableVoterWithSpareBroker) {
   StartOperator();
-  Ask(4);
+  ApplySpec(4);
   ASSERT_TRUE(Ready({0, 1, 2, 3}));
   ASSERT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
   const auto lost = static_cast<int32_t>(GetParam() % 3);
-  Ask(4, Json::object(), {{"dohle.dev/fence", std::to_string(lost)}});
+  ApplySpec(4, Json::object(), {{"dohle.dev/fence", std::to_string(lost)}});
   world_.RunFor(absl::Seconds(100));
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2})) << "the broker may still recover";
   world_.RunFor(absl::Seconds(80));
   Ids others = {0, 1, 2, 3};
   others.erase(lost);
   EXPECT_EQ(kafka_.voters(), others);
-  Ask(4);
+  ApplySpec(4);
   ASSERT_TRUE(Ready({0, 1, 2, 3}));
   world_.RunFor(absl::Minutes(5));
   EXPECT_EQ(kafka_.voters(), others) << "no voter is removed for the returning broker";
-  ExpectNoHarm();
+  ExpectNoViolations();
 }
 
 // A voter that has lost its disk has lost its votes too, so it must rejoin with a new directory ID.
-TEST_P(ScaleTest, ALostClaimIsAnotherVoter) {
+TEST_P(ScaleTest, NodeWithLostClaimRejoinsAsNewVoter) {
   StartOperator();
-  Ask(3);
+  ApplySpec(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
   Do([](k8s::Client* store) -> env::Task<void> {
     const k8s::ObjectName claim{"ns", "data-quickstart-1"};
@@ -288,7 +291,7 @@ TEST_P(ScaleTest, ALostClaimIsAnotherVoter) {
   world_.RunFor(absl::Seconds(10));
   ASSERT_TRUE(Ready({0, 1, 2}));
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
-  ExpectNoHarm();
+  ExpectNoViolations();
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ScaleTest, testing::ValuesIn(Seeds(1, 8)));

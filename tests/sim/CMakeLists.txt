@@ -2,7 +2,7 @@ set(DOHLE_PROFILE broker)
 
 dohle_library(sim_workload
   SRCS admin.cc checkers.cc client.cc cluster.cc consumer.cc control.cc faults.cc hostile_client.cc hostile_requests.cc
-    producer.cc quorum.cc reassigner.cc replicas.cc scenario.cc strays.cc voters.cc
+    producer.cc quorum.cc reassigner.cc replicas.cc scenario.cc request_duplicator.cc voters.cc
   DEPS broker kafka_client env_sim)
 
 dohle_test(sim_test SRCS sim_test.cc DEPS sim_workload LABELS sim TIMEOUT 3600)

@@ -50,9 +50,10 @@ env::Task<StatusOr<std::string>> DescribeRetention(Client* client, std::string t
   resource.resource_type = kTopicResource;
   resource.resource_name = kafka::Text::Copy(topic);
   resource.configuration_keys->push_back(kRetention);
-  auto answer = co_await client->Call<kafka::DescribeConfigsResponse>(Whom::Any(), std::move(request), 4);
-  if (!answer.ok()) co_return answer.status();
-  const auto& result = answer->message.results.at(0);
+  auto response =
+      co_await client->Call<kafka::DescribeConfigsResponse>(RequestTarget::Any(), std::move(request), 4);
+  if (!response.ok()) co_return response.status();
+  const auto& result = response->message.results.at(0);
   if (result.error_code != 0) co_return ToStatus(result.error_code);
   co_return std::string(result.configs.at(0).value->view());
 }
@@ -71,9 +72,10 @@ env::Task<StatusOr<Uuid>> CreateTopic(Client* client, NewTopic topic) {
     config.name = kafka::Text::Copy(name);
     config.value = kafka::Text::Copy(value);
   }
-  auto answer = co_await client->Call<kafka::CreateTopicsResponse>(Whom::Any(), std::move(request), 7);
-  if (!answer.ok()) co_return answer.status();
-  const auto& result = answer->message.topics.at(0);
+  auto response =
+      co_await client->Call<kafka::CreateTopicsResponse>(RequestTarget::Any(), std::move(request), 7);
+  if (!response.ok()) co_return response.status();
+  const auto& result = response->message.topics.at(0);
   if (result.error_code != 0) co_return ToStatus(result.error_code);
   co_return result.topic_id;
 }
@@ -129,8 +131,9 @@ env::Task<void> Admin::Delete(std::string name) {
   kafka::DeleteTopicsRequest request;
   request.timeout_ms = 5000;
   request.topics.emplace_back().name = kafka::Text::Copy(name);
-  auto answer = co_await client_.Call<kafka::DeleteTopicsResponse>(Whom::Any(), std::move(request), 6);
-  if (answer.ok() && answer->message.responses.at(0).error_code == 0)
+  auto response =
+      co_await client_.Call<kafka::DeleteTopicsResponse>(RequestTarget::Any(), std::move(request), 6);
+  if (response.ok() && response->message.responses.at(0).error_code == 0)
     model.state = TopicModel::State::kAbsent;
 }
 
@@ -145,9 +148,9 @@ env::Task<void> Admin::Alter(std::string name) {
   auto& config = resource.configs.emplace_back();
   config.name = kRetention;
   config.value = kafka::Text::Copy(retention_ms);
-  auto answer =
-      co_await client_.Call<kafka::IncrementalAlterConfigsResponse>(Whom::Any(), std::move(request), 1);
-  if (!answer.ok() || answer->message.responses.at(0).error_code != 0) co_return;
+  auto response = co_await client_.Call<kafka::IncrementalAlterConfigsResponse>(RequestTarget::Any(),
+                                                                                std::move(request), 1);
+  if (!response.ok() || response->message.responses.at(0).error_code != 0) co_return;
   // The previously acknowledged value is now obsolete. Unacknowledged values stay, because their requests may
   // still arrive late.
   model.retention_ms.erase(std::exchange(model.acknowledged_retention_ms, retention_ms));
@@ -157,10 +160,11 @@ env::Task<StatusOr<std::vector<std::string>>> CompareWithModel(Client* client, c
   std::vector<std::string> differences;
   kafka::MetadataRequest request;
   request.topics.reset();
-  auto answer = co_await client->Call<kafka::MetadataResponse>(Whom::Any(), std::move(request), 12);
-  if (!answer.ok()) co_return answer.status();
+  auto response =
+      co_await client->Call<kafka::MetadataResponse>(RequestTarget::Any(), std::move(request), 12);
+  if (!response.ok()) co_return response.status();
   std::map<std::string_view, const kafka::MetadataResponse_MetadataResponseTopic*> found;
-  for (const auto& topic : answer->message.topics) found[topic.name->view()] = &topic;
+  for (const auto& topic : response->message.topics) found[topic.name->view()] = &topic;
   for (const auto& [name, expected] : *model) {
     const auto topic = found.find(name);
     CompareTopic(name, expected, topic == found.end() ? nullptr : topic->second, &differences);

@@ -106,7 +106,7 @@ void CheckRecords(const History& history, Violations* violations) {
 
 void CheckAcknowledged(const History& history, Violations* violations) {
   for (const SentBatch& batch : history.batches()) {
-    if (!batch.base_offset || !history.Promised(batch.partition.topic, batch.acknowledged_at)) continue;
+    if (!batch.base_offset || !history.IsGuaranteed(batch.partition.topic, batch.acknowledged_at)) continue;
     const auto log = history.final_logs().find(batch.partition);
     if (log == history.final_logs().end()) continue;
     if (*batch.base_offset < 0) {
@@ -132,7 +132,7 @@ void CheckReads(const History& history, Violations* violations) {
     const auto log = history.final_logs().find(partition);
     if (log == history.final_logs().end()) continue;
     for (const ReadRecord& read : reads) {
-      if (!history.Promised(partition.topic, read.at)) continue;
+      if (!history.IsGuaranteed(partition.topic, read.at)) continue;
       const ReadRecord* found = RecordAt(log->second, read.offset);
       if (found != nullptr && found->value == read.value) continue;
       violations->push_back(
@@ -150,7 +150,8 @@ void CheckCommits(const History& history, Violations* violations) {
     for (const CommittedSeen& one : seen) {
       int64_t floor = -1;
       for (const Commit& commit : commits->second) {
-        if (commit.acknowledged_at < one.asked_at && history.Promised("__consumer_offsets", commit.sent_at)) {
+        if (commit.acknowledged_at < one.asked_at &&
+            history.IsGuaranteed("__consumer_offsets", commit.sent_at)) {
           floor = std::max(floor, commit.offset);
         }
       }

@@ -138,24 +138,24 @@ raft::ElectionState Led(int epoch, int leader) {
 }
 
 TEST(LeadersSeenTest, DetectsTwoLeadersInOneEpoch) {
-  LeadersSeen leaders;
-  leaders.Note("a", Led(3, 1));
-  leaders.Note("b", Led(3, 1));
-  leaders.Note("b", Led(4, -1));
-  leaders.Note("b", Led(4, 2));
+  QuorumLeaderChecker leaders;
+  leaders.RecordLeader("a", Led(3, 1));
+  leaders.RecordLeader("b", Led(3, 1));
+  leaders.RecordLeader("b", Led(4, -1));
+  leaders.RecordLeader("b", Led(4, 2));
   EXPECT_TRUE(leaders.violations().empty());
-  leaders.Note("a", Led(4, 1));
+  leaders.RecordLeader("a", Led(4, 1));
   ASSERT_EQ(leaders.violations().size(), 1U);
   EXPECT_EQ(leaders.violations()[0],
             "metadata epoch 4 has two leaders: node 2 according to b, and node 1 according to a");
 }
 
 TEST(LeadersSeenTest, DetectsEpochRegression) {
-  LeadersSeen leaders;
-  leaders.Note("a", Led(4, -1));
-  leaders.Note("b", Led(3, -1));
+  QuorumLeaderChecker leaders;
+  leaders.RecordLeader("a", Led(4, -1));
+  leaders.RecordLeader("b", Led(3, -1));
   EXPECT_TRUE(leaders.violations().empty());
-  leaders.Note("a", Led(3, -1));
+  leaders.RecordLeader("a", Led(3, -1));
   EXPECT_EQ(leaders.violations().size(), 1U);
 }
 

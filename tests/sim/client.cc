@@ -30,32 +30,32 @@ env::Task<StatusOr<Client::ConnectionPtr>> Client::ConnectToAny() {
   co_return connection;
 }
 
-env::Task<StatusOr<Client::ConnectionPtr>> Client::Connect(Whom whom) {
+env::Task<StatusOr<Client::ConnectionPtr>> Client::Connect(RequestTarget request_target) {
   // A single broker is every leader and every coordinator.
-  const bool any = brokers_.size() == 1 || whom == Whom::Any();
+  const bool any = brokers_.size() == 1 || request_target == RequestTarget::Any();
   if (any) co_return co_await ConnectToAny();
-  if (!known_.contains(whom)) {
+  if (!known_.contains(request_target)) {
     StatusOr<env::Endpoint> endpoint;
-    if (whom.partition) {
-      endpoint = co_await AskForLeader(*whom.partition);
+    if (request_target.partition) {
+      endpoint = co_await LookUpLeader(*request_target.partition);
     } else {
-      endpoint = co_await AskForCoordinator(*whom.group);
+      endpoint = co_await LookUpCoordinator(*request_target.group);
     }
     if (!endpoint.ok()) co_return endpoint.status();
-    known_[whom] = *endpoint;
+    known_[request_target] = *endpoint;
   }
-  const env::Endpoint known = known_[whom];
+  const env::Endpoint known = known_[request_target];
   auto connection = co_await Open(known);
-  if (!connection.ok()) Forget(whom);
+  if (!connection.ok()) Forget(request_target);
   co_return connection;
 }
 
-env::Task<StatusOr<env::Endpoint>> Client::AskForLeader(TopicPartition partition) {
+env::Task<StatusOr<env::Endpoint>> Client::LookUpLeader(TopicPartition partition) {
   kafka::MetadataRequest request;
   request.topics.emplace();
   request.topics->emplace_back().name = kafka::Text::Copy(partition.topic);
   request.allow_auto_topic_creation = false;
-  auto answer = co_await Call<kafka::MetadataResponse>(Whom::Any(), std::move(request), 12);
+  auto answer = co_await Call<kafka::MetadataResponse>(RequestTarget::Any(), std::move(request), 12);
   if (!answer.ok()) co_return answer.status();
   for (const auto& topic : answer->message.topics) {
     for (const auto& one : topic.partitions) {
@@ -70,10 +70,10 @@ env::Task<StatusOr<env::Endpoint>> Client::AskForLeader(TopicPartition partition
   co_return MakeStatus(StatusCode::kUnavailable, "partition {} has no leader", ToString(partition));
 }
 
-env::Task<StatusOr<env::Endpoint>> Client::AskForCoordinator(std::string group) {
+env::Task<StatusOr<env::Endpoint>> Client::LookUpCoordinator(std::string group) {
   kafka::FindCoordinatorRequest request;
   request.coordinator_keys.push_back(kafka::Text::Copy(group));
-  auto answer = co_await Call<kafka::FindCoordinatorResponse>(Whom::Any(), std::move(request), 4);
+  auto answer = co_await Call<kafka::FindCoordinatorResponse>(RequestTarget::Any(), std::move(request), 4);
   if (!answer.ok()) co_return answer.status();
   const auto& found = answer->message.coordinators.at(0);
   if (found.error_code == 0) {
@@ -83,10 +83,10 @@ env::Task<StatusOr<env::Endpoint>> Client::AskForCoordinator(std::string group) 
   co_return MakeStatus(StatusCode::kUnavailable, "group {} has no coordinator", group);
 }
 
-void Client::Lost(const Whom& whom, const ConnectionPtr& connection) {
+void Client::Lost(const RequestTarget& request_target, const ConnectionPtr& connection) {
   std::erase_if(connections_, [&](const auto& entry) { return entry.second == connection; });
-  Forget(whom);
-  if (whom == Whom::Any()) ++next_;
+  Forget(request_target);
+  if (request_target == RequestTarget::Any()) ++next_;
 }
 
 void Client::Disconnect() {

@@ -19,15 +19,17 @@
 namespace dohle::sim {
 
 // The target of a request: any broker, the leader of a partition, or the coordinator of a group.
-struct Whom {
-  static Whom Any() { return {}; }
-  static Whom LeaderOf(TopicPartition partition) { return {.partition = std::move(partition)}; }
-  static Whom CoordinatorOf(std::string group) { return {.partition = {}, .group = std::move(group)}; }
+struct RequestTarget {
+  static RequestTarget Any() { return {}; }
+  static RequestTarget LeaderOf(TopicPartition partition) { return {.partition = std::move(partition)}; }
+  static RequestTarget CoordinatorOf(std::string group) {
+    return {.partition = {}, .group = std::move(group)};
+  }
 
   std::optional<TopicPartition> partition = {};
   std::optional<std::string> group = {};
 
-  friend auto operator<=>(const Whom&, const Whom&) = default;
+  friend auto operator<=>(const RequestTarget&, const RequestTarget&) = default;
 };
 
 // A client must outlive the coroutines that use it. It must be used on its node's first executor.
@@ -46,35 +48,36 @@ class Client {
 
   // Returns a connection to the target, after looking up its address and connecting if necessary. Concurrent
   // requests share the connection. Returns kUnavailable or kDeadlineExceeded on failure.
-  env::Task<StatusOr<ConnectionPtr>> Connect(Whom whom);
+  env::Task<StatusOr<ConnectionPtr>> Connect(RequestTarget request_target);
   // Discards the cached address of the target, so that the next request looks it up again.
-  void Forget(const Whom& whom) { known_.erase(whom); }
+  void Forget(const RequestTarget& request_target) { known_.erase(request_target); }
   void Disconnect();
 
   // Sends `request` to the target. If the call fails, the connection and the cached address are discarded.
   template <typename Response, typename Request>
-  env::Task<StatusOr<kafka::client::Answer<Response>>> Call(Whom whom, Request request, int16_t version) {
-    StatusOr<ConnectionPtr> connected = co_await Connect(whom);
+  env::Task<StatusOr<kafka::client::DecodedResponse<Response>>> Call(RequestTarget request_target,
+                                                                     Request request, int16_t version) {
+    StatusOr<ConnectionPtr> connected = co_await Connect(request_target);
     if (!connected.ok()) co_return connected.status();
     const ConnectionPtr connection = *connected;
     auto answer = co_await connection->Call<Response>(std::move(request), version);
-    if (!answer.ok()) Lost(whom, connection);
+    if (!answer.ok()) Lost(request_target, connection);
     co_return answer;
   }
 
  private:
   env::Task<StatusOr<ConnectionPtr>> Open(env::Endpoint endpoint);
   env::Task<StatusOr<ConnectionPtr>> ConnectToAny();
-  env::Task<StatusOr<env::Endpoint>> AskForLeader(TopicPartition partition);
-  env::Task<StatusOr<env::Endpoint>> AskForCoordinator(std::string group);
-  void Lost(const Whom& whom, const ConnectionPtr& connection);
+  env::Task<StatusOr<env::Endpoint>> LookUpLeader(TopicPartition partition);
+  env::Task<StatusOr<env::Endpoint>> LookUpCoordinator(std::string group);
+  void Lost(const RequestTarget& request_target, const ConnectionPtr& connection);
 
   env::Env& env_;
   const std::vector<env::Endpoint> brokers_;
   const std::string id_;
-  size_t next_ = 0;  // The broker that serves Whom::Any(), modulo the size of `brokers_`.
+  size_t next_ = 0;  // The broker that serves RequestTarget::Any(), modulo the size of `brokers_`.
   std::map<std::string, ConnectionPtr> connections_;  // The key is the endpoint as text.
-  std::map<Whom, env::Endpoint> known_;
+  std::map<RequestTarget, env::Endpoint> known_;
 };
 
 }  // namespace dohle::sim

@@ -17,7 +17,7 @@ namespace {
 constexpr uint16_t kControllerPort = 9093;
 
 env::Task<void> StopBroker(Broker* broker, std::shared_ptr<bool> over) {
-  co_await broker->StopFromWithin();
+  co_await broker->StopAsync();
   *over = true;
 }
 
@@ -63,7 +63,7 @@ size_t Cluster::running_count() const {
 
 Cluster::~Cluster() {
   for (size_t i = 0; i < nodes_.size(); ++i) {
-    if (running(i)) Crash(i, env::SimNode::Death::kProcess);
+    if (running(i)) Crash(i, env::SimNode::CrashKind::kProcess);
   }
 }
 
@@ -89,7 +89,7 @@ void Cluster::AddQuorum(size_t i, server::ConfigMap* properties) const {
   config["min.insync.replicas"] = "2";
   config["replica.lag.time.max.ms"] = "5000";
   if (options_.small_fetches) config["replica.fetch.response.max.bytes"] = "300";
-  if (!options_.patient) return;
+  if (!options_.long_idle_intervals) return;
   config["replica.fetch.wait.max.ms"] = "3000";
   config["metadata.max.idle.interval.ms"] = "5000";
 }
@@ -161,9 +161,9 @@ void Cluster::Start(size_t i) {
   env::Spawn(*env.executors.front(), StartBroker(member.broker.get(), member.outcome));
 }
 
-void Cluster::Crash(size_t i, env::SimNode::Death death) {
+void Cluster::Crash(size_t i, env::SimNode::CrashKind crash_kind) {
   Member& member = nodes_[i];
-  member.node->Crash(death);
+  member.node->Crash(crash_kind);
   member.broker.reset();
   member.started.reset();
   member.outcome.reset();
@@ -178,7 +178,7 @@ void Cluster::RestartCleanly(size_t i, absl::Duration down) {
   env::Spawn(*member.node->env().executors.front(), StopBroker(member.broker.get(), member.stop->over));
 }
 
-void Cluster::CondemnDisk(size_t i) {
+void Cluster::ScheduleDiskReplacement(size_t i) {
   DOHLE_CHECK(replaceable(i));
   nodes_[i].condemned = true;
 }
@@ -193,14 +193,14 @@ void Cluster::LoseDisk(size_t i) {
   ++member.disks_lost;
 }
 
-void Cluster::TendOne(size_t i) {
+void Cluster::SuperviseOne(size_t i) {
   Member& member = nodes_[i];
   if (member.broker != nullptr && *member.failed) RestartCleanly(i, absl::ZeroDuration());
   if (member.stop) {
     longest_stop_ = std::max(longest_stop_, world_.now() - member.stop->asked_at);
     if (!*member.stop->over) return;
     const absl::Duration down = member.stop->down;
-    Crash(i, env::SimNode::Death::kProcess);
+    Crash(i, env::SimNode::CrashKind::kProcess);
     member.start_at = world_.now() + down;
   }
   if (member.start_at && world_.now() >= *member.start_at) Start(i);
@@ -208,12 +208,12 @@ void Cluster::TendOne(size_t i) {
   member.started = **member.outcome;
   if (member.started->ok()) return;
   log::Info("sim", "Node {} failed to start: {}", member.node->name(), Message(*member.started));
-  Crash(i, env::SimNode::Death::kProcess);
+  Crash(i, env::SimNode::CrashKind::kProcess);
   Start(i);
 }
 
-void Cluster::Tend() {
-  for (size_t i = 0; i < nodes_.size(); ++i) TendOne(i);
+void Cluster::Supervise() {
+  for (size_t i = 0; i < nodes_.size(); ++i) SuperviseOne(i);
   if (watch_) watch_();
 }
 

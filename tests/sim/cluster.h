@@ -22,7 +22,7 @@ struct ClusterOptions {
   bool dynamic_quorum = false;
   bool flush_every_message = false;  // Sets log.flush.interval.messages=1.
   bool small_fetches = false;        // Shrinks replica fetches, so that followers need many to catch up.
-  bool patient = false;              // Lengthens the replica fetch wait and the metadata idle interval.
+  bool long_idle_intervals = false;  // Lengthens the replica fetch wait and the metadata idle interval.
   int64_t roll_ms = 5000;
   int64_t snapshot_bytes = 4000;  // The amount of metadata records between two snapshots.
 };
@@ -50,18 +50,18 @@ class Cluster {
 
   // The following functions must be called by the test itself, not from a task of a simulated node.
   void Start(size_t i);
-  void Crash(size_t i, env::SimNode::Death death);
-  // Asks the broker to shut down cleanly. Tend() starts it again `down` after the shutdown has completed.
+  void Crash(size_t i, env::SimNode::CrashKind crash_kind);
+  // Asks the broker to shut down cleanly. Supervise() starts it again `down` after the shutdown has completed.
   void RestartCleanly(size_t i, absl::Duration down);
   // Makes the next start of node `i` use an empty disk, which is formatted with the same node id.
-  void CondemnDisk(size_t i);
+  void ScheduleDiskReplacement(size_t i);
   bool AnyDiskCondemned() const;
   // Returns how many times the disk of node `i` has been replaced.
   int disks_lost(size_t i) const { return nodes_[i].disks_lost; }
   // Acts as the init system. It completes clean restarts, and restarts brokers that have failed or could not
   // start. The test must call it periodically.
-  void Tend();
-  // Sets a function that runs after every call of Tend().
+  void Supervise();
+  // Sets a function that runs after every call of Supervise().
   void SetWatch(std::function<void()> watch) { watch_ = std::move(watch); }
   // Returns the longest time that a clean shutdown has taken.
   absl::Duration longest_stop() const { return longest_stop_; }
@@ -90,7 +90,7 @@ class Cluster {
   void Format(size_t i);
   void LoseDisk(size_t i);
   void AddQuorum(size_t i, server::ConfigMap* properties) const;
-  void TendOne(size_t i);
+  void SuperviseOne(size_t i);
 
   env::SimWorld& world_;
   const ClusterOptions options_;

@@ -15,7 +15,7 @@
 namespace dohle::sim {
 namespace {
 
-using Death = env::SimNode::Death;
+using CrashKind = env::SimNode::CrashKind;
 
 constexpr int32_t kPartitions = 12;
 constexpr size_t kObserver = 3;  // The node without the controller role.
@@ -24,13 +24,13 @@ constexpr size_t kObserver = 3;  // The node without the controller role.
 // retries until it succeeds.
 class ClusterTest : public ::testing::Test {
  protected:
-  ~ClusterTest() override { client_node.Crash(Death::kPower); }
+  ~ClusterTest() override { client_node.Crash(CrashKind::kPower); }
 
   bool RunUntil(const std::function<bool()>& done, absl::Duration limit = absl::Seconds(60)) {
     const env::MonotonicTime end = world.now() + limit;
     while (!done() && world.now() < end) {
       world.RunFor(absl::Milliseconds(200));
-      cluster.Tend();
+      cluster.Supervise();
     }
     return done();
   }
@@ -51,11 +51,11 @@ class ClusterTest : public ::testing::Test {
       batch.partition = partition;
       batch.count = 1;
       kafka::ProduceRequest request = ProduceRequestOf(batch, -1, -1, kafka::kNoSequence, client.wall_ms());
-      const auto answer =
-          co_await client.Call<kafka::ProduceResponse>(Whom::LeaderOf(partition), std::move(request), 12);
-      taken = answer.ok() && answer->message.responses.at(0).partition_responses.at(0).error_code == 0;
+      const auto response = co_await client.Call<kafka::ProduceResponse>(RequestTarget::LeaderOf(partition),
+                                                                         std::move(request), 12);
+      taken = response.ok() && response->message.responses.at(0).partition_responses.at(0).error_code == 0;
       if (taken) break;
-      client.Forget(Whom::LeaderOf(partition));
+      client.Forget(RequestTarget::LeaderOf(partition));
       co_await env::Sleep(absl::Milliseconds(100));
     }
     ++written;
@@ -65,14 +65,15 @@ class ClusterTest : public ::testing::Test {
     for (int32_t i = 0; i < kPartitions; ++i) Spawn(WriteTo({"orders", PartitionIndex(i)}));
   }
   // Waits until every partition has a leader other than node `id`.
-  static env::Task<void> AwaitOtherLeaders(Client* asked, int32_t id, bool* led) {
+  static env::Task<void> AwaitOtherLeaders(Client* requested, int32_t id, bool* led) {
     while (!*led) {
       kafka::MetadataRequest request;
       request.topics.reset();
-      const auto answer = co_await asked->Call<kafka::MetadataResponse>(Whom::Any(), std::move(request), 12);
-      *led = answer.ok();
-      if (!answer.ok()) continue;
-      for (const auto& topic : answer->message.topics) {
+      const auto response =
+          co_await requested->Call<kafka::MetadataResponse>(RequestTarget::Any(), std::move(request), 12);
+      *led = response.ok();
+      if (!response.ok()) continue;
+      for (const auto& topic : response->message.topics) {
         for (const auto& partition : topic.partitions)
           *led = *led && partition.leader_id >= 0 && partition.leader_id != id;
       }
@@ -81,8 +82,8 @@ class ClusterTest : public ::testing::Test {
   }
   // Returns the index of the metadata quorum's leader, according to the broker-only node.
   size_t ActiveController() {
-    const auto state = raft::ParseQuorumState(
-        *cluster.node(kObserver).env().file_system.ReadWhole("/data/__cluster_metadata-0/quorum-state"));
+    const auto state = raft::ParseQuorumState(*cluster.node(kObserver).env().file_system.ReadFileToString(
+        "/data/__cluster_metadata-0/quorum-state"));
     return static_cast<size_t>(state->leader_id.value() - 1);
   }
 
@@ -121,7 +122,7 @@ TEST_F(ClusterTest, RestartedBrokerServesImmediately) {
   const env::MonotonicTime began = world.now();
   while (!cluster.serving(kObserver) && world.now() - began < absl::Seconds(1)) {
     world.RunFor(absl::Milliseconds(1));
-    cluster.Tend();
+    cluster.Supervise();
   }
   EXPECT_LT(world.now() - began, absl::Milliseconds(40));
 }
@@ -155,7 +156,7 @@ TEST_F(ClusterTest, NodeWithFailedMetadataLogDoesNotBlockPartitions) {
   cluster.node(kObserver).disk().AddFault(
       {.pattern = "/data/__cluster_metadata-0/*.log", .op = env::DiskOp::kWrite, .times = 1});
   (void)RunUntil([] { return false; }, absl::Seconds(5));
-  cluster.Crash((ActiveController() + 1) % 3, Death::kProcess);
+  cluster.Crash((ActiveController() + 1) % 3, CrashKind::kProcess);
   WriteEverywhere();
   EXPECT_TRUE(RunUntil([&] { return written == kPartitions; })) << written << " partitions are served";
 }

@@ -39,8 +39,8 @@ constexpr int16_t kHeartbeatVersion = 4;
 constexpr int16_t kLeaveVersion = 5;
 constexpr std::string_view kProtocol = "dealt";
 constexpr int32_t kPollMs = 400;
-constexpr int32_t kCalmPollMs = 700;
-const absl::Duration kBeatEvery = absl::Seconds(1);
+constexpr int32_t kQuietPollMs = 700;
+const absl::Duration kHeartbeatInterval = absl::Seconds(1);
 
 kafka::FetchRequest RequestFrom(const TopicPartition& where, int64_t offset, int32_t wait_ms) {
   kafka::FetchRequest request;
@@ -77,15 +77,15 @@ env::Task<StatusOr<Fetched>> FetchFrom(Client* client, TopicPartition partition,
                                        int32_t wait_ms) {
   const MonotonicTime asked_at = client->now();
   kafka::FetchRequest request = RequestFrom(partition, offset, wait_ms);
-  auto answer = co_await client->Call<kafka::FetchResponse>(Whom::LeaderOf(partition), std::move(request),
-                                                            kFetchVersion);
-  if (!answer.ok()) co_return answer.status();
+  auto response = co_await client->Call<kafka::FetchResponse>(RequestTarget::LeaderOf(partition),
+                                                              std::move(request), kFetchVersion);
+  if (!response.ok()) co_return response.status();
   Fetched fetched;
-  fetched.error = answer->message.error_code;
+  fetched.error = response->message.error_code;
   if (fetched.error != 0) co_return fetched;
-  const auto& data = answer->message.responses.at(0).partitions.at(0);
+  const auto& data = response->message.responses.at(0).partitions.at(0);
   fetched.error = data.error_code;
-  if (fetched.error != 0) client->Forget(Whom::LeaderOf(partition));
+  if (fetched.error != 0) client->Forget(RequestTarget::LeaderOf(partition));
   fetched.high_watermark = data.high_watermark;
   fetched.log_start_offset = data.log_start_offset;
   const std::string_view bytes = data.records ? data.records->contiguous() : std::string_view();
@@ -97,8 +97,9 @@ env::Task<StatusOr<Fetched>> FetchFrom(Client* client, TopicPartition partition,
 env::Task<bool> FindCoordinator(Client* client, std::string group) {
   kafka::FindCoordinatorRequest request;
   request.coordinator_keys.push_back(kafka::Text::Copy(group));
-  auto answer = co_await client->Call<kafka::FindCoordinatorResponse>(Whom::Any(), std::move(request), 4);
-  co_return answer.ok() && answer->message.coordinators.at(0).error_code == 0;
+  auto response =
+      co_await client->Call<kafka::FindCoordinatorResponse>(RequestTarget::Any(), std::move(request), 4);
+  co_return response.ok() && response->message.coordinators.at(0).error_code == 0;
 }
 
 env::Task<StatusOr<int64_t>> FetchCommitted(Client* client, std::string group, TopicPartition partition) {
@@ -108,14 +109,14 @@ env::Task<StatusOr<int64_t>> FetchCommitted(Client* client, std::string group, T
   auto& topic = of_group.topics->emplace_back();
   topic.name = kafka::Text::Copy(partition.topic);
   topic.partition_indexes = {partition.partition.value()};
-  auto answer = co_await client->Call<kafka::OffsetFetchResponse>(Whom::CoordinatorOf(group),
-                                                                  std::move(request), kOffsetFetchVersion);
-  if (!answer.ok()) co_return answer.status();
-  const auto& result = answer->message.groups.at(0);
+  auto response = co_await client->Call<kafka::OffsetFetchResponse>(RequestTarget::CoordinatorOf(group),
+                                                                    std::move(request), kOffsetFetchVersion);
+  if (!response.ok()) co_return response.status();
+  const auto& result = response->message.groups.at(0);
   int16_t error = result.error_code;
   if (error == 0) error = result.topics.at(0).partitions.at(0).error_code;
   if (error != 0) {
-    client->Forget(Whom::CoordinatorOf(group));
+    client->Forget(RequestTarget::CoordinatorOf(group));
     co_return MakeStatus(StatusCode::kUnavailable, "{}", kafka::Name(kafka::ErrorFromCode(error)));
   }
   co_return result.topics.at(0).partitions.at(0).committed_offset;
@@ -128,7 +129,7 @@ Consumer::Consumer(env::Env& env, std::vector<env::Endpoint> brokers, History& h
       history_(history),
       control_(control),
       options_(std::move(options)),
-      coordinator_(Whom::CoordinatorOf(options_.group)) {}
+      coordinator_(RequestTarget::CoordinatorOf(options_.group)) {}
 
 env::Task<void> Consumer::Run() {
   ++control_.running;
@@ -157,10 +158,10 @@ env::Task<bool> Consumer::Join() {
   request.member_id = kafka::Text::Copy(member_id_);
   request.protocol_type = "consumer";
   request.protocols.push_back({kProtocol, kafka::Text(kafka::EncodeVersionPrefixed(subscription, 0))});
-  auto answer =
+  auto response =
       co_await client_.Call<kafka::JoinGroupResponse>(coordinator_, std::move(request), kJoinVersion);
-  if (!answer.ok()) co_return false;
-  const kafka::JoinGroupResponse& joined = answer->message;
+  if (!response.ok()) co_return false;
+  const kafka::JoinGroupResponse& joined = response->message;
   const ErrorCode error = kafka::ErrorFromCode(joined.error_code);
   if (error == ErrorCode::kMemberIdRequired) {
     member_id_ = std::string(joined.member_id.view());
@@ -193,11 +194,11 @@ env::Task<bool> Consumer::Sync(std::vector<std::string> members) {
     one.member_id = kafka::Text::Copy(members[m]);
     one.assignment = kafka::Text(kafka::EncodeVersionPrefixed(assignment, 0));
   }
-  auto answer =
+  auto response =
       co_await client_.Call<kafka::SyncGroupResponse>(coordinator_, std::move(request), kSyncVersion);
-  if (!answer.ok() || answer->message.error_code != 0) co_return false;
+  if (!response.ok() || response->message.error_code != 0) co_return false;
   kafka::ConsumerProtocolAssignment assignment;
-  if (!kafka::DecodeVersionPrefixed(answer->message.assignment.view(), &assignment).ok()) co_return false;
+  if (!kafka::DecodeVersionPrefixed(response->message.assignment.view(), &assignment).ok()) co_return false;
   positions_.clear();
   for (const auto& topic : assignment.assigned_partitions) {
     for (const int32_t index : topic.partitions)
@@ -232,16 +233,16 @@ env::Task<bool> Consumer::Consume() {
     co_await Leave();
     co_return false;
   }
-  if (client_.now() - last_beat_ < kBeatEvery) co_return true;
-  last_beat_ = client_.now();
-  co_return co_await Beat();
+  if (client_.now() - last_heartbeat_ < kHeartbeatInterval) co_return true;
+  last_heartbeat_ = client_.now();
+  co_return co_await SendHeartbeat();
 }
 
 env::Task<bool> Consumer::Read(TopicPartition partition) {
   const int64_t position = positions_[partition];
-  auto fetched = co_await FetchFrom(&client_, partition, position, control_.calm ? kCalmPollMs : kPollMs);
+  auto fetched = co_await FetchFrom(&client_, partition, position, control_.quiet ? kQuietPollMs : kPollMs);
   if (!fetched.ok()) {
-    if (absl::IsDataLoss(fetched.status()) && !history_.DiskMayLie(client_.now())) {
+    if (absl::IsDataLoss(fetched.status()) && !history_.DiskMayBeCorrupting(client_.now())) {
       history_.Violation(fmt::format("{} at {}: the fetched data is not a valid batch: {}",
                                      ToString(partition), position, Message(fetched.status())));
     }
@@ -249,15 +250,16 @@ env::Task<bool> Consumer::Read(TopicPartition partition) {
   }
   if (kafka::ErrorFromCode(fetched->error) == ErrorCode::kOffsetOutOfRange) {
     // Only a power cut or a corrupting disk may remove records that were read or committed.
-    if (history_.Promised(partition.topic, MonotonicTime()) &&
-        history_.Promised("__consumer_offsets", MonotonicTime()) && !history_.DiskMayLie(client_.now())) {
+    if (history_.IsGuaranteed(partition.topic, MonotonicTime()) &&
+        history_.IsGuaranteed("__consumer_offsets", MonotonicTime()) &&
+        !history_.DiskMayBeCorrupting(client_.now())) {
       history_.Violation(fmt::format("{}: at {:.3f} s offset {} is out of range", ToString(partition),
                                      static_cast<double>(client_.now().nanoseconds()) * 1e-9, position));
     }
     positions_[partition] = 0;
   }
   if (fetched->error != 0) co_return kafka::ErrorFromCode(fetched->error) == ErrorCode::kOffsetOutOfRange;
-  if (history_.DiskMayLie(client_.now())) co_return true;  // The same offset is read again later.
+  if (history_.DiskMayBeCorrupting(client_.now())) co_return true;  // The same offset is read again later.
   int64_t next = position;
   for (const ReadRecord& record : fetched->records) {
     if (record.offset != next) {
@@ -285,11 +287,11 @@ env::Task<bool> Consumer::Commit() {
     one.partition_index = partition.partition.value();
     one.committed_offset = position;
   }
-  auto answer = co_await client_.Call<kafka::OffsetCommitResponse>(coordinator_, std::move(request),
-                                                                   kOffsetCommitVersion);
-  if (!answer.ok()) co_return false;
+  auto response = co_await client_.Call<kafka::OffsetCommitResponse>(coordinator_, std::move(request),
+                                                                     kOffsetCommitVersion);
+  if (!response.ok()) co_return false;
   bool all = true;
-  for (const auto& topic : answer->message.topics) {
+  for (const auto& topic : response->message.topics) {
     for (const auto& one : topic.partitions) {
       const TopicPartition partition{std::string(topic.name.view()), PartitionIndex(one.partition_index)};
       if (one.error_code != 0) {
@@ -302,16 +304,16 @@ env::Task<bool> Consumer::Commit() {
   co_return all;
 }
 
-env::Task<bool> Consumer::Beat() {
+env::Task<bool> Consumer::SendHeartbeat() {
   kafka::HeartbeatRequest request;
   request.group_id = kafka::Text::Copy(options_.group);
   request.generation_id = generation_;
   request.member_id = kafka::Text::Copy(member_id_);
-  auto answer =
+  auto response =
       co_await client_.Call<kafka::HeartbeatResponse>(coordinator_, std::move(request), kHeartbeatVersion);
-  if (!answer.ok()) co_return false;
-  if (kafka::ErrorFromCode(answer->message.error_code) == ErrorCode::kUnknownMemberId) member_id_.clear();
-  co_return answer->message.error_code == 0;
+  if (!response.ok()) co_return false;
+  if (kafka::ErrorFromCode(response->message.error_code) == ErrorCode::kUnknownMemberId) member_id_.clear();
+  co_return response->message.error_code == 0;
 }
 
 env::Task<void> Consumer::Leave() {

@@ -50,7 +50,7 @@ class Consumer {
   env::Task<bool> Consume();
   env::Task<bool> Read(TopicPartition partition);
   env::Task<bool> Commit();
-  env::Task<bool> Beat();
+  env::Task<bool> SendHeartbeat();
   env::Task<void> Leave();
 
   env::Env& env_;
@@ -58,10 +58,10 @@ class Consumer {
   History& history_;
   Control& control_;
   const ConsumerOptions options_;
-  const Whom coordinator_;
+  const RequestTarget coordinator_;
   std::string member_id_;
   int32_t generation_ = -1;
-  MonotonicTime last_beat_;
+  MonotonicTime last_heartbeat_;
   std::map<TopicPartition, int64_t> positions_;
 };
 

@@ -13,8 +13,8 @@ struct Control {
   bool stopping = false;
   // The number of clients whose Run() has not returned yet.
   int running = 0;
-  uint64_t pause_at_most_ms = 150;  // The longest pause of a producer between two rounds of requests.
-  bool calm = false;                // True during a quiet period, in which clients rarely send requests.
+  uint64_t max_pause_ms = 150;  // The longest pause of a producer between two rounds of requests.
+  bool quiet = false;           // True during a quiet period, in which clients rarely send requests.
 };
 
 // Sleeps for `duration`. During a quiet period it sleeps up to 30 times as long, but stops repeating the

@@ -11,7 +11,7 @@ namespace {
 using env::SimNode;
 
 const absl::Duration kTick = absl::Milliseconds(200);
-const absl::Duration kCalmTick = absl::Seconds(2);
+const absl::Duration kQuietTick = absl::Seconds(2);
 // Corrupt data from a faulty disk may still be in flight for this long.
 const absl::Duration kLiesAreOver = absl::Seconds(10);
 
@@ -43,37 +43,37 @@ Faults::Faults(env::SimWorld& world, Cluster& cluster, History& history, Control
       control_(control),
       clients_(std::move(clients)),
       options_(options),
-      strays_(world, cluster) {}
+      duplicator_(world, cluster) {}
 
 void Faults::At(absl::Duration when, std::string what, Action action) {
   plan_.emplace(when, std::pair(std::move(what), std::move(action)));
 }
 
-void Faults::Kill(size_t node, SimNode::Death death) {
+void Faults::Kill(size_t node, SimNode::CrashKind crash_kind) {
   if (!cluster_.running(node)) return;
   // Only a single node may lose acknowledged data in a power cut. A cluster must keep it on other replicas.
-  if (death == SimNode::Death::kPower && cluster_.size() == 1) history_.PowerCut(world_.now());
-  cluster_.Crash(node, death);
+  if (crash_kind == SimNode::CrashKind::kPower && cluster_.size() == 1) history_.PowerCut(world_.now());
+  cluster_.Crash(node, crash_kind);
 }
 
 void Faults::StartAgain(size_t node) {
   if (!cluster_.running(node)) cluster_.Start(node);
 }
 
-size_t Faults::DrawMortal() {
+size_t Faults::ChooseCrashVictim() {
   const size_t node = world_.random().Below(cluster_.size());
   return options_.power_cuts && cluster_.size() > 1 ? options_.power_victim : node;
 }
 
-void Faults::Death(absl::Duration when, SimNode::Death death) {
-  const bool power = death == SimNode::Death::kPower;
-  const size_t node = DrawMortal();
+void Faults::CrashKind(absl::Duration when, SimNode::CrashKind crash_kind) {
+  const bool power = crash_kind == SimNode::CrashKind::kPower;
+  const size_t node = ChooseCrashVictim();
   // Sometimes the node dies twice, so that the second crash interrupts the recovery from the first.
   const int times = world_.random().Chance(0.3) ? 2 : 1;
   for (int i = 0; i < times; ++i) {
     const absl::Duration down = absl::Milliseconds(world_.random().Between(0, 2000));
     At(when, fmt::format("{} of node {}", power ? "power cut" : "crash", node),
-       [this, node, death] { Kill(node, death); });
+       [this, node, crash_kind] { Kill(node, crash_kind); });
     At(when + down, fmt::format("node {} starts", node), [this, node] { StartAgain(node); });
     when += down + absl::Milliseconds(world_.random().Between(1, 500));
   }
@@ -81,9 +81,9 @@ void Faults::Death(absl::Duration when, SimNode::Death death) {
 
 void Faults::SlowDisk(absl::Duration when) {
   const size_t node = world_.random().Below(cluster_.size());
-  const int64_t at_most_ms = world_.random().Between(20, 1500);
-  At(when, fmt::format("disk of node {} takes up to {} ms", node, at_most_ms), [this, node, at_most_ms] {
-    cluster_.node(node).SetBlockingDelay(absl::Milliseconds(1), absl::Milliseconds(at_most_ms));
+  const int64_t max_delay_ms = world_.random().Between(20, 1500);
+  At(when, fmt::format("disk of node {} takes up to {} ms", node, max_delay_ms), [this, node, max_delay_ms] {
+    cluster_.node(node).SetBlockingDelay(absl::Milliseconds(1), absl::Milliseconds(max_delay_ms));
   });
   At(when + absl::Milliseconds(world_.random().Between(500, 6000)),
      fmt::format("disk of node {} is fast", node),
@@ -91,7 +91,7 @@ void Faults::SlowDisk(absl::Duration when) {
 }
 
 void Faults::FullDisk(absl::Duration when) {
-  const size_t node = DrawMortal();
+  const size_t node = ChooseCrashVictim();
   const auto left = static_cast<uint64_t>(world_.random().Between(0, 20'000));
   At(when, fmt::format("disk of node {} has {} bytes left", node, left), [this, node, left] {
     env::SimDisk& disk = cluster_.node(node).disk();
@@ -102,12 +102,12 @@ void Faults::FullDisk(absl::Duration when) {
      [this, node] { cluster_.node(node).disk().set_capacity(uint64_t{1} << 40); });
   // In half of the cases the node is not restarted, because it must resume writing on its own.
   if (left % 2 == 0) return;
-  At(when, fmt::format("crash of node {}", node), [this, node] { Kill(node, SimNode::Death::kProcess); });
+  At(when, fmt::format("crash of node {}", node), [this, node] { Kill(node, SimNode::CrashKind::kProcess); });
   At(when + absl::Milliseconds(100), fmt::format("node {} starts", node), [this, node] { StartAgain(node); });
 }
 
 void Faults::IoErrors(absl::Duration when) {
-  const size_t node = DrawMortal();
+  const size_t node = ChooseCrashVictim();
   const DiskTarget& target = kDiskTargets[world_.random().Below(kDiskTargets.size())];
   env::DiskFault fault;
   fault.pattern = target.pattern;
@@ -120,7 +120,7 @@ void Faults::IoErrors(absl::Duration when) {
   // An init system restarts a broker whose only log directory has failed.
   At(when, fmt::format("crash of node {}, and its disk is repaired", node), [this, node] {
     cluster_.node(node).disk().ClearFaults();
-    Kill(node, SimNode::Death::kProcess);
+    Kill(node, SimNode::CrashKind::kProcess);
   });
   At(when + absl::Milliseconds(100), fmt::format("node {} starts", node), [this, node] { StartAgain(node); });
 }
@@ -148,8 +148,8 @@ void Faults::Network(absl::Duration when) {
          [&network] { network.SetDelay(absl::Microseconds(20), absl::Microseconds(500)); });
       return;
     case 3:
-      At(when, "delayed duplicates of inter-broker requests start", [this] { strays_.set_chance(0.3); });
-      At(end, "duplicates of inter-broker requests end", [this] { strays_.set_chance(0); });
+      At(when, "delayed duplicates of inter-broker requests start", [this] { duplicator_.set_chance(0.3); });
+      At(end, "duplicates of inter-broker requests end", [this] { duplicator_.set_chance(0); });
       return;
     default:
       Cut(when, end, client, broker);
@@ -212,15 +212,15 @@ void Faults::Replacement(absl::Duration when) {
     fault.times = world_.random().Between(1, 5);
     At(when, fmt::format("disk of node {} misdirects a write", node), [this, node, fault] {
       if (!cluster_.running(node)) return;
-      cluster_.CondemnDisk(node);
-      history_.DiskLies(world_.now() + kLiesAreOver);
+      cluster_.ScheduleDiskReplacement(node);
+      history_.MarkDiskCorrupting(world_.now() + kLiesAreOver);
       cluster_.node(node).disk().AddFault(fault);
     });
     when += absl::Milliseconds(world_.random().Between(100, 2000));
   }
   At(when, fmt::format("node {} loses its disk", node), [this, node] {
-    Kill(node, SimNode::Death::kPower);
-    cluster_.CondemnDisk(node);
+    Kill(node, SimNode::CrashKind::kPower);
+    cluster_.ScheduleDiskReplacement(node);
   });
   At(when + absl::Milliseconds(world_.random().Between(0, 3000)), fmt::format("node {} starts", node),
      [this, node] { StartAgain(node); });
@@ -236,10 +236,10 @@ void Faults::Isolation(absl::Duration when) {
     At(when, fmt::format("node {} is stopped cleanly for {}", node, absl::FormatDuration(down)),
        [this, node, down] { cluster_.RestartCleanly(node, down); });
   }
-  const auto death = options_.power_cuts ? SimNode::Death::kPower : SimNode::Death::kProcess;
+  const auto crash_kind = options_.power_cuts ? SimNode::CrashKind::kPower : SimNode::CrashKind::kProcess;
   when += absl::Milliseconds(world_.random().Between(500, 2500));
   At(when, fmt::format("node {} crashes while other nodes are stopped", victim),
-     [this, victim, death] { Kill(victim, death); });
+     [this, victim, crash_kind] { Kill(victim, crash_kind); });
   At(when + absl::Milliseconds(world_.random().Between(0, 6000)), fmt::format("node {} starts", victim),
      [this, victim] { StartAgain(victim); });
 }
@@ -260,9 +260,9 @@ void Faults::DrawOne(absl::Duration when) {
   switch (world_.random().Below(8)) {
     case 0:
     case 1:
-      return Death(when, options_.power_cuts ? SimNode::Death::kPower : SimNode::Death::kProcess);
+      return CrashKind(when, options_.power_cuts ? SimNode::CrashKind::kPower : SimNode::CrashKind::kProcess);
     case 2:
-      return Death(when, SimNode::Death::kProcess);
+      return CrashKind(when, SimNode::CrashKind::kProcess);
     case 3:
       return SlowDisk(when);
     case 4:
@@ -277,15 +277,15 @@ void Faults::DrawOne(absl::Duration when) {
 }
 
 // Schedules a quiet period and returns its length. The clients usually resume shortly before the next fault.
-absl::Duration Faults::Calm(absl::Duration when) {
+absl::Duration Faults::ScheduleQuietPeriod(absl::Duration when) {
   const bool long_one = world_.random().Chance(0.125);
-  const absl::Duration calm = absl::Seconds(long_one ? world_.random().Between(600, 1200)  //
-                                                     : world_.random().Between(60, 240));
+  const absl::Duration quiet = absl::Seconds(long_one ? world_.random().Between(600, 1200)  //
+                                                      : world_.random().Between(60, 240));
   const absl::Duration at_work = absl::Milliseconds(world_.random().Between(-500, 3000));
-  At(when, fmt::format("the clients are mostly idle for {}", absl::FormatDuration(calm)),
-     [this] { control_.calm = true; });
-  At(when + calm - at_work, "the clients resume their normal load", [this] { control_.calm = false; });
-  return calm;
+  At(when, fmt::format("the clients are mostly idle for {}", absl::FormatDuration(quiet)),
+     [this] { control_.quiet = true; });
+  At(when + quiet - at_work, "the clients resume their normal load", [this] { control_.quiet = false; });
+  return quiet;
 }
 
 void Faults::Draw() {
@@ -296,21 +296,21 @@ void Faults::Draw() {
     cluster_.node(node).SetWallClock(offset, drift);
   }
   absl::Duration when = absl::Milliseconds(world_.random().Between(500, 4000));
-  absl::Duration calm;
-  while (when - calm < options_.duration) {
+  absl::Duration quiet;
+  while (when - quiet < options_.duration) {
     DrawOne(when);
     when += absl::Milliseconds(world_.random().Between(300, 6000));
-    if (!options_.calm_minutes || !world_.random().Chance(0.12)) continue;
-    const absl::Duration more = Calm(when);
+    if (!options_.quiet_periods || !world_.random().Chance(0.12)) continue;
+    const absl::Duration more = ScheduleQuietPeriod(when);
     when += more;
-    calm += more;
+    quiet += more;
   }
 }
 
 void Faults::RunFor(absl::Duration duration) {
   world_.RunFor(duration);
-  cluster_.Tend();
-  if (cluster_.AnyDiskCondemned()) history_.DiskLies(world_.now() + kLiesAreOver);
+  cluster_.Supervise();
+  if (cluster_.AnyDiskCondemned()) history_.MarkDiskCorrupting(world_.now() + kLiesAreOver);
 }
 
 void Faults::Run() {
@@ -319,7 +319,7 @@ void Faults::Run() {
   while (!plan_.empty()) {
     const auto next = plan_.begin();
     while (world_.now() - began < next->first) {
-      RunFor(std::min(control_.calm ? kCalmTick : kTick, next->first - (world_.now() - began)));
+      RunFor(std::min(control_.quiet ? kQuietTick : kTick, next->first - (world_.now() - began)));
     }
     log_ += fmt::format("{:9.3f} s  {}\n", static_cast<double>(world_.now().nanoseconds()) * 1e-9,
                         next->second.first);

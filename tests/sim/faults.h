@@ -12,14 +12,14 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/control.h"
 #include "tests/sim/history.h"
-#include "tests/sim/strays.h"
+#include "tests/sim/request_duplicator.h"
 
 namespace dohle::sim {
 
 struct FaultOptions {
   absl::Duration duration = absl::Seconds(30);  // The length of the schedule, excluding quiet periods.
   // Whether the schedule contains quiet periods.
-  bool calm_minutes = false;
+  bool quiet_periods = false;
   bool power_cuts = false;
   // If `power_cuts` is set, this is the only node of a cluster that shuts down uncleanly. Every unclean
   // shutdown counts as a possible loss of data (KIP-966), and the guarantees hold only while fewer than
@@ -46,9 +46,9 @@ class Faults {
   void Draw();
   void At(absl::Duration when, std::string what, Action action);
   void DrawOne(absl::Duration when);
-  absl::Duration Calm(absl::Duration when);
-  size_t DrawMortal();
-  void Death(absl::Duration when, env::SimNode::Death death);
+  absl::Duration ScheduleQuietPeriod(absl::Duration when);
+  size_t ChooseCrashVictim();
+  void CrashKind(absl::Duration when, env::SimNode::CrashKind crash_kind);
   void SlowDisk(absl::Duration when);
   void FullDisk(absl::Duration when);
   void IoErrors(absl::Duration when);
@@ -59,7 +59,7 @@ class Faults {
   void RollingRestart(absl::Duration when);
   void Replacement(absl::Duration when);
   void Isolation(absl::Duration when);
-  void Kill(size_t node, env::SimNode::Death death);
+  void Kill(size_t node, env::SimNode::CrashKind crash_kind);
   void StartAgain(size_t node);
   void RunFor(absl::Duration duration);
 
@@ -70,7 +70,7 @@ class Faults {
   const std::vector<std::string> clients_;
   const FaultOptions options_;
   std::multimap<absl::Duration, std::pair<std::string, Action>> plan_;
-  Strays strays_;
+  RequestDuplicator duplicator_;
   std::string log_;
 };
 

@@ -94,8 +94,8 @@ class History {
 
   // Records that a disk has misdirected a write, which the broker may not have detected yet. Reads before
   // `until` may return corrupt data, so the consumers ignore them.
-  void DiskLies(MonotonicTime until) { disk_lies_until_ = until; }
-  bool DiskMayLie(MonotonicTime now) const { return now < disk_lies_until_; }
+  void MarkDiskCorrupting(MonotonicTime until) { disk_lies_until_ = until; }
+  bool DiskMayBeCorrupting(MonotonicTime now) const { return now < disk_lies_until_; }
 
   // Marks a topic as one that loses no acknowledged records in a power cut (flush.messages=1).
   void SetDurable(const std::string& topic, bool durable) { durable_[topic] = durable; }
@@ -104,7 +104,7 @@ class History {
     return found != durable_.end() && found->second;
   }
   // Returns whether the records that `topic` contained at `since` are guaranteed to still exist.
-  bool Promised(const std::string& topic, MonotonicTime since) const {
+  bool IsGuaranteed(const std::string& topic, MonotonicTime since) const {
     return IsDurable(topic) || power_cuts_.empty() || power_cuts_.back() < since;
   }
 

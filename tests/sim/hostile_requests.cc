@@ -207,7 +207,7 @@ std::string Frame(Random& random, const Request& request) {
   header.request_api_version = request.version;
   header.client_id = std::string_view(client_id);
   std::string bytes =
-      kafka::EncodeWhole(header, kafka::RequestHeaderVersion(request.message.key(), request.version));
+      kafka::EncodeToBytes(header, kafka::RequestHeaderVersion(request.message.key(), request.version));
 
   kafka::Writer writer;
   request.message.Write(request.version, writer);

@@ -17,7 +17,7 @@ using kafka::ErrorCode;
 
 constexpr int16_t kProduceVersion = 12;
 constexpr int16_t kInitProducerIdVersion = 4;
-constexpr size_t kMostUnderWay = 3;
+constexpr size_t kMaxInFlight = 3;
 
 // Returns whether `error` invalidates the producer id. The batches in flight may or may not have been
 // written.
@@ -67,7 +67,7 @@ env::Task<void> Producer::Run() {
   incarnation_began_ = client_.now();
   while (!control_.stopping) {
     co_await Pause(control_,
-                   absl::Milliseconds(static_cast<int64_t>(env_.random.Below(control_.pause_at_most_ms))));
+                   absl::Milliseconds(static_cast<int64_t>(env_.random.Below(control_.max_pause_ms))));
     if (options_.idempotent) {
       co_await Round();
     } else {
@@ -82,11 +82,11 @@ env::Task<bool> Producer::HaveId() {
   if (producer_id_ >= 0) co_return true;
   kafka::InitProducerIdRequest request;
   request.transactional_id.reset();
-  auto answer = co_await client_.Call<kafka::InitProducerIdResponse>(Whom::Any(), std::move(request),
-                                                                     kInitProducerIdVersion);
-  if (!answer.ok() || answer->message.error_code != 0) co_return false;
-  producer_id_ = answer->message.producer_id;
-  producer_epoch_ = answer->message.producer_epoch;
+  auto response = co_await client_.Call<kafka::InitProducerIdResponse>(
+      RequestTarget::Any(), std::move(request), kInitProducerIdVersion);
+  if (!response.ok() || response->message.error_code != 0) co_return false;
+  producer_id_ = response->message.producer_id;
+  producer_epoch_ = response->message.producer_epoch;
   next_sequence_ = 0;
   incarnation_began_ = client_.now();
   co_return true;
@@ -107,18 +107,18 @@ void Producer::NewBatch() {
 }
 
 void Producer::FillWindow() {
-  const size_t want = 1 + env_.random.Below(kMostUnderWay);
+  const size_t want = 1 + env_.random.Below(kMaxInFlight);
   while (pending_.size() < want) NewBatch();
 }
 
 env::Task<void> Producer::Send(Client::ConnectionPtr connection, kafka::ProduceRequest request,
                                std::shared_ptr<Window> window, size_t index) {
-  auto answer = co_await connection->Call<kafka::ProduceResponse>(std::move(request), kProduceVersion);
+  auto response = co_await connection->Call<kafka::ProduceResponse>(std::move(request), kProduceVersion);
   Outcome& outcome = window->outcomes[index];
-  if (!answer.ok()) {
-    outcome.error = answer.status();
+  if (!response.ok()) {
+    outcome.error = response.status();
   } else {
-    const auto& partition = answer->message.responses.at(0).partition_responses.at(0);
+    const auto& partition = response->message.responses.at(0).partition_responses.at(0);
     outcome.error = partition.error_code;
     outcome.base_offset = partition.base_offset;
   }
@@ -129,7 +129,7 @@ env::Task<void> Producer::Round() {
   const bool ready = co_await HaveId();
   if (!ready) co_return;
   FillWindow();
-  const Whom leader = Whom::LeaderOf(options_.partition);
+  const RequestTarget leader = RequestTarget::LeaderOf(options_.partition);
   auto connected = co_await client_.Connect(leader);
   if (!connected.ok()) co_return;
   const Client::ConnectionPtr connection = *connected;
@@ -170,7 +170,7 @@ bool Producer::Settle(const Window& window) {
 }
 
 void Producer::OnRejected(int16_t error) {
-  if (history_.Promised(options_.partition.topic, incarnation_began_)) {
+  if (history_.IsGuaranteed(options_.partition.topic, incarnation_began_)) {
     history_.Violation(
         fmt::format("{}: producer {}.{} (id {}) sent its batches in order, but was rejected with {}",
                     ToString(options_.partition), options_.number, incarnation_, producer_id_,
@@ -182,7 +182,7 @@ void Producer::OnRejected(int16_t error) {
 }
 
 env::Task<void> Producer::SendPlain() {
-  const Whom leader = Whom::LeaderOf(options_.partition);
+  const RequestTarget leader = RequestTarget::LeaderOf(options_.partition);
   auto connected = co_await client_.Connect(leader);
   if (!connected.ok()) co_return;
   const MonotonicTime sent_at = client_.now();
@@ -190,9 +190,9 @@ env::Task<void> Producer::SendPlain() {
   const size_t batch = std::exchange(pending_, {}).front().batch;
   kafka::ProduceRequest request =
       ProduceRequestOf(history_.batches()[batch], -1, -1, kafka::kNoSequence, client_.wall_ms());
-  auto answer = co_await client_.Call<kafka::ProduceResponse>(leader, std::move(request), kProduceVersion);
-  if (!answer.ok()) co_return;
-  const auto& partition = answer->message.responses.at(0).partition_responses.at(0);
+  auto response = co_await client_.Call<kafka::ProduceResponse>(leader, std::move(request), kProduceVersion);
+  if (!response.ok()) co_return;
+  const auto& partition = response->message.responses.at(0).partition_responses.at(0);
   if (partition.error_code == 0) {
     history_.Acknowledged(batch, partition.base_offset, sent_at);
   } else {

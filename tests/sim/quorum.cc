@@ -20,12 +20,12 @@ constexpr std::string_view kDirectory = "/data/__cluster_metadata-0";
 // Returns the records of a snapshot in sorted order, because timestamps and record order may differ between
 // nodes.
 std::vector<std::string> RecordsOf(std::string_view snapshot) {
-  constexpr size_t kMostBytes = 64 << 20;
+  constexpr size_t kMaxBytes = 64 << 20;
   std::vector<std::string> records;
   kafka::BatchCursor cursor(snapshot);
   while (const auto batch = cursor.Next()) {
     if (batch->is_control()) continue;
-    auto reader = kafka::RecordReader::Open(*batch, kMostBytes);
+    auto reader = kafka::RecordReader::Open(*batch, kMaxBytes);
     kafka::Record record;
     while (reader.ok() && reader->Next(&record)) records.emplace_back(record.value.value_or(""));
   }
@@ -42,12 +42,12 @@ std::string Odd(const std::vector<std::string>& a, const std::vector<std::string
 
 }  // namespace
 
-void LeadersSeen::Look(Cluster& cluster) {
+void QuorumLeaderChecker::SampleLeaders(Cluster& cluster) {
   for (size_t i = 0; i < cluster.size(); ++i) {
     if (!cluster.running(i)) continue;
     // If the read fails, the node is skipped until the next sample.
-    const auto content =
-        cluster.node(i).env().file_system.ReadWhole(env::JoinPath(std::string(kDirectory), "quorum-state"));
+    const auto content = cluster.node(i).env().file_system.ReadFileToString(
+        env::JoinPath(std::string(kDirectory), "quorum-state"));
     if (!content.ok()) continue;
     const std::string name = cluster.disks_lost(i) == 0
                                  ? cluster.host(i)
@@ -56,11 +56,11 @@ void LeadersSeen::Look(Cluster& cluster) {
     if (last == *content) continue;
     last = *content;
     const auto state = raft::ParseQuorumState(*content);
-    if (state.ok()) Note(name, *state);
+    if (state.ok()) RecordLeader(name, *state);
   }
 }
 
-void LeadersSeen::Note(const std::string& host, const raft::ElectionState& seen) {
+void QuorumLeaderChecker::RecordLeader(const std::string& host, const raft::ElectionState& seen) {
   LeaderEpoch& newest = epochs_[host];
   if (seen.epoch < newest) {
     violations_.push_back(fmt::format("the metadata epoch of {} decreased to {} from {}", host,
@@ -87,7 +87,7 @@ std::vector<NodeSnapshots> ReadSnapshots(Cluster& cluster) {
       const auto snapshots = metadata::ListSnapshots(file_system, std::string(kDirectory));
       if (!snapshots.ok()) continue;
       for (const metadata::SnapshotFile& file : *snapshots) {
-        const auto bytes = file_system.ReadWhole(file.path);
+        const auto bytes = file_system.ReadFileToString(file.path);
         if (bytes.ok()) node.files[file.path.substr(kDirectory.size() + 1)] = RecordsOf(*bytes);
       }
     }

@@ -13,12 +13,12 @@ namespace dohle::sim {
 
 // Samples the `quorum-state` file of every node. It records a violation if one epoch has two leaders, or if a
 // node returns to an older epoch.
-class LeadersSeen {
+class QuorumLeaderChecker {
  public:
   // Reads the file of each running node. The scenario calls this function periodically.
-  void Look(Cluster& cluster);
+  void SampleLeaders(Cluster& cluster);
   // Checks one observed state. `host` must be a new name after the node's disk has been replaced.
-  void Note(const std::string& host, const raft::ElectionState& seen);
+  void RecordLeader(const std::string& host, const raft::ElectionState& seen);
   const std::vector<std::string>& violations() const { return violations_; }
   size_t leaders() const { return leaders_.size(); }
 

@@ -42,8 +42,8 @@ env::Task<void> Reassigner::Run() {
     partition.partition_index = which.partition.value();
     // The response is ignored, because the final check requires all replicas to be in sync either way.
     if (env_.random.Below(4) != 0) partition.replicas = DrawReplicas();
-    (void)co_await client_.Call<kafka::AlterPartitionReassignmentsResponse>(Whom::Any(), std::move(request),
-                                                                            0);
+    (void)co_await client_.Call<kafka::AlterPartitionReassignmentsResponse>(RequestTarget::Any(),
+                                                                            std::move(request), 0);
   }
   client_.Disconnect();
   --control_.running;

@@ -25,7 +25,7 @@ std::vector<ReplicaLog> ReadReplicas(Cluster& cluster, const TopicPartition& par
     replica.host = cluster.host(i);
     for (const env::DirectoryEntry& entry : *entries) {
       if (!entry.name.ends_with(".log")) continue;
-      const auto bytes = file_system.ReadWhole(env::JoinPath(directory, entry.name));
+      const auto bytes = file_system.ReadFileToString(env::JoinPath(directory, entry.name));
       if (!bytes.ok()) continue;
       kafka::BatchCursor cursor(*bytes);
       while (const auto batch = cursor.Next())

@@ -57,15 +57,15 @@ std::string LackingReplica(const kafka::MetadataResponse& metadata) {
 
 class Run {
  public:
-  Run(uint64_t seed, ClusterOptions options, CalmMinutes calm)
+  Run(uint64_t seed, ClusterOptions options, QuietPeriods quiet)
       : world_(seed),
-        calm_minutes_(calm == CalmMinutes::kNowAndThen),
+        quiet_periods_(quiet == QuietPeriods::kNowAndThen),
         power_cuts_(world_.random().Chance(0.5)),
         flush_every_message_(world_.random().Chance(0.4)),
         cluster_(world_, Drawn(options)),
         client_nodes_{&world_.AddNode("client-1"), &world_.AddNode("client-2")},
         hostile_node_(world_.AddNode("hostile")) {
-    cluster_.SetWatch([this] { leaders_.Look(cluster_); });
+    cluster_.SetWatch([this] { leaders_.SampleLeaders(cluster_); });
     history_.SetDurable("orders", true);
     history_.SetDurable("plain", flush_every_message_);
     history_.SetDurable("__consumer_offsets", flush_every_message_);
@@ -76,8 +76,8 @@ class Run {
   }
   ~Run() {
     // The clients' coroutines refer to members of this object, so they must be destroyed first.
-    for (env::SimNode* node : client_nodes_) node->Crash(env::SimNode::Death::kPower);
-    hostile_node_.Crash(env::SimNode::Death::kPower);
+    for (env::SimNode* node : client_nodes_) node->Crash(env::SimNode::CrashKind::kPower);
+    hostile_node_.Crash(env::SimNode::CrashKind::kPower);
   }
 
   RunResult Execute();
@@ -89,13 +89,13 @@ class Run {
   void StartWorkload();
   void ChangeTempo();
   env::Task<void> SetUp();
-  env::Task<void> LookAtEverything();
+  env::Task<void> VerifyCluster();
   env::Task<void> Probe(TopicPartition partition);
   env::Task<void> ReadAll(TopicPartition partition);
   env::Task<void> ReadCommitted(TopicPartition partition);
   env::Task<void> AwaitFullIsr();
   env::Task<void> AwaitVoters();
-  env::Task<void> AskForQuorum();
+  env::Task<void> QueryQuorum();
   bool ReplicasHaveAll();
   bool MetadataIsEverywhere();
   void AwaitReplicas(const std::function<bool()>& complete);
@@ -104,7 +104,7 @@ class Run {
   RunResult Result(const Faults& faults);
 
   env::SimWorld world_;
-  const bool calm_minutes_;
+  const bool quiet_periods_;
   const bool power_cuts_;
   const bool flush_every_message_;
   Cluster cluster_;
@@ -121,7 +121,7 @@ class Run {
   std::unique_ptr<QuorumAdmin> quorum_admin_;
   std::unique_ptr<HostileClient> hostile_client_;
   std::unique_ptr<Client> looker_;
-  LeadersSeen leaders_;
+  QuorumLeaderChecker leaders_;
   int64_t metadata_high_watermark_ = -1;
   bool set_up_ = false;
   std::string step_ = "nothing";
@@ -134,7 +134,7 @@ ClusterOptions Run::Drawn(ClusterOptions options) {
   if (options.nodes < 2) return options;
   options.dynamic_quorum = world_.random().Chance(0.5);
   options.small_fetches = world_.random().Chance(0.3);
-  options.patient = world_.random().Chance(0.5);
+  options.long_idle_intervals = world_.random().Chance(0.5);
   if (options.nodes > 3 && world_.random().Chance(0.5)) options.controllers = 3;
   return options;
 }
@@ -145,7 +145,7 @@ bool Run::RunUntil(const std::function<bool()>& done, absl::Duration limit) {
     const env::MonotonicTime slice = world_.now() + absl::Milliseconds(200);
     // RunUntil() stops the clock at the last event, so the rest of the slice is run separately.
     if (!world_.RunUntil(done, slice - world_.now())) world_.RunFor(slice - world_.now());
-    cluster_.Tend();
+    cluster_.Supervise();
   }
   return done();
 }
@@ -175,7 +175,7 @@ env::Task<void> Run::SetUp() {
 // Changes the produce rate at random times, because some bugs need bursts and others need idle periods.
 void Run::ChangeTempo() {
   struct Tempo {
-    uint64_t pause_at_most_ms;
+    uint64_t max_pause_ms;
     int64_t shortest_ms;
     int64_t longest_ms;
   };
@@ -184,7 +184,7 @@ void Run::ChangeTempo() {
   constexpr std::array<Tempo, 4> kTempi{
       Tempo{50, 50, 400}, {600, 200, 2000}, {3000, 500, 8000}, {10'000, 500, 8000}};
   const Tempo& tempo = kTempi[world_.random().Below(kTempi.size())];
-  control_.pause_at_most_ms = tempo.pause_at_most_ms;
+  control_.max_pause_ms = tempo.max_pause_ms;
   world_.After(absl::Milliseconds(world_.random().Between(tempo.shortest_ms, tempo.longest_ms)),
                [this] { ChangeTempo(); });
 }
@@ -238,11 +238,11 @@ env::Task<void> Run::Probe(TopicPartition partition) {
     batch.count = 1;
     kafka::ProduceRequest request = ProduceRequestOf(batch, -1, -1, kafka::kNoSequence, looker_->wall_ms());
     const size_t sent = history_.Sent(batch);
-    auto answer =
-        co_await looker_->Call<kafka::ProduceResponse>(Whom::LeaderOf(partition), std::move(request), 12);
-    if (answer.ok()) {
-      const auto& result = answer->message.responses.at(0).partition_responses.at(0);
-      looker_->Forget(Whom::LeaderOf(partition));
+    auto response = co_await looker_->Call<kafka::ProduceResponse>(RequestTarget::LeaderOf(partition),
+                                                                   std::move(request), 12);
+    if (response.ok()) {
+      const auto& result = response->message.responses.at(0).partition_responses.at(0);
+      looker_->Forget(RequestTarget::LeaderOf(partition));
       step_ = fmt::format("probing {}: {}", ToString(partition),
                           kafka::Name(kafka::ErrorFromCode(result.error_code)));
       if (result.error_code == 0) {
@@ -250,7 +250,7 @@ env::Task<void> Run::Probe(TopicPartition partition) {
         co_return;
       }
     } else {
-      step_ = fmt::format("probing {}: {}", ToString(partition), Message(answer.status()));
+      step_ = fmt::format("probing {}: {}", ToString(partition), Message(response.status()));
     }
     co_await env::Sleep(absl::Milliseconds(200));
   }
@@ -299,7 +299,7 @@ env::Task<void> Run::ReadCommitted(TopicPartition partition) {
   }
 }
 
-env::Task<void> Run::LookAtEverything() {
+env::Task<void> Run::VerifyCluster() {
   const std::vector<TopicPartition> all = partitions_;
   for (const TopicPartition& partition : all) co_await Probe(partition);
   for (const TopicPartition& partition : all) co_await ReadAll(partition);
@@ -314,7 +314,7 @@ env::Task<void> Run::LookAtEverything() {
   }
   co_await AwaitVoters();
   co_await AwaitFullIsr();
-  co_await AskForQuorum();
+  co_await QueryQuorum();
   looked_ = true;
 }
 
@@ -322,7 +322,7 @@ env::Task<void> Run::LookAtEverything() {
 env::Task<void> Run::AwaitVoters() {
   if (quorum_admin_ == nullptr) co_return;
   for (;;) {
-    const bool complete = co_await quorum_admin_->Mend();
+    const bool complete = co_await quorum_admin_->RepairStep();
     if (complete) co_return;
     step_ = "waiting for all controllers to be voters";
     co_await env::Sleep(absl::Milliseconds(500));
@@ -334,24 +334,26 @@ env::Task<void> Run::AwaitFullIsr() {
   for (;;) {
     kafka::MetadataRequest request;
     request.topics.reset();
-    auto answer = co_await looker_->Call<kafka::MetadataResponse>(Whom::Any(), std::move(request), 12);
+    auto response =
+        co_await looker_->Call<kafka::MetadataResponse>(RequestTarget::Any(), std::move(request), 12);
     const std::string lacking =
-        answer.ok() ? LackingReplica(answer->message) : std::string(Message(answer.status()));
+        response.ok() ? LackingReplica(response->message) : std::string(Message(response.status()));
     if (lacking.empty()) co_return;
     step_ = fmt::format("waiting for full ISRs: {}", lacking);
     co_await env::Sleep(absl::Milliseconds(200));
   }
 }
 
-env::Task<void> Run::AskForQuorum() {
+env::Task<void> Run::QueryQuorum() {
   for (;;) {
     kafka::DescribeQuorumRequest request;
     auto& topic = request.topics.emplace_back();
     topic.topic_name = std::string_view("__cluster_metadata");
     topic.partitions.emplace_back();
-    auto answer = co_await looker_->Call<kafka::DescribeQuorumResponse>(Whom::Any(), std::move(request), 1);
-    if (answer.ok() && answer->message.error_code == 0) {
-      const auto& partition = answer->message.topics.at(0).partitions.at(0);
+    auto response =
+        co_await looker_->Call<kafka::DescribeQuorumResponse>(RequestTarget::Any(), std::move(request), 1);
+    if (response.ok() && response->message.error_code == 0) {
+      const auto& partition = response->message.topics.at(0).partitions.at(0);
       metadata_high_watermark_ = partition.high_watermark;
       if (partition.error_code == 0 && metadata_high_watermark_ > 0) co_return;
     }
@@ -386,7 +388,7 @@ void Run::AwaitReplicas(const std::function<bool()>& complete) {
     if (world_.now() >= end)
       return history_.Violation("replication did not catch up after the faults ended: " + step_);
     world_.RunFor(absl::Milliseconds(200));
-    cluster_.Tend();
+    cluster_.Supervise();
   }
 }
 
@@ -445,7 +447,7 @@ RunResult Run::Execute() {
   options.power_cuts = power_cuts_;
   options.power_victim = world_.random().Below(cluster_.size());
   options.replacement = power_cuts_ && cluster_.replaceable(options.power_victim);
-  options.calm_minutes = calm_minutes_;
+  options.quiet_periods = quiet_periods_;
   Faults faults(world_, cluster_, history_, control_, {"client-1", "client-2"}, options);
   looker_ = std::make_unique<Client>(client(1), cluster_.endpoints(), "looker");
   for (size_t i = 0; i < cluster_.size(); ++i) cluster_.Start(i);
@@ -464,14 +466,14 @@ RunResult Run::Execute() {
     const bool power = power_cuts_ && i == options.power_victim;
     if (power_cuts_ && !power) continue;
     if (power && cluster_.size() == 1) history_.PowerCut(world_.now());
-    cluster_.Crash(i, power ? env::SimNode::Death::kPower : env::SimNode::Death::kProcess);
+    cluster_.Crash(i, power ? env::SimNode::CrashKind::kPower : env::SimNode::CrashKind::kProcess);
   }
   for (size_t i = 0; i < cluster_.size(); ++i) {
     if (!cluster_.running(i)) cluster_.Start(i);
   }
   if (!RunUntil([this] { return control_.running == 0; }, kServedAgainWithin))
     history_.Violation(fmt::format("{} clients did not finish", control_.running));
-  env::Spawn(*client(1).executors.front(), LookAtEverything());
+  env::Spawn(*client(1).executors.front(), VerifyCluster());
   if (!RunUntil([this] { return looked_; }, kServedAgainWithin))
     history_.Violation(fmt::format("the cluster did not recover after the faults ended: {}", step_));
   CompareReplicas();
@@ -485,8 +487,8 @@ RunResult Run::Execute() {
 
 }  // namespace
 
-RunResult RunSeed(uint64_t seed, ClusterOptions options, CalmMinutes calm) {
-  return Run(seed, options, calm).Execute();
+RunResult RunSeed(uint64_t seed, ClusterOptions options, QuietPeriods quiet) {
+  return Run(seed, options, quiet).Execute();
 }
 
 }  // namespace dohle::sim

@@ -20,10 +20,10 @@ struct RunResult {
 };
 
 // Whether quiet periods of several minutes occur between the faults (see faults.h).
-enum class CalmMinutes { kNever, kNowAndThen };
+enum class QuietPeriods { kNever, kNowAndThen };
 
 // Runs the simulation for `seed` on a cluster of `options.nodes` brokers. The seed overrides some of the
 // other options, such as the type of the quorum.
-RunResult RunSeed(uint64_t seed, ClusterOptions options, CalmMinutes calm = CalmMinutes::kNowAndThen);
+RunResult RunSeed(uint64_t seed, ClusterOptions options, QuietPeriods quiet = QuietPeriods::kNowAndThen);
 
 }  // namespace dohle::sim

@@ -22,78 +22,81 @@ namespace {
 
 // The limit on the search, in seconds of processor time. A violation that needs a longer search would rarely
 // be found in practice.
-constexpr double kMostSeconds = kSanitized ? 1200 : 60;
-constexpr double kMostSecondsOnDemand = 20 * kMostSeconds;
+constexpr double kMaxSeconds = kSanitized ? 1200 : 60;
+constexpr double kMaxSecondsOnDemand = 20 * kMaxSeconds;
 
-struct Lack {
+struct DisabledRule {
   const char* of;
   int nodes;
   std::vector<bool*> rules;
 };
 
-class RulesAreNeeded : public testing::TestWithParam<Lack> {
+class MutationTest : public testing::TestWithParam<DisabledRule> {
  protected:
-  RulesAreNeeded() {
-    log::SetProgramToStderr();
+  MutationTest() {
+    log::LogToStderr();
     log::SetLevel(log::Level::kError);
   }
-  ~RulesAreNeeded() override {
+  ~MutationTest() override {
     replica::g_rules = {};
     controller::g_rules = {};
     metadata::g_rules = {};
   }
 };
 
-void Search(const Lack& lack, double most_seconds) {
+void Search(const DisabledRule& disabled_rule, double max_seconds) {
   ClusterOptions options;
-  options.nodes = lack.nodes;
-  for (bool* rule : lack.rules) *rule = false;
+  options.nodes = disabled_rule.nodes;
+  for (bool* rule : disabled_rule.rules) *rule = false;
   const double began = ProcessorSeconds();
   for (uint64_t seed = 1;; ++seed) {
-    const RunResult result = RunSeed(seed, options, CalmMinutes::kNever);
+    const RunResult result = RunSeed(seed, options, QuietPeriods::kNever);
     const double seconds = ProcessorSeconds() - began;
-    ASSERT_LT(seconds, most_seconds) << "No violation was found in time without the rule " << lack.of
-                                     << " in " << seed << " seeds";
+    ASSERT_LT(seconds, max_seconds) << "No violation was found in time without the rule " << disabled_rule.of
+                                    << " in " << seed << " seeds";
     if (result.violations.empty()) continue;
     fmt::print("found by seed {} after {:.1f} s: {}\n", seed, seconds, result.violations.front());
     return;
   }
 }
 
-TEST_P(RulesAreNeeded, SimulationDetectsDisabledRule) { Search(GetParam(), kMostSeconds); }
+TEST_P(MutationTest, SimulationDetectsDisabledRule) { Search(GetParam(), kMaxSeconds); }
 
-std::string NameOf(const testing::TestParamInfo<Lack>& lack) { return lack.param.of; }
+std::string NameOf(const testing::TestParamInfo<DisabledRule>& disabled_rule) {
+  return disabled_rule.param.of;
+}
 
 INSTANTIATE_TEST_SUITE_P(
-    Found, RulesAreNeeded,
-    testing::Values(Lack{"HighWatermarkWaits", 3, {&replica::g_rules.high_watermark_waits}},
-                    Lack{"ReadBelowHighWatermark", 3, {&replica::g_rules.read_below_high_watermark}},
-                    Lack{"CheckSequences", 1, {&replica::g_rules.check_sequences}},
-                    Lack{"FlushBeforeAnswer", 1, {&replica::g_rules.flush_before_answer}},
-                    Lack{"ElectInSync", 3, {&controller::g_rules.elect_in_sync}},
-                    Lack{"FindDivergence", 3, {&replica::g_rules.find_divergence}},
-                    Lack{"MinInSyncReplicas", 3, {&replica::g_rules.min_in_sync_replicas}},
-                    Lack{"JoinCaughtUp", 3, {&replica::g_rules.join_caught_up}},
-                    Lack{"UncleanStopCounts", 3, {&controller::g_rules.unclean_stop_counts}},
-                    Lack{"Majority", 4, {&metadata::g_rules.majority}}),
+    Found, MutationTest,
+    testing::Values(DisabledRule{"HighWatermarkWaits", 3, {&replica::g_rules.high_watermark_waits}},
+                    DisabledRule{"ReadBelowHighWatermark", 3, {&replica::g_rules.read_below_high_watermark}},
+                    DisabledRule{"CheckSequences", 1, {&replica::g_rules.check_sequences}},
+                    DisabledRule{"FlushBeforeAnswer", 1, {&replica::g_rules.flush_before_response}},
+                    DisabledRule{"ElectInSync", 3, {&controller::g_rules.elect_in_sync}},
+                    DisabledRule{"FindDivergence", 3, {&replica::g_rules.find_divergence}},
+                    DisabledRule{"MinInSyncReplicas", 3, {&replica::g_rules.min_in_sync_replicas}},
+                    DisabledRule{"JoinCaughtUp", 3, {&replica::g_rules.join_caught_up}},
+                    DisabledRule{"UncleanStopCounts", 3, {&controller::g_rules.unclean_shutdown_clears_elr}},
+                    DisabledRule{"Majority", 4, {&metadata::g_rules.majority}}),
     NameOf);
 
 // The simulation has not detected the absence of these rules yet, so the search runs only on request.
-class RulesToBeFound : public RulesAreNeeded {};
+class UndetectedMutationTest : public MutationTest {};
 
-TEST_P(RulesToBeFound, SimulationDetectsDisabledRule) {
+TEST_P(UndetectedMutationTest, SimulationDetectsDisabledRule) {
   if (std::getenv("DOHLE_SIM_ALL_RULES") == nullptr)
     GTEST_SKIP() << "Set DOHLE_SIM_ALL_RULES=1 to run this test.";
-  Search(GetParam(), kMostSecondsOnDemand);
+  Search(GetParam(), kMaxSecondsOnDemand);
 }
 
-INSTANTIATE_TEST_SUITE_P(Sought, RulesToBeFound,
-                         testing::Values(Lack{"CheckBrokerEpochs",
-                                              3,
-                                              {&replica::g_rules.check_broker_epochs,
-                                               &controller::g_rules.check_broker_epochs}},
-                                         Lack{"OneVoteAnEpoch", 3, {&metadata::g_rules.one_vote_an_epoch}},
-                                         Lack{"PersistVotes", 3, {&metadata::g_rules.persist_votes}}),
+INSTANTIATE_TEST_SUITE_P(Sought, UndetectedMutationTest,
+                         testing::Values(DisabledRule{"CheckBrokerEpochs",
+                                                      3,
+                                                      {&replica::g_rules.check_broker_epochs,
+                                                       &controller::g_rules.check_broker_epochs}},
+                                         DisabledRule{
+                                             "OneVoteAnEpoch", 3, {&metadata::g_rules.one_vote_per_epoch}},
+                                         DisabledRule{"PersistVotes", 3, {&metadata::g_rules.persist_votes}}),
                          NameOf);
 
 }  // namespace

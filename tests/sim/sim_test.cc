@@ -44,19 +44,19 @@ int g_nodes = 1;
 const char* g_calm_setting = "";
 
 // Prints the seed on SIGABRT, so that a failed invariant check can be reproduced.
-void SayTheSeed(int) {
+void PrintSeed(int) {
   std::fprintf(stderr, "aborted; repeat with %sDOHLE_SIM_NODES=%d DOHLE_SEED=%llu tests/run sim_test\n",
                g_calm_setting, g_nodes, static_cast<unsigned long long>(g_seed));
 }
 
-RunResult RunOne(uint64_t seed, int nodes, CalmMinutes calm = CalmMinutes::kNowAndThen) {
+RunResult RunOne(uint64_t seed, int nodes, QuietPeriods quiet = QuietPeriods::kNowAndThen) {
   g_seed = seed;
   g_nodes = nodes;
-  if (NumberFromEnvironment("DOHLE_SIM_NO_CALM").value_or(0) != 0) calm = CalmMinutes::kNever;
-  g_calm_setting = calm == CalmMinutes::kNever ? "DOHLE_SIM_NO_CALM=1 " : "";
+  if (NumberFromEnvironment("DOHLE_SIM_NO_CALM").value_or(0) != 0) quiet = QuietPeriods::kNever;
+  g_calm_setting = quiet == QuietPeriods::kNever ? "DOHLE_SIM_NO_CALM=1 " : "";
   ClusterOptions options;
   options.nodes = nodes;
-  return RunSeed(seed, options, calm);
+  return RunSeed(seed, options, quiet);
 }
 
 struct Size {
@@ -67,9 +67,9 @@ struct Size {
 };
 
 void SetUpLog() {
-  log::SetProgramToStderr();
+  log::LogToStderr();
   log::SetLevel(NumberFromEnvironment("DOHLE_SEED") ? log::Level::kDebug : log::Level::kError);
-  std::signal(SIGABRT, &SayTheSeed);
+  std::signal(SIGABRT, &PrintSeed);
 }
 
 class SimTest : public testing::TestWithParam<Size> {
@@ -221,7 +221,7 @@ TEST_P(SimTest, ASeedIsARun) {
 }
 
 // Each of these seeds has revealed a bug in the past.
-TEST(SeedsThatFoundTest, FindNoViolations) {
+TEST(RegressionSeedsTest, FindNoViolations) {
   if (NumberFromEnvironment("DOHLE_SEED") || NumberFromEnvironment("DOHLE_SIM_NODES")) GTEST_SKIP();
   SetUpLog();
   struct Found {
@@ -246,7 +246,7 @@ TEST(SeedsThatFoundTest, FindNoViolations) {
         Found{3, 1913064543, "a segment's log file was missing after a power cut, but its indexes remained"},
         Found{4, 1797612211, "a former leader told consumers that a valid offset was out of range"}}) {
     // These seeds were found without quiet periods, which would change the sequence of random numbers.
-    const RunResult result = RunOne(found.seed, found.nodes, CalmMinutes::kNever);
+    const RunResult result = RunOne(found.seed, found.nodes, QuietPeriods::kNever);
     for (const std::string& violation : result.violations) {
       ADD_FAILURE() << found.bug << "; " << violation << "\nrepeat with " << g_calm_setting
                     << "DOHLE_SIM_NODES=" << found.nodes << " DOHLE_SEED=" << found.seed

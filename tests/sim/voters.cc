@@ -25,7 +25,7 @@ env::Task<void> QuorumAdmin::Run() {
     if (env_.random.Below(8) == 0) {
       co_await RemoveAny();
     } else {
-      (void)co_await Mend();
+      (void)co_await RepairStep();
     }
   }
   client_.Disconnect();
@@ -37,14 +37,15 @@ env::Task<std::optional<QuorumAdmin::Partition>> QuorumAdmin::Describe() {
   auto& topic = request.topics.emplace_back();
   topic.topic_name = std::string_view("__cluster_metadata");
   topic.partitions.emplace_back();
-  auto answer = co_await client_.Call<kafka::DescribeQuorumResponse>(Whom::Any(), std::move(request), 2);
-  if (!answer.ok() || answer->message.error_code != 0) co_return std::nullopt;
-  Partition partition = answer->message.topics.at(0).partitions.at(0);
+  auto response =
+      co_await client_.Call<kafka::DescribeQuorumResponse>(RequestTarget::Any(), std::move(request), 2);
+  if (!response.ok() || response->message.error_code != 0) co_return std::nullopt;
+  Partition partition = response->message.topics.at(0).partitions.at(0);
   if (partition.error_code != 0) co_return std::nullopt;
   co_return partition;
 }
 
-env::Task<bool> QuorumAdmin::Mend() {
+env::Task<bool> QuorumAdmin::RepairStep() {
   const std::optional<Partition> quorum = co_await Describe();
   if (!quorum) co_return false;
   for (const Replica& voter : quorum->current_voters) {
@@ -85,7 +86,7 @@ env::Task<void> QuorumAdmin::Add(Replica replica) {
   listener.name = std::string_view("CONTROLLER");
   listener.host = kafka::Text::Copy(endpoint.host);
   listener.port = endpoint.port;
-  (void)co_await client_.Call<kafka::AddRaftVoterResponse>(Whom::Any(), std::move(request), 0);
+  (void)co_await client_.Call<kafka::AddRaftVoterResponse>(RequestTarget::Any(), std::move(request), 0);
 }
 
 env::Task<void> QuorumAdmin::Remove(Replica replica) {
@@ -93,7 +94,7 @@ env::Task<void> QuorumAdmin::Remove(Replica replica) {
   request.cluster_id.reset();
   request.voter_id = replica.replica_id;
   request.voter_directory_id = replica.replica_directory_id;
-  (void)co_await client_.Call<kafka::RemoveRaftVoterResponse>(Whom::Any(), std::move(request), 0);
+  (void)co_await client_.Call<kafka::RemoveRaftVoterResponse>(RequestTarget::Any(), std::move(request), 0);
 }
 
 env::Task<void> QuorumAdmin::RemoveAny() {

@@ -24,7 +24,7 @@ class QuorumAdmin {
   // Changes the quorum until `control.stopping` is set.
   env::Task<void> Run();
   // Takes one step towards a quorum in which all controllers are voters. Returns true if they already are.
-  env::Task<bool> Mend();
+  env::Task<bool> RepairStep();
 
  private:
   using Partition = kafka::DescribeQuorumResponse::PartitionData;

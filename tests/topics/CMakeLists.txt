@@ -2,8 +2,8 @@ set(DOHLE_PROFILE operator)
 
 # Tests the operator's Topic handling against a real broker and the in-memory API store, in the simulator.
 dohle_test(topics_test
-  SRCS admin_test.cc controller_test.cc reconciler_test.cc throttle_test.cc world.cc
-  DEPS operator operator_api_world sim_workload
+  SRCS admin_test.cc controller_test.cc reconciler_test.cc throttle_test.cc topics_fixture.cc
+  DEPS operator operator_api_fixture sim_workload
   LABELS sim
   TIMEOUT 600)
 

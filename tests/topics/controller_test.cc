@@ -10,7 +10,7 @@
 #include "operator/measurements.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/runtime/metrics.h"
-#include "tests/topics/world.h"
+#include "tests/topics/topics_fixture.h"
 
 namespace dohle::sim {
 namespace {
@@ -23,22 +23,22 @@ class TopicControllerTest : public testing::Test {
   TopicControllerTest()
       : seed_(env::TestSeed()),
         trace_(__FILE__, __LINE__, testing::Message() << "DOHLE_SEED=" << seed_),
-        world_(seed_),
-        controller_({world_.env(),
-                     world_.executor(),
-                     *world_.api,
-                     world_.events,
+        fixture_(seed_),
+        controller_({fixture_.env(),
+                     fixture_.executor(),
+                     *fixture_.api,
+                     fixture_.events,
                      "",
                      {},
-                     [this](const k8s::ObjectName&) { return world_.kafka; },
+                     [this](const k8s::ObjectName&) { return fixture_.kafka; },
                      {},
                      {}}),
-        kafka_(world_.env().transport, world_.executor()),
-        measurements_({world_.env(), world_.executor(), kafka_, [this] { return targets_; },
-                       [this] { return leads_; }}) {
+        kafka_(fixture_.env().transport, fixture_.executor()),
+        measurements_({fixture_.env(), fixture_.executor(), kafka_, [this] { return targets_; },
+                       [this] { return is_leader_; }}) {
     controller_.Watch(stop_);
-    EXPECT_TRUE(world_.RunUntil([this] { return controller_.synced(); }, absl::Seconds(10)));
-    controller_.Act();
+    EXPECT_TRUE(fixture_.RunUntil([this] { return controller_.synced(); }, absl::Seconds(10)));
+    controller_.StartReconciling();
   }
   ~TopicControllerTest() override {
     stop_.Stop();
@@ -47,36 +47,36 @@ class TopicControllerTest : public testing::Test {
       co_await controller->Stop();
       co_return true;
     };
-    world_.Do(stop(&controller_));
+    fixture_.Do(stop(&controller_));
   }
-  bool ReadySoon(const std::string& name) {
-    return world_.RunUntil([&] { return world_.Ready(name); }, absl::Seconds(30));
+  bool AwaitReady(const std::string& name) {
+    return fixture_.RunUntil([&] { return fixture_.Ready(name); }, absl::Seconds(30));
   }
-  bool GoneSoon(const std::string& name) {
-    return world_.RunUntil([&] { return !world_.Find(name).has_value(); }, absl::Seconds(30));
+  bool AwaitGone(const std::string& name) {
+    return fixture_.RunUntil([&] { return !fixture_.Find(name).has_value(); }, absl::Seconds(30));
   }
 
   const uint64_t seed_;
   const testing::ScopedTrace trace_;
-  TopicsWorld world_;
+  TopicsFixture fixture_;
   env::StopSignal stop_;
   reconcile::TopicController controller_;
   reconcile::KafkaClients kafka_;
   std::vector<Measurements::Target> targets_;
-  bool leads_ = true;
+  bool is_leader_ = true;
   Measurements measurements_;
 };
 
-TEST_F(TopicControllerTest, DropsGroupSomeTimeAfterItsLastTopic) {
-  world_.Apply("orders", 1);
-  ASSERT_TRUE(ReadySoon("orders"));
+TEST_F(TopicControllerTest, DropsWorkerSomeTimeAfterItsLastTopic) {
+  fixture_.Apply("orders", 1);
+  ASSERT_TRUE(AwaitReady("orders"));
   EXPECT_EQ(controller_.groups().size(), 1u);
-  world_.Remove("orders");
-  ASSERT_TRUE(GoneSoon("orders"));
+  fixture_.Remove("orders");
+  ASSERT_TRUE(AwaitGone("orders"));
   EXPECT_EQ(controller_.groups().size(), 1u) << "older copies may still refer to the deleted group";
-  EXPECT_TRUE(world_.RunUntil([&] { return controller_.groups().empty(); }, absl::Minutes(30)));
-  world_.Apply("orders", 2);
-  EXPECT_TRUE(ReadySoon("orders"));
+  EXPECT_TRUE(fixture_.RunUntil([&] { return controller_.groups().empty(); }, absl::Minutes(30)));
+  fixture_.Apply("orders", 2);
+  EXPECT_TRUE(AwaitReady("orders"));
   EXPECT_EQ(controller_.groups().size(), 1u);
 }
 
@@ -94,14 +94,14 @@ TEST_F(TopicControllerTest, AClusterIsPublishedOnceAndOnlyByTheLeader) {
       }
       return found == clusters;
     };
-    return world_.RunUntil(matches, absl::Seconds(30));
+    return fixture_.RunUntil(matches, absl::Seconds(30));
   };
   const std::string rate = "dohle_topic_records_in_per_second";
-  const std::string bootstrap = world_.kafka.bootstrap;
-  world_.Apply("orders", 1);
-  ASSERT_TRUE(ReadySoon("orders"));
+  const std::string bootstrap = fixture_.kafka.bootstrap;
+  fixture_.Apply("orders", 1);
+  ASSERT_TRUE(AwaitReady("orders"));
   targets_ = {{"b/=second", bootstrap}, {"a/=first", bootstrap}};
-  env::Spawn(world_.executor(), measurements_.Run(&stop_));
+  env::Spawn(fixture_.executor(), measurements_.Run(&stop_));
   EXPECT_TRUE(published(rate, {R"(namespace="a",dohle_cluster="first")"}));
   EXPECT_TRUE(published("kafka_topic_partitions", {R"(namespace="a",dohle_cluster="first")"}));
   EXPECT_TRUE(measurements_.Of("b/=second", "orders").has_value());
@@ -111,9 +111,9 @@ TEST_F(TopicControllerTest, AClusterIsPublishedOnceAndOnlyByTheLeader) {
   EXPECT_THAT(metrics.Collect(), Not(HasSubstr("\nkafka_"))) << "the brokers publish these series";
   EXPECT_TRUE(measurements_.Of("a/=first", "orders").has_value());
 
-  leads_ = false;
+  is_leader_ = false;
   EXPECT_THAT(metrics.Collect(), Not(HasSubstr(rate)));
-  leads_ = true;
+  is_leader_ = true;
   targets_.clear();
   EXPECT_TRUE(published(rate, {}));
   EXPECT_FALSE(measurements_.Of("default/demo", "orders").has_value());

@@ -42,9 +42,9 @@ TEST(LiveTest, TopicsConfigsOffsetsAndGroups) {
 
   std::vector<kafka::client::NewTopic> topics = {{name, 2, 1, {{"retention.ms", "1000000"}}},
                                                  {name + "-wide", 1, 99, {}}};
-  const auto made = run(admin.CreateTopics(topics));
-  ASSERT_TRUE(made[0].ok()) << made[0].status();
-  EXPECT_EQ(KafkaError(made[1].status()), ErrorCode::kInvalidReplicationFactor);
+  const auto created = run(admin.CreateTopics(topics));
+  ASSERT_TRUE(created[0].ok()) << created[0].status();
+  EXPECT_EQ(KafkaError(created[1].status()), ErrorCode::kInvalidReplicationFactor);
   std::vector<kafka::client::TopicGrowth> growth = {{name, 3, 1}};
   EXPECT_TRUE(run(admin.CreatePartitions(growth))[0].ok());
   growth = {{name, 1, 1}};
@@ -69,9 +69,9 @@ TEST(LiveTest, TopicsConfigsOffsetsAndGroups) {
   ASSERT_TRUE(configs[0].ok()) << configs[0].status();
   EXPECT_EQ(*configs[0], expected);
   ASSERT_TRUE(described[0].ok()) << described[0].status();
-  EXPECT_EQ(described[0]->id, *made[0]);
+  EXPECT_EQ(described[0]->id, *created[0]);
   ASSERT_EQ(described[0]->partitions.size(), 3u);
-  std::vector<kafka::client::LeaderOfPartition> partitions;
+  std::vector<kafka::client::PartitionWithLeader> partitions;
   for (const auto& partition : described[0]->partitions) {
     partitions.push_back({name, partition.index, partition.leader});
   }
@@ -82,7 +82,7 @@ TEST(LiveTest, TopicsConfigsOffsetsAndGroups) {
   const auto groups = run(admin.ListGroups());
   EXPECT_TRUE(groups.status.ok()) << groups.status;
 
-  std::vector<TopicId> ids = {*made[0]};
+  std::vector<TopicId> ids = {*created[0]};
   EXPECT_TRUE(run(admin.DeleteTopics(ids))[0].ok());
   EXPECT_EQ(run(admin.DeleteTopics(ids))[0].code(), StatusCode::kNotFound);
   posix.Stop();

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "broker/server/config/broker_config_internal.h"
-#include "broker/server/config/config_mistakes.h"
+#include "broker/server/config/config_issues.h"
 #include "lib/base/java_text.h"
 #include "lib/env/address_bytes.h"
 
@@ -49,12 +49,12 @@ void AddOwnDefaults(ConfigMap& values) {
   add("share.coordinator.state.topic.min.isr", "1");
 }
 
-using Mistakes = std::vector<ConfigMistake>;
+using ConfigIssues = std::vector<ConfigIssue>;
 
 // The search for the nearest name takes a good part of a millisecond, so only the first keys get a hint.
 constexpr size_t kMaxHints = 50;
 
-void WarnOfUnknownKeys(const ConfigMap& values, Mistakes& warnings) {
+void WarnOfUnknownKeys(const ConfigMap& values, ConfigIssues& warnings) {
   for (const auto& [name, value] : values) {
     if (FindBrokerKey(name) != nullptr) continue;
     if (ListenerOverrideOf(name)) continue;  // The name of a SASL mechanism may precede the key.
@@ -77,7 +77,7 @@ std::optional<std::string> AddressOf(std::string_view override) {
   return bytes;
 }
 
-void WarnOfHostNames(const EffectiveValues& values, Mistakes& warnings) {
+void WarnOfHostNames(const EffectiveValues& values, ConfigIssues& warnings) {
   const std::string key = "max.connections.per.ip.overrides";
   for (const std::string& entry : SplitList(values.String(key))) {
     if (entry.empty() || AddressOf(entry)) continue;
@@ -107,7 +107,7 @@ std::optional<std::string> CheckSingleValue(const std::string& name, const std::
 }
 
 // The following rules are those of Apache Kafka's KafkaConfig.validateValues(), with its messages.
-void CheckTimes(const EffectiveValues& v, Mistakes& errors) {
+void CheckTimes(const EffectiveValues& v, ConfigIssues& errors) {
   // Only the most precise retention key counts, and every negative value means that there is no limit.
   for (const std::string key : {"log.retention.ms", "log.retention.minutes", "log.retention.hours"}) {
     const auto value = v.OptionalInt(key);
@@ -146,7 +146,7 @@ void CheckTimes(const EffectiveValues& v, Mistakes& errors) {
   }
 }
 
-void CheckSizes(const EffectiveValues& v, Mistakes& errors) {
+void CheckSizes(const EffectiveValues& v, ConfigIssues& errors) {
   const std::string codec = "offsets.topic.compression.codec";
   if (v.Int(codec) < 0 || v.Int(codec) > 4) {
     errors.push_back({{codec},
@@ -168,7 +168,7 @@ void CheckSizes(const EffectiveValues& v, Mistakes& errors) {
   }
 }
 
-void CheckDirectories(const BrokerConfig& config, Mistakes& errors) {
+void CheckDirectories(const BrokerConfig& config, ConfigIssues& errors) {
   std::vector<std::string> missing;
   for (const std::string& directory : config.logs.cordoned_log_dirs) {
     if (directory != "*" && !Has(config.logs.log_dirs, directory)) missing.push_back(directory);
@@ -181,7 +181,7 @@ void CheckDirectories(const BrokerConfig& config, Mistakes& errors) {
                    fmt::join(missing, ", "))});
 }
 
-void CheckNodeAndQuorum(const EffectiveValues& v, const BrokerConfig& config, Mistakes& errors) {
+void CheckNodeAndQuorum(const EffectiveValues& v, const BrokerConfig& config, ConfigIssues& errors) {
   const auto fail = [&](std::string message) {
     errors.push_back({{"broker.id", "node.id", "process.roles", "controller.quorum.voters",
                        "controller.quorum.bootstrap.servers", "controller.quorum.auto.join.enable"},
@@ -219,7 +219,7 @@ void CheckNodeAndQuorum(const EffectiveValues& v, const BrokerConfig& config, Mi
   }
 }
 
-void ReadConnectionOverrides(const EffectiveValues& v, NetworkConfig& network, Mistakes& errors) {
+void ReadConnectionOverrides(const EffectiveValues& v, NetworkConfig& network, ConfigIssues& errors) {
   const std::string key = "max.connections.per.ip.overrides";
   for (const std::string& entry : SplitList(v.String(key))) {
     if (entry.empty()) continue;
@@ -243,7 +243,7 @@ void ReadConnectionOverrides(const EffectiveValues& v, NetworkConfig& network, M
   }
 }
 
-void ReadListeners(const EffectiveValues& values, BrokerConfig& config, Mistakes& errors) {
+void ReadListeners(const EffectiveValues& values, BrokerConfig& config, ConfigIssues& errors) {
   auto listeners =
       ParseListeners(values, {config.broker_role, config.controller_role, config.quorum.standalone});
   if (listeners.ok()) {
@@ -257,7 +257,7 @@ void ReadListeners(const EffectiveValues& values, BrokerConfig& config, Mistakes
 }
 
 // Converts the values, and appends an error for each rule between them that is broken.
-BrokerConfig ReadBrokerConfig(const EffectiveValues& values, Mistakes& errors) {
+BrokerConfig ReadBrokerConfig(const EffectiveValues& values, ConfigIssues& errors) {
   BrokerConfig config;
   config.node_id = NodeId(values.Int32("node.id"));
   config.broker_role = Has(values.List("process.roles"), "broker");
@@ -289,7 +289,7 @@ BrokerConfig ReadBrokerConfig(const EffectiveValues& values, Mistakes& errors) {
 }
 
 // Removes the settings that are invalid on their own, reports them in `errors`, and returns their keys.
-std::set<std::string> RemoveInvalidValues(ConfigMap& properties, Mistakes& errors) {
+std::set<std::string> RemoveInvalidValues(ConfigMap& properties, ConfigIssues& errors) {
   std::set<std::string> removed;
   for (const auto& [name, value] : properties) {
     std::optional<std::string> error = CheckSingleValue(name, value);
@@ -301,16 +301,16 @@ std::set<std::string> RemoveInvalidValues(ConfigMap& properties, Mistakes& error
   return removed;
 }
 
-Status JoinErrors(const Mistakes& errors) {
+Status JoinErrors(const ConfigIssues& errors) {
   std::string text;
-  for (const ConfigMistake& error : errors) text += (text.empty() ? "" : "\n") + error.message;
+  for (const ConfigIssue& error : errors) text += (text.empty() ? "" : "\n") + error.message;
   return MakeStatus(StatusCode::kInvalidArgument, "{}", text);
 }
 
 }  // namespace
 
 StatusOr<BrokerConfig> MakeBrokerConfig(const EffectiveValues& values) {
-  Mistakes errors;
+  ConfigIssues errors;
   BrokerConfig config = ReadBrokerConfig(values, errors);
   if (!errors.empty()) return JoinErrors({errors.front()});
   return config;
@@ -327,9 +327,9 @@ CheckedConfig CheckBrokerConfig(ConfigMap properties) {
     checked.errors.push_back({{"broker.id"}, std::string(Message(values.status()))});
     return checked;
   }
-  Mistakes relations;
+  ConfigIssues relations;
   checked.loaded.config = ReadBrokerConfig(*values, relations);
-  for (ConfigMistake& error : relations) {
+  for (ConfigIssue& error : relations) {
     const auto is_invalid = [&](const std::string& key) { return invalid.contains(key); };
     if (std::ranges::none_of(error.keys, is_invalid)) checked.errors.push_back(std::move(error));
   }
@@ -342,8 +342,7 @@ CheckedConfig CheckBrokerConfig(ConfigMap properties) {
 StatusOr<LoadedConfig> LoadBrokerConfig(ConfigMap properties) {
   CheckedConfig checked = CheckBrokerConfig(std::move(properties));
   if (!checked.errors.empty()) return JoinErrors(checked.errors);
-  for (ConfigMistake& warning : checked.warnings)
-    checked.loaded.warnings.push_back(std::move(warning.message));
+  for (ConfigIssue& warning : checked.warnings) checked.loaded.warnings.push_back(std::move(warning.message));
   return std::move(checked.loaded);
 }
 

@@ -180,8 +180,8 @@ std::optional<std::string> DefaultOf(const ConfigKey& key) {
 
 std::string_view NearestKey(ConfigResource resource, std::string_view name) {
   // Computing the edit distance takes quadratic time, and `name` is untrusted.
-  constexpr size_t kLongestCompared = 128;
-  if (name.size() > kLongestCompared) return {};
+  constexpr size_t kMaxComparedLength = 128;
+  if (name.size() > kMaxComparedLength) return {};
   std::string_view best;
   size_t best_distance = std::max<size_t>(2, name.size() / 4);
   for (const ConfigKey& key : KeysOf(resource)) {

@@ -6,7 +6,7 @@
 #include <map>
 
 #include "absl/strings/ascii.h"
-#include "broker/server/config/config_mistakes.h"
+#include "broker/server/config/config_issues.h"
 #include "broker/server/config/properties.h"
 #include "broker/server/config/setting_effect.h"
 
@@ -43,22 +43,22 @@ class MergedSettings {
     origins_[key] = std::move(origin);
   }
 
-  // Returns the message of `mistake`, preceded by the places of the settings that it is about.
-  PlacedText Locate(const ConfigMistake& mistake) const {
+  // Returns the message of `issue`, preceded by the places of the settings that it is about.
+  PlacedText Locate(const ConfigIssue& issue) const {
     std::vector<PlacedText> involved;
     std::vector<PlacedText> mentioned;
-    for (const std::string& key : mistake.keys) {
+    for (const std::string& key : issue.keys) {
       const auto origin = origins_.find(key);
       if (origin == origins_.end()) continue;
       involved.push_back(origin->second);
-      if (MentionsKey(mistake.message, key)) mentioned.push_back(origin->second);
+      if (MentionsKey(issue.message, key)) mentioned.push_back(origin->second);
     }
     std::vector<PlacedText>& places = mentioned.empty() ? involved : mentioned;
-    if (places.empty()) return {INT32_MAX, mistake.message};
+    if (places.empty()) return {INT32_MAX, issue.message};
     std::sort(places.begin(), places.end());
     std::string text;
     for (const PlacedText& place : places) text += (text.empty() ? "" : " and ") + place.text;
-    return {places.front().order, fmt::format("{}: {}", text, mistake.message)};
+    return {places.front().order, fmt::format("{}: {}", text, issue.message)};
   }
 
   const ConfigMap& values() const { return values_; }
@@ -105,8 +105,8 @@ StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources) {
     settings.Set(key, value, {INT32_MAX, "--override " + key});
 
   CheckedConfig checked = CheckBrokerConfig(settings.values());
-  for (const ConfigMistake& error : checked.errors) errors.push_back(settings.Locate(error));
-  for (const ConfigMistake& warning : checked.warnings) warnings.push_back(settings.Locate(warning));
+  for (const ConfigIssue& error : checked.errors) errors.push_back(settings.Locate(error));
+  for (const ConfigIssue& warning : checked.warnings) warnings.push_back(settings.Locate(warning));
   if (!errors.empty()) {
     // A misspelled key is a mistake too, and it often explains one of the errors.
     errors.insert(errors.end(), warnings.begin(), warnings.end());

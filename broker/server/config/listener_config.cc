@@ -60,9 +60,9 @@ StatusOr<ProtocolMap> ParseProtocolMap(const EffectiveValues& values,
 
 // Parses a listener of the form "NAME://host:port", "NAME://[::1]:port" or "NAME://:port".
 StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view text, const ProtocolMap& map) {
-  const auto refuse = [&](std::string_view why) {
+  const auto refuse = [&](std::string_view reason) {
     return MakeStatus(StatusCode::kInvalidArgument, "Invalid value {} for configuration {}: {}", text, key,
-                      why);
+                      reason);
   };
   const size_t scheme = text.find("://");
   const size_t colon = text.rfind(':');

@@ -206,14 +206,14 @@ Status ValidateTopicOverrides(const ConfigMap& overrides, const EffectiveValues&
     if (!text.ok()) return text.status();
   }
   const Reader own(overrides);
-  int64_t least_lag_ms = broker.Int("log.cleaner.min.compaction.lag.ms");
-  int64_t most_lag_ms = broker.Int("log.cleaner.max.compaction.lag.ms");
-  own.Read("min.compaction.lag.ms", &least_lag_ms);
-  own.Read("max.compaction.lag.ms", &most_lag_ms);
-  if (least_lag_ms > most_lag_ms) {
+  int64_t min_lag_ms = broker.Int("log.cleaner.min.compaction.lag.ms");
+  int64_t max_lag_ms = broker.Int("log.cleaner.max.compaction.lag.ms");
+  own.Read("min.compaction.lag.ms", &min_lag_ms);
+  own.Read("max.compaction.lag.ms", &max_lag_ms);
+  if (min_lag_ms > max_lag_ms) {
     return MakeStatus(StatusCode::kInvalidArgument,
                       "conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
-                      least_lag_ms, most_lag_ms);
+                      min_lag_ms, max_lag_ms);
   }
   bool tiered = false;
   own.Read("remote.storage.enable", &tiered);

@@ -31,8 +31,8 @@ ResourceChange ToChange(const AlterConfigsRequest::AlterConfigsResource& resourc
   return change;
 }
 
-env::Task<StatusOr<AlterConfigsResponse>> AskController(RequestContext& context,
-                                                        const AlterConfigsRequest& request) {
+env::Task<StatusOr<AlterConfigsResponse>> ForwardRemainingResources(RequestContext& context,
+                                                                    const AlterConfigsRequest& request) {
   if (!context.services.controller_channel.is_local() &&
       context.dispatcher->role() == ListenerRole::kBroker) {
     StatusOr<AlterConfigsResponse> forwarded = co_await ForwardPart<AlterConfigsResponse>(context, request);
@@ -49,10 +49,11 @@ env::Task<AlterConfigsResponse> AlterConfigsHandler::Handle(RequestContext& cont
   context.AllowNext();
   AlterConfigsRequest forward;
   const auto to_change = [&](const auto& resource) { return ToChange(resource, request.validate_only); };
-  auto answers = co_await SettleAll<AlterConfigsRequest, Result>(context, request, &forward, to_change);
+  auto answers =
+      co_await PreprocessResources<AlterConfigsRequest, Result>(context, request, &forward, to_change);
   if (!forward.resources.empty()) {
-    StatusOr<AlterConfigsResponse> done = co_await AskController(context, forward);
-    AddControllersAnswers(forward, std::move(done), &answers);
+    StatusOr<AlterConfigsResponse> done = co_await ForwardRemainingResources(context, forward);
+    AddControllerResults(forward, std::move(done), &answers);
   }
   co_return InOrder<AlterConfigsRequest, AlterConfigsResponse>(request, std::move(answers));
 }

@@ -45,7 +45,7 @@ env::Task<Destination> FindDestination(const Services& services, std::string pat
 }
 
 env::Task<ErrorCode> Move(const Services& services, TopicPartition name, Destination destination) {
-  if (!storage::HasFutureName(name)) co_return ErrorCode::kInvalidTopicException;
+  if (!storage::FitsFutureDirectoryName(name)) co_return ErrorCode::kInvalidTopicException;
   if (destination.error != ErrorCode::kNone) co_return destination.error;
   const metadata::ImagePtr image = services.metadata.Current();
   const metadata::TopicImage* topic = image->topics.Find(name.topic);

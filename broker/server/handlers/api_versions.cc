@@ -68,8 +68,8 @@ env::Task<ApiVersionsResponse> ApiVersionsHandler::Handle(RequestContext& contex
       response.error_code = Code(kafka::ErrorCode::kInvalidRequest);
       co_return response;
     }
-    context.connection.software_name = name.substr(0, kMostClientSoftwareChars);
-    context.connection.software_version = version.substr(0, kMostClientSoftwareChars);
+    context.connection.software_name = name.substr(0, kMaxClientSoftwareChars);
+    context.connection.software_version = version.substr(0, kMaxClientSoftwareChars);
   }
   for (const ServedApi& api : context.dispatcher->apis()) {
     ApiVersionsResponse::ApiVersion range;

@@ -18,7 +18,7 @@ env::Task<kafka::BrokerRegistrationResponse> BrokerRegistrationHandler::Handle(
   auto done = co_await context.services.controller.RegisterBroker(request);
   // A restarted broker need not wait for its old session to expire if the old process has disconnected.
   if (done.ok() && done->error_code == Code(kafka::ErrorCode::kDuplicateBrokerRegistration)) {
-    const bool fenced = co_await context.services.failures.FenceIfLost(NodeId(request.broker_id));
+    const bool fenced = co_await context.services.failures.FenceIfDisconnected(NodeId(request.broker_id));
     if (fenced) done = co_await context.services.controller.RegisterBroker(request);
   }
   if (done.ok()) co_return std::move(*done);

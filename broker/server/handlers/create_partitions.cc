@@ -17,9 +17,9 @@ env::Task<kafka::CreatePartitionsResponse> CreatePartitionsHandler::Handle(
   auto done = co_await context.services.controller.CreatePartitions(request);
   if (done.ok()) co_return std::move(*done);
   kafka::CreatePartitionsResponse failed;
-  for (const auto& asked : request.topics) {
+  for (const auto& requested : request.topics) {
     kafka::CreatePartitionsResponse::CreatePartitionsTopicResult result;
-    result.name = asked.name;
+    result.name = requested.name;
     result.error_code = Code(ControllerError(done.status()));
     result.error_message = ControllerMessage(done.status());
     failed.results.push_back(std::move(result));

@@ -6,7 +6,7 @@
 
 #include "broker/controller/controller.h"
 #include "broker/metadata/publisher.h"
-#include "broker/server/config_answers.h"
+#include "broker/server/broker_config_view.h"
 #include "broker/server/controller_call.h"
 #include "broker/server/request_context.h"
 #include "broker/server/services.h"
@@ -21,19 +21,19 @@ using kafka::CreateTopicsRequest;
 using kafka::CreateTopicsResponse;
 
 constexpr int16_t kFirstVersionWithConfigs = 5;
-constexpr size_t kMostDescribedAtOnce = 20;
+constexpr size_t kMaxDescribedAtOnce = 20;
 
 // Adds the configuration of each new topic to the response, as DescribeConfigs would report it (KIP-525).
 env::Task<void> AddConfigs(RequestContext& context, const CreateTopicsRequest& request,
                            CreateTopicsResponse* response) {
-  std::map<std::string_view, const CreateTopicsRequest::CreatableTopic*> asked;
-  for (const auto& topic : request.topics) asked.emplace(topic.name.view(), &topic);
+  std::map<std::string_view, const CreateTopicsRequest::CreatableTopic*> requested;
+  for (const auto& topic : request.topics) requested.emplace(topic.name.view(), &topic);
   const metadata::ImagePtr image = context.services.metadata.Current();
   const ConfigView view = BrokerView(context.services, *image);
-  env::Pace pace(kMostDescribedAtOnce);
+  env::Pace pace(kMaxDescribedAtOnce);
   for (auto& result : response->topics) {
-    const auto topic = asked.find(result.name.view());
-    if (result.error_code != 0 || topic == asked.end()) continue;
+    const auto topic = requested.find(result.name.view());
+    if (result.error_code != 0 || topic == requested.end()) continue;
     // Describing many topics without a pause would block the other connections of this event loop.
     if (pace.IsPauseDue()) co_await env::Yield();
     metadata::ConfigMap overrides;
@@ -41,13 +41,13 @@ env::Task<void> AddConfigs(RequestContext& context, const CreateTopicsRequest& r
       if (config.value) overrides.emplace(config.name.view(), config.value->view());
     }
     result.configs.emplace();
-    for (ConfigEntry& answer : view.DescribeTopic(overrides)) {
+    for (ConfigEntry& reply : view.DescribeTopic(overrides)) {
       CreateTopicsResponse::CreatableTopicConfigs config;
-      config.name = kafka::Text(std::move(answer.name));
-      if (answer.value) config.value = kafka::Text(std::move(*answer.value));
-      config.read_only = answer.read_only;
-      config.config_source = static_cast<int8_t>(answer.source);
-      config.is_sensitive = answer.sensitive;
+      config.name = kafka::Text(std::move(reply.name));
+      if (reply.value) config.value = kafka::Text(std::move(*reply.value));
+      config.read_only = reply.read_only;
+      config.config_source = static_cast<int8_t>(reply.source);
+      config.is_sensitive = reply.sensitive;
       result.configs->push_back(std::move(config));
     }
   }
@@ -64,9 +64,9 @@ env::Task<CreateTopicsResponse> CreateTopicsHandler::Handle(RequestContext& cont
     co_return std::move(*done);
   }
   CreateTopicsResponse failed;
-  for (const auto& asked : request.topics) {
+  for (const auto& requested : request.topics) {
     CreateTopicsResponse::CreatableTopicResult result;
-    result.name = asked.name;
+    result.name = requested.name;
     result.error_code = Code(ControllerError(done.status()));
     result.error_message = ControllerMessage(done.status());
     failed.topics.push_back(std::move(result));

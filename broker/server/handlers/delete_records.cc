@@ -19,25 +19,27 @@ namespace {
 
 using kafka::DeleteRecordsRequest;
 using kafka::DeleteRecordsResponse;
-using Asked = DeleteRecordsRequest::DeleteRecordsPartition;
-using Answer = DeleteRecordsResponse::DeleteRecordsPartitionResult;
+using RequestedPartition = DeleteRecordsRequest::DeleteRecordsPartition;
+using PartitionResult = DeleteRecordsResponse::DeleteRecordsPartitionResult;
 
 constexpr int64_t kInvalidLowWatermark = -1;
-constexpr size_t kMostAtOnce = 1000;  // The maximum number of partitions that are processed concurrently.
+constexpr size_t kMaxConcurrentPartitions =
+    1000;  // The maximum number of partitions that are processed concurrently.
 
-env::Task<void> AnswerOne(RequestContext& context, std::string_view topic, const Asked& asked,
-                          absl::Duration timeout, Answer* into) {
-  Answer& answer = *into;
-  answer.partition_index = asked.partition_index;
-  answer.low_watermark = kInvalidLowWatermark;
-  const PartitionIndex index(asked.partition_index);
+env::Task<void> HandlePartition(RequestContext& context, std::string_view topic,
+                                const RequestedPartition& requested, absl::Duration timeout,
+                                PartitionResult* into) {
+  PartitionResult& result = *into;
+  result.partition_index = requested.partition_index;
+  result.low_watermark = kInvalidLowWatermark;
+  const PartitionIndex index(requested.partition_index);
   if (IsInternalTopic(topic)) {
-    answer.error_code = Code(kafka::ErrorCode::kInvalidTopicException);
+    result.error_code = Code(kafka::ErrorCode::kInvalidTopicException);
     co_return;
   }
   const auto partition = context.services.partitions.Find(topic, index);
   if (partition == nullptr) {
-    answer.error_code = Code(MissingPartitionError(context.services, topic, index));
+    result.error_code = Code(MissingPartitionError(context.services, topic, index));
     co_return;
   }
   bool deletable = false;
@@ -47,15 +49,15 @@ env::Task<void> AnswerOne(RequestContext& context, std::string_view topic, const
   };
   Status looked = co_await partition->WithLog(look);
   if (looked.ok() && !deletable) {
-    answer.error_code = Code(kafka::ErrorCode::kPolicyViolation);
+    result.error_code = Code(kafka::ErrorCode::kPolicyViolation);
     co_return;
   }
   const absl::Duration spent = context.services.env.clock.Now() - context.received_at;
-  StatusOr<Offset> start = co_await partition->DeleteRecordsBefore(Offset(asked.offset), timeout - spent);
+  StatusOr<Offset> start = co_await partition->DeleteRecordsBefore(Offset(requested.offset), timeout - spent);
   if (start.ok()) {
-    answer.low_watermark = start->value();
+    result.low_watermark = start->value();
   } else {
-    answer.error_code = Code(PartitionError(start.status()));
+    result.error_code = Code(PartitionError(start.status()));
   }
 }
 
@@ -67,8 +69,8 @@ env::Task<DeleteRecordsResponse> DeleteRecordsHandler::Handle(RequestContext& co
                                                               const DeleteRecordsRequest& request) {
   struct Place {
     std::string_view topic;
-    const Asked* asked;
-    Answer* answer;
+    const RequestedPartition* requested;
+    PartitionResult* result;
   };
   DeleteRecordsResponse response;
   using Topic = DeleteRecordsRequest::DeleteRecordsTopic;
@@ -84,8 +86,8 @@ env::Task<DeleteRecordsResponse> DeleteRecordsHandler::Handle(RequestContext& co
       places.push_back({topic.name.view(), &topic.partitions[i], &answered.partitions[i]});
   }
   const absl::Duration timeout = absl::Milliseconds(request.timeout_ms);
-  co_await env::ForEachInSlices(places.size(), kMostAtOnce, [&](size_t i) {
-    return AnswerOne(context, places[i].topic, *places[i].asked, timeout, places[i].answer);
+  co_await env::ForEachInSlices(places.size(), kMaxConcurrentPartitions, [&](size_t i) {
+    return HandlePartition(context, places[i].topic, *places[i].requested, timeout, places[i].result);
   });
   co_return response;
 }

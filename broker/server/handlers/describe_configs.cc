@@ -11,7 +11,7 @@
 #include "broker/metadata/publisher.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/server/abbreviate.h"
-#include "broker/server/config_answers.h"
+#include "broker/server/broker_config_view.h"
 #include "broker/server/error_mapping.h"
 #include "broker/server/loggers.h"
 #include "broker/server/request_context.h"
@@ -118,7 +118,7 @@ std::vector<ConfigEntry> Describe(const RequestContext& context, const MetadataI
       }
       return view.DescribeGroup(image.configs.Find(ConfigResourceType::kGroup, name));
     default:
-      Refuse(ErrorCode::kInvalidRequest, std::string(kInvalidRequestSentence), result);
+      Refuse(ErrorCode::kInvalidRequest, std::string(kInvalidRequestMessage), result);
       return {};
   }
 }
@@ -171,30 +171,30 @@ size_t EncodedBytes(const Result& result) {
   return bytes;
 }
 
-DescribeConfigsResponse::DescribeConfigsResourceResult ToAnswer(ConfigEntry entry,
-                                                                const DescribeConfigsRequest& request) {
-  DescribeConfigsResponse::DescribeConfigsResourceResult answer;
-  answer.name = kafka::Text(std::move(entry.name));
-  answer.value.reset();
-  if (entry.value) answer.value = kafka::Text(std::move(*entry.value));
-  answer.read_only = entry.read_only;
-  answer.config_source = static_cast<int8_t>(entry.source);
-  answer.is_sensitive = entry.sensitive;
-  answer.config_type = static_cast<int8_t>(entry.type);
-  answer.documentation.reset();
+DescribeConfigsResponse::DescribeConfigsResourceResult ToResponse(ConfigEntry entry,
+                                                                  const DescribeConfigsRequest& request) {
+  DescribeConfigsResponse::DescribeConfigsResourceResult reply;
+  reply.name = kafka::Text(std::move(entry.name));
+  reply.value.reset();
+  if (entry.value) reply.value = kafka::Text(std::move(*entry.value));
+  reply.read_only = entry.read_only;
+  reply.config_source = static_cast<int8_t>(entry.source);
+  reply.is_sensitive = entry.sensitive;
+  reply.config_type = static_cast<int8_t>(entry.type);
+  reply.documentation.reset();
   if (request.include_documentation && !entry.documentation.empty()) {
-    answer.documentation = kafka::Text(entry.documentation);  // The tables of keys are static.
+    reply.documentation = kafka::Text(entry.documentation);  // The tables of keys are static.
   }
-  if (!request.include_synonyms) return answer;
+  if (!request.include_synonyms) return reply;
   for (ConfigSynonym& from : entry.synonyms) {
     DescribeConfigsResponse::DescribeConfigsSynonym synonym;
     synonym.name = kafka::Text(std::move(from.name));
     synonym.value.reset();
     if (from.value) synonym.value = kafka::Text(std::move(*from.value));
     synonym.source = static_cast<int8_t>(from.source);
-    answer.synonyms.push_back(std::move(synonym));
+    reply.synonyms.push_back(std::move(synonym));
   }
-  return answer;
+  return reply;
 }
 
 }  // namespace
@@ -239,7 +239,7 @@ env::Task<DescribeConfigsResponse> DescribeConfigsHandler::Handle(RequestContext
       if (new_topic) topic_bytes += kept_bytes;
       response_bytes += kept_bytes + result.error_message->size();
       result.configs.reserve(entries.size());
-      for (ConfigEntry& entry : entries) result.configs.push_back(ToAnswer(std::move(entry), request));
+      for (ConfigEntry& entry : entries) result.configs.push_back(ToResponse(std::move(entry), request));
       encoded_bytes += EncodedBytes(result);
     }
     if (!pace.IsPauseDue(work)) continue;

@@ -25,7 +25,7 @@ constexpr size_t kMaxErrorMessages = 1000;
 // Once the producers in a response take this much memory, the remaining partitions get an error.
 constexpr size_t kMaxProducerBytes = size_t{64} << 20;
 
-ProducersResponse::ProducerState ToAnswer(const storage::ProducerDescription& producer) {
+ProducersResponse::ProducerState ToResponse(const storage::ProducerDescription& producer) {
   ProducersResponse::ProducerState state;
   state.producer_id = producer.producer_id.value();
   state.producer_epoch = producer.epoch.value();
@@ -36,29 +36,30 @@ ProducersResponse::ProducerState ToAnswer(const storage::ProducerDescription& pr
   return state;
 }
 
-env::Task<ProducersResponse::PartitionResponse> AnswerOne(RequestContext& context, std::string_view topic,
-                                                          PartitionIndex index, bool with_message) {
-  ProducersResponse::PartitionResponse answer;
-  answer.partition_index = index.value();
+env::Task<ProducersResponse::PartitionResponse> HandlePartition(RequestContext& context,
+                                                                std::string_view topic, PartitionIndex index,
+                                                                bool with_message) {
+  ProducersResponse::PartitionResponse result;
+  result.partition_index = index.value();
   if (const auto problem = metadata::TopicNameProblem(topic)) {
-    answer.error_code = Code(kafka::ErrorCode::kInvalidTopicException);
-    if (with_message) answer.error_message = kafka::Text::Copy(*problem);
-    co_return answer;
+    result.error_code = Code(kafka::ErrorCode::kInvalidTopicException);
+    if (with_message) result.error_message = kafka::Text::Copy(*problem);
+    co_return result;
   }
   const auto partition = context.services.partitions.Find(topic, index);
   if (partition == nullptr) {
-    answer.error_code = Code(MissingPartitionError(context.services, topic, index));
-    co_return answer;
+    result.error_code = Code(MissingPartitionError(context.services, topic, index));
+    co_return result;
   }
   auto look = [&](storage::Log& log, Offset) {
     const auto producers = log.DescribeProducers();
-    answer.active_producers.reserve(producers.size());
-    for (const auto& producer : producers) answer.active_producers.push_back(ToAnswer(producer));
+    result.active_producers.reserve(producers.size());
+    for (const auto& producer : producers) result.active_producers.push_back(ToResponse(producer));
     return OkStatus();
   };
   Status looked = co_await partition->WithLog(look);
-  if (!looked.ok()) answer.error_code = Code(PartitionError(looked));
-  co_return answer;
+  if (!looked.ok()) result.error_code = Code(PartitionError(looked));
+  co_return result;
 }
 
 ProducersResponse::PartitionResponse RefuseForSize(int32_t index, bool with_message) {
@@ -87,7 +88,7 @@ env::Task<ProducersResponse> DescribeProducersHandler::Handle(
     ProducersResponse::TopicResponse answered;
     answered.name = topic.name;
     for (const int32_t index : topic.partition_indexes) {
-      // AnswerOne() may pause too, because it waits for the partition.
+      // HandlePartition() may pause too, because it waits for the partition.
       if (!charge.GrowTo(producer_bytes)) co_return ProducersResponse();
       if (slice.IsOver()) co_await slice.Pause();
       // A partition can have thousands of producers, so repeating it must not repeat its description.
@@ -98,7 +99,7 @@ env::Task<ProducersResponse> DescribeProducersHandler::Handle(
         continue;
       }
       answered.partitions.push_back(
-          co_await AnswerOne(context, topic.name.view(), PartitionIndex(index), with_message));
+          co_await HandlePartition(context, topic.name.view(), PartitionIndex(index), with_message));
       producer_bytes +=
           answered.partitions.back().active_producers.capacity() * sizeof(ProducersResponse::ProducerState);
     }

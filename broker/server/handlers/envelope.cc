@@ -64,17 +64,17 @@ env::Task<EnvelopeResponse> EnvelopeHandler::Handle(RequestContext& context,
   const std::span<char> frame = context.Writable(request.request_data.view());
   RequestContext inner(context.services, client, frame, context.received_at);
   inner.tally_errors = true;
-  std::optional<kafka::EncodedMessage> answer =
+  std::optional<kafka::EncodedMessage> result =
       co_await context.dispatcher->Dispatch(inner, request.request_data.view());
-  if (!answer) co_return Refuse(ErrorCode::kUnsupportedVersion);
+  if (!result) co_return Refuse(ErrorCode::kUnsupportedVersion);
   const auto& errors = inner.errors.others;
   if (std::find(errors.begin(), errors.end(), Code(ErrorCode::kNotController)) != errors.end()) {
     co_return Refuse(ErrorCode::kNotController);
   }
   // Forwardable APIs never return records, so the whole response is in `bytes`.
-  DOHLE_CHECK(answer->splices.empty());
+  DOHLE_CHECK(result->splices.empty());
   EnvelopeResponse response;
-  response.response_data = kafka::Text(answer->bytes.substr(kSizeBytes));
+  response.response_data = kafka::Text(result->bytes.substr(kSizeBytes));
   co_return response;
 }
 

@@ -33,7 +33,7 @@ using kafka::ErrorCode;
 using kafka::FetchRequest;
 using kafka::FetchResponse;
 using replica::FetchedPartition;
-using replica::FetchProblem;
+using replica::FetchError;
 
 constexpr int16_t kFirstVersionWithReadReplicas = 11;
 constexpr int16_t kFirstVersionWithTopicIds = 13;
@@ -135,15 +135,15 @@ env::Task<void> Resolve(const RequestContext& context, std::vector<FetchPartitio
 
 // Unregisters `listener` from the partitions that the request removes from its session, so that they no
 // longer wake its long polls.
-env::Task<void> StopTelling(const RequestContext& context, const FetchRequest& request, bool uses_topic_ids,
-                            std::shared_ptr<replica::FetchListener> listener) {
+env::Task<void> RemoveListener(const RequestContext& context, const FetchRequest& request,
+                               bool uses_topic_ids, std::shared_ptr<replica::FetchListener> listener) {
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const auto& topic : request.forgotten_topics_data) {
     for (const int32_t index : topic.partitions) {
       if (slice.IsOver()) co_await slice.Pause();
       const FetchPartitionKey key{std::string(topic.topic), topic.topic_id, PartitionIndex(index)};
       const auto partition = Find(context, key, uses_topic_ids);
-      if (partition != nullptr) co_await partition->StopTelling(listener);
+      if (partition != nullptr) co_await partition->RemoveListener(listener);
     }
   }
 }
@@ -161,17 +161,17 @@ void AddAborted(const FetchedPartition& fetched, FetchResponse::PartitionData* d
 
 ErrorCode ErrorOf(const FetchedPartition& fetched) {
   switch (fetched.problem) {
-    case FetchProblem::kNone:
+    case FetchError::kNone:
       return ErrorCode::kNone;
-    case FetchProblem::kNotLeader:
+    case FetchError::kNotLeader:
       return ErrorCode::kNotLeaderOrFollower;
-    case FetchProblem::kFencedLeaderEpoch:
+    case FetchError::kFencedLeaderEpoch:
       return ErrorCode::kFencedLeaderEpoch;
-    case FetchProblem::kUnknownLeaderEpoch:
+    case FetchError::kUnknownLeaderEpoch:
       return ErrorCode::kUnknownLeaderEpoch;
-    case FetchProblem::kOffsetOutOfRange:
+    case FetchError::kOffsetOutOfRange:
       return ErrorCode::kOffsetOutOfRange;
-    case FetchProblem::kStorage:
+    case FetchError::kStorage:
       // The disk works but the data is corrupt. CORRUPT_MESSAGE shows the client that a retry will not help.
       if (absl::IsDataLoss(fetched.storage_status) && !env::IsDeviceFailure(fetched.storage_status))
         return ErrorCode::kCorruptMessage;
@@ -181,10 +181,10 @@ ErrorCode ErrorOf(const FetchedPartition& fetched) {
 }
 
 // The result of one pass over the partitions.
-struct Look {
+struct ReadPassResult {
   int64_t bytes = 0;
-  bool answer_now = false;  // True if there is something other than records to report immediately.
-  bool held_back = false;   // True if the replication quota has withheld records.
+  bool respond_now = false;        // True if there is something other than records to report immediately.
+  bool withheld_by_quota = false;  // True if the replication quota has withheld records.
 };
 
 // Redirects a consumer to a replica in its rack (KIP-392). Redirected partitions are not read here.
@@ -201,7 +201,7 @@ env::Task<void> ChooseReplicas(RequestContext& context, const FetchReader& reade
     if (chosen == kNoNode || chosen == context.services.node_id) continue;
     const replica::EpochCheck check =
         co_await item.partition->CheckEpochAndBounds(item.request.current_leader_epoch);
-    if (check.problem != FetchProblem::kNone) continue;  // The subsequent read reports the error.
+    if (check.problem != FetchError::kNone) continue;  // The subsequent read reports the error.
     item.read_from = chosen;
     item.fetched.high_watermark = check.high_watermark;
     item.fetched.last_stable_offset = check.last_stable_offset;
@@ -210,7 +210,7 @@ env::Task<void> ChooseReplicas(RequestContext& context, const FetchReader& reade
 }
 
 // The options for one pass over the partitions.
-struct LookOptions {
+struct ReadPassOptions {
   int64_t max_bytes = 0;
   // True for the first pass of a request. The second pass reads only the partitions that have changed.
   bool first = false;
@@ -220,11 +220,11 @@ struct LookOptions {
 
 // Returns whether reading the partition again could give a different result.
 bool MayHaveChanged(const Item& item) {
-  return item.fetched.held_back || item.fetched.changes != item.partition->changes();
+  return item.fetched.withheld_by_quota || item.fetched.changes != item.partition->changes();
 }
 
 replica::FetchOptions OptionsFor(const RequestContext& context, const Item& item, const FetchRequest& request,
-                                 const FetchReader& reader, int64_t bytes_left, bool first_look) {
+                                 const FetchReader& reader, int64_t bytes_left, bool first_pass) {
   replica::FetchOptions options;
   options.offset = item.request.fetch_offset;
   options.max_bytes =
@@ -233,75 +233,76 @@ replica::FetchOptions OptionsFor(const RequestContext& context, const Item& item
   options.current_leader_epoch = item.request.current_leader_epoch;
   options.last_fetched_epoch = item.request.last_fetched_epoch;
   options.only_from_leader = reader.only_from_leader;
-  options.inspects = ReplicaIdOf(request, context.api_version) == kafka::kDebuggingReplicaId;
+  options.from_debugging_replica = ReplicaIdOf(request, context.api_version) == kafka::kDebuggingReplicaId;
   if (reader.follows()) {
     replica::FetchingFollower& follower = options.follower.emplace();
     follower.fetch.follower = reader.follower;
     follower.fetch.broker_epoch = reader.broker_epoch;
     follower.fetch.log_start_offset = item.request.log_start_offset;
-    follower.note = first_look;
-    follower.throttled =
-        context.services.leader_quota.HoldsBack(item.partition->name(), MonotonicMs(context));
+    follower.update_follower_state = first_pass;
+    follower.throttled = context.services.leader_quota.MustWait(item.partition->name(), MonotonicMs(context));
   }
   return options;
 }
 
-env::Task<Look> ReadAll(const RequestContext& context, std::vector<Item>& items, const FetchRequest& request,
-                        const FetchReader& reader, LookOptions look_options) {
-  Look look;
+env::Task<ReadPassResult> ReadAll(const RequestContext& context, std::vector<Item>& items,
+                                  const FetchRequest& request, const FetchReader& reader,
+                                  ReadPassOptions pass_options) {
+  ReadPassResult pass;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (Item& item : items) {
     if (slice.IsOver()) co_await slice.Pause();
     if (item.partition == nullptr || item.read_from != kNoNode) {
-      look.answer_now = true;
+      pass.respond_now = true;
       continue;
     }
-    if (look_options.first || MayHaveChanged(item)) {
-      const int64_t left = std::max<int64_t>(0, look_options.max_bytes - look.bytes);
-      replica::FetchOptions options = OptionsFor(context, item, request, reader, left, look_options.first);
-      options.min_one_batch = look.bytes == 0;
-      item.fetched = co_await item.partition->Fetch(std::move(options), look_options.listener);
+    if (pass_options.first || MayHaveChanged(item)) {
+      const int64_t left = std::max<int64_t>(0, pass_options.max_bytes - pass.bytes);
+      replica::FetchOptions options = OptionsFor(context, item, request, reader, left, pass_options.first);
+      options.min_one_batch = pass.bytes == 0;
+      item.fetched = co_await item.partition->Fetch(std::move(options), pass_options.listener);
       item.error = ErrorOf(item.fetched);
     }
-    look.bytes += static_cast<int64_t>(item.fetched.records.length);
-    if (item.error != ErrorCode::kNone || item.fetched.diverging_epoch) look.answer_now = true;
+    pass.bytes += static_cast<int64_t>(item.fetched.records.length);
+    if (item.error != ErrorCode::kNone || item.fetched.diverging_epoch) pass.respond_now = true;
     // The read was cut off by a size limit, so waiting for further appends cannot bring it up to min_bytes.
-    if (item.fetched.followed && !item.fetched.held_back) look.answer_now = true;
-    if (item.fetched.held_back) {
+    if (item.fetched.has_more && !item.fetched.withheld_by_quota) pass.respond_now = true;
+    if (item.fetched.withheld_by_quota) {
       // A throttled follower is not notified of a new high watermark, because it would then fetch again after
       // every append.
-      look.held_back = true;
+      pass.withheld_by_quota = true;
     } else if (reader.follows() && item.fetched.high_watermark > item.request.high_watermark) {
-      look.answer_now = true;
+      pass.respond_now = true;
     }
   }
-  co_return look;
+  co_return pass;
 }
 
 // Returns the timeout of the long poll. For a throttled follower, the poll ends when quota is available
 // again.
-absl::Duration PatienceOf(const RequestContext& context, const FetchRequest& request, const Look& look) {
+absl::Duration PollTimeout(const RequestContext& context, const FetchRequest& request,
+                           const ReadPassResult& pass) {
   int64_t wait_ms = request.max_wait_ms;
-  if (look.held_back) {
+  if (pass.withheld_by_quota) {
     const int64_t free_in_ms = context.services.leader_quota.free_at_ms() - MonotonicMs(context);
     wait_ms = std::min(wait_ms, std::max<int64_t>(1, free_in_ms));
   }
   return absl::Milliseconds(wait_ms);
 }
 
-int64_t MostBytes(const RequestContext& context, const FetchRequest& request) {
+int64_t MaxResponseBytes(const RequestContext& context, const FetchRequest& request) {
   return std::min<int64_t>(request.max_bytes, context.services.limits.fetch_max_bytes);
 }
 
-int64_t LeastBytes(const RequestContext& context, const FetchRequest& request) {
-  return std::min<int64_t>(request.min_bytes, MostBytes(context, request));
+int64_t MinResponseBytes(const RequestContext& context, const FetchRequest& request) {
+  return std::min<int64_t>(request.min_bytes, MaxResponseBytes(context, request));
 }
 
 // Creates the long poll. It must exist before the first read, so that no later append is missed.
 FetchPoll BeginPoll(const RequestContext& context, const FetchRequest& request) {
   FetchPoll poll;
   if (request.max_wait_ms > 0) {
-    const int64_t least = std::max<int64_t>(1, LeastBytes(context, request));
+    const int64_t least = std::max<int64_t>(1, MinResponseBytes(context, request));
     poll.waiter = std::make_shared<replica::FetchWaiter>(least);
   }
   poll.listener = poll.waiter;
@@ -321,21 +322,21 @@ env::Task<void> AddChanged(const RequestContext& context, FetchSession& session,
 
 env::Task<void> ReadOrWait(RequestContext& context, const FetchRequest& request, const FetchReader& reader,
                            const FetchPoll& poll, FetchSession* session, std::vector<Item>& items) {
-  const int64_t max_bytes = MostBytes(context, request);
-  const int64_t min_bytes = LeastBytes(context, request);
+  const int64_t max_bytes = MaxResponseBytes(context, request);
+  const int64_t min_bytes = MinResponseBytes(context, request);
   const std::shared_ptr<replica::FetchWaiter>& waiter = poll.waiter;
   if (!reader.rack.empty()) co_await ChooseReplicas(context, reader, items);
-  LookOptions options{max_bytes, true, poll.listener};
-  const Look look = co_await ReadAll(context, items, request, reader, options);
+  ReadPassOptions options{max_bytes, true, poll.listener};
+  const ReadPassResult pass = co_await ReadAll(context, items, request, reader, options);
   context.AllowNext();
-  if (look.answer_now || look.bytes >= min_bytes || waiter == nullptr) co_return;
+  if (pass.respond_now || pass.bytes >= min_bytes || waiter == nullptr) co_return;
   if (items.empty() && request.session_id == kNoFetchSession) co_return;
-  waiter->AddReadable(look.bytes);
+  waiter->AddReadable(pass.bytes);
   const env::Clock& clock = context.services.env.clock;
   const env::MonotonicTime began = clock.Now();
   ++context.services.waiting.fetches;
   context.end_long_poll = [poll_waiter = waiter.get()] { poll_waiter->Wake(); };
-  if (!context.connection.closed) co_await waiter->WaitFor(PatienceOf(context, request, look));
+  if (!context.connection.closed) co_await waiter->WaitFor(PollTimeout(context, request, pass));
   context.end_long_poll = nullptr;
   --context.services.waiting.fetches;
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
@@ -350,7 +351,7 @@ env::Task<void> ReadOrWait(RequestContext& context, const FetchRequest& request,
   co_await ReadAll(context, items, request, reader, options);
 }
 
-FetchResponse::PartitionData ToAnswer(Item& item, bool read_committed) {
+FetchResponse::PartitionData ToResponse(Item& item, bool read_committed) {
   FetchResponse::PartitionData data;
   data.partition_index = item.request.key.partition.value();
   data.error_code = Code(item.error);
@@ -380,24 +381,24 @@ FetchResponse::PartitionData ToAnswer(Item& item, bool read_committed) {
 
 // Returns whether the session may treat the partition as idle until it changes. This is not allowed for
 // rack-aware consumers, because their preferred read replica depends on the state of other brokers.
-bool MayRest(const Item& item, const FetchReader& reader) {
+bool MayBecomeIdle(const Item& item, const FetchReader& reader) {
   const FetchedPartition& fetched = item.fetched;
   return reader.rack.empty() && item.partition != nullptr && item.error == ErrorCode::kNone &&
          fetched.at_end && !fetched.diverging_epoch && !fetched.catching_up &&
          fetched.high_watermark <= item.request.high_watermark;
 }
 
-FetchPartitionAnswer Noted(const Item& item) {
-  FetchPartitionAnswer answer;
-  answer.has_error = item.error != ErrorCode::kNone;
-  if (!answer.has_error) {
-    answer.high_watermark = item.fetched.high_watermark;
-    answer.log_start_offset = item.fetched.log_start_offset;
+FetchPartitionSummary Noted(const Item& item) {
+  FetchPartitionSummary result;
+  result.has_error = item.error != ErrorCode::kNone;
+  if (!result.has_error) {
+    result.high_watermark = item.fetched.high_watermark;
+    result.log_start_offset = item.fetched.log_start_offset;
   }
   // A redirect counts as records, because an incremental response must always include both.
-  answer.has_records = item.fetched.records.length > 0 || item.read_from != kNoNode;
-  answer.diverging = item.fetched.diverging_epoch.has_value();
-  return answer;
+  result.has_records = item.fetched.records.length > 0 || item.read_from != kNoNode;
+  result.diverging = item.fetched.diverging_epoch.has_value();
+  return result;
 }
 
 void Count(const RequestContext& context, const Item& item, const FetchReader& reader) {
@@ -417,7 +418,7 @@ void Count(const RequestContext& context, const Item& item, const FetchReader& r
     TopicMetricsTable::TrafficOf(*item.partition)->bytes_out.fetch_add(bytes, std::memory_order_relaxed);
   }
   // As in Apache Kafka, errors from moved leaders or offsets are routine and do not count as failed requests.
-  if (item.fetched.problem == FetchProblem::kStorage) topic.FailedFetchRequest();
+  if (item.fetched.problem == FetchError::kStorage) topic.FailedFetchRequest();
 }
 
 // Adds the endpoints of the new leaders that the response names (KIP-951).
@@ -443,7 +444,7 @@ void AddToResponse(Item& item, bool read_committed, FetchResponse* response) {
     topic.topic_id = key.topic_id;
     response->responses.push_back(std::move(topic));
   }
-  response->responses.back().partitions.push_back(ToAnswer(item, read_committed));
+  response->responses.back().partitions.push_back(ToResponse(item, read_committed));
 }
 
 // Moves the connection to the reserved resources if the reader is a registered broker.
@@ -478,10 +479,10 @@ env::Task<FetchResponse> FetchHandler::Handle(RequestContext& context, const Fet
   if (counted) context.CountFetchBy(replica_id);
   const FetchReader reader = ReaderOf(context, request);
   RecognizeFollower(context, reader);
-  SessionUse use = co_await OpenSession(context.services.fetch_sessions, request, reader);
+  FetchSessionContext use = co_await OpenSession(context.services.fetch_sessions, request, reader);
   std::vector<FetchPartitionRequest> requested;
   FetchPoll poll = BeginPoll(context, request);
-  if (use.error == ErrorCode::kNone) requested = co_await ThroughSession(use, request, reader, &poll);
+  if (use.error == ErrorCode::kNone) requested = co_await ApplyRequestToSession(use, request, reader, &poll);
   if (use.error != ErrorCode::kNone) {
     if (use.error == ErrorCode::kFetchSessionIdNotFound && use.session != nullptr)
       co_await context.services.fetch_sessions.Remove(use.session->id());
@@ -490,7 +491,7 @@ env::Task<FetchResponse> FetchHandler::Handle(RequestContext& context, const Fet
   }
   if (!context.ChargeMemory(MemoryOfItems(requested))) co_return response;
   if (use.session != nullptr && !request.forgotten_topics_data.empty())
-    co_await StopTelling(context, request, reader.uses_topic_ids, poll.listener);
+    co_await RemoveListener(context, request, reader.uses_topic_ids, poll.listener);
   if (use.session == nullptr && requested.size() > 1) co_await MergeRepeatedPartitions(requested);
   std::vector<Item> items;
   co_await Resolve(context, std::move(requested), reader.uses_topic_ids, items);
@@ -510,10 +511,11 @@ env::Task<FetchResponse> FetchHandler::Handle(RequestContext& context, const Fet
     env::LaneGuard in_lane = co_await use.session->lane.Enter();
     for (Item& item : items) {
       if (slice.IsOver()) co_await slice.Pause();
-      const bool news = use.session->NoteAnswer(item.request.key, Noted(item));
-      const bool rests = MayRest(item, reader);
+      const bool news = use.session->RecordResponse(item.request.key, Noted(item));
+      const bool rests = MayBecomeIdle(item, reader);
       if (news || !use.incremental) AddToResponse(item, read_committed, &response);
-      if (rests) use.session->Rest(item.request.key, item.partition->change_counter(), item.fetched.changes);
+      if (rests)
+        use.session->MarkIdle(item.request.key, item.partition->change_counter(), item.fetched.changes);
     }
   }
   if (context.api_version >= kFirstVersionWithNodeEndpoints) AddLeaderHints(context, &response);

@@ -30,18 +30,18 @@ constexpr int8_t kTransactionKey = 1;
 constexpr int8_t kShareKey = 2;
 constexpr int16_t kFirstVersionWithMany = 4;
 
-void Refuse(ErrorCode error, std::string message, Coordinator* answer) {
-  answer->error_code = Code(error);
-  answer->error_message = kafka::Text(std::move(message));
-  answer->node_id = kNoNode.value();
-  answer->port = -1;
+void Refuse(ErrorCode error, std::string message, Coordinator* result) {
+  result->error_code = Code(error);
+  result->error_message = kafka::Text(std::move(message));
+  result->node_id = kNoNode.value();
+  result->port = -1;
 }
 
 // Returns the leader of the partition of __consumer_offsets that stores `group`.
 Coordinator Locate(const RequestContext& context, const metadata::MetadataImage& image,
                    std::string_view group) {
-  Coordinator answer;
-  answer.key = group;
+  Coordinator result;
+  result.key = group;
   const PartitionIndex partition = context.services.groups.PartitionFor(group);
   const auto* registration = image.topics.Partition(kConsumerOffsetsTopic, partition);
   const metadata::BrokerRegistration* leader =
@@ -49,13 +49,13 @@ Coordinator Locate(const RequestContext& context, const metadata::MetadataImage&
   const metadata::ListenerEndpoint* endpoint =
       leader == nullptr ? nullptr : EndpointFor(*leader, context.connection.listener_name);
   if (endpoint == nullptr) {
-    Refuse(ErrorCode::kCoordinatorNotAvailable, "The coordinator is not available.", &answer);
-    return answer;
+    Refuse(ErrorCode::kCoordinatorNotAvailable, "The coordinator is not available.", &result);
+    return result;
   }
-  answer.node_id = leader->id.value();
-  answer.host = kafka::Text::Copy(endpoint->host);
-  answer.port = endpoint->port;
-  return answer;
+  result.node_id = leader->id.value();
+  result.host = kafka::Text::Copy(endpoint->host);
+  result.port = endpoint->port;
+  return result;
 }
 
 FindCoordinatorResponse AsOne(Coordinator only) {
@@ -102,16 +102,16 @@ env::Task<FindCoordinatorResponse> FindCoordinatorHandler::Handle(RequestContext
     // forever.
     for (const std::string_view key : keys) {
       if (slice.IsOver()) co_await slice.Pause();
-      Coordinator answer;
-      answer.key = key;
+      Coordinator result;
+      result.key = key;
       const bool known = request.key_type == kTransactionKey || request.key_type == kShareKey;
       Refuse(ErrorCode::kInvalidRequest,
              known ? fmt::format("This broker has no coordinator of type {}, because it does not support "
                                  "transactions or share groups.",
                                  request.key_type)
-                   : std::string(kInvalidRequestSentence),
-             &answer);
-      answers.push_back(std::move(answer));
+                   : std::string(kInvalidRequestMessage),
+             &result);
+      answers.push_back(std::move(result));
     }
   }
   if (!many) co_return AsOne(std::move(answers.front()));

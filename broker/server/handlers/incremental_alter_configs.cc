@@ -31,7 +31,7 @@ ResourceChange ToChange(const IncrementalAlterConfigsRequest::AlterConfigsResour
   return change;
 }
 
-env::Task<StatusOr<IncrementalAlterConfigsResponse>> AskController(
+env::Task<StatusOr<IncrementalAlterConfigsResponse>> ForwardRemainingResources(
     RequestContext& context, const IncrementalAlterConfigsRequest& request) {
   if (!context.services.controller_channel.is_local() &&
       context.dispatcher->role() == ListenerRole::kBroker) {
@@ -50,11 +50,11 @@ env::Task<IncrementalAlterConfigsResponse> IncrementalAlterConfigsHandler::Handl
   context.AllowNext();
   IncrementalAlterConfigsRequest forward;
   const auto to_change = [&](const auto& resource) { return ToChange(resource, request.validate_only); };
-  auto answers =
-      co_await SettleAll<IncrementalAlterConfigsRequest, Result>(context, request, &forward, to_change);
+  auto answers = co_await PreprocessResources<IncrementalAlterConfigsRequest, Result>(context, request,
+                                                                                      &forward, to_change);
   if (!forward.resources.empty()) {
-    StatusOr<IncrementalAlterConfigsResponse> done = co_await AskController(context, forward);
-    AddControllersAnswers(forward, std::move(done), &answers);
+    StatusOr<IncrementalAlterConfigsResponse> done = co_await ForwardRemainingResources(context, forward);
+    AddControllerResults(forward, std::move(done), &answers);
   }
   co_return InOrder<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(request,
                                                                                      std::move(answers));

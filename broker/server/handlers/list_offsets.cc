@@ -21,8 +21,8 @@ namespace {
 using kafka::ErrorCode;
 using kafka::ListOffsetsRequest;
 using kafka::ListOffsetsResponse;
-using Asked = ListOffsetsRequest::ListOffsetsPartition;
-using Answer = ListOffsetsResponse::ListOffsetsPartitionResponse;
+using RequestedPartition = ListOffsetsRequest::ListOffsetsPartition;
+using PartitionResult = ListOffsetsResponse::ListOffsetsPartitionResponse;
 
 // The special timestamps of Apache Kafka's ListOffsetsRequest.
 constexpr int64_t kLatest = -1;
@@ -61,16 +61,16 @@ struct Bounds {
 };
 
 Status Look(storage::Log& log, int64_t timestamp, Bounds bounds, storage::DeferredRecordSearch* deferred,
-            Answer* answer) {
+            PartitionResult* result) {
   switch (timestamp) {
     case kLatest:
-      answer->offset = bounds.upper.value();
-      answer->leader_epoch = log.latest_epoch().value();
+      result->offset = bounds.upper.value();
+      result->leader_epoch = log.latest_epoch().value();
       return OkStatus();
     case kEarliest:
     case kEarliestLocal:
-      answer->offset = log.log_start_offset().value();
-      answer->leader_epoch = log.EpochForOffset(log.log_start_offset()).value();
+      result->offset = log.log_start_offset().value();
+      result->leader_epoch = log.EpochForOffset(log.log_start_offset()).value();
       return OkStatus();
     case kLatestTiered:
     case kEarliestPendingUpload:
@@ -82,9 +82,9 @@ Status Look(storage::Log& log, int64_t timestamp, Bounds bounds, storage::Deferr
                                           : log.OffsetForTimestamp(timestamp, bounds.upper, deferred);
   if (!found.ok()) return found.status();
   if (found->has_value() && (*found)->offset < bounds.upper) {
-    answer->timestamp = (*found)->timestamp_ms;
-    answer->offset = (*found)->offset.value();
-    answer->leader_epoch = (*found)->leader_epoch.value();
+    result->timestamp = (*found)->timestamp_ms;
+    result->offset = (*found)->offset.value();
+    result->leader_epoch = (*found)->leader_epoch.value();
   }
   return OkStatus();
 }
@@ -110,52 +110,52 @@ env::Task<Status> SearchWithWorkers(RequestContext& context, replica::Partition&
                        ToString(partition.name()));
 }
 
-env::Task<Answer> AnswerOne(RequestContext& context, const ListOffsetsRequest& request,
-                            std::string_view topic, const Asked& asked) {
-  Answer answer;
-  answer.partition_index = asked.partition_index;
-  const bool known = asked.timestamp >= kEarliestPendingUpload;
-  if (!known || context.api_version < FirstVersionOf(asked.timestamp)) {
-    answer.error_code = Code(ErrorCode::kUnsupportedVersion);
-    co_return answer;
+env::Task<PartitionResult> HandlePartition(RequestContext& context, const ListOffsetsRequest& request,
+                                           std::string_view topic, const RequestedPartition& requested) {
+  PartitionResult result;
+  result.partition_index = requested.partition_index;
+  const bool known = requested.timestamp >= kEarliestPendingUpload;
+  if (!known || context.api_version < FirstVersionOf(requested.timestamp)) {
+    result.error_code = Code(ErrorCode::kUnsupportedVersion);
+    co_return result;
   }
-  const PartitionIndex index(asked.partition_index);
+  const PartitionIndex index(requested.partition_index);
   const auto partition = context.services.partitions.Find(topic, index);
   if (partition == nullptr) {
-    answer.error_code = Code(MissingPartitionError(context.services, topic, index));
-    co_return answer;
+    result.error_code = Code(MissingPartitionError(context.services, topic, index));
+    co_return result;
   }
   // This checks the leadership and the leader epoch as a fetch does, and returns the bounds for the lookup.
   replica::FetchOptions nothing;
-  nothing.current_leader_epoch = LeaderEpoch(asked.current_leader_epoch);
+  nothing.current_leader_epoch = LeaderEpoch(requested.current_leader_epoch);
   const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(nothing.current_leader_epoch);
-  if (check.problem != replica::FetchProblem::kNone) {
-    answer.error_code = Code(EpochError(check.problem));
-    co_return answer;
+  if (check.problem != replica::FetchError::kNone) {
+    result.error_code = Code(EpochError(check.problem));
+    co_return result;
   }
   Bounds bounds{check.high_watermark};
   if (request.isolation_level == kReadCommitted) bounds.upper = check.last_stable_offset;
   if (request.replica_id != kConsumer) bounds.upper = check.log_end_offset;
   storage::DeferredRecordSearch deferred;
   auto look = [&](storage::Log& log, Offset) {
-    return Look(log, asked.timestamp, bounds, &deferred, &answer);
+    return Look(log, requested.timestamp, bounds, &deferred, &result);
   };
-  env::Task<Status> looking = IsSearch(asked.timestamp)
+  env::Task<Status> looking = IsSearch(requested.timestamp)
                                   ? SearchWithWorkers(context, *partition, look, deferred)
                                   : partition->WithLog(look);
   Status looked = co_await std::move(looking);
-  if (!looked.ok()) answer.error_code = Code(PartitionError(looked));
-  const bool past_high_watermark = asked.timestamp == kLatest || answer.offset < 0;
+  if (!looked.ok()) result.error_code = Code(PartitionError(looked));
+  const bool past_high_watermark = requested.timestamp == kLatest || result.offset < 0;
   if (looked.ok() && check.high_watermark_lags && past_high_watermark && request.replica_id == kConsumer) {
     // A new leader's high watermark may be below an offset that the previous leader returned. The client must
     // retry, so that offsets never appear to move backwards (KIP-207).
-    answer = {};
-    answer.partition_index = asked.partition_index;
-    answer.error_code =
+    result = {};
+    result.partition_index = requested.partition_index;
+    result.error_code =
         Code(context.api_version >= kFirstVersionWithOffsetNotAvailable ? ErrorCode::kOffsetNotAvailable
                                                                         : ErrorCode::kLeaderNotAvailable);
   }
-  co_return answer;
+  co_return result;
 }
 
 }  // namespace
@@ -171,27 +171,27 @@ env::Task<ListOffsetsResponse> ListOffsetsHandler::Handle(RequestContext& contex
   // results.
   PartitionNameMap<int> times;
   for (const auto& topic : request.topics) {
-    for (const Asked& asked : topic.partitions) {
+    for (const RequestedPartition& requested : topic.partitions) {
       if (slice.IsOver()) co_await slice.Pause();
-      ++times[PartitionName(topic.name.view(), asked.partition_index)];
+      ++times[PartitionName(topic.name.view(), requested.partition_index)];
     }
   }
   for (const auto& topic : request.topics) {
     ListOffsetsResponse::ListOffsetsTopicResponse answered;
     answered.name = topic.name;
-    for (const Asked& asked : topic.partitions) {
+    for (const RequestedPartition& requested : topic.partitions) {
       if (slice.IsOver()) co_await slice.Pause();
-      Answer answer;
-      int& named = times[PartitionName(topic.name.view(), asked.partition_index)];
+      PartitionResult result;
+      int& named = times[PartitionName(topic.name.view(), requested.partition_index)];
       if (named == kAnswered) continue;
       if (named > 1) {
         named = kAnswered;
-        answer.partition_index = asked.partition_index;
-        answer.error_code = Code(ErrorCode::kInvalidRequest);
+        result.partition_index = requested.partition_index;
+        result.error_code = Code(ErrorCode::kInvalidRequest);
       } else {
-        answer = co_await AnswerOne(context, request, topic.name.view(), asked);
+        result = co_await HandlePartition(context, request, topic.name.view(), requested);
       }
-      answered.partitions.push_back(answer);
+      answered.partitions.push_back(result);
     }
     response.topics.push_back(std::move(answered));
   }

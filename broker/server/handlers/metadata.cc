@@ -42,7 +42,7 @@ constexpr int16_t kFirstVersionWithListenerNotFound = 6;
 constexpr int16_t kFirstVersionWithTopicIds = 12;
 // The handler yields after this many partitions. Describing 100,000 partitions at once would block the event
 // loop for tens of milliseconds.
-constexpr size_t kMostPartitionsAtOnce = 1000;
+constexpr size_t kMaxPartitionsAtOnce = 1000;
 // One request creates at most this many topics. The others are reported as unknown, and they are created when
 // the client retries.
 constexpr size_t kMaxAutoCreatedTopics = 1000;
@@ -148,7 +148,7 @@ MetadataResponse::MetadataResponseTopic Refuse(std::string_view name, ErrorCode 
 void AddBrokers(const RequestContext& context, const MetadataImage& image, MetadataResponse* response) {
   for (const auto& [id, registration] : image.cluster.brokers) {
     const metadata::ListenerEndpoint* endpoint = EndpointFor(registration, context.connection.listener_name);
-    const bool there = !registration.fenced || context.services.departed_brokers.JustLeft(id);
+    const bool there = !registration.fenced || context.services.departed_brokers.DepartedRecently(id);
     if (!there || endpoint == nullptr) continue;
     MetadataResponse::MetadataResponseBroker broker;
     broker.node_id = id.value();
@@ -206,27 +206,27 @@ bool AsksForMoreThanItsVersionHas(int16_t version, const MetadataRequest& reques
 MetadataResponse RefuseAll(const MetadataRequest& request) {
   MetadataResponse response;
   response.cluster_id.reset();
-  for (const auto& asked : *request.topics) {
-    auto refused = Refuse(asked.name ? asked.name->view() : "", ErrorCode::kInvalidRequest);
-    refused.topic_id = asked.topic_id;
+  for (const auto& requested : *request.topics) {
+    auto refused = Refuse(requested.name ? requested.name->view() : "", ErrorCode::kInvalidRequest);
+    refused.topic_id = requested.topic_id;
     refused.is_internal = false;
     response.topics.push_back(std::move(refused));
   }
   return response;
 }
 
-MetadataResponse::MetadataResponseTopic Answer(const RequestContext& context, const MetadataImage& image,
-                                               const MetadataRequest::MetadataRequestTopic& asked,
-                                               bool operations) {
-  if (IsRequestedById(asked)) {
-    const metadata::TopicImage* topic = image.topics.Find(asked.topic_id);
+MetadataResponse::MetadataResponseTopic DescribeOneTopic(
+    const RequestContext& context, const MetadataImage& image,
+    const MetadataRequest::MetadataRequestTopic& requested, bool operations) {
+  if (IsRequestedById(requested)) {
+    const metadata::TopicImage* topic = image.topics.Find(requested.topic_id);
     if (topic != nullptr) return Describe(context, image, *topic, operations);
     auto refused = Refuse("", ErrorCode::kUnknownTopicId);
     refused.name.reset();
-    refused.topic_id = asked.topic_id;
+    refused.topic_id = requested.topic_id;
     return refused;
   }
-  const std::string_view name = asked.name->view();
+  const std::string_view name = requested.name->view();
   if (const metadata::TopicImage* topic = image.topics.Find(name))
     return Describe(context, image, *topic, operations);
   if (metadata::TopicNameProblem(name)) return Refuse(name, ErrorCode::kInvalidTopicException);
@@ -243,7 +243,7 @@ env::Task<void> AwaitVerdicts(RequestContext& context, const DistinctTopics& top
   for (const auto& [id, registration] : image.cluster.brokers) {
     if (!suspected.Suspects(id) || !IsLedBy(id, topics, image)) continue;
     context.AllowNext();
-    co_await suspected.AwaitVerdict(id);
+    co_await suspected.WaitWhileSuspected(id);
   }
 }
 
@@ -272,7 +272,7 @@ env::Task<MetadataResponse> MetadataHandler::Handle(RequestContext& context, con
   const bool operations = request.include_topic_authorized_operations;
   const bool all =
       !request.topics || (context.api_version < kFirstVersionWithNullForAll && request.topics->empty());
-  env::Pace pace(kMostPartitionsAtOnce);
+  env::Pace pace(kMaxPartitionsAtOnce);
   ResponseCharge charge(context);
   size_t response_bytes = 0;
   if (all) {
@@ -286,7 +286,7 @@ env::Task<MetadataResponse> MetadataHandler::Handle(RequestContext& context, con
     co_return response;
   }
   for (const auto* topic : topics) {
-    response.topics.push_back(Answer(context, *image, *topic, operations));
+    response.topics.push_back(DescribeOneTopic(context, *image, *topic, operations));
     response_bytes += DescriptionBytes(response.topics.back());
     if (!pace.IsPauseDue(1 + response.topics.back().partitions.size())) continue;
     if (!charge.GrowTo(response_bytes)) co_return MetadataResponse();

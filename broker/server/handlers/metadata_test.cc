@@ -28,7 +28,7 @@ using kafka::MetadataResponse;
 
 const TopicId kTopic(1, 2);
 constexpr NodeId kSelf(1), kDead(2), kNext(3);
-constexpr absl::Duration kLinger = absl::Seconds(9), kPatience = absl::Seconds(1);
+constexpr absl::Duration kLinger = absl::Seconds(9), kTestTimeout = absl::Seconds(1);
 
 class MetadataHandlerTest : public testing::Test {
  protected:
@@ -37,7 +37,7 @@ class MetadataHandlerTest : public testing::Test {
         env_(world_.AddNode("node-1").env()),
         live_config_(*LoadBrokerConfig({})),
         departed_(env_.clock, kLinger),
-        suspected_(env_.clock, kPatience),
+        suspected_(env_.clock, kTestTimeout),
         services_({.env = &env_,
                    .node_id = kSelf,
                    .live_config = &live_config_,
@@ -70,9 +70,9 @@ class MetadataHandlerTest : public testing::Test {
     image->topics.by_id.Set(kTopic, topic);
     metadata::MetadataUpdate update{metadata_log_.cache().Current(), image, {}};
     update.changes.brokers.insert(kDead);
-    departed_.Note(update);
+    departed_.RecordChanges(update);
     metadata_log_.SetImage(image);
-    suspected_.Note(update);
+    suspected_.RecordChanges(update);
   }
 
   struct Call {
@@ -152,7 +152,7 @@ TEST_F(MetadataHandlerTest, WaitsForNewLeaderWhenLeaderIsSuspected) {
 TEST_F(MetadataHandlerTest, ReturnsOldLeaderAfterSuspicionTimeout) {
   suspected_.Lost(kDead);
   const auto call = Ask("t");
-  world_.RunFor(kPatience);
+  world_.RunFor(kTestTimeout);
   ASSERT_TRUE(call->response);
   EXPECT_EQ(LeaderIn(*call), kDead);
 }

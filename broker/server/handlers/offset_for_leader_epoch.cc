@@ -17,33 +17,34 @@ namespace {
 
 using kafka::OffsetForLeaderEpochRequest;
 using kafka::OffsetForLeaderEpochResponse;
-using AskedEpoch = OffsetForLeaderEpochRequest::OffsetForLeaderPartition;
-using EpochAnswer = OffsetForLeaderEpochResponse::EpochEndOffset;
+using RequestedEpoch = OffsetForLeaderEpochRequest::OffsetForLeaderPartition;
+using EpochResult = OffsetForLeaderEpochResponse::EpochEndOffset;
 
-env::Task<EpochAnswer> AnswerEpoch(RequestContext& context, std::string_view topic, const AskedEpoch& asked) {
-  EpochAnswer answer;
-  answer.partition = asked.partition;
-  const PartitionIndex index(asked.partition);
+env::Task<EpochResult> FindEpochEnd(RequestContext& context, std::string_view topic,
+                                    const RequestedEpoch& requested) {
+  EpochResult result;
+  result.partition = requested.partition;
+  const PartitionIndex index(requested.partition);
   const auto partition = context.services.partitions.Find(topic, index);
   if (partition == nullptr) {
-    answer.error_code = Code(MissingPartitionError(context.services, topic, index));
-    co_return answer;
+    result.error_code = Code(MissingPartitionError(context.services, topic, index));
+    co_return result;
   }
-  const LeaderEpoch current(asked.current_leader_epoch);
+  const LeaderEpoch current(requested.current_leader_epoch);
   const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(current);
-  if (check.problem != replica::FetchProblem::kNone) {
-    answer.error_code = Code(EpochError(check.problem));
-    co_return answer;
+  if (check.problem != replica::FetchError::kNone) {
+    result.error_code = Code(EpochError(check.problem));
+    co_return result;
   }
   auto look = [&](storage::Log& log, Offset) {
-    const storage::EpochEnd end = log.EndOffsetForEpoch(LeaderEpoch(asked.leader_epoch));
-    answer.leader_epoch = end.epoch.value();
-    answer.end_offset = end.end_offset.value();
+    const storage::EpochEnd end = log.EndOffsetForEpoch(LeaderEpoch(requested.leader_epoch));
+    result.leader_epoch = end.epoch.value();
+    result.end_offset = end.end_offset.value();
     return OkStatus();
   };
   Status looked = co_await partition->WithLog(look);
-  if (!looked.ok()) answer.error_code = Code(PartitionError(looked));
-  co_return answer;
+  if (!looked.ok()) result.error_code = Code(PartitionError(looked));
+  co_return result;
 }
 
 }  // namespace
@@ -58,10 +59,10 @@ env::Task<OffsetForLeaderEpochResponse> OffsetForLeaderEpochHandler::Handle(
   for (const auto& topic : request.topics) {
     OffsetForLeaderEpochResponse::OffsetForLeaderTopicResult answered;
     answered.topic = topic.topic;
-    for (const AskedEpoch& asked : topic.partitions) {
+    for (const RequestedEpoch& requested : topic.partitions) {
       if (slice.IsOver()) co_await slice.Pause();
-      EpochAnswer answer = co_await AnswerEpoch(context, topic.topic.view(), asked);
-      answered.partitions.push_back(answer);
+      EpochResult result = co_await FindEpochEnd(context, topic.topic.view(), requested);
+      answered.partitions.push_back(result);
     }
     response.topics.push_back(std::move(answered));
   }

@@ -32,8 +32,8 @@ using kafka::ProduceRequest;
 using kafka::ProduceResponse;
 using storage::AppendRejection;
 using storage::ValidationError;
-using Asked = ProduceRequest::PartitionProduceData;
-using Answer = ProduceResponse::PartitionProduceResponse;
+using RequestedPartition = ProduceRequest::PartitionProduceData;
+using PartitionResult = ProduceResponse::PartitionProduceResponse;
 
 constexpr int16_t kFirstVersionWithTopicIds = 13;
 constexpr int16_t kFirstVersionWithLeaderHints = 10;
@@ -84,21 +84,22 @@ ErrorCode ErrorOf(ValidationError error) {
   return ErrorCode::kUnknownServerError;
 }
 
-void Refuse(ErrorCode error, std::string message, Answer* answer) {
-  answer->error_code = Code(error);
-  answer->base_offset = -1;
-  if (!message.empty()) answer->error_message = kafka::Text(std::move(message));
+void Refuse(ErrorCode error, std::string message, PartitionResult* reply) {
+  reply->error_code = Code(error);
+  reply->base_offset = -1;
+  if (!message.empty()) reply->error_message = kafka::Text(std::move(message));
 }
 
-void RefuseRecords(storage::ValidationResult& invalid, bool explain, Answer* answer) {
-  if (!explain) return Refuse(ErrorOf(invalid.error), "", answer);
+void RefuseRecords(storage::ValidationResult& invalid, bool explain, PartitionResult* reply) {
+  if (!explain) return Refuse(ErrorOf(invalid.error), "", reply);
   for (storage::RecordError& record : invalid.record_errors) {
     ProduceResponse::BatchIndexAndErrorMessage error;
     error.batch_index = record.batch_index;
     error.batch_index_error_message = kafka::Text(std::move(record.message));
-    answer->record_errors.push_back(std::move(error));
+    reply->record_errors.push_back(std::move(error));
   }
-  Refuse(ErrorOf(invalid.error), invalid.message_is_answered ? std::move(invalid.message) : "", answer);
+  Refuse(ErrorOf(invalid.error), invalid.include_message_in_response ? std::move(invalid.message) : "",
+         reply);
 }
 
 // Returns whether `error` counts as a failed produce request in the metrics. Apache Kafka excludes these
@@ -109,9 +110,9 @@ bool CountsAsFailed(ErrorCode error) {
          error != ErrorCode::kRecordListTooLarge && error != ErrorCode::kKafkaStorageError;
 }
 
-void CountRefusal(const Services& services, const TopicMetrics& topic, const Answer& answer,
+void CountRefusal(const Services& services, const TopicMetrics& topic, const PartitionResult& reply,
                   std::string_view bytes) {
-  const ErrorCode error = kafka::ErrorFromCode(answer.error_code);
+  const ErrorCode error = kafka::ErrorFromCode(reply.error_code);
   if (CountsAsFailed(error)) topic.FailedProduceRequest();
   if (error == ErrorCode::kMessageTooLarge || error == ErrorCode::kRecordListTooLarge) {
     topic.BytesRejected(bytes.size());
@@ -137,22 +138,23 @@ struct AppendedTo {
 };
 
 // Appends the records of one partition.
-env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Partition> partition,
-                            const Asked& asked, bool acks_all, ProduceProgress& progress, AppendedTo* to) {
-  Answer answer;
-  answer.index = asked.index;
-  answer.base_offset = -1;
+env::Task<PartitionResult> AppendOne(RequestContext& context, std::shared_ptr<replica::Partition> partition,
+                                     const RequestedPartition& requested, bool acks_all,
+                                     ProduceProgress& progress, AppendedTo* to) {
+  PartitionResult reply;
+  reply.index = requested.index;
+  reply.base_offset = -1;
   replica::AppendOptions options;
   options.now_ms = context.services.env.clock.WallTimeMs();
   options.acks_all = acks_all;
   const TopicMetrics& topic = context.services.topic_metrics.Of(*partition);
   topic.ProduceRequest();
-  const std::string_view bytes = asked.records ? asked.records->contiguous() : std::string_view();
+  const std::string_view bytes = requested.records ? requested.records->contiguous() : std::string_view();
   if (progress.validator.exhausted()) {
     // The producer retries, and its next request gets a new allowance.
-    Refuse(ErrorCode::kRequestTimedOut, "", &answer);
-    CountRefusal(context.services, topic, answer, bytes);
-    co_return answer;
+    Refuse(ErrorCode::kRequestTimedOut, "", &reply);
+    CountRefusal(context.services, topic, reply, bytes);
+    co_return reply;
   }
   const std::shared_ptr<const storage::LogConfig> config = partition->config();
   const ProduceValidator::Batch batch{context.Writable(bytes), *config, partition->name(), options.now_ms};
@@ -166,19 +168,19 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
   if (!valid.ok()) {
     log::Debug("server", "Rejected records from {} for partition {}: {}", context.connection.client_host,
                ToString(partition->name()), valid.message);
-    if (valid.log_start_is_answered) {
-      answer.log_start_offset = (co_await partition->Summarize()).log_start_offset.value();
+    if (valid.include_log_start_in_response) {
+      reply.log_start_offset = (co_await partition->Summarize()).log_start_offset.value();
     }
     CountInvalidRecords(context.services.metrics, valid);
-    RefuseRecords(valid, progress.MayExplainRejection(), &answer);
-    CountRefusal(context.services, topic, answer, bytes);
-    co_return answer;
+    RefuseRecords(valid, progress.MayExplainRejection(), &reply);
+    CountRefusal(context.services, topic, reply, bytes);
+    co_return reply;
   }
   auto appended = co_await partition->Append(valid.batch, options);
   if (!appended.ok()) {
-    Refuse(PartitionError(appended.status()), "", &answer);
-    CountRefusal(context.services, topic, answer, bytes);
-    co_return answer;
+    Refuse(PartitionError(appended.status()), "", &reply);
+    CountRefusal(context.services, topic, reply, bytes);
+    co_return reply;
   }
   replica::Appended& result = *appended;
   if (result.rejection != AppendRejection::kNone) {
@@ -187,14 +189,14 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
                        context.connection.client_host, ToString(partition->name()), result.rejection_reason);
     }
     // Like Apache Kafka, the response includes the log start offset but not the reason.
-    answer.log_start_offset = result.log_start_offset.value();
-    Refuse(RejectionError(result.rejection), "", &answer);
-    CountRefusal(context.services, topic, answer, bytes);
-    co_return answer;
+    reply.log_start_offset = result.log_start_offset.value();
+    Refuse(RejectionError(result.rejection), "", &reply);
+    CountRefusal(context.services, topic, reply, bytes);
+    co_return reply;
   }
-  answer.base_offset = result.first_offset.value();
-  answer.log_append_time_ms = result.log_append_time_ms;
-  answer.log_start_offset = result.log_start_offset.value();
+  reply.base_offset = result.first_offset.value();
+  reply.log_append_time_ms = result.log_append_time_ms;
+  reply.log_start_offset = result.log_start_offset.value();
   const Offset end = result.last_offset + 1;
   if (!result.committed) *to = {end, result.leader_epoch};
   if (!result.duplicate) {
@@ -202,7 +204,7 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
     TopicMetricsTable::TrafficOf(*partition)->bytes_in.fetch_add(result.bytes, std::memory_order_relaxed);
     topic.MessagesIn(static_cast<uint64_t>(end - result.first_offset));
   }
-  co_return answer;
+  co_return reply;
 }
 
 // Frees the request's records, which are already in the log, before the wait for replication. Otherwise a
@@ -210,8 +212,8 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
 void FreeRecords(RequestContext& context, const ProduceRequest& request, ProduceResponse* response) {
   size_t rest = context.frame().size();
   for (const auto& topic : request.topic_data) {
-    for (const Asked& asked : topic.partition_data) {
-      if (asked.records) rest -= asked.records->contiguous().size();
+    for (const RequestedPartition& requested : topic.partition_data) {
+      if (requested.records) rest -= requested.records->contiguous().size();
     }
   }
   for (auto& topic : response->responses) topic.name = kafka::Text::Copy(topic.name.view());
@@ -232,8 +234,8 @@ env::Task<void> WaitUntilCommitted(RequestContext& context, absl::Duration timeo
     if (committed.ok()) continue;
     if (absl::IsDeadlineExceeded(committed)) context.services.metrics.expired_produces.Increment();
     // The response keeps the base offset despite the error, as in Apache Kafka.
-    Answer& answer = response->responses[one.topic].partition_responses[one.index];
-    answer.error_code = Code(PartitionError(committed));
+    PartitionResult& reply = response->responses[one.topic].partition_responses[one.index];
+    reply.error_code = Code(PartitionError(committed));
   }
   --context.services.waiting.produces;
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
@@ -246,16 +248,16 @@ void AddLeaderHints(const RequestContext& context, ProduceResponse* response) {
   metadata::ImagePtr image;
   for (auto& answered : response->responses) {
     const metadata::TopicImage* topic = nullptr;
-    for (Answer& answer : answered.partition_responses) {
-      if (answer.error_code != Code(ErrorCode::kNotLeaderOrFollower)) continue;
+    for (PartitionResult& reply : answered.partition_responses) {
+      if (reply.error_code != Code(ErrorCode::kNotLeaderOrFollower)) continue;
       if (image == nullptr) image = context.services.metadata.Current();
       if (topic == nullptr) {
         topic = by_id ? image->topics.Find(answered.topic_id) : image->topics.Find(answered.name.view());
       }
-      const auto* known = topic == nullptr ? nullptr : topic->Partition(PartitionIndex(answer.index));
+      const auto* known = topic == nullptr ? nullptr : topic->Partition(PartitionIndex(reply.index));
       if (known == nullptr) continue;
-      answer.current_leader.leader_id = known->leader.value();
-      answer.current_leader.leader_epoch = known->leader_epoch.value();
+      reply.current_leader.leader_id = known->leader.value();
+      reply.current_leader.leader_epoch = known->leader_epoch.value();
       AddNodeEndpoint(*image, context.connection.listener_name, known->leader, &response->node_endpoints);
     }
   }
@@ -269,12 +271,12 @@ ProduceResponse RefuseAll(RequestContext& context, const ProduceRequest& request
     ProduceResponse::TopicProduceResponse refused;
     refused.name = topic.name;
     refused.topic_id = topic.topic_id;
-    for (const Asked& asked : topic.partition_data) {
-      Answer answer;
-      answer.index = asked.index;
-      Refuse(error, "", &answer);
-      if (!message.empty()) answer.error_message = kafka::Text(message);
-      refused.partition_responses.push_back(std::move(answer));
+    for (const RequestedPartition& requested : topic.partition_data) {
+      PartitionResult reply;
+      reply.index = requested.index;
+      Refuse(error, "", &reply);
+      if (!message.empty()) reply.error_message = kafka::Text(message);
+      refused.partition_responses.push_back(std::move(reply));
     }
     response.responses.push_back(std::move(refused));
   }
@@ -287,9 +289,9 @@ ProduceResponse RefuseAll(RequestContext& context, const ProduceRequest& request
 
 bool HasTransactionalRecords(const ProduceRequest& request) {
   for (const auto& topic : request.topic_data) {
-    for (const Asked& asked : topic.partition_data) {
-      if (!asked.records) continue;
-      const auto batch = kafka::RecordBatchView::Parse(asked.records->contiguous());
+    for (const RequestedPartition& requested : topic.partition_data) {
+      if (!requested.records) continue;
+      const auto batch = kafka::RecordBatchView::Parse(requested.records->contiguous());
       if (batch.ok() && batch->is_transactional()) return true;
     }
   }
@@ -298,8 +300,8 @@ bool HasTransactionalRecords(const ProduceRequest& request) {
 
 bool AnyFailed(const ProduceResponse& response) {
   for (const auto& topic : response.responses) {
-    for (const Answer& answer : topic.partition_responses) {
-      if (answer.error_code != 0) return true;
+    for (const PartitionResult& reply : topic.partition_responses) {
+      if (reply.error_code != 0) return true;
     }
   }
   return false;
@@ -332,29 +334,29 @@ env::Task<ProduceResponse> ProduceHandler::Handle(RequestContext& context, const
     answered.name = topic.name;
     answered.topic_id = topic.topic_id;
     answered.partition_responses.reserve(topic.partition_data.size());
-    for (const Asked& asked : topic.partition_data) {
+    for (const RequestedPartition& requested : topic.partition_data) {
       if (slice.IsOver()) co_await slice.Pause();
-      const PartitionIndex index(asked.index);
+      const PartitionIndex index(requested.index);
       auto partition = by_id ? context.services.partitions.Find(topic.topic_id, index)
                              : context.services.partitions.Find(topic.name.view(), index);
-      Answer answer;
+      PartitionResult reply;
       AppendedTo to;
       if (partition == nullptr) {
-        answer.index = asked.index;
+        reply.index = requested.index;
         Refuse(by_id ? MissingPartitionError(context.services, topic.topic_id, index)
                      : MissingPartitionError(context.services, topic.name.view(), index),
-               "", &answer);
+               "", &reply);
       } else if (IsInternalTopic(partition->name().topic) && context.client_id != kAdminClientId) {
-        answer.index = asked.index;
-        Refuse(ErrorCode::kInvalidTopicException, "", &answer);
+        reply.index = requested.index;
+        Refuse(ErrorCode::kInvalidTopicException, "", &reply);
       } else {
-        answer = co_await AppendOne(context, partition, asked, request.acks == kAcksAll, progress, &to);
+        reply = co_await AppendOne(context, partition, requested, request.acks == kAcksAll, progress, &to);
       }
       if (to.end != kNoOffset && request.acks == kAcksAll) {
         pending.push_back({partition, to.end, to.leader_epoch, response.responses.size(),
                            answered.partition_responses.size()});
       }
-      answered.partition_responses.push_back(std::move(answer));
+      answered.partition_responses.push_back(std::move(reply));
     }
     response.responses.push_back(std::move(answered));
   }

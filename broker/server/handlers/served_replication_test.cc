@@ -26,7 +26,7 @@ class ServedReplicationTest : public ReplicationHandlersTest {
       : clients_(world_.AddNode("clients")),
         requests_(server_metrics_),
         dispatcher_(ServedApis(ListenerRole::kBroker), &requests_) {
-    world_.network().set_pieces(false);
+    world_.network().set_partial_io(false);
     KafkaServerOptions options;
     options.listeners = {{"PLAINTEXT", {"", kBroker.port}}};
     options.memory_budget_bytes = kMemory;
@@ -35,13 +35,13 @@ class ServedReplicationTest : public ReplicationHandlersTest {
     server_->Serve(*services_, dispatcher_);
   }
   ~ServedReplicationTest() override {
-    node_.Crash(env::SimNode::Death::kProcess);
-    clients_.Crash(env::SimNode::Death::kProcess);
+    node_.Crash(env::SimNode::CrashKind::kProcess);
+    clients_.Crash(env::SimNode::CrashKind::kProcess);
   }
 
   // Holds the response to a request once it has arrived. Each request uses its own connection.
   template <typename Response>
-  using Awaited = std::shared_ptr<std::optional<kafka::client::Answer<Response>>>;
+  using Awaited = std::shared_ptr<std::optional<kafka::client::DecodedResponse<Response>>>;
 
   template <typename Response, typename Request>
   static env::Task<void> Ask(env::Env* env, Request request, int16_t version, Awaited<Response> answered) {
@@ -50,12 +50,12 @@ class ServedReplicationTest : public ReplicationHandlersTest {
         co_await BrokerConnection::Open(env->transport, *env->executors.front(), kBroker, std::move(options));
     EXPECT_TRUE(connection.ok()) << connection.status();
     if (!connection.ok()) co_return;
-    auto answer = co_await (*connection)->template Call<Response>(std::move(request), version);
-    if (answer.ok()) answered->emplace(std::move(*answer));
+    auto response = co_await (*connection)->template Call<Response>(std::move(request), version);
+    if (response.ok()) answered->emplace(std::move(*response));
   }
   template <typename Response, typename Request>
   Awaited<Response> Send(Request request, int16_t version) {
-    auto answered = std::make_shared<std::optional<kafka::client::Answer<Response>>>();
+    auto answered = std::make_shared<std::optional<kafka::client::DecodedResponse<Response>>>();
     env::Env& env = clients_.env();
     env::Spawn(*env.executors.front(), Ask<Response>(&env, std::move(request), version, answered));
     return answered;

@@ -52,7 +52,7 @@ class ReplicationHandlersTest : public ::testing::Test {
         sessions_(2, env_.clock, env_.random),
         server_metrics_(registry_),
         topic_metrics_(server_metrics_),
-        context_(MakeReplicationContext(env_, live_config_.started_with().config, metadata_log_.cache(),
+        context_(MakeReplicationContext(env_, live_config_.startup_config().config, metadata_log_.cache(),
                                         server_metrics_)),
         services_({.env = &env_,
                    .node_id = kNode,
@@ -68,7 +68,7 @@ class ReplicationHandlersTest : public ::testing::Test {
     Elect(kNode, {1, 2, 3}, 0, 0);
   }
   ~ReplicationHandlersTest() override {
-    if (node_.running()) node_.Crash(env::SimNode::Death::kProcess);
+    if (node_.running()) node_.Crash(env::SimNode::CrashKind::kProcess);
   }
 
   void AddBroker(int32_t id) {

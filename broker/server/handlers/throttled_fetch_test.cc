@@ -81,10 +81,10 @@ TEST_F(ThrottledFetchTest, InSyncFollowerIsNeitherThrottledNorCounted) {
   ASSERT_TRUE(in_sync->response);
   EXPECT_GT(Only(*in_sync).records->size(), 0u);
   EXPECT_EQ(services_.leader_quota().free_at_ms(), free_at_ms);
-  auto held_back = Fetch(NewFollowerFetch(3, 1));
-  ASSERT_TRUE(held_back->response);
-  EXPECT_EQ(Only(*held_back).error_code, 0);
-  EXPECT_EQ(Only(*held_back).records->size(), 0u);
+  auto withheld_by_quota = Fetch(NewFollowerFetch(3, 1));
+  ASSERT_TRUE(withheld_by_quota->response);
+  EXPECT_EQ(Only(*withheld_by_quota).error_code, 0);
+  EXPECT_EQ(Only(*withheld_by_quota).records->size(), 0u);
   EXPECT_EQ(services_.leader_quota().free_at_ms(), free_at_ms);
 }
 

@@ -31,9 +31,10 @@ using kafka::ErrorCode;
 using kafka::WriteTxnMarkersRequest;
 using kafka::WriteTxnMarkersResponse;
 using Marker = WriteTxnMarkersRequest::WritableTxnMarker;
-using Answer = WriteTxnMarkersResponse::WritableTxnMarkerPartitionResult;
+using PartitionResult = WriteTxnMarkersResponse::WritableTxnMarkerPartitionResult;
 
-constexpr size_t kMostAtOnce = 1000;  // The maximum number of partitions that are processed concurrently.
+constexpr size_t kMaxConcurrentPartitions =
+    1000;  // The maximum number of partitions that are processed concurrently.
 // From this transaction version on, a marker has a higher producer epoch than the transaction's records
 // (KIP-1228).
 constexpr int8_t kBumpsEpoch = 2;
@@ -54,14 +55,14 @@ env::Task<ErrorCode> Append(RequestContext& context, std::shared_ptr<replica::Pa
   if (!appended.ok()) co_return PartitionError(appended.status());
   if (appended->rejection != storage::AppendRejection::kNone) co_return RejectionError(appended->rejection);
   if (appended->committed) co_return ErrorCode::kNone;
-  const absl::Duration patience = absl::Milliseconds(context.services.config.network.request_timeout_ms);
+  const absl::Duration timeout = absl::Milliseconds(context.services.config.network.request_timeout_ms);
   const Status committed =
-      co_await partition->WaitUntilCommitted(appended->last_offset + 1, appended->leader_epoch, patience);
+      co_await partition->WaitUntilCommitted(appended->last_offset + 1, appended->leader_epoch, timeout);
   co_return PartitionError(committed);
 }
 
-env::Task<void> AnswerOne(RequestContext& context, std::string_view topic, const Marker& marker,
-                          Answer* into) {
+env::Task<void> HandlePartition(RequestContext& context, std::string_view topic, const Marker& marker,
+                                PartitionResult* into) {
   const PartitionIndex index(into->partition_index);
   const auto partition = context.services.partitions.Find(topic, index);
   ErrorCode error = ErrorCode::kNone;
@@ -106,7 +107,7 @@ env::Task<WriteTxnMarkersResponse> WriteTxnMarkersHandler::Handle(RequestContext
   struct Place {
     std::string_view topic;
     const Marker* marker;
-    Answer* answer;
+    PartitionResult* result;
   };
   // `places` points into the response. The pointers stay valid only if the outer vectors move their elements
   // when they grow.
@@ -134,8 +135,8 @@ env::Task<WriteTxnMarkersResponse> WriteTxnMarkersHandler::Handle(RequestContext
       }
     }
   }
-  co_await env::ForEachInSlices(places.size(), kMostAtOnce, [&](size_t i) {
-    return AnswerOne(context, places[i].topic, *places[i].marker, places[i].answer);
+  co_await env::ForEachInSlices(places.size(), kMaxConcurrentPartitions, [&](size_t i) {
+    return HandlePartition(context, places[i].topic, *places[i].marker, places[i].result);
   });
   co_return response;
 }

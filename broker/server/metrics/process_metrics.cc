@@ -14,7 +14,7 @@ namespace {
 // The units of proc(5). The code assumes 100 clock ticks per second.
 constexpr double kTicksPerSecond = 100;
 
-// Reads a whole file. ReadWhole() cannot be used, because files in /proc report a size of zero.
+// Reads a whole file. ReadFileToString() cannot be used, because files in /proc report a size of zero.
 std::optional<std::string> ReadProc(env::FileSystem& file_system, const std::string& path) {
   const auto file = file_system.Open(path, env::OpenMode::kReadOnly);
   if (!file.ok()) return std::nullopt;

@@ -22,11 +22,11 @@ ApiMetrics::ApiMetrics(const ServerMetrics& server, std::string name, const ApiM
 ApiMetrics::~ApiMetrics() = default;
 
 void ApiMetrics::Request(int16_t version, uint64_t bytes) const {
-  OfVersion(std::min<size_t>(static_cast<size_t>(version), kMostVersions - 1)).Increment();
+  OfVersion(std::min<size_t>(static_cast<size_t>(version), kMaxVersions - 1)).Increment();
   metrics_.request_bytes.Record(static_cast<int64_t>(bytes));
 }
 
-const ApiMetrics& ApiMetrics::FetchBy(bool follower, int16_t version, uint64_t bytes) const {
+const ApiMetrics& ApiMetrics::CountFetchByRole(bool follower, int16_t version, uint64_t bytes) const {
   const ApiMetrics& by = follower ? *by_followers_ : *by_consumers_;
   by.Request(version, bytes);
   return by;
@@ -38,7 +38,7 @@ void ApiMetrics::Errors(const ErrorTally& errors) const {
   if (also_ != nullptr) also_->Errors(errors);
 }
 
-void ApiMetrics::Answered(const RequestTimes& times) const {
+void ApiMetrics::RecordTimes(const RequestTimes& times) const {
   metrics_.total_time_us.Record(times.total_us);
   metrics_.local_time_us.Record(times.served_us - times.remote_us);
   metrics_.remote_time_us.Record(times.remote_us);
@@ -47,7 +47,7 @@ void ApiMetrics::Answered(const RequestTimes& times) const {
   // Dohle has no request queue, and it does not throttle clients.
   metrics_.request_queue_time_us.Record(0);
   metrics_.throttle_time_us.Record(0);
-  if (also_ != nullptr) also_->Answered(times);
+  if (also_ != nullptr) also_->RecordTimes(times);
 }
 
 const metrics::Counter& ApiMetrics::OfVersion(size_t version) const {
@@ -74,7 +74,7 @@ const metrics::Counter& ApiMetrics::OfError(int16_t code) const {
 
 const ApiMetrics& RequestMetricsTable::For(kafka::ApiKey key) {
   const auto index = static_cast<size_t>(key);
-  DOHLE_CHECK(index < kMostApiKeys);
+  DOHLE_CHECK(index < kMaxApiKeys);
   const ApiMetrics* metrics = by_key_[index].load(std::memory_order_acquire);
   if (metrics != nullptr) [[likely]]
     return *metrics;

@@ -5,7 +5,7 @@
 // count an error.
 //
 //   const ApiMetrics& api = table.For(ApiKey::kFetch);
-//   api.Request(version, bytes);  …  api.Answered(times);
+//   api.Request(version, bytes);  …  api.RecordTimes(times);
 #pragma once
 
 #include <array>
@@ -59,18 +59,18 @@ class ApiMetrics {
   // Counts the error codes of a response.
   void Errors(const ErrorTally& errors) const;
   // Records the timings of a completed request.
-  void Answered(const RequestTimes& times) const;
+  void RecordTimes(const RequestTimes& times) const;
 
   // Counts a decoded Fetch request under FetchFollower or FetchConsumer, as Apache Kafka does in addition to
   // counting it under Fetch. Returns the metrics that the request must use from then on, which also update
   // those of Fetch. Must only be called on the metrics of the Fetch API.
-  const ApiMetrics& FetchBy(bool follower, int16_t version, uint64_t bytes) const;
+  const ApiMetrics& CountFetchByRole(bool follower, int16_t version, uint64_t bytes) const;
 
  private:
   // Errors and timings are also recorded in `also`, which may be null and must outlive this object.
   ApiMetrics(const ServerMetrics& server, std::string name, const ApiMetrics* also);
 
-  static constexpr size_t kMostVersions = 32;
+  static constexpr size_t kMaxVersions = 32;
   const metrics::Counter& OfVersion(size_t version) const;
   const metrics::Counter& OfError(int16_t code) const;
 
@@ -81,7 +81,7 @@ class ApiMetrics {
   std::unique_ptr<const ApiMetrics> by_consumers_;
   const RequestMetrics metrics_;
   const metrics::Counter no_error_;
-  mutable std::array<std::atomic<const metrics::Counter*>, kMostVersions> by_version_{};
+  mutable std::array<std::atomic<const metrics::Counter*>, kMaxVersions> by_version_{};
   mutable std::mutex mutex_;  // Held while a series is created or an error counter is looked up.
   mutable std::deque<metrics::Counter> versions_;
   mutable std::map<int16_t, metrics::Counter> errors_;
@@ -96,11 +96,11 @@ class RequestMetricsTable {
   const ApiMetrics& For(kafka::ApiKey key);
 
  private:
-  static constexpr size_t kMostApiKeys = 128;
+  static constexpr size_t kMaxApiKeys = 128;
   const ApiMetrics& Make(kafka::ApiKey key);
 
   const ServerMetrics& server_;
-  std::array<std::atomic<const ApiMetrics*>, kMostApiKeys> by_key_{};
+  std::array<std::atomic<const ApiMetrics*>, kMaxApiKeys> by_key_{};
   std::mutex mutex_;
   std::deque<std::unique_ptr<const ApiMetrics>> all_;
 };

@@ -29,7 +29,7 @@ TEST(RequestMetricsTable, CountsRequestsErrorsAndTimes) {
   times.served_us = 8000;
   times.remote_us = 5000;
   times.response_queue_us = 1000;
-  produce.Answered(times);
+  produce.RecordTimes(times);
   const std::string text = registry.Collect(0);
   for (const char* sample : {
            "kafka_network_requestmetrics_requests_total{request=\"Produce\",version=\"11\"} 2\n",
@@ -59,7 +59,7 @@ TEST(RequestMetricsTable, CountsFetchesAlsoByFollowerAndConsumer) {
   for (const bool follower : {true, true, false}) {
     fetch.Request(17, 80);
     times.total_us += 1000;
-    fetch.FetchBy(follower, 17, 80).Answered(times);
+    fetch.CountFetchByRole(follower, 17, 80).RecordTimes(times);
   }
   const std::string text = registry.Collect(0);
   for (const char* sample : {

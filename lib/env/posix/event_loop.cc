@@ -43,7 +43,7 @@ EventLoop::EventLoop(const Clock& clock, int index)
 
 EventLoop::~EventLoop() {
   Stop();
-  DropEverything();
+  DiscardPendingWork();
 }
 
 void EventLoop::Push(Item item) {
@@ -127,7 +127,7 @@ void EventLoop::Stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-void EventLoop::DropEverything() {
+void EventLoop::DiscardPendingWork() {
   std::vector<Item> dropped;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -135,7 +135,7 @@ void EventLoop::DropEverything() {
     dropped.swap(remote_);
   }
   timers_.Clear();
-  DestroyChains();
+  DestroySpawnedTasks();
   dropped.clear();
   local_.clear();
   running_.clear();

@@ -53,7 +53,7 @@ class EventLoop : public Executor {
   void Stop();
   // Discards all pending work and timers, and destroys the suspended coroutines. Call it only after all loops
   // have been stopped.
-  void DropEverything();
+  void DiscardPendingWork();
   bool dead() const { return dead_.load(std::memory_order_relaxed); }
 
   // The number of connections on this loop, which is used to balance new connections. Any thread may access

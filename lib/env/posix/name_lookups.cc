@@ -9,17 +9,17 @@ Task<NameLookups::Addresses> NameLookups::Find(Endpoint endpoint, absl::Duration
   const std::string name = ToString(endpoint);
   bool first = false;
   {
-    const std::lock_guard<std::mutex> lock(under_way_->mutex);
-    Waiters& waiters = under_way_->by_endpoint[name];
+    const std::lock_guard<std::mutex> lock(pending_lookups_->mutex);
+    Waiters& waiters = pending_lookups_->by_endpoint[name];
     first = waiters.empty();
     waiters.push_back(waiter);
   }
   if (first) {
-    threads_.Submit([under_way = under_way_, resolve = resolve_, name, endpoint] {
+    threads_.Submit([pending = pending_lookups_, resolve = resolve_, name, endpoint] {
       const Addresses addresses = resolve(endpoint);
       // Notify the waiters under the lock, so that Forget() cannot return during the notification.
-      const std::lock_guard<std::mutex> lock(under_way->mutex);
-      const auto waiters = under_way->by_endpoint.extract(name);
+      const std::lock_guard<std::mutex> lock(pending->mutex);
+      const auto waiters = pending->by_endpoint.extract(name);
       if (waiters.empty()) return;
       for (const auto& one : waiters.mapped()) one->Set(addresses);
     });
@@ -31,8 +31,8 @@ Task<NameLookups::Addresses> NameLookups::Find(Endpoint endpoint, absl::Duration
 }
 
 void NameLookups::Forget() {
-  const std::lock_guard<std::mutex> lock(under_way_->mutex);
-  under_way_->by_endpoint.clear();
+  const std::lock_guard<std::mutex> lock(pending_lookups_->mutex);
+  pending_lookups_->by_endpoint.clear();
 }
 
 }  // namespace dohle::env

@@ -36,14 +36,14 @@ class NameLookups {
 
  private:
   using Waiters = std::vector<std::shared_ptr<OneShot<Addresses>>>;
-  struct UnderWay {
+  struct PendingLookups {
     std::mutex mutex;
     std::map<std::string, Waiters> by_endpoint;
   };
 
   BlockingPool& threads_;
   const Resolver resolve_;
-  const std::shared_ptr<UnderWay> under_way_ = std::make_shared<UnderWay>();
+  const std::shared_ptr<PendingLookups> pending_lookups_ = std::make_shared<PendingLookups>();
 };
 
 }  // namespace dohle::env

@@ -17,7 +17,7 @@ namespace dohle::env {
 namespace {
 
 constexpr size_t kPartsPerCall = 64;
-constexpr uint64_t kSendAtMost = uint64_t{1} << 30;  // sendfile(2) transfers at most 0x7ffff000 bytes.
+constexpr uint64_t kMaxBytesPerSend = uint64_t{1} << 30;  // sendfile(2) transfers at most 0x7ffff000 bytes.
 constexpr size_t kCopyBytes = size_t{64} << 10;
 
 constexpr IoResult kWouldBlock{IoResult::Kind::kWouldBlock, 0};
@@ -84,7 +84,7 @@ IoResult PosixConnection::TrySend(const FileSlice& slice, uint64_t done) {
   const auto* file = dynamic_cast<const PosixFile*>(slice.file.get());
   if (file == nullptr) return SendCopied(slice, done);
   auto offset = static_cast<off_t>(slice.position + done);
-  const auto n = static_cast<size_t>(std::min(slice.length - done, kSendAtMost));
+  const auto n = static_cast<size_t>(std::min(slice.length - done, kMaxBytesPerSend));
   for (;;) {
     const ssize_t put = ::sendfile(fd_.get(), file->fd(), &offset, n);
     if (put > 0) return Done(put);

@@ -129,7 +129,7 @@ void PosixEnv::Stop() {
   parts_->resolver_threads.Abandon();
   // Coroutines of different loops may wait in the same lane, so destroy them only after all loops have
   // stopped.
-  for (auto& loop : parts_->loops) loop->DropEverything();
+  for (auto& loop : parts_->loops) loop->DiscardPendingWork();
 }
 
 int PosixEnv::WaitForTermination() {
@@ -143,7 +143,7 @@ int PosixEnv::WaitForTermination() {
 
 void PosixEnv::RequestTermination() { ::kill(::getpid(), SIGTERM); }
 
-void PosixEnv::EndAtNextSignal() {
+void PosixEnv::ExitOnNextSignal() {
   const sigset_t set = TerminationSignals();
   const timespec no_time{};
   while (::sigtimedwait(&set, nullptr, &no_time) > 0) {
@@ -171,7 +171,7 @@ std::string AbsolutePath(const std::string& path) {
 bool StandardOutputIsTerminal() { return ::isatty(STDOUT_FILENO) == 1; }
 bool StandardInputIsTerminal() { return ::isatty(STDIN_FILENO) == 1; }
 
-Status BecomeProgram(const std::vector<std::string>& argv) {
+Status ExecProgram(const std::vector<std::string>& argv) {
   std::vector<char*> arguments;
   for (const std::string& argument : argv) arguments.push_back(const_cast<char*>(argument.c_str()));
   arguments.push_back(nullptr);

@@ -53,7 +53,7 @@ class PosixEnv {
   void RequestTermination();
   // Makes the next SIGINT or SIGTERM terminate the process immediately. Signals that are already pending are
   // discarded. The setting lasts only as long as the calling thread lives.
-  static void EndAtNextSignal();
+  static void ExitOnNextSignal();
 
  private:
   struct Parts;
@@ -69,6 +69,6 @@ bool StandardInputIsTerminal();
 // Replaces this process with another program, which is looked up in $PATH and inherits the environment
 // variables and the terminal. Returns only on failure. `argv` must not be empty. Call it from main() before a
 // PosixEnv is started.
-Status BecomeProgram(const std::vector<std::string>& argv);
+Status ExecProgram(const std::vector<std::string>& argv);
 
 }  // namespace dohle::env

@@ -105,10 +105,10 @@ Task<void> Dial(Env* env, Endpoint endpoint, std::promise<Status>* ended) {
 }
 
 TEST(PosixEnv, UnresponsiveNameServerDoesNotBlockIoThreads) {
-  std::promise<void> answer;
+  std::promise<void> response;
   std::atomic<int> lookups = 0;
   PosixEnv::Options options = Small(1);
-  options.resolve = [&, answered = answer.get_future().share()](const Endpoint& endpoint) {
+  options.resolve = [&, answered = response.get_future().share()](const Endpoint& endpoint) {
     ++lookups;
     answered.wait();
     return MakeStatus(StatusCode::kUnavailable, "{} is unknown", endpoint.host);
@@ -124,22 +124,22 @@ TEST(PosixEnv, UnresponsiveNameServerDoesNotBlockIoThreads) {
   Spawn(*posix.env().executors[0], RunOnPool(&posix.env().blocking_pool, &elsewhere));
   std::future<bool> ran = elsewhere.get_future();
   EXPECT_EQ(ran.wait_for(std::chrono::minutes(1)), std::future_status::ready);
-  answer.set_value();
+  response.set_value();
   ran.wait();
   for (auto& dial : dials) EXPECT_EQ(dial.get_future().get().code(), StatusCode::kUnavailable);
   EXPECT_EQ(lookups, 8) << "Only one lookup per name runs at a time.";
 }
 
 TEST(PosixEnv, UnresponsiveNameServerDoesNotDelayShutdown) {
-  std::promise<void> asked;
-  std::promise<void> answer;
+  std::promise<void> requested;
+  std::promise<void> response;
   std::promise<void> gone;
   PosixEnv::Options options = Small(1);
   // `gone` is set when the last copy of the resolver is destroyed, which belongs to the lookup thread.
-  options.resolve = [&asked, answered = answer.get_future().share(),
+  options.resolve = [&requested, answered = response.get_future().share(),
                      last = std::shared_ptr<void>(nullptr, [&gone](void*) { gone.set_value(); })](
                         const Endpoint& endpoint) {
-    asked.set_value();
+    requested.set_value();
     answered.wait();
     return MakeStatus(StatusCode::kUnavailable, "{} is unknown", endpoint.host);
   };
@@ -147,10 +147,10 @@ TEST(PosixEnv, UnresponsiveNameServerDoesNotDelayShutdown) {
   posix->Start();
   std::promise<Status> dial;
   Spawn(*posix->env().executors[0], Dial(&posix->env(), {"name", 1}, &dial));
-  asked.get_future().wait();
+  requested.get_future().wait();
   std::future<void> ended = std::async(std::launch::async, [&] { posix.reset(); });
   EXPECT_EQ(ended.wait_for(std::chrono::minutes(1)), std::future_status::ready);
-  answer.set_value();
+  response.set_value();
   ended.wait();
   gone.get_future().wait();
 }

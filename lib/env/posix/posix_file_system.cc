@@ -74,9 +74,9 @@ class PosixFileLock : public FileLock {
   FileIdentity identity_;
 };
 
-class PosixWholeFileSystem : public WholeFileSystem {
+class PosixFileSystemSyncer : public FileSystemSyncer {
  public:
-  PosixWholeFileSystem(UniqueFd fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
+  PosixFileSystemSyncer(UniqueFd fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
   Status Sync() override {
     if (::syncfs(fd_.get()) != 0) return ErrnoStatus(errno, "sync the file system of", path_);
     return OkStatus();
@@ -88,7 +88,7 @@ class PosixWholeFileSystem : public WholeFileSystem {
   const std::string path_;
 };
 
-bool SyncfsTellsFailures() {
+bool SyncfsReportsFailures() {
   struct utsname system{};
   int major = 0;
   int minor = 0;
@@ -174,12 +174,12 @@ Status PosixFileSystem::SyncDirectory(const std::string& path) {
   return OkStatus();
 }
 
-StatusOr<std::unique_ptr<WholeFileSystem>> PosixFileSystem::OpenWhole(const std::string& path) {
-  static const bool tells = SyncfsTellsFailures();
-  if (!tells) return FileSystem::OpenWhole(path);
+StatusOr<std::unique_ptr<FileSystemSyncer>> PosixFileSystem::OpenSyncer(const std::string& path) {
+  static const bool tells = SyncfsReportsFailures();
+  if (!tells) return FileSystem::OpenSyncer(path);
   UniqueFd fd(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd.valid()) return ErrnoStatus(errno, "open directory", path);
-  return std::make_unique<PosixWholeFileSystem>(std::move(fd), path);
+  return std::make_unique<PosixFileSystemSyncer>(std::move(fd), path);
 }
 
 StatusOr<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& path) {

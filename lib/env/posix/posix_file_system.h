@@ -19,7 +19,7 @@ class PosixFileSystem : public FileSystem {
   Status MakeReadOnly(const std::string& path) override;
   Status SyncDirectory(const std::string& path) override;
   // Requires Linux 5.8 or newer, because syncfs does not report write errors on older kernels.
-  StatusOr<std::unique_ptr<WholeFileSystem>> OpenWhole(const std::string& path) override;
+  StatusOr<std::unique_ptr<FileSystemSyncer>> OpenSyncer(const std::string& path) override;
   // Takes a POSIX record lock on the whole file, like Java's FileChannel.tryLock(). Apache Kafka and Dohle
   // therefore cannot use the same log directory at the same time.
   StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;

@@ -93,20 +93,20 @@ TEST_F(PosixFileSystemTest, OpenModes) {
 }
 
 TEST_F(PosixFileSystemTest, ReadOnlyFilesAreReplacedWhole) {
-  ASSERT_TRUE(fs_.WriteWhole(Path("a"), "one").ok());
+  ASSERT_TRUE(fs_.WriteFileAtomically(Path("a"), "one").ok());
   ASSERT_TRUE(fs_.MakeReadOnly(Path("a")).ok());
   EXPECT_EQ(std::filesystem::status(Path("a")).permissions(), std::filesystem::perms::owner_read);
-  EXPECT_EQ(*fs_.ReadWhole(Path("a")), "one");
-  ASSERT_TRUE(fs_.WriteWhole(Path("a"), "two").ok());
-  EXPECT_EQ(*fs_.ReadWhole(Path("a")), "two");
+  EXPECT_EQ(*fs_.ReadFileToString(Path("a")), "one");
+  ASSERT_TRUE(fs_.WriteFileAtomically(Path("a"), "two").ok());
+  EXPECT_EQ(*fs_.ReadFileToString(Path("a")), "two");
   EXPECT_EQ(fs_.MakeReadOnly(Path("b")).code(), StatusCode::kNotFound);
 }
 
 TEST_F(PosixFileSystemTest, DirectoriesAndNames) {
   ASSERT_TRUE(fs_.CreateDirectories(Path("t-0/deep")).ok());
   ASSERT_TRUE(fs_.CreateDirectories(Path("t-0/deep")).ok());
-  ASSERT_TRUE(fs_.WriteWhole(Path("t-0/b"), "content").ok());
-  ASSERT_TRUE(fs_.WriteWhole(Path("t-0/a"), "").ok());
+  ASSERT_TRUE(fs_.WriteFileAtomically(Path("t-0/b"), "content").ok());
+  ASSERT_TRUE(fs_.WriteFileAtomically(Path("t-0/a"), "").ok());
   auto entries = fs_.List(Path("t-0"));
   ASSERT_TRUE(entries.ok());
   ASSERT_EQ(entries->size(), 3u);
@@ -115,10 +115,10 @@ TEST_F(PosixFileSystemTest, DirectoriesAndNames) {
   EXPECT_EQ((*entries)[2].name, "deep");
   EXPECT_FALSE((*entries)[1].is_directory);
   EXPECT_TRUE((*entries)[2].is_directory);
-  EXPECT_EQ(*fs_.ReadWhole(Path("t-0/b")), "content");
-  EXPECT_EQ(fs_.ReadWhole(Path("t-0/b"), 3).status().code(), StatusCode::kOutOfRange);
+  EXPECT_EQ(*fs_.ReadFileToString(Path("t-0/b")), "content");
+  EXPECT_EQ(fs_.ReadFileToString(Path("t-0/b"), 3).status().code(), StatusCode::kOutOfRange);
   EXPECT_TRUE(fs_.Rename(Path("t-0/b"), Path("t-0/a")).ok());
-  EXPECT_EQ(*fs_.ReadWhole(Path("t-0/a")), "content");
+  EXPECT_EQ(*fs_.ReadFileToString(Path("t-0/a")), "content");
   EXPECT_EQ(fs_.Remove(Path("t-0")).code(), StatusCode::kFailedPrecondition);
   EXPECT_TRUE(fs_.Remove(Path("t-0/a")).ok());
   EXPECT_TRUE(fs_.Remove(Path("t-0/a")).ok());

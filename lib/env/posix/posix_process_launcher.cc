@@ -24,7 +24,7 @@
 namespace dohle::env {
 namespace {
 
-constexpr size_t kMaxAnswerBytes = size_t{1} << 20;
+constexpr size_t kMaxOutputBytes = size_t{1} << 20;
 
 ExitStatus ExitOf(int status) {
   ExitStatus exit;
@@ -148,14 +148,15 @@ std::vector<std::string> OurEnvironmentWith(const std::vector<std::pair<std::str
 }
 
 // Starts the program with its standard output redirected to `output`. Returns 0 or an errno value.
-int SpawnProgram(const ProgramQuestion& question, int output, pid_t* pid) {
-  std::vector<std::string> argv = question.argv;
-  std::vector<std::string> environment = OurEnvironmentWith(question.environment);
+int SpawnProgram(const CommandSpec& command, int output, pid_t* pid) {
+  std::vector<std::string> argv = command.argv;
+  std::vector<std::string> environment = OurEnvironmentWith(command.environment);
   posix_spawn_file_actions_t actions;
   posix_spawnattr_t attributes;
   ::posix_spawn_file_actions_init(&actions);
   ::posix_spawnattr_init(&attributes);
-  if (!question.may_ask) ::posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  if (!command.inherit_stdin)
+    ::posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   ::posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
   // Undo PosixEnv's signal settings, so that Ctrl-C or a closed pipe terminates the program.
   sigset_t blocked;
@@ -173,21 +174,21 @@ int SpawnProgram(const ProgramQuestion& question, int output, pid_t* pid) {
   return error;
 }
 
-// Reads until the end of the stream, or until more than kMaxAnswerBytes have been read.
-std::string ReadAnswer(int descriptor) {
-  std::string answer;
+// Reads until the end of the stream, or until more than kMaxOutputBytes have been read.
+std::string ReadProgramOutput(int descriptor) {
+  std::string response;
   char buffer[4096];
-  while (answer.size() <= kMaxAnswerBytes) {
+  while (response.size() <= kMaxOutputBytes) {
     const ssize_t got = ::read(descriptor, buffer, sizeof(buffer));
     if (got < 0 && errno == EINTR) continue;
     if (got <= 0) break;
-    answer.append(buffer, static_cast<size_t>(got));
+    response.append(buffer, static_cast<size_t>(got));
   }
-  return answer;
+  return response;
 }
 
 // This process may have inherited an ignored SIGCHLD, which would make the kernel discard exit statuses.
-void KeepEndsOfChildren() { ::signal(SIGCHLD, SIG_DFL); }
+void KeepChildExitStatuses() { ::signal(SIGCHLD, SIG_DFL); }
 
 }  // namespace
 
@@ -195,7 +196,7 @@ StatusOr<std::unique_ptr<Process>> PosixProcessLauncher::Launch(Executor& execut
   auto* loop = dynamic_cast<EventLoop*>(&executor);
   DOHLE_CHECK(loop != nullptr && Executor::Current() == &executor);
   if (spec.argv.empty()) return MakeStatus(StatusCode::kInvalidArgument, "the command is empty");
-  KeepEndsOfChildren();
+  KeepChildExitStatuses();
   std::vector<std::string> argv = spec.argv;
   std::vector<std::string> environment;
   for (const auto& [name, value] : spec.environment) environment.push_back(name + "=" + value);
@@ -227,35 +228,35 @@ StatusOr<std::unique_ptr<Process>> PosixProcessLauncher::Launch(Executor& execut
   }
   UniqueFd descriptor(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
   if (!descriptor.valid()) {
-    const int why = errno;
+    const int reason = errno;
     ::kill(pid, SIGKILL);
     ::waitpid(pid, nullptr, 0);
-    return ErrnoStatus(why, "watch the process of", spec.argv[0]);
+    return ErrnoStatus(reason, "watch the process of", spec.argv[0]);
   }
   return std::make_unique<PosixProcess>(*loop, pid, std::move(descriptor));
 }
 
-StatusOr<std::string> OutputOfProgram(const ProgramQuestion& question) {
-  if (question.argv.empty()) return MakeStatus(StatusCode::kInvalidArgument, "the command is empty");
-  KeepEndsOfChildren();
-  const std::string& program = question.argv[0];
+StatusOr<std::string> RunAndCaptureOutput(const CommandSpec& command) {
+  if (command.argv.empty()) return MakeStatus(StatusCode::kInvalidArgument, "the command is empty");
+  KeepChildExitStatuses();
+  const std::string& program = command.argv[0];
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return ErrnoStatus(errno, "create a pipe for", program);
   UniqueFd reads(ends[0]);
   UniqueFd writes(ends[1]);
   pid_t pid = 0;
-  const int error = SpawnProgram(question, writes.get(), &pid);
+  const int error = SpawnProgram(command, writes.get(), &pid);
   if (error != 0) return CodeOfExec(error, program);
   writes.Reset();
-  std::string answer = ReadAnswer(reads.get());
+  std::string response = ReadProgramOutput(reads.get());
   reads.Reset();  // Closing the pipe terminates a program that never stops writing.
   int status = 0;
   while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
-  if (answer.size() > kMaxAnswerBytes)
+  if (response.size() > kMaxOutputBytes)
     return MakeStatus(StatusCode::kInvalidArgument, "{} wrote more than {} bytes of output", program,
-                      kMaxAnswerBytes);
+                      kMaxOutputBytes);
   const ExitStatus exit = ExitOf(status);
-  if (exit.code == 0 && exit.signal == 0) return answer;
+  if (exit.code == 0 && exit.signal == 0) return response;
   return MakeStatus(StatusCode::kInvalidArgument, "{} failed with {}", program, ToString(exit));
 }
 

@@ -32,7 +32,7 @@ class PosixProcessLauncherTest : public testing::Test {
     return spec;
   }
   std::string Output() const { return (directory_ / "out").string(); }
-  std::string Written() { return posix_.env().file_system.ReadWhole(Output()).value(); }
+  std::string Written() { return posix_.env().file_system.ReadFileToString(Output()).value(); }
 
   // Starts the program, sends `signal` if one is given, and waits for the program to exit.
   StatusOr<ExitStatus> Run(ProcessSpec spec, std::optional<ProcessSignal> signal = std::nullopt) {
@@ -76,16 +76,16 @@ TEST_F(PosixProcessLauncherTest, ReportsExitStatusEvenIfSigchldIsIgnored) {
   ::signal(SIGCHLD, SIG_IGN);
   EXPECT_EQ(Run(Shell("exit 3"))->code, 3);
   ::signal(SIGCHLD, SIG_IGN);
-  ProgramQuestion question;
-  question.argv = {"sh", "-c", "exit 3"};
-  EXPECT_EQ(Message(OutputOfProgram(question).status()), "sh failed with exit code 3");
+  CommandSpec command;
+  command.argv = {"sh", "-c", "exit 3"};
+  EXPECT_EQ(Message(RunAndCaptureOutput(command).status()), "sh failed with exit code 3");
 }
 
 TEST_F(PosixProcessLauncherTest, ReportsWhyProgramCannotStart) {
   ProcessSpec spec;
   spec.argv = {(directory_ / "nothing").string()};
   EXPECT_EQ(Run(spec).status().code(), StatusCode::kNotFound);
-  ASSERT_TRUE(posix_.env().file_system.WriteWhole(spec.argv[0], "x").ok());
+  ASSERT_TRUE(posix_.env().file_system.WriteFileAtomically(spec.argv[0], "x").ok());
   EXPECT_EQ(Run(spec).status().code(), StatusCode::kPermissionDenied);
   std::filesystem::permissions(spec.argv[0], std::filesystem::perms::owner_all);
   EXPECT_EQ(Run(spec).status().code(), StatusCode::kInvalidArgument);
@@ -96,28 +96,28 @@ TEST_F(PosixProcessLauncherTest, ReturnsOwnExecutablePath) {
   EXPECT_TRUE(OwnProgramPath().ends_with("env_posix_test")) << OwnProgramPath();
 }
 
-TEST(OutputOfProgramTest, ReturnsStandardOutput) {
-  ProgramQuestion question;
-  question.argv = {"sh", "-c", "echo \"$A-$HOME-${PATH:+path}\"; cat; echo no >&2"};
-  question.environment = {{"A", "one"}, {"HOME", "/h"}};
-  const StatusOr<std::string> output = OutputOfProgram(question);
+TEST(RunAndCaptureOutputTest, ReturnsStandardOutput) {
+  CommandSpec command;
+  command.argv = {"sh", "-c", "echo \"$A-$HOME-${PATH:+path}\"; cat; echo no >&2"};
+  command.environment = {{"A", "one"}, {"HOME", "/h"}};
+  const StatusOr<std::string> output = RunAndCaptureOutput(command);
   ASSERT_TRUE(output.ok()) << output.status();
   EXPECT_EQ(*output, "one-/h-path\n")
       << "The program gets empty input, and both inherited and explicit variables.";
 }
 
-TEST(OutputOfProgramTest, ReportsFailures) {
-  const auto why = [](std::vector<std::string> argv) {
-    ProgramQuestion question;
-    question.argv = std::move(argv);
-    return OutputOfProgram(question).status();
+TEST(RunAndCaptureOutputTest, ReportsFailures) {
+  const auto reason = [](std::vector<std::string> argv) {
+    CommandSpec command;
+    command.argv = std::move(argv);
+    return RunAndCaptureOutput(command).status();
   };
-  EXPECT_EQ(why({}).code(), StatusCode::kInvalidArgument);
-  EXPECT_EQ(why({"/nowhere/x"}).code(), StatusCode::kNotFound);
-  EXPECT_EQ(why({"no-program-of-this-name"}).code(), StatusCode::kNotFound);
-  EXPECT_EQ(Message(why({"sh", "-c", "echo x; exit 3"})), "sh failed with exit code 3");
-  EXPECT_EQ(Message(why({"sh", "-c", "kill -TERM $$"})), "sh failed with signal 15");
-  EXPECT_EQ(Message(why({"yes"})), "yes wrote more than 1048576 bytes of output");
+  EXPECT_EQ(reason({}).code(), StatusCode::kInvalidArgument);
+  EXPECT_EQ(reason({"/nowhere/x"}).code(), StatusCode::kNotFound);
+  EXPECT_EQ(reason({"no-program-of-this-name"}).code(), StatusCode::kNotFound);
+  EXPECT_EQ(Message(reason({"sh", "-c", "echo x; exit 3"})), "sh failed with exit code 3");
+  EXPECT_EQ(Message(reason({"sh", "-c", "kill -TERM $$"})), "sh failed with signal 15");
+  EXPECT_EQ(Message(reason({"yes"})), "yes wrote more than 1048576 bytes of output");
 }
 
 Task<int64_t> LaunchAndDrop(PosixProcessLauncher* launcher, ProcessSpec spec) {

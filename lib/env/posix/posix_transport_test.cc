@@ -182,7 +182,7 @@ TEST_F(PosixTransportTest, SendsSlicesOfFiles) {
   std::string content;
   while (content.size() < 8'000'000) content += std::to_string(content.size()) + ",";
   const std::string path = testing::TempDir() + "/dohle-send-" + std::to_string(::getpid());
-  ASSERT_TRUE(posix_.env().file_system.WriteWhole(path, content).ok());
+  ASSERT_TRUE(posix_.env().file_system.WriteFileAtomically(path, content).ok());
   auto opened = posix_.env().file_system.Open(path, OpenMode::kReadOnly);
   ASSERT_TRUE(opened.ok());
   ASSERT_TRUE(posix_.env().file_system.Remove(path).ok());

@@ -12,17 +12,17 @@ namespace dohle::env {
 namespace {
 
 constexpr size_t kStackBytes = size_t{512} << 10;
-constexpr std::chrono::seconds kIdleLife{30};
+constexpr std::chrono::seconds kIdleThreadTimeout{30};
 
 }  // namespace
 
 void ThreadPool::Submit(absl::AnyInvocable<void()> work) {
-  Crew& crew = *crew_;
-  const std::lock_guard<std::mutex> lock(crew.mutex);
-  if (crew.stopping) return;
-  crew.queue.push_back(std::move(work));
-  if (static_cast<size_t>(crew.idle) >= crew.queue.size() || crew.threads >= max_threads_) {
-    crew.work_or_stop.notify_one();
+  PoolState& pool_state = *pool_state_;
+  const std::lock_guard<std::mutex> lock(pool_state.mutex);
+  if (pool_state.stopping) return;
+  pool_state.queue.push_back(std::move(work));
+  if (static_cast<size_t>(pool_state.idle) >= pool_state.queue.size() || pool_state.threads >= max_threads_) {
+    pool_state.work_or_stop.notify_one();
     return;
   }
   JoinEnded();
@@ -30,8 +30,8 @@ void ThreadPool::Submit(absl::AnyInvocable<void()> work) {
     log::Warning(
         "env",
         "Cannot start another I/O thread while {} are running. Raise the limit of processes (ulimit -u).",
-        crew.threads);
-    DOHLE_CHECK(crew.threads > 0);  // Without any thread, the work would never run.
+        pool_state.threads);
+    DOHLE_CHECK(pool_state.threads > 0);  // Without any thread, the work would never run.
   }
 }
 
@@ -40,70 +40,70 @@ bool ThreadPool::StartThread() {
   pthread_attr_init(&attributes);
   pthread_attr_setstacksize(&attributes, kStackBytes);
   pthread_t thread{};
-  auto crew = std::make_unique<std::shared_ptr<Crew>>(crew_);
-  const int error = pthread_create(&thread, &attributes, &ThreadPool::ThreadMain, crew.get());
+  auto pool_state = std::make_unique<std::shared_ptr<PoolState>>(pool_state_);
+  const int error = pthread_create(&thread, &attributes, &ThreadPool::ThreadMain, pool_state.get());
   pthread_attr_destroy(&attributes);
   if (error != 0) return false;
-  static_cast<void>(crew.release());  // The new thread owns the pointer.
-  ++crew_->threads;
+  static_cast<void>(pool_state.release());  // The new thread owns the pointer.
+  ++pool_state_->threads;
   return true;
 }
 
 void ThreadPool::JoinEnded() {
-  for (const pthread_t thread : crew_->ended) pthread_join(thread, nullptr);
-  crew_->ended.clear();
+  for (const pthread_t thread : pool_state_->ended) pthread_join(thread, nullptr);
+  pool_state_->ended.clear();
 }
 
-void* ThreadPool::ThreadMain(void* crew) {
+void* ThreadPool::ThreadMain(void* pool_state) {
   ::pthread_setname_np(::pthread_self(), "io");
-  const std::unique_ptr<std::shared_ptr<Crew>> own(static_cast<std::shared_ptr<Crew>*>(crew));
+  const std::unique_ptr<std::shared_ptr<PoolState>> own(static_cast<std::shared_ptr<PoolState>*>(pool_state));
   Work(**own);
   return nullptr;
 }
 
-void ThreadPool::Work(Crew& crew) {
-  std::unique_lock<std::mutex> lock(crew.mutex);
-  while (!crew.stopping) {
-    if (crew.queue.empty()) {
-      ++crew.idle;
-      const bool wanted =
-          crew.work_or_stop.wait_for(lock, kIdleLife, [&] { return crew.stopping || !crew.queue.empty(); });
-      --crew.idle;
+void ThreadPool::Work(PoolState& pool_state) {
+  std::unique_lock<std::mutex> lock(pool_state.mutex);
+  while (!pool_state.stopping) {
+    if (pool_state.queue.empty()) {
+      ++pool_state.idle;
+      const bool wanted = pool_state.work_or_stop.wait_for(
+          lock, kIdleThreadTimeout, [&] { return pool_state.stopping || !pool_state.queue.empty(); });
+      --pool_state.idle;
       if (!wanted) break;
       continue;
     }
-    absl::AnyInvocable<void()> work = std::move(crew.queue.front());
-    crew.queue.pop_front();
+    absl::AnyInvocable<void()> work = std::move(pool_state.queue.front());
+    pool_state.queue.pop_front();
     lock.unlock();
     work();
     work = nullptr;
     lock.lock();
   }
-  --crew.threads;
-  if (crew.abandoned) {
+  --pool_state.threads;
+  if (pool_state.abandoned) {
     pthread_detach(pthread_self());
   } else {
-    crew.ended.push_back(pthread_self());
+    pool_state.ended.push_back(pthread_self());
   }
-  crew.thread_ended.notify_all();
+  pool_state.thread_ended.notify_all();
 }
 
 void ThreadPool::Stop() {
   std::deque<absl::AnyInvocable<void()>> dropped;
-  std::unique_lock<std::mutex> lock(crew_->mutex);
-  crew_->stopping = true;
-  dropped.swap(crew_->queue);
-  crew_->work_or_stop.notify_all();
-  crew_->thread_ended.wait(lock, [&] { return crew_->threads == 0 || crew_->abandoned; });
-  const std::vector<pthread_t> ended = std::exchange(crew_->ended, {});
+  std::unique_lock<std::mutex> lock(pool_state_->mutex);
+  pool_state_->stopping = true;
+  dropped.swap(pool_state_->queue);
+  pool_state_->work_or_stop.notify_all();
+  pool_state_->thread_ended.wait(lock, [&] { return pool_state_->threads == 0 || pool_state_->abandoned; });
+  const std::vector<pthread_t> ended = std::exchange(pool_state_->ended, {});
   lock.unlock();
   for (const pthread_t thread : ended) pthread_join(thread, nullptr);
 }
 
 void ThreadPool::Abandon() {
   {
-    const std::lock_guard<std::mutex> lock(crew_->mutex);
-    crew_->abandoned = true;
+    const std::lock_guard<std::mutex> lock(pool_state_->mutex);
+    pool_state_->abandoned = true;
   }
   Stop();
 }

@@ -30,7 +30,7 @@ class ThreadPool : public BlockingPool {
 
  private:
   // The state that the pool shares with its threads, which may outlive it.
-  struct Crew {
+  struct PoolState {
     std::mutex mutex;
     std::condition_variable work_or_stop;
     std::condition_variable thread_ended;
@@ -41,14 +41,14 @@ class ThreadPool : public BlockingPool {
     bool stopping = false;
     bool abandoned = false;  // If true, exiting threads detach themselves.
   };
-  static void* ThreadMain(void* crew);
-  static void Work(Crew& crew);
+  static void* ThreadMain(void* pool_state);
+  static void Work(PoolState& pool_state);
   // The caller of these two methods must hold the mutex.
   bool StartThread();
   void JoinEnded();
 
   const int max_threads_;
-  const std::shared_ptr<Crew> crew_ = std::make_shared<Crew>();
+  const std::shared_ptr<PoolState> pool_state_ = std::make_shared<PoolState>();
 };
 
 }  // namespace dohle::env

@@ -109,7 +109,7 @@ bool SimDisk::Corrupt(const std::string& path, uint64_t position, uint8_t mask) 
 void SimDisk::LoseUnsynced() {
   const auto all = AllInodes();
   for (const auto& inode : all) inode->ChooseSurvivors(random_);
-  for (const auto& inode : all) inode->BecomeSurvivors();
+  for (const auto& inode : all) inode->RevertToDurableState();
 }
 
 void SimDisk::SyncAll() {
@@ -143,7 +143,7 @@ bool SimDisk::Misdirects(const std::string& path) {
   return false;
 }
 
-void SimDisk::WriteAstray(std::string_view data) {
+void SimDisk::WriteMisdirected(std::string_view data) {
   std::vector<std::shared_ptr<SimInode>> files = AllInodes();
   std::erase_if(files, [](const auto& inode) { return inode->is_directory() || inode->content().empty(); });
   if (files.empty()) return;
@@ -262,7 +262,7 @@ Status SimDisk::Remove(const std::string& path, bool recursively) {
 
 Status SimDisk::Write(SimInode& file, uint64_t position, std::string_view data, const std::string& path) {
   if (Misdirects(path)) {
-    WriteAstray(data);
+    WriteMisdirected(data);
     return OkStatus();
   }
   const uint64_t size = file.content().size();

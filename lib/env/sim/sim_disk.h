@@ -94,7 +94,7 @@ class SimDisk {
   std::shared_ptr<SimInode> NewInode(bool is_directory, int64_t now_ms);
   std::vector<std::shared_ptr<SimInode>> AllInodes();
   static bool Takes(DiskFault& fault);
-  void WriteAstray(std::string_view data);
+  void WriteMisdirected(std::string_view data);
 
   struct LiveFault {
     DiskFault fault;

@@ -13,7 +13,7 @@ SimExecutor::SimExecutor(SimScheduler& scheduler, const Clock& clock) : schedule
 
 SimExecutor::~SimExecutor() {
   Kill();
-  DropChains();
+  DropSpawnedTasks();
 }
 
 void SimExecutor::Post(absl::AnyInvocable<void()> work) {
@@ -59,8 +59,8 @@ void SimExecutor::Kill() {
   scheduler_.Remove(this);
 }
 
-void SimExecutor::DropChains() {
-  DestroyChains();
+void SimExecutor::DropSpawnedTasks() {
+  DestroySpawnedTasks();
   timers_.Clear();
   std::exchange(queue_, {}).clear();
 }

@@ -26,9 +26,9 @@ class SimExecutor : public Executor {
   void RunOne(Xoshiro& random);
 
   // Stops the executor when its node crashes. It runs nothing more and discards new work. Call Kill() on all
-  // executors of the node before calling DropChains(), which destroys the suspended coroutines.
+  // executors of the node before calling DropSpawnedTasks(), which destroys the suspended coroutines.
   void Kill();
-  void DropChains();
+  void DropSpawnedTasks();
   bool dead() const { return dead_; }
 
  private:

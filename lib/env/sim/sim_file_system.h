@@ -13,7 +13,7 @@ namespace dohle::env {
 class SimFileSystem : public FileSystem {
  public:
   // The state that the file system shares with the files that it has opened.
-  struct Life {
+  struct NodeIncarnation {
     SimDisk& disk;
     const Clock& clock;
     bool alive = true;
@@ -21,9 +21,9 @@ class SimFileSystem : public FileSystem {
   };
 
   SimFileSystem(SimDisk& disk, const Clock& clock)
-      : life_(std::make_shared<Life>(Life{disk, clock, true, {}})) {}
+      : incarnation_(std::make_shared<NodeIncarnation>(NodeIncarnation{disk, clock, true, {}})) {}
   ~SimFileSystem() override { Kill(); }
-  void Kill() { life_->alive = false; }
+  void Kill() { incarnation_->alive = false; }
 
   StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
   StatusOr<std::vector<DirectoryEntry>> List(const std::string& path) override;
@@ -35,12 +35,12 @@ class SimFileSystem : public FileSystem {
   Status RemoveRecursively(const std::string& path) override;
   Status MakeReadOnly(const std::string& path) override;
   Status SyncDirectory(const std::string& path) override;
-  StatusOr<std::unique_ptr<WholeFileSystem>> OpenWhole(const std::string& path) override;
+  StatusOr<std::unique_ptr<FileSystemSyncer>> OpenSyncer(const std::string& path) override;
   StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
   StatusOr<SpaceInfo> Space(const std::string& path) override;
 
  private:
-  const std::shared_ptr<Life> life_;
+  const std::shared_ptr<NodeIncarnation> incarnation_;
 };
 
 }  // namespace dohle::env

@@ -8,7 +8,7 @@
 namespace dohle::env {
 namespace {
 
-using Death = SimNode::Death;
+using CrashKind = SimNode::CrashKind;
 
 class SimFileSystemTest : public testing::Test {
  protected:
@@ -16,7 +16,7 @@ class SimFileSystemTest : public testing::Test {
       : seed_(TestSeed()), trace_(__FILE__, __LINE__, testing::Message() << "DOHLE_SEED=" << seed_) {}
 
   static std::string Whole(SimNode& node, const std::string& path) {
-    auto content = node.env().file_system.ReadWhole(path);
+    auto content = node.env().file_system.ReadFileToString(path);
     return content.ok() ? *content : std::string(Message(content.status()));
   }
   static std::unique_ptr<File> MustOpen(SimNode& node, const std::string& path) {
@@ -24,8 +24,8 @@ class SimFileSystemTest : public testing::Test {
     EXPECT_TRUE(file.ok()) << file.status();
     return std::move(file).value();
   }
-  static void CrashAndRestart(SimNode& node, Death death) {
-    node.Crash(death);
+  static void CrashAndRestart(SimNode& node, CrashKind crash_kind) {
+    node.Crash(crash_kind);
     node.Restart();
   }
 
@@ -39,15 +39,15 @@ TEST_F(SimFileSystemTest, BehavesLikeAFileSystem) {
   EXPECT_EQ(fs.Open("/data/x", OpenMode::kCreate).status().code(), StatusCode::kNotFound);
   ASSERT_TRUE(fs.CreateDirectories("/data/t-0").ok());
   EXPECT_EQ(fs.Open("/data/t-0/x", OpenMode::kReadWrite).status().code(), StatusCode::kNotFound);
-  ASSERT_TRUE(fs.WriteWhole("/data/t-0/x", "0123456789").ok());
+  ASSERT_TRUE(fs.WriteFileAtomically("/data/t-0/x", "0123456789").ok());
   EXPECT_EQ(fs.Open("/data/t-0/x", OpenMode::kCreateExclusive).status().code(), StatusCode::kAlreadyExists);
   auto file = *fs.Open("/data/t-0/x", OpenMode::kReadWrite);
   const std::vector<std::string_view> parts = {"ab", "", "cd"};
   ASSERT_TRUE(file->WriteAt(8, parts).ok());
   EXPECT_EQ(*file->Size(), 12u);
-  EXPECT_EQ(*fs.ReadWhole("/data/t-0/x"), "01234567abcd");
+  EXPECT_EQ(*fs.ReadFileToString("/data/t-0/x"), "01234567abcd");
   ASSERT_TRUE(file->Truncate(3).ok());
-  EXPECT_EQ(*fs.ReadWhole("/data/t-0/x"), "012");
+  EXPECT_EQ(*fs.ReadFileToString("/data/t-0/x"), "012");
   EXPECT_EQ(fs.Remove("/data/t-0").code(), StatusCode::kFailedPrecondition);
   ASSERT_TRUE(fs.Rename("/data/t-0", "/data/t-0.deleted").ok());
   EXPECT_FALSE(fs.Exists("/data/t-0/x"));
@@ -69,11 +69,11 @@ TEST_F(SimFileSystemTest, PowerFailureLosesOnlyUnsyncedData) {
   for (uint64_t i = 0; i < 200; ++i) {
     SimWorld world(seed_ + i);
     SimNode& node = world.AddNode("a");
-    ASSERT_TRUE(node.env().file_system.WriteWhole("/f", "synced").ok());
+    ASSERT_TRUE(node.env().file_system.WriteFileAtomically("/f", "synced").ok());
     auto file = MustOpen(node, "/f");
     ASSERT_TRUE(file->WriteAt(6, "AAAA").ok());
     ASSERT_TRUE(file->WriteAt(10, "BBBB").ok());
-    CrashAndRestart(node, Death::kPower);
+    CrashAndRestart(node, CrashKind::kPower);
     EXPECT_EQ(file->WriteAt(0, "from the grave").code(), StatusCode::kFailedPrecondition);
     const std::string after = Whole(node, "/f");
     EXPECT_EQ(after.substr(0, 6), "synced");
@@ -90,7 +90,7 @@ TEST_F(SimFileSystemTest, KilledProcessLosesNothingThatWasWritten) {
   SimNode& node = world.AddNode("a");
   auto file = MustOpen(node, "/f");
   ASSERT_TRUE(file->WriteAt(0, "written").ok());
-  CrashAndRestart(node, Death::kProcess);
+  CrashAndRestart(node, CrashKind::kProcess);
   EXPECT_EQ(Whole(node, "/f"), "written");
 }
 
@@ -100,12 +100,12 @@ TEST_F(SimFileSystemTest, PowerCutMayUndoNamesUntilTheDirectoryIsSynced) {
   for (uint64_t i = 0; i < kRuns; ++i) {
     SimWorld world(seed_ + i);
     SimNode& node = world.AddNode("a");
-    ASSERT_TRUE(node.env().file_system.WriteWhole("/kept", "old").ok());
+    ASSERT_TRUE(node.env().file_system.WriteFileAtomically("/kept", "old").ok());
     auto file = MustOpen(node, "/new");
     ASSERT_TRUE(file->WriteAt(0, "content").ok());
     ASSERT_TRUE(file->Sync().ok());
     ASSERT_TRUE(node.env().file_system.Rename("/new", "/kept").ok());
-    CrashAndRestart(node, Death::kPower);
+    CrashAndRestart(node, CrashKind::kPower);
     const std::string kept = Whole(node, "/kept");
     EXPECT_TRUE(kept == "old" || kept == "content") << kept;
     if (kept == "old") ++lost;
@@ -120,10 +120,10 @@ TEST_F(SimFileSystemTest, RenameBetweenDirectoriesHappensWholeOrNotAtAll) {
     SimNode& node = world.AddNode("a");
     FileSystem& fs = node.env().file_system;
     ASSERT_TRUE(fs.CreateDirectories("/x/y").ok());
-    ASSERT_TRUE(fs.WriteWhole("/x/y/f", "content").ok());
+    ASSERT_TRUE(fs.WriteFileAtomically("/x/y/f", "content").ok());
     node.disk().SyncAll();
     ASSERT_TRUE(fs.Rename("/x/y/f", "/x/f").ok());
-    CrashAndRestart(node, Death::kPower);
+    CrashAndRestart(node, CrashKind::kPower);
     FileSystem& after = node.env().file_system;
     EXPECT_NE(after.Exists("/x/f"), after.Exists("/x/y/f"));
   }
@@ -133,11 +133,11 @@ TEST_F(SimFileSystemTest, WriteWholeIsAllOrNothing) {
   for (uint64_t i = 0; i < 100; ++i) {
     SimWorld world(seed_ + i);
     SimNode& node = world.AddNode("a");
-    ASSERT_TRUE(node.env().file_system.WriteWhole("/f", "old").ok());
+    ASSERT_TRUE(node.env().file_system.WriteFileAtomically("/f", "old").ok());
     node.disk().AddFault(
         {.op = i % 2 == 0 ? DiskOp::kSync : DiskOp::kRename, .skip = static_cast<int64_t>(i % 3)});
-    const Status written = node.env().file_system.WriteWhole("/f", "the new one");
-    CrashAndRestart(node, Death::kPower);
+    const Status written = node.env().file_system.WriteFileAtomically("/f", "the new one");
+    CrashAndRestart(node, CrashKind::kPower);
     node.disk().ClearFaults();
     const std::string after = Whole(node, "/f");
     EXPECT_TRUE(after == "the new one" || (!written.ok() && after == "old")) << after;
@@ -179,7 +179,7 @@ TEST_F(SimFileSystemTest, UsedSpaceMatchesFileSizesAfterCrash) {
           MustOpen(node, path)->Truncate(world.random().Below(9)).IgnoreError();
         if (world.random().Below(9) == 0) fs.SyncDirectory("/d").IgnoreError();
       }
-      CrashAndRestart(node, Death::kPower);
+      CrashAndRestart(node, CrashKind::kPower);
       uint64_t sum = 0;
       for (const std::string directory : {"/d", "/d/e"}) {
         const auto entries = node.env().file_system.List(directory);
@@ -224,25 +224,25 @@ TEST_F(SimFileSystemTest, FaultsAffectOnlyMatchingOperations) {
 TEST_F(SimFileSystemTest, CorruptionSurvives) {
   SimWorld world(seed_);
   SimNode& node = world.AddNode("a");
-  ASSERT_TRUE(node.env().file_system.WriteWhole("/f", "abc").ok());
+  ASSERT_TRUE(node.env().file_system.WriteFileAtomically("/f", "abc").ok());
   EXPECT_TRUE(node.disk().Corrupt("/f", 1, 0x20));
   EXPECT_FALSE(node.disk().Corrupt("/f", 3));
   EXPECT_EQ(Whole(node, "/f"), "aBc");
-  CrashAndRestart(node, Death::kPower);
+  CrashAndRestart(node, CrashKind::kPower);
   EXPECT_EQ(Whole(node, "/f"), "aBc");
 }
 
 TEST_F(SimFileSystemTest, AWriteThatIsMisdirectedSucceedsAndLandsElsewhere) {
   SimWorld world(seed_);
   SimNode& node = world.AddNode("a");
-  ASSERT_TRUE(node.env().file_system.WriteWhole("/victim", "....").ok());
+  ASSERT_TRUE(node.env().file_system.WriteFileAtomically("/victim", "....").ok());
   auto log = MustOpen(node, "/t-0.log");
   node.disk().AddFault({.pattern = "*.log", .kind = DiskFaultKind::kMisdirected, .skip = 1, .times = 1});
   EXPECT_TRUE(log->WriteAt(0, "abcd").ok());
   EXPECT_TRUE(log->WriteAt(4, "wxyz").ok());
   EXPECT_TRUE(log->WriteAt(4, "5678").ok());
   log.reset();
-  CrashAndRestart(node, Death::kProcess);
+  CrashAndRestart(node, CrashKind::kProcess);
   const std::string log_now = Whole(node, "/t-0.log");
   const std::string victim_now = Whole(node, "/victim");
   EXPECT_TRUE(log_now.ends_with("5678")) << log_now;
@@ -254,14 +254,14 @@ TEST_F(SimFileSystemTest, AReplacedDiskIsEmpty) {
   SimWorld world(seed_);
   SimNode& node = world.AddNode("a");
   ASSERT_TRUE(node.env().file_system.CreateDirectories("/data/b").ok());
-  ASSERT_TRUE(node.env().file_system.WriteWhole("/data/b/f", "abc").ok());
+  ASSERT_TRUE(node.env().file_system.WriteFileAtomically("/data/b/f", "abc").ok());
   node.disk().AddFault({});
-  node.Crash(Death::kPower);
+  node.Crash(CrashKind::kPower);
   node.disk().Replace();
   node.Restart();
   EXPECT_EQ(node.disk().used_bytes(), 0u);
   EXPECT_FALSE(node.env().file_system.Exists("/data"));
-  EXPECT_TRUE(node.env().file_system.WriteWhole("/f", "new").ok());
+  EXPECT_TRUE(node.env().file_system.WriteFileAtomically("/f", "new").ok());
 }
 
 }  // namespace

@@ -126,7 +126,7 @@ void SimInode::ChooseSurvivors(Xoshiro& random) {
   }
 }
 
-void SimInode::BecomeSurvivors() {
+void SimInode::RevertToDurableState() {
   if (is_directory_) {
     for (const auto& [name, inode] : synced_entries_) inode->AddUser();
     for (const auto& [name, inode] : entries_) inode->RemoveUser();

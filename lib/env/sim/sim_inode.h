@@ -59,9 +59,9 @@ class SimInode {
   size_t changes() const { return first_change_ + changes_.size(); }
 
   // Simulate a power failure. ChooseSurvivors() randomly decides which unsynced changes become durable, and
-  // BecomeSurvivors() resets the current state to the durable state.
+  // RevertToDurableState() resets the current state to the durable state.
   void ChooseSurvivors(Xoshiro& random);
-  void BecomeSurvivors();
+  void RevertToDurableState();
 
  private:
   struct FileChange {

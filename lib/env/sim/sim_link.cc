@@ -19,20 +19,20 @@ SimLink::SimLink(SimNetwork& network, Endpoint client, Endpoint server)
     : network_(network),
       client_(std::move(client)),
       server_(std::move(server)),
-      directions_{Direction{this, 0, &network.FindWay(client_.host, server_.host)},
-                  Direction{this, 1, &network.FindWay(server_.host, client_.host)}} {}
+      directions_{Direction{this, 0, &network.FindSimRoute(client_.host, server_.host)},
+                  Direction{this, 1, &network.FindSimRoute(server_.host, client_.host)}} {}
 
 bool SimLink::Joins(const std::string& a, const std::string& b) const {
   return (client_.host == a && server_.host == b) || (client_.host == b && server_.host == a);
 }
 
-void SimLink::Tell(int side) {
+void SimLink::NotifyPeer(int side) {
   if (SimEnd* told = end(side).end) told->OnChange();
 }
 
 void SimLink::Fail(int side) {
   end(side).failed = true;
-  Tell(side);
+  NotifyPeer(side);
 }
 
 void SimLink::Attach(int side, SimEnd* told) { end(side).end = told; }
@@ -61,13 +61,13 @@ void SimLink::Break() {
 
 void SimLink::Send(int side, Segment segment) {
   Direction& direction = outgoing(side);
-  direction.under_way.push_back(std::move(segment));
+  direction.in_flight.push_back(std::move(segment));
   network_.Launch(Arrival{std::shared_ptr<Direction>(shared_from_this(), &direction)});
 }
 
 void SimLink::Arrival::operator()() const {
-  if (direction->way->cut) {
-    direction->way->held.push_back(*this);
+  if (direction->route->cut) {
+    direction->route->held.push_back(*this);
   } else {
     direction->link->Arrive(direction->from);
   }
@@ -78,9 +78,9 @@ void SimLink::SendWhole(int side, std::string data) { Send(side, {Kind::kData, s
 // Arrival events may be reordered, but each one delivers the oldest segment, so the stream stays in order.
 void SimLink::Arrive(int from) {
   Direction& direction = outgoing(from);
-  if (direction.under_way.empty()) return;
-  Segment segment = std::move(direction.under_way.front());
-  direction.under_way.pop_front();
+  if (direction.in_flight.empty()) return;
+  Segment segment = std::move(direction.in_flight.front());
+  direction.in_flight.pop_front();
   const int to = 1 - from;
   if (end(to).gone) {
     const bool answers = segment.kind == Kind::kData && network_.IsUp(endpoint(to).host);
@@ -102,7 +102,7 @@ void SimLink::Arrive(int from) {
       end(to).failed = true;
       break;
   }
-  Tell(to);
+  NotifyPeer(to);
 }
 
 bool SimLink::Readable(int side) const {
@@ -130,7 +130,7 @@ IoResult SimLink::Read(int side, char* buffer, size_t n) {
 void SimLink::Acknowledge(int side, size_t bytes) {
   network_.Transmit(endpoint(side).host, endpoint(1 - side).host, [self = shared_from_this(), side, bytes] {
     self->incoming(side).unacknowledged -= bytes;
-    self->Tell(1 - side);
+    self->NotifyPeer(1 - side);
   });
 }
 

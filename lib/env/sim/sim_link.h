@@ -61,8 +61,8 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   struct Direction {
     SimLink* link;
     int from;
-    SimWay* way;
-    std::deque<Segment> under_way = {};
+    SimRoute* route;
+    std::deque<Segment> in_flight = {};
     std::string arrived = {};
     size_t unacknowledged = 0;  // The bytes that were written and are not yet acknowledged.
     size_t read = 0;            // The bytes that were read and are not yet acknowledged.
@@ -83,7 +83,7 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   void Arrive(int from);
   void Acknowledge(int side, size_t bytes);
   void Fail(int side);
-  void Tell(int side);
+  void NotifyPeer(int side);
   End& end(int side) { return ends_[static_cast<size_t>(side)]; }
   // Returns the direction in which `side` writes.
   Direction& outgoing(int side) { return directions_[static_cast<size_t>(side)]; }

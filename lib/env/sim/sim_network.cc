@@ -8,15 +8,15 @@
 namespace dohle::env {
 namespace {
 const absl::Duration kRetransmission = absl::Milliseconds(200);
-const absl::Duration kStrayLasts = absl::Seconds(1);
+const absl::Duration kInjectedConnectionLifetime = absl::Seconds(1);
 
 struct Message {
-  SimWay* way;
+  SimRoute* route;
   absl::AnyInvocable<void()> arrival;
 
   void operator()() {
-    if (way->cut) {
-      way->held.push_back(std::move(*this));
+    if (route->cut) {
+      route->held.push_back(std::move(*this));
     } else {
       arrival();
     }
@@ -25,14 +25,14 @@ struct Message {
 
 }  // namespace
 
-void SimNetwork::SetDelay(absl::Duration at_least, absl::Duration at_most) {
-  DOHLE_CHECK(at_least <= at_most);
-  delay_at_least_ = at_least;
-  delay_at_most_ = at_most;
+void SimNetwork::SetDelay(absl::Duration min_delay, absl::Duration max_delay) {
+  DOHLE_CHECK(min_delay <= max_delay);
+  min_network_delay_ = min_delay;
+  max_network_delay_ = max_delay;
 }
 
 void SimNetwork::Cut(const std::string& from, const std::string& to) {
-  if (from != to) FindWay(from, to).cut = true;
+  if (from != to) FindSimRoute(from, to).cut = true;
 }
 
 void SimNetwork::CutBothWays(const std::string& a, const std::string& b) {
@@ -40,15 +40,15 @@ void SimNetwork::CutBothWays(const std::string& a, const std::string& b) {
   Cut(b, a);
 }
 
-void SimNetwork::Heal(const std::string& from, const std::string& to) { Heal(FindWay(from, to)); }
+void SimNetwork::Heal(const std::string& from, const std::string& to) { Heal(FindSimRoute(from, to)); }
 
-void SimNetwork::Heal(SimWay& way) {
-  way.cut = false;
-  for (auto& message : std::exchange(way.held, {})) Launch(std::move(message));
+void SimNetwork::Heal(SimRoute& route) {
+  route.cut = false;
+  for (auto& message : std::exchange(route.held, {})) Launch(std::move(message));
 }
 
 void SimNetwork::HealAll() {
-  for (auto& [hosts, way] : ways_) Heal(way);
+  for (auto& [hosts, route] : routes_) Heal(route);
 }
 
 void SimNetwork::ResetConnections(const std::string& a, const std::string& b) {
@@ -61,12 +61,12 @@ void SimNetwork::ResetConnections(const std::string& a, const std::string& b) {
 
 void SimNetwork::Transmit(const std::string& from, const std::string& to,
                           absl::AnyInvocable<void()> arrival) {
-  Launch(Message{&FindWay(from, to), std::move(arrival)});
+  Launch(Message{&FindSimRoute(from, to), std::move(arrival)});
 }
 
 void SimNetwork::Launch(absl::AnyInvocable<void()>&& message) {
-  absl::Duration delay = absl::Nanoseconds(
-      random_.Between(absl::ToInt64Nanoseconds(delay_at_least_), absl::ToInt64Nanoseconds(delay_at_most_)));
+  absl::Duration delay = absl::Nanoseconds(random_.Between(absl::ToInt64Nanoseconds(min_network_delay_),
+                                                           absl::ToInt64Nanoseconds(max_network_delay_)));
   if (loss_chance_ > 0 && random_.Chance(loss_chance_)) delay += kRetransmission;
   scheduler_.After(delay, std::move(message));
 }
@@ -118,7 +118,7 @@ uint64_t SimNetwork::AddLink(const std::shared_ptr<SimLink>& link) {
   return ++last_link_;
 }
 
-void SimNetwork::SendStray(const std::string& from, const Endpoint& to, std::string bytes) {
+void SimNetwork::InjectBytes(const std::string& from, const Endpoint& to, std::string bytes) {
   auto link = std::make_shared<SimLink>(*this, Endpoint{from, EphemeralPort(from)}, to);
   Transmit(from, to.host, [this, link, bytes = std::move(bytes)] {
     const std::shared_ptr<SimPort> port =
@@ -126,7 +126,7 @@ void SimNetwork::SendStray(const std::string& from, const Endpoint& to, std::str
     if (port == nullptr || port->accept == nullptr) return;
     port->accept(link);
     link->SendWhole(0, bytes);
-    scheduler_.After(kStrayLasts, [link] { link->Detach(0); });
+    scheduler_.After(kInjectedConnectionLifetime, [link] { link->Detach(0); });
   });
 }
 

@@ -27,7 +27,7 @@ struct SimPort {
 };
 
 // The route from one host to another. Messages that arrive while it is cut are held until it is healed.
-struct SimWay {
+struct SimRoute {
   bool cut = false;
   std::vector<absl::AnyInvocable<void()>> held;
 };
@@ -37,12 +37,12 @@ class SimNetwork {
   explicit SimNetwork(SimScheduler& scheduler) : scheduler_(scheduler), random_(scheduler.random().Next()) {}
 
   // --- Methods for tests. A host has the name of its node.
-  void SetDelay(absl::Duration at_least, absl::Duration at_most);
+  void SetDelay(absl::Duration min_delay, absl::Duration max_delay);
   // Sets the probability that a message is lost once, which delays it by a 200 ms retransmission.
   void set_loss_chance(double chance) { loss_chance_ = chance; }
   // If true (the default), reads and writes sometimes transfer only a random part of the data. If false, they
   // transfer as much as possible.
-  void set_pieces(bool pieces) { pieces_ = pieces; }
+  void set_partial_io(bool pieces) { pieces_ = pieces; }
   // Partitions the network in one direction. Messages are held and arrive after Heal().
   void Cut(const std::string& from, const std::string& to);
   void Heal(const std::string& from, const std::string& to);
@@ -54,7 +54,7 @@ class SimNetwork {
                                  std::string_view bytes)>;
   void SetTap(Tap tap) { tap_ = std::move(tap); }
   // Opens a new connection to `to` and sends `bytes` on it. The responses are never read.
-  void SendStray(const std::string& from, const Endpoint& to, std::string bytes);
+  void InjectBytes(const std::string& from, const Endpoint& to, std::string bytes);
   // Resets all connections between the two hosts, so that both ends fail.
   void ResetConnections(const std::string& a, const std::string& b);
 
@@ -65,7 +65,7 @@ class SimNetwork {
   // itself to the route's held messages in that case.
   void Launch(absl::AnyInvocable<void()>&& message);
   // Returns the route between two hosts. The reference stays valid for the lifetime of the network.
-  SimWay& FindWay(const std::string& from, const std::string& to) { return ways_[{from, to}]; }
+  SimRoute& FindSimRoute(const std::string& from, const std::string& to) { return routes_[{from, to}]; }
   // Returns how many of `n` bytes one read or write transfers, between 1 and `n`.
   size_t Piece(size_t n);
 
@@ -84,21 +84,21 @@ class SimNetwork {
   SimScheduler& scheduler() { return scheduler_; }
 
  private:
-  using Way = std::pair<std::string, std::string>;
+  using RouteKey = std::pair<std::string, std::string>;
   struct Host {
     bool up = true;
     uint16_t next_port = 32768;
     std::map<uint16_t, std::shared_ptr<SimPort>> ports;
   };
-  void Heal(SimWay& way);
+  void Heal(SimRoute& route);
 
   SimScheduler& scheduler_;
   Xoshiro random_;
-  absl::Duration delay_at_least_ = absl::Microseconds(20);
-  absl::Duration delay_at_most_ = absl::Microseconds(500);
+  absl::Duration min_network_delay_ = absl::Microseconds(20);
+  absl::Duration max_network_delay_ = absl::Microseconds(500);
   double loss_chance_ = 0;
   bool pieces_ = true;
-  std::map<Way, SimWay> ways_;
+  std::map<RouteKey, SimRoute> routes_;
   std::map<std::string, Host> hosts_;
   std::vector<std::weak_ptr<SimLink>> links_;
   uint64_t last_link_ = 0;

@@ -9,7 +9,7 @@
 
 namespace dohle::env {
 
-struct SimTransport::Life {
+struct SimTransport::NodeIncarnation {
   SimNetwork& network;
   const std::string host;
   bool alive = true;
@@ -32,14 +32,15 @@ struct SimTransport::Life {
 
 namespace {
 
-using Life = SimTransport::Life;
+using NodeIncarnation = SimTransport::NodeIncarnation;
 using Answer = StatusOr<std::shared_ptr<SimLink>>;
 constexpr size_t kCopyBytes = size_t{64} << 10;
 
 class SimConnection final : public Connection, private SimEnd {
  public:
-  SimConnection(std::shared_ptr<Life> life, std::shared_ptr<SimLink> link, int side, Executor& executor)
-      : life_(std::move(life)),
+  SimConnection(std::shared_ptr<NodeIncarnation> incarnation, std::shared_ptr<SimLink> link, int side,
+                Executor& executor)
+      : incarnation_(std::move(incarnation)),
         link_(std::move(link)),
         side_(side),
         executor_(executor),
@@ -47,7 +48,7 @@ class SimConnection final : public Connection, private SimEnd {
     link_->Attach(side_, this);
   }
   ~SimConnection() override {
-    DOHLE_CHECK((!reader_ && !writer_) || !life_->alive);
+    DOHLE_CHECK((!reader_ && !writer_) || !incarnation_->alive);
     Close();
   }
 
@@ -80,12 +81,12 @@ class SimConnection final : public Connection, private SimEnd {
     OnChange();
   }
   void Close() override {
-    if (std::exchange(closed_, true) || !life_->alive) return;
-    life_->LetGo(link_.get(), side_);
+    if (std::exchange(closed_, true) || !incarnation_->alive) return;
+    incarnation_->LetGo(link_.get(), side_);
     link_->Detach(side_);
     OnChange();
   }
-  bool closed() const override { return closed_ || !life_->alive; }
+  bool closed() const override { return closed_ || !incarnation_->alive; }
   const Endpoint& peer() const override { return peer_; }
   Executor& executor() override { return executor_; }
 
@@ -95,7 +96,7 @@ class SimConnection final : public Connection, private SimEnd {
     if (writer_ && (closed() || link_->Writable(side_))) executor_.Resume(std::exchange(writer_, nullptr));
   }
 
-  const std::shared_ptr<Life> life_;
+  const std::shared_ptr<NodeIncarnation> incarnation_;
   const std::shared_ptr<SimLink> link_;
   const int side_;
   Executor& executor_;
@@ -107,9 +108,9 @@ class SimConnection final : public Connection, private SimEnd {
 
 class SimListener : public Listener {
  public:
-  SimListener(std::shared_ptr<Life> life, Endpoint bound, std::string asked_host,
+  SimListener(std::shared_ptr<NodeIncarnation> incarnation, Endpoint bound, std::string asked_host,
               std::shared_ptr<SimPort> port)
-      : life_(std::move(life)),
+      : incarnation_(std::move(incarnation)),
         bound_(std::move(bound)),
         asked_host_(std::move(asked_host)),
         port_(std::move(port)) {}
@@ -118,11 +119,11 @@ class SimListener : public Listener {
   void Stop() override {
     if (port_->accept == nullptr) return;
     port_->accept = nullptr;
-    if (life_->alive) life_->network.Unbind(bound_);
+    if (incarnation_->alive) incarnation_->network.Unbind(bound_);
   }
 
  private:
-  const std::shared_ptr<Life> life_;
+  const std::shared_ptr<NodeIncarnation> incarnation_;
   const Endpoint bound_;
   const std::string asked_host_;
   const std::shared_ptr<SimPort> port_;
@@ -131,7 +132,7 @@ class SimListener : public Listener {
 // A connection attempt. The link is registered with the client as soon as the response arrives, so that a
 // crash ends the link even if the connecting coroutine has not been resumed yet.
 struct Attempt {
-  std::shared_ptr<Life> client;
+  std::shared_ptr<NodeIncarnation> client;
   std::shared_ptr<SimLink> link;
   std::shared_ptr<OneShot<Answer>> answered;
 
@@ -162,14 +163,14 @@ void ArriveAtServer(SimNetwork& network, const Attempt& attempt) {
 }  // namespace
 
 SimTransport::SimTransport(SimNetwork& network, std::string host)
-    : life_(std::make_shared<Life>(Life{network, std::move(host), true, {}})) {}
+    : incarnation_(std::make_shared<NodeIncarnation>(NodeIncarnation{network, std::move(host), true, {}})) {}
 
-SimTransport::~SimTransport() { Kill(Death::kPower); }
+SimTransport::~SimTransport() { Kill(CrashKind::kPower); }
 
-void SimTransport::Kill(Death death) {
-  if (!std::exchange(life_->alive, false)) return;
-  for (const Life::Held& held : std::exchange(life_->held, {})) {
-    if (death == Death::kProcess) {
+void SimTransport::Kill(CrashKind crash_kind) {
+  if (!std::exchange(incarnation_->alive, false)) return;
+  for (const NodeIncarnation::Held& held : std::exchange(incarnation_->held, {})) {
+    if (crash_kind == CrashKind::kProcess) {
       held.link->Abort(held.side);
     } else {
       held.link->Vanish(held.side);
@@ -181,46 +182,47 @@ StatusOr<std::unique_ptr<Listener>> SimTransport::Listen(const Endpoint& endpoin
                                                          std::span<Executor* const> executors,
                                                          AcceptHandler handler) {
   DOHLE_CHECK(!executors.empty());
-  if (!life_->alive) return MakeStatus(StatusCode::kFailedPrecondition, "the simulated node is down");
-  Endpoint bound{life_->HostOf(endpoint.host), endpoint.port};
-  if (bound.host != life_->host)
+  if (!incarnation_->alive) return MakeStatus(StatusCode::kFailedPrecondition, "the simulated node is down");
+  Endpoint bound{incarnation_->HostOf(endpoint.host), endpoint.port};
+  if (bound.host != incarnation_->host)
     return MakeStatus(StatusCode::kInvalidArgument, "{} is not this host", endpoint.host);
   auto port = std::make_shared<SimPort>();
-  port->accept = [life = life_, list = std::vector<Executor*>(executors.begin(), executors.end()),
+  port->accept = [incarnation = incarnation_,
+                  list = std::vector<Executor*>(executors.begin(), executors.end()),
                   shared = std::make_shared<AcceptHandler>(std::move(handler)),
                   next = size_t{0}](std::shared_ptr<SimLink> link) mutable {
-    life->Hold(link, 1);
+    incarnation->Hold(link, 1);
     Executor* executor = list[next++ % list.size()];
-    executor->Post([life, link, shared, executor] {
-      (*shared)(std::make_unique<SimConnection>(life, link, 1, *executor));
+    executor->Post([incarnation, link, shared, executor] {
+      (*shared)(std::make_unique<SimConnection>(incarnation, link, 1, *executor));
     });
   };
-  if (!life_->network.Bind(bound, port)) {
+  if (!incarnation_->network.Bind(bound, port)) {
     return MakeStatus(StatusCode::kFailedPrecondition, "{} is in use", ToString(bound));
   }
-  return std::make_unique<SimListener>(life_, bound, endpoint.host, std::move(port));
+  return std::make_unique<SimListener>(incarnation_, bound, endpoint.host, std::move(port));
 }
 
 Task<StatusOr<std::unique_ptr<Connection>>> SimTransport::Connect(Executor& executor, Endpoint endpoint,
                                                                   absl::Duration timeout) {
   DOHLE_CHECK(Executor::Current() == &executor);
-  const std::shared_ptr<Life> life = life_;
-  SimNetwork& network = life->network;
-  const Endpoint server{life->HostOf(endpoint.host), endpoint.port};
+  const std::shared_ptr<NodeIncarnation> incarnation = incarnation_;
+  SimNetwork& network = incarnation->network;
+  const Endpoint server{incarnation->HostOf(endpoint.host), endpoint.port};
   if (!network.IsHost(server.host))
     co_return MakeStatus(StatusCode::kUnavailable, "cannot resolve {}", endpoint.host);
-  const Endpoint client{life->host, network.EphemeralPort(life->host)};
+  const Endpoint client{incarnation->host, network.EphemeralPort(incarnation->host)};
   auto link = std::make_shared<SimLink>(network, client, server);
   link->set_number(network.AddLink(link));
   auto answered = std::make_shared<OneShot<Answer>>();
-  const Attempt attempt{life, link, answered};
+  const Attempt attempt{incarnation, link, answered};
   network.Transmit(client.host, server.host, [&network, attempt] { ArriveAtServer(network, attempt); });
-  const std::optional<Answer> answer = co_await answered->WaitFor(timeout);
-  if (!answer) {
+  const std::optional<Answer> response = co_await answered->WaitFor(timeout);
+  if (!response) {
     co_return MakeStatus(StatusCode::kDeadlineExceeded, "timed out connecting to {}", ToString(endpoint));
   }
-  if (!answer->ok()) co_return answer->status();
-  co_return std::unique_ptr<Connection>(std::make_unique<SimConnection>(life, link, 0, executor));
+  if (!response->ok()) co_return response->status();
+  co_return std::unique_ptr<Connection>(std::make_unique<SimConnection>(incarnation, link, 0, executor));
 }
 
 }  // namespace dohle::env

@@ -15,13 +15,13 @@ class SimTransport : public Transport {
  public:
   // The kind of crash. When a process dies, its connections are reset. After a power failure, peers get no
   // notification.
-  enum class Death { kProcess, kPower };
+  enum class CrashKind { kProcess, kPower };
 
   SimTransport(SimNetwork& network, std::string host);
   ~SimTransport() override;
 
-  // Stops all traffic of this incarnation, and ends its connections as `death` specifies.
-  void Kill(Death death);
+  // Stops all traffic of this incarnation, and ends its connections as `crash_kind` specifies.
+  void Kill(CrashKind crash_kind);
 
   // Accepted connections are assigned to `executors` round-robin.
   StatusOr<std::unique_ptr<Listener>> Listen(const Endpoint& endpoint, std::span<Executor* const> executors,
@@ -30,10 +30,10 @@ class SimTransport : public Transport {
                                                       absl::Duration timeout) override;
 
   // The state that is shared with connections and listeners, which may outlive the transport.
-  struct Life;
+  struct NodeIncarnation;
 
  private:
-  const std::shared_ptr<Life> life_;
+  const std::shared_ptr<NodeIncarnation> incarnation_;
 };
 
 }  // namespace dohle::env

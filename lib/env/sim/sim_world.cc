@@ -40,14 +40,14 @@ class SimRandom : public Random {
 // Each submitted function runs after its own random delay, so the seed decides their order.
 class SimBlockingPool : public BlockingPool {
  public:
-  SimBlockingPool(SimScheduler& scheduler, const absl::Duration& at_least, const absl::Duration& at_most)
-      : scheduler_(scheduler), at_least_(at_least), at_most_(at_most) {}
+  SimBlockingPool(SimScheduler& scheduler, const absl::Duration& min_delay, const absl::Duration& max_delay)
+      : scheduler_(scheduler), min_delay_(min_delay), max_delay_(max_delay) {}
   ~SimBlockingPool() override { Kill(); }
 
   void Submit(absl::AnyInvocable<void()> work) override {
     if (!*alive_) return;
-    const int64_t delay_ns =
-        scheduler_.random().Between(absl::ToInt64Nanoseconds(at_least_), absl::ToInt64Nanoseconds(at_most_));
+    const int64_t delay_ns = scheduler_.random().Between(absl::ToInt64Nanoseconds(min_delay_),
+                                                         absl::ToInt64Nanoseconds(max_delay_));
     scheduler_.After(absl::Nanoseconds(delay_ns), [alive = alive_, work = std::move(work)]() mutable {
       if (*alive) work();
     });
@@ -56,20 +56,20 @@ class SimBlockingPool : public BlockingPool {
 
  private:
   SimScheduler& scheduler_;
-  const absl::Duration& at_least_;
-  const absl::Duration& at_most_;
+  const absl::Duration& min_delay_;
+  const absl::Duration& max_delay_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace
 
-struct SimNode::Life {
-  Life(SimNode& node, uint64_t seed)
+struct SimNode::NodeIncarnation {
+  NodeIncarnation(SimNode& node, uint64_t seed)
       : clock(node.scheduler_, node.wall_clock_),
         random(seed),
         file_system(node.disk_, clock),
         transport(node.network_, node.name_),
-        pool(node.scheduler_, node.blocking_at_least_, node.blocking_at_most_) {
+        pool(node.scheduler_, node.min_blocking_delay_, node.max_blocking_delay_) {
     for (int i = 0; i < node.executors_; ++i) {
       executors.push_back(std::make_unique<SimExecutor>(node.scheduler_, clock));
       env.executors.push_back(executors.back().get());
@@ -97,28 +97,28 @@ SimNode::SimNode(SimScheduler& scheduler, SimNetwork& network, std::string name,
 }
 
 SimNode::~SimNode() {
-  if (running()) Crash(Death::kPower);
+  if (running()) Crash(CrashKind::kPower);
 }
 
 Env& SimNode::env() {
   DOHLE_CHECK(running());
-  return life_->env;
+  return incarnation_->env;
 }
 
-bool SimNode::running() const { return life_ != nullptr; }
+bool SimNode::running() const { return incarnation_ != nullptr; }
 
-void SimNode::Crash(Death death) {
+void SimNode::Crash(CrashKind crash_kind) {
   DOHLE_CHECK(running() && Executor::Current() == nullptr);
   // Disconnect the node before destroying anything, because destructors must not reach the disk or the
   // network.
-  Life& life = *past_lives_.emplace_back(std::move(life_));
-  life.file_system.Kill();
-  life.transport.Kill(death);
-  life.pool.Kill();
+  NodeIncarnation& incarnation = *past_incarnations_.emplace_back(std::move(incarnation_));
+  incarnation.file_system.Kill();
+  incarnation.transport.Kill(crash_kind);
+  incarnation.pool.Kill();
   network_.SetHostUp(name_, false);
-  for (const auto& executor : life.executors) executor->Kill();
-  for (const auto& executor : life.executors) executor->DropChains();
-  if (death == Death::kPower) {
+  for (const auto& executor : incarnation.executors) executor->Kill();
+  for (const auto& executor : incarnation.executors) executor->DropSpawnedTasks();
+  if (crash_kind == CrashKind::kPower) {
     disk_.LoseUnsynced();
   } else {
     network_.SetHostUp(name_, true);  // The kernel is still running and refuses connections.
@@ -128,13 +128,13 @@ void SimNode::Crash(Death death) {
 void SimNode::Restart() {
   DOHLE_CHECK(!running());
   network_.SetHostUp(name_, true);
-  life_ = std::make_unique<Life>(*this, seeds_.Next());
+  incarnation_ = std::make_unique<NodeIncarnation>(*this, seeds_.Next());
 }
 
-void SimNode::SetBlockingDelay(absl::Duration at_least, absl::Duration at_most) {
-  DOHLE_CHECK(at_least <= at_most);
-  blocking_at_least_ = at_least;
-  blocking_at_most_ = at_most;
+void SimNode::SetBlockingDelay(absl::Duration min_delay, absl::Duration max_delay) {
+  DOHLE_CHECK(min_delay <= max_delay);
+  min_blocking_delay_ = min_delay;
+  max_blocking_delay_ = max_delay;
 }
 
 void SimNode::SetWallClock(absl::Duration offset, double drift) {
@@ -146,7 +146,7 @@ SimWorld::SimWorld(uint64_t seed)
 
 SimWorld::~SimWorld() {
   for (const auto& node : nodes_) {
-    if (node->running()) node->Crash(SimNode::Death::kPower);
+    if (node->running()) node->Crash(SimNode::CrashKind::kPower);
   }
   scheduler_.Clear();
   nodes_.clear();

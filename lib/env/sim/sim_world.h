@@ -6,7 +6,7 @@
 //   SimNode& node = world.AddNode("node-1");
 //   auto broker = std::make_unique<Broker>(node.env());
 //   world.RunFor(absl::Seconds(5));
-//   node.Crash(SimNode::Death::kPower);  // Crash first, which destroys the node's coroutines.
+//   node.Crash(SimNode::CrashKind::kPower);  // Crash first, which destroys the node's coroutines.
 //   broker.reset();                      // Then destroy the objects that they used.
 //   node.Restart();
 //   broker = std::make_unique<Broker>(node.env());
@@ -34,7 +34,7 @@ class SimNode {
     MonotonicTime since;
   };
   // With kProcess, all written data survives. With kPower, unsynced data may be lost.
-  using Death = SimTransport::Death;
+  using CrashKind = SimTransport::CrashKind;
 
   SimNode(SimScheduler& scheduler, SimNetwork& network, std::string name, int executors);
   ~SimNode();
@@ -47,18 +47,18 @@ class SimNode {
   // Discards the node's queued work, destroys its suspended coroutines, and disconnects the remaining objects
   // of this incarnation from the disk and the network. Call it from the test or from SimWorld::After(), never
   // on an executor.
-  void Crash(Death death);
+  void Crash(CrashKind crash_kind);
   void Restart();
 
   SimDisk& disk() { return disk_; }
   // Sets the range of the time that work on the blocking pool takes, for example to simulate a slow disk.
-  void SetBlockingDelay(absl::Duration at_least, absl::Duration at_most);
+  void SetBlockingDelay(absl::Duration min_delay, absl::Duration max_delay);
   // Shifts the node's wall clock by `offset`, and makes it drift from now on. A `drift` of 0.01 makes it run
   // one percent fast. The monotonic clock is not affected.
   void SetWallClock(absl::Duration offset, double drift = 0);
 
  private:
-  struct Life;
+  struct NodeIncarnation;
 
   SimScheduler& scheduler_;
   SimNetwork& network_;
@@ -66,12 +66,12 @@ class SimNode {
   const int executors_;
   Xoshiro seeds_;
   SimDisk disk_;
-  absl::Duration blocking_at_least_ = absl::Microseconds(10);
-  absl::Duration blocking_at_most_ = absl::Milliseconds(2);
+  absl::Duration min_blocking_delay_ = absl::Microseconds(10);
+  absl::Duration max_blocking_delay_ = absl::Milliseconds(2);
   WallClock wall_clock_;
-  std::unique_ptr<Life> life_;
+  std::unique_ptr<NodeIncarnation> incarnation_;
   // Earlier incarnations are kept, because other objects may still refer to their executors.
-  std::vector<std::unique_ptr<Life>> past_lives_;
+  std::vector<std::unique_ptr<NodeIncarnation>> past_incarnations_;
 };
 
 class SimWorld {

@@ -14,7 +14,7 @@
 namespace dohle::env {
 namespace {
 
-using Death = SimNode::Death;
+using CrashKind = SimNode::CrashKind;
 
 class SimWorldTest : public testing::Test {
  protected:
@@ -213,7 +213,7 @@ TEST_F(SimWorldTest, ResetBreaksConnections) {
 }
 
 TEST_F(SimWorldTest, PeerNoticesKilledProcessImmediatelyButNotPowerFailure) {
-  for (const Death death : {Death::kProcess, Death::kPower}) {
+  for (const CrashKind crash_kind : {CrashKind::kProcess, CrashKind::kPower}) {
     SimWorld world(seed_);
     SimNode& server = world.AddNode("server");
     SimNode& node = world.AddNode("node");
@@ -221,10 +221,10 @@ TEST_F(SimWorldTest, PeerNoticesKilledProcessImmediatelyButNotPowerFailure) {
     Client client;
     StartClient(node, "server", 1000, &client);
     ASSERT_TRUE(world.RunUntil([&] { return client.round_trips == 3; }));
-    server.Crash(death);
+    server.Crash(crash_kind);
     listener.reset();
     world.RunFor(absl::Seconds(1));
-    EXPECT_EQ(client.ended, death == Death::kProcess);
+    EXPECT_EQ(client.ended, crash_kind == CrashKind::kProcess);
     server.Restart();
     listener = ListenAndEcho(server, 9092);
     Client again;
@@ -278,7 +278,7 @@ TEST_F(SimWorldTest, ACrashDestroysEveryCoroutineOfTheNodeAndNoOther) {
   world.RunFor(absl::Seconds(1));
   EXPECT_EQ(alive, 11);
   Executor* dead = node.env().executors[0];
-  world.After(absl::Milliseconds(1), [&] { node.Crash(Death::kPower); });
+  world.After(absl::Milliseconds(1), [&] { node.Crash(CrashKind::kPower); });
   world.RunFor(absl::Seconds(1));
   EXPECT_EQ(alive, 0);
   EXPECT_EQ(others_alive, 1);
@@ -301,7 +301,7 @@ TEST_F(SimWorldTest, ConnectionsInEveryStageSurviveACrashOfEitherSide) {
     for (Client& client : clients) StartClient(node, "server", 3, &client);
     const absl::Duration when = absl::Microseconds(world.random().Below(i % 2 == 0 ? 2000 : 300'000));
     world.RunFor(when);
-    (i % 4 < 2 ? server : node).Crash(i % 3 == 0 ? Death::kPower : Death::kProcess);
+    (i % 4 < 2 ? server : node).Crash(i % 3 == 0 ? CrashKind::kPower : CrashKind::kProcess);
     world.RunFor(absl::Seconds(1));
     (i % 4 < 2 ? server : node).Restart();
     if (i % 4 < 2) listener = ListenAndEcho(server, 9092);
@@ -312,7 +312,7 @@ TEST_F(SimWorldTest, ConnectionsInEveryStageSurviveACrashOfEitherSide) {
   }
 }
 
-// The tap sees the bytes that the client writes. SendStray() delivers bytes on a new connection, which is not
+// The tap sees the bytes that the client writes. InjectBytes() delivers bytes on a new connection, which is not
 // tapped.
 TEST_F(SimWorldTest, InjectedBytesArriveOnNewConnection) {
   SimWorld world(seed_);
@@ -339,8 +339,8 @@ TEST_F(SimWorldTest, InjectedBytesArriveOnNewConnection) {
   ASSERT_EQ(client.round_trips, 3) << client.status;
   ASSERT_EQ(seen.size(), 1u);
   EXPECT_FALSE(seen.begin()->second.empty());
-  world.network().SendStray("node", {"server", 9092}, seen.begin()->second);
-  world.network().SendStray("node", {"server", 1}, "nobody listens there");
+  world.network().InjectBytes("node", {"server", 9092}, seen.begin()->second);
+  world.network().InjectBytes("node", {"server", 1}, "nobody listens there");
   EXPECT_TRUE(world.RunUntilIdle(absl::Seconds(10)));
   EXPECT_EQ(seen.size(), 1u);
   EXPECT_EQ(accepted, 2);

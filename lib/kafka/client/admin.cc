@@ -24,13 +24,13 @@ namespace {
 constexpr int8_t kTopicResource = 2;       // org.apache.kafka.common.config.ConfigResource.Type
 constexpr int8_t kDynamicTopicConfig = 1;  // DescribeConfigsResponse.ConfigSource
 // The number of topics per request. It is small, because the response lists all keys of each topic.
-constexpr size_t kConfigsOfRequest = 250;
+constexpr size_t kMaxConfigsPerRequest = 250;
 
 constexpr VersionRange kMetadataVersions{10, 13};    // These versions return topic ids.
 constexpr VersionRange kCreateTopicsVersions{7, 7};  // This version returns topic ids.
 constexpr VersionRange kDeleteTopicsVersions{6, 6};  // This version accepts topic ids.
 
-Status NotAnswered() {
+Status MissingFromResponse() {
   return MakeStatus(StatusCode::kUnavailable, "the broker's response has no result for this item");
 }
 
@@ -59,11 +59,11 @@ TopicDescription Describe(const MetadataResponse::MetadataResponseTopic& topic) 
 
 }  // namespace
 
-std::vector<Slice> CutByCost(const std::vector<size_t>& costs, size_t most_items, size_t most_cost) {
+std::vector<Slice> SplitByCost(const std::vector<size_t>& costs, size_t max_items, size_t max_cost) {
   std::vector<Slice> slices;
   size_t sum = 0;
   for (size_t i = 0; i < costs.size(); ++i) {
-    if (slices.empty() || i - slices.back().begin == most_items || sum + costs[i] > most_cost) {
+    if (slices.empty() || i - slices.back().begin == max_items || sum + costs[i] > max_cost) {
       slices.push_back({i, i});
       sum = 0;
     }
@@ -73,9 +73,9 @@ std::vector<Slice> CutByCost(const std::vector<size_t>& costs, size_t most_items
   return slices;
 }
 
-std::vector<Slice> CutByCount(size_t n, size_t most_items) {
+std::vector<Slice> SplitByCount(size_t n, size_t max_items) {
   std::vector<Slice> slices;
-  for (size_t i = 0; i < n; i += most_items) slices.push_back({i, std::min(i + most_items, n)});
+  for (size_t i = 0; i < n; i += max_items) slices.push_back({i, std::min(i + max_items, n)});
   return slices;
 }
 
@@ -83,21 +83,22 @@ env::Task<StatusOr<std::vector<TopicDescription>>> Admin::ListTopics() {
   MetadataRequest request;
   request.topics.reset();
   request.allow_auto_topic_creation = false;
-  auto answer = co_await client_.Call<MetadataResponse>(Route::Any(), std::move(request), kMetadataVersions);
-  if (!answer.ok()) co_return answer.status();
-  Status status = StatusFromKafka(answer->message.error_code);
+  auto response =
+      co_await client_.Call<MetadataResponse>(Route::Any(), std::move(request), kMetadataVersions);
+  if (!response.ok()) co_return response.status();
+  Status status = StatusFromKafka(response->message.error_code);
   if (!status.ok()) co_return status;
   std::vector<TopicDescription> topics;
-  topics.reserve(answer->message.topics.size());
-  for (const auto& topic : answer->message.topics) {
+  topics.reserve(response->message.topics.size());
+  for (const auto& topic : response->message.topics) {
     if (topic.name) topics.push_back(Describe(topic));
   }
   co_return topics;
 }
 
 env::Task<std::vector<StatusOr<TopicDescription>>> Admin::DescribeTopics(std::vector<std::string> names) {
-  std::vector<StatusOr<TopicDescription>> results(names.size(), NotAnswered());
-  for (const Slice slice : CutByCount(names.size())) {
+  std::vector<StatusOr<TopicDescription>> results(names.size(), MissingFromResponse());
+  for (const Slice slice : SplitByCount(names.size())) {
     MetadataRequest request;
     request.allow_auto_topic_creation = false;
     absl::flat_hash_map<std::string_view, size_t> places;
@@ -105,13 +106,13 @@ env::Task<std::vector<StatusOr<TopicDescription>>> Admin::DescribeTopics(std::ve
       request.topics->emplace_back().name = names[i];
       places[names[i]] = i;
     }
-    auto answer =
+    auto response =
         co_await client_.Call<MetadataResponse>(Route::Any(), std::move(request), kMetadataVersions);
-    if (!answer.ok()) {
-      FillFrom(results, slice.begin, answer.status());
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
       break;
     }
-    for (const auto& topic : answer->message.topics) {
+    for (const auto& topic : response->message.topics) {
       const auto place = places.find(View(topic.name));
       if (place == places.end()) continue;
       const Status status = StatusFromKafka(topic.error_code);
@@ -127,14 +128,14 @@ env::Task<std::vector<StatusOr<TopicDescription>>> Admin::DescribeTopics(std::ve
 }
 
 env::Task<std::vector<StatusOr<TopicId>>> Admin::CreateTopics(std::vector<NewTopic> topics) {
-  std::vector<StatusOr<TopicId>> results(topics.size(), NotAnswered());
+  std::vector<StatusOr<TopicId>> results(topics.size(), MissingFromResponse());
   std::vector<size_t> costs;
   for (const NewTopic& topic : topics) {
     const size_t partitions =
         std::max(static_cast<size_t>(std::max(topic.partitions, 0)), topic.assignment.size());
     costs.push_back(1 + partitions + topic.configs.size());
   }
-  for (const Slice slice : CutByCost(costs)) {
+  for (const Slice slice : SplitByCost(costs)) {
     CreateTopicsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
     absl::flat_hash_map<std::string_view, size_t> places;
@@ -156,13 +157,13 @@ env::Task<std::vector<StatusOr<TopicId>>> Admin::CreateTopics(std::vector<NewTop
       }
       places[topics[i].name] = i;
     }
-    auto answer = co_await client_.Call<CreateTopicsResponse>(Route::Controller(), std::move(request),
-                                                              kCreateTopicsVersions);
-    if (!answer.ok()) {
-      FillFrom(results, slice.begin, answer.status());
+    auto response = co_await client_.Call<CreateTopicsResponse>(Route::Controller(), std::move(request),
+                                                                kCreateTopicsVersions);
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
       break;
     }
-    for (const auto& topic : answer->message.topics) {
+    for (const auto& topic : response->message.topics) {
       const auto place = places.find(topic.name.view());
       if (place == places.end()) continue;
       const Status status = StatusFromKafka(topic.error_code, View(topic.error_message));
@@ -173,8 +174,8 @@ env::Task<std::vector<StatusOr<TopicId>>> Admin::CreateTopics(std::vector<NewTop
 }
 
 env::Task<std::vector<Status>> Admin::DeleteTopics(std::vector<TopicId> ids) {
-  std::vector<Status> results(ids.size(), NotAnswered());
-  for (const Slice slice : CutByCount(ids.size())) {
+  std::vector<Status> results(ids.size(), MissingFromResponse());
+  for (const Slice slice : SplitByCount(ids.size())) {
     DeleteTopicsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
     absl::flat_hash_map<TopicId, size_t> places;
@@ -182,13 +183,13 @@ env::Task<std::vector<Status>> Admin::DeleteTopics(std::vector<TopicId> ids) {
       request.topics.emplace_back().topic_id = ids[i];
       places[ids[i]] = i;
     }
-    auto answer = co_await client_.Call<DeleteTopicsResponse>(Route::Controller(), std::move(request),
-                                                              kDeleteTopicsVersions);
-    if (!answer.ok()) {
-      FillFrom(results, slice.begin, answer.status());
+    auto response = co_await client_.Call<DeleteTopicsResponse>(Route::Controller(), std::move(request),
+                                                                kDeleteTopicsVersions);
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
       break;
     }
-    for (const auto& topic : answer->message.responses) {
+    for (const auto& topic : response->message.responses) {
       const auto place = places.find(topic.topic_id);
       if (place == places.end()) continue;
       results[place->second] = StatusFromKafka(topic.error_code, View(topic.error_message));
@@ -198,10 +199,10 @@ env::Task<std::vector<Status>> Admin::DeleteTopics(std::vector<TopicId> ids) {
 }
 
 env::Task<std::vector<Status>> Admin::CreatePartitions(std::vector<TopicGrowth> topics) {
-  std::vector<Status> results(topics.size(), NotAnswered());
+  std::vector<Status> results(topics.size(), MissingFromResponse());
   std::vector<size_t> costs;
   for (const TopicGrowth& topic : topics) costs.push_back(static_cast<size_t>(std::max(topic.added, 1)));
-  for (const Slice slice : CutByCost(costs)) {
+  for (const Slice slice : SplitByCost(costs)) {
     CreatePartitionsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
     absl::flat_hash_map<std::string_view, size_t> places;
@@ -212,13 +213,13 @@ env::Task<std::vector<Status>> Admin::CreatePartitions(std::vector<TopicGrowth> 
       topic.assignments.reset();
       places[topics[i].name] = i;
     }
-    auto answer = co_await client_.Call<CreatePartitionsResponse>(Route::Controller(), std::move(request),
-                                                                  CreatePartitionsRequest::kVersions);
-    if (!answer.ok()) {
-      FillFrom(results, slice.begin, answer.status());
+    auto response = co_await client_.Call<CreatePartitionsResponse>(Route::Controller(), std::move(request),
+                                                                    CreatePartitionsRequest::kVersions);
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
       break;
     }
-    for (const auto& topic : answer->message.results) {
+    for (const auto& topic : response->message.results) {
       const auto place = places.find(topic.name.view());
       if (place == places.end()) continue;
       results[place->second] = StatusFromKafka(topic.error_code, View(topic.error_message));
@@ -228,8 +229,8 @@ env::Task<std::vector<Status>> Admin::CreatePartitions(std::vector<TopicGrowth> 
 }
 
 env::Task<std::vector<StatusOr<TopicConfigs>>> Admin::DescribeTopicConfigs(std::vector<std::string> topics) {
-  std::vector<StatusOr<TopicConfigs>> results(topics.size(), NotAnswered());
-  for (const Slice slice : CutByCount(topics.size(), kConfigsOfRequest)) {
+  std::vector<StatusOr<TopicConfigs>> results(topics.size(), MissingFromResponse());
+  for (const Slice slice : SplitByCount(topics.size(), kMaxConfigsPerRequest)) {
     DescribeConfigsRequest request;
     absl::flat_hash_map<std::string_view, size_t> places;
     for (size_t i = slice.begin; i < slice.end; ++i) {
@@ -239,13 +240,13 @@ env::Task<std::vector<StatusOr<TopicConfigs>>> Admin::DescribeTopicConfigs(std::
       resource.configuration_keys.reset();
       places[topics[i]] = i;
     }
-    auto answer = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
-                                                                 DescribeConfigsRequest::kVersions);
-    if (!answer.ok()) {
-      FillFrom(results, slice.begin, answer.status());
+    auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
+                                                                   DescribeConfigsRequest::kVersions);
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
       break;
     }
-    for (const auto& resource : answer->message.results) {
+    for (const auto& resource : response->message.results) {
       const auto place = places.find(resource.resource_name.view());
       if (place == places.end()) continue;
       const Status status = StatusFromKafka(resource.error_code, View(resource.error_message));
@@ -267,10 +268,10 @@ env::Task<std::vector<StatusOr<TopicConfigs>>> Admin::DescribeTopicConfigs(std::
 
 env::Task<std::vector<Status>> Admin::AlterTopicConfigs(std::vector<TopicConfigChange> changes) {
   constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
-  std::vector<Status> results(changes.size(), NotAnswered());
+  std::vector<Status> results(changes.size(), MissingFromResponse());
   std::vector<size_t> costs;
   for (const TopicConfigChange& change : changes) costs.push_back(std::max<size_t>(change.changes.size(), 1));
-  for (const Slice slice : CutByCost(costs)) {
+  for (const Slice slice : SplitByCost(costs)) {
     IncrementalAlterConfigsRequest request;
     absl::flat_hash_map<std::string_view, size_t> places;
     for (size_t i = slice.begin; i < slice.end; ++i) {
@@ -285,13 +286,13 @@ env::Task<std::vector<Status>> Admin::AlterTopicConfigs(std::vector<TopicConfigC
       }
       places[changes[i].topic] = i;
     }
-    auto answer = co_await client_.Call<IncrementalAlterConfigsResponse>(
+    auto response = co_await client_.Call<IncrementalAlterConfigsResponse>(
         Route::Controller(), std::move(request), IncrementalAlterConfigsRequest::kVersions);
-    if (!answer.ok()) {
-      FillFrom(results, slice.begin, answer.status());
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
       break;
     }
-    for (const auto& resource : answer->message.responses) {
+    for (const auto& resource : response->message.responses) {
       const auto place = places.find(resource.resource_name.view());
       if (place == places.end()) continue;
       results[place->second] = StatusFromKafka(resource.error_code, View(resource.error_message));

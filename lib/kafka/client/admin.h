@@ -85,7 +85,7 @@ struct CommittedOffset {
   int64_t offset = 0;
 };
 
-struct LeaderOfPartition {
+struct PartitionWithLeader {
   std::string topic;
   int32_t partition = 0;
   NodeId leader = kNoNode;
@@ -148,14 +148,14 @@ class Admin {
 
   // Returns the high watermark of each partition, which is the offset after the last record that consumers
   // can read.
-  env::Task<std::vector<StatusOr<int64_t>>> LatestOffsets(std::vector<LeaderOfPartition> partitions);
+  env::Task<std::vector<StatusOr<int64_t>>> LatestOffsets(std::vector<PartitionWithLeader> partitions);
   // Returns the log start offset of each partition.
-  env::Task<std::vector<StatusOr<int64_t>>> EarliestOffsets(std::vector<LeaderOfPartition> partitions);
+  env::Task<std::vector<StatusOr<int64_t>>> EarliestOffsets(std::vector<PartitionWithLeader> partitions);
   // Refreshes the list of brokers, and returns the log directories of all of them.
   env::Task<LogDirs> DescribeLogDirs();
 
  private:
-  env::Task<std::vector<StatusOr<int64_t>>> ListOffsets(std::vector<LeaderOfPartition> partitions,
+  env::Task<std::vector<StatusOr<int64_t>>> ListOffsets(std::vector<PartitionWithLeader> partitions,
                                                         int64_t timestamp);
 
   ClusterClient& client_;
@@ -171,13 +171,13 @@ struct Slice {
 };
 // These limits apply to one request. A KRaft controller writes at most 10,000 metadata records per request
 // (QuorumController.MAX_RECORDS_PER_USER_OP).
-inline constexpr size_t kRecordsOfRequest = 8000;
-inline constexpr size_t kItemsOfRequest = 1000;
-// Splits items into slices of at most `most_items` items and a total cost of at most `most_cost`. `costs`
-// holds the number of metadata records that each item produces. An item that exceeds `most_cost` gets its own
+inline constexpr size_t kMaxRecordsPerAdminRequest = 8000;
+inline constexpr size_t kMaxItemsPerAdminRequest = 1000;
+// Splits items into slices of at most `max_items` items and a total cost of at most `max_cost`. `costs`
+// holds the number of metadata records that each item produces. An item that exceeds `max_cost` gets its own
 // slice.
-std::vector<Slice> CutByCost(const std::vector<size_t>& costs, size_t most_items = kItemsOfRequest,
-                             size_t most_cost = kRecordsOfRequest);
-std::vector<Slice> CutByCount(size_t n, size_t most_items = kItemsOfRequest);
+std::vector<Slice> SplitByCost(const std::vector<size_t>& costs, size_t max_items = kMaxItemsPerAdminRequest,
+                               size_t max_cost = kMaxRecordsPerAdminRequest);
+std::vector<Slice> SplitByCount(size_t n, size_t max_items = kMaxItemsPerAdminRequest);
 
 }  // namespace dohle::kafka::client

@@ -16,7 +16,7 @@
 namespace dohle::kafka::client {
 namespace {
 
-constexpr size_t kGroupsOfRequest = 200;
+constexpr size_t kMaxGroupsPerRequest = 200;
 constexpr VersionRange kOffsetFetchVersions{8, 9};  // These versions take several groups and topic names.
 
 bool IsAboutCoordinator(const Status& status) {
@@ -37,7 +37,7 @@ std::vector<GroupBatch> BatchByCoordinator(const std::vector<StatusOr<NodeId>>& 
   }
   std::vector<GroupBatch> batches;
   for (const auto& [node, places] : by_node) {
-    for (const Slice slice : CutByCount(places.size(), kGroupsOfRequest)) {
+    for (const Slice slice : SplitByCount(places.size(), kMaxGroupsPerRequest)) {
       batches.push_back({node,
                          {places.begin() + static_cast<ptrdiff_t>(slice.begin),
                           places.begin() + static_cast<ptrdiff_t>(slice.end)}});
@@ -86,14 +86,14 @@ env::Task<GroupListings> Admin::ListGroups() {
   }
   for (const BrokerAddress& broker : view->brokers) {
     ListGroupsRequest request;
-    auto answer = co_await client_.Call<ListGroupsResponse>(Route::Broker(broker.id), std::move(request),
-                                                            ListGroupsRequest::kVersions);
-    const Status status = answer.ok() ? StatusFromKafka(answer->message.error_code) : answer.status();
+    auto response = co_await client_.Call<ListGroupsResponse>(Route::Broker(broker.id), std::move(request),
+                                                              ListGroupsRequest::kVersions);
+    const Status status = response.ok() ? StatusFromKafka(response->message.error_code) : response.status();
     if (!status.ok()) {
       if (listings.status.ok()) listings.status = status;
       continue;
     }
-    for (const auto& group : answer->message.groups) {
+    for (const auto& group : response->message.groups) {
       listings.groups.push_back({std::string(group.group_id), std::string(group.protocol_type),
                                  std::string(group.group_state), std::string(group.group_type), broker.id});
     }
@@ -108,11 +108,11 @@ env::Task<std::vector<StatusOr<GroupDescription>>> Admin::DescribeGroups(std::ve
   for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
     DescribeGroupsRequest request;
     for (const size_t place : batch.places) request.groups.emplace_back(groups[place]);
-    auto answer = co_await client_.Call<DescribeGroupsResponse>(
+    auto response = co_await client_.Call<DescribeGroupsResponse>(
         Route::Broker(batch.coordinator), std::move(request), DescribeGroupsRequest::kVersions);
     StringMap<Result> found;
-    if (answer.ok()) {
-      for (const auto& group : answer->message.groups) {
+    if (response.ok()) {
+      for (const auto& group : response->message.groups) {
         const Status status = StatusFromKafka(
             group.error_code, group.error_message ? group.error_message->view() : std::string_view());
         GroupDescription description{std::string(group.group_id), std::string(group.group_state),
@@ -126,7 +126,7 @@ env::Task<std::vector<StatusOr<GroupDescription>>> Admin::DescribeGroups(std::ve
         found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(description)) : status);
       }
     }
-    Settle(client_, groups, batch, answer.status(), found, results);
+    Settle(client_, groups, batch, response.status(), found, results);
   }
   co_return results;
 }
@@ -139,11 +139,11 @@ env::Task<std::vector<StatusOr<GroupDescription>>> Admin::DescribeConsumerGroups
   for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
     ConsumerGroupDescribeRequest request;
     for (const size_t place : batch.places) request.group_ids.emplace_back(groups[place]);
-    auto answer = co_await client_.Call<ConsumerGroupDescribeResponse>(
+    auto response = co_await client_.Call<ConsumerGroupDescribeResponse>(
         Route::Broker(batch.coordinator), std::move(request), ConsumerGroupDescribeRequest::kVersions);
     StringMap<Result> found;
-    if (answer.ok()) {
-      for (const auto& group : answer->message.groups) {
+    if (response.ok()) {
+      for (const auto& group : response->message.groups) {
         const Status status = StatusFromKafka(group.error_code);
         GroupDescription description{std::string(group.group_id), std::string(group.group_state),
                                      static_cast<int>(group.members.size())};
@@ -156,7 +156,7 @@ env::Task<std::vector<StatusOr<GroupDescription>>> Admin::DescribeConsumerGroups
         found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(description)) : status);
       }
     }
-    Settle(client_, groups, batch, answer.status(), found, results);
+    Settle(client_, groups, batch, response.status(), found, results);
   }
   co_return results;
 }
@@ -173,11 +173,11 @@ env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> Admin::FetchOffse
       group.group_id = groups[place];
       group.topics.reset();  // Null requests all topics.
     }
-    auto answer = co_await client_.Call<OffsetFetchResponse>(Route::Broker(batch.coordinator),
-                                                             std::move(request), kOffsetFetchVersions);
+    auto response = co_await client_.Call<OffsetFetchResponse>(Route::Broker(batch.coordinator),
+                                                               std::move(request), kOffsetFetchVersions);
     StringMap<Result> found;
-    if (answer.ok()) {
-      for (const auto& group : answer->message.groups) {
+    if (response.ok()) {
+      for (const auto& group : response->message.groups) {
         const Status status = StatusFromKafka(group.error_code);
         std::vector<CommittedOffset> offsets;
         for (const auto& topic : group.topics) {
@@ -190,7 +190,7 @@ env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> Admin::FetchOffse
         found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(offsets)) : status);
       }
     }
-    Settle(client_, groups, batch, answer.status(), found, results);
+    Settle(client_, groups, batch, response.status(), found, results);
   }
   co_return results;
 }

@@ -14,19 +14,19 @@ namespace {
 
 constexpr int64_t kLatest = -1;    // ListOffsetsRequest.LATEST_TIMESTAMP
 constexpr int64_t kEarliest = -2;  // ListOffsetsRequest.EARLIEST_TIMESTAMP
-constexpr size_t kPartitionsOfRequest = 10'000;
+constexpr size_t kMaxPartitionsPerRequest = 10'000;
 constexpr int32_t kTimeoutMs = 20'000;
 
 using Key = std::pair<std::string_view, int32_t>;
 
-ListOffsetsRequest OffsetsRequest(const std::vector<LeaderOfPartition>& partitions,
+ListOffsetsRequest OffsetsRequest(const std::vector<PartitionWithLeader>& partitions,
                                   const std::vector<size_t>& places, Slice slice, int64_t timestamp) {
   ListOffsetsRequest request;
   request.replica_id = -1;
   request.timeout_ms = kTimeoutMs;
   std::map<std::string_view, size_t> topics;
   for (size_t i = slice.begin; i < slice.end; ++i) {
-    const LeaderOfPartition& wanted = partitions[places[i]];
+    const PartitionWithLeader& wanted = partitions[places[i]];
     const auto [it, added] = topics.emplace(wanted.topic, request.topics.size());
     if (added) request.topics.emplace_back().name = wanted.topic;
     auto& partition = request.topics[it->second].partitions.emplace_back();
@@ -55,15 +55,16 @@ LogDirDescription Describe(NodeId broker, const DescribeLogDirsResponse::Describ
 
 }  // namespace
 
-env::Task<std::vector<StatusOr<int64_t>>> Admin::LatestOffsets(std::vector<LeaderOfPartition> partitions) {
+env::Task<std::vector<StatusOr<int64_t>>> Admin::LatestOffsets(std::vector<PartitionWithLeader> partitions) {
   return ListOffsets(std::move(partitions), kLatest);
 }
 
-env::Task<std::vector<StatusOr<int64_t>>> Admin::EarliestOffsets(std::vector<LeaderOfPartition> partitions) {
+env::Task<std::vector<StatusOr<int64_t>>> Admin::EarliestOffsets(
+    std::vector<PartitionWithLeader> partitions) {
   return ListOffsets(std::move(partitions), kEarliest);
 }
 
-env::Task<std::vector<StatusOr<int64_t>>> Admin::ListOffsets(std::vector<LeaderOfPartition> partitions,
+env::Task<std::vector<StatusOr<int64_t>>> Admin::ListOffsets(std::vector<PartitionWithLeader> partitions,
                                                              int64_t timestamp) {
   std::vector<StatusOr<int64_t>> results(partitions.size(),
                                          MakeStatus(StatusCode::kUnavailable, "the partition has no leader"));
@@ -72,21 +73,21 @@ env::Task<std::vector<StatusOr<int64_t>>> Admin::ListOffsets(std::vector<LeaderO
     if (partitions[i].leader != kNoNode) by_leader[partitions[i].leader].push_back(i);
   }
   for (const auto& [leader, places] : by_leader) {
-    for (const Slice slice : CutByCount(places.size(), kPartitionsOfRequest)) {
+    for (const Slice slice : SplitByCount(places.size(), kMaxPartitionsPerRequest)) {
       ListOffsetsRequest request = OffsetsRequest(partitions, places, slice, timestamp);
-      auto answer = co_await client_.Call<ListOffsetsResponse>(Route::Broker(leader), std::move(request),
-                                                               ListOffsetsRequest::kVersions);
-      absl::flat_hash_map<Key, size_t> asked;
+      auto response = co_await client_.Call<ListOffsetsResponse>(Route::Broker(leader), std::move(request),
+                                                                 ListOffsetsRequest::kVersions);
+      absl::flat_hash_map<Key, size_t> requested;
       for (size_t i = slice.begin; i < slice.end; ++i) {
-        const LeaderOfPartition& wanted = partitions[places[i]];
-        asked[Key(wanted.topic, wanted.partition)] = places[i];
-        if (!answer.ok()) results[places[i]] = answer.status();
+        const PartitionWithLeader& wanted = partitions[places[i]];
+        requested[Key(wanted.topic, wanted.partition)] = places[i];
+        if (!response.ok()) results[places[i]] = response.status();
       }
-      if (!answer.ok()) continue;
-      for (const auto& topic : answer->message.topics) {
+      if (!response.ok()) continue;
+      for (const auto& topic : response->message.topics) {
         for (const auto& partition : topic.partitions) {
-          const auto place = asked.find(Key(topic.name.view(), partition.partition_index));
-          if (place == asked.end()) continue;
+          const auto place = requested.find(Key(topic.name.view(), partition.partition_index));
+          if (place == requested.end()) continue;
           const Status status = StatusFromKafka(partition.error_code);
           results[place->second] = status.ok() ? StatusOr<int64_t>(partition.offset) : status;
         }
@@ -106,14 +107,14 @@ env::Task<LogDirs> Admin::DescribeLogDirs() {
   for (const BrokerAddress& broker : view->brokers) {
     DescribeLogDirsRequest request;
     request.topics.reset();  // Null requests all topics.
-    auto answer = co_await client_.Call<DescribeLogDirsResponse>(Route::Broker(broker.id), std::move(request),
-                                                                 DescribeLogDirsRequest::kVersions);
-    const Status status = answer.ok() ? StatusFromKafka(answer->message.error_code) : answer.status();
+    auto response = co_await client_.Call<DescribeLogDirsResponse>(
+        Route::Broker(broker.id), std::move(request), DescribeLogDirsRequest::kVersions);
+    const Status status = response.ok() ? StatusFromKafka(response->message.error_code) : response.status();
     if (!status.ok()) {
       if (log_dirs.status.ok()) log_dirs.status = status;
       continue;
     }
-    for (const auto& result : answer->message.results) log_dirs.dirs.push_back(Describe(broker.id, result));
+    for (const auto& result : response->message.results) log_dirs.dirs.push_back(Describe(broker.id, result));
   }
   co_return log_dirs;
 }

@@ -23,16 +23,16 @@ namespace dohle::kafka::client {
 namespace {
 
 TEST(CutTest, ByCost) {
-  EXPECT_EQ(CutByCost({}, 3, 10), std::vector<Slice>{});
-  EXPECT_EQ(CutByCost({1, 1, 1, 1}, 3, 10), (std::vector<Slice>{{0, 3}, {3, 4}}));
-  EXPECT_EQ(CutByCost({5, 5, 1, 20, 1}, 3, 10), (std::vector<Slice>{{0, 2}, {2, 3}, {3, 4}, {4, 5}}));
-  EXPECT_EQ(CutByCount(5, 2), (std::vector<Slice>{{0, 2}, {2, 4}, {4, 5}}));
+  EXPECT_EQ(SplitByCost({}, 3, 10), std::vector<Slice>{});
+  EXPECT_EQ(SplitByCost({1, 1, 1, 1}, 3, 10), (std::vector<Slice>{{0, 3}, {3, 4}}));
+  EXPECT_EQ(SplitByCost({5, 5, 1, 20, 1}, 3, 10), (std::vector<Slice>{{0, 2}, {2, 3}, {3, 4}, {4, 5}}));
+  EXPECT_EQ(SplitByCount(5, 2), (std::vector<Slice>{{0, 2}, {2, 4}, {4, 5}}));
 }
 
 class AdminTest : public testing::Test {
  protected:
   AdminTest() {
-    world_.network().set_pieces(false);
+    world_.network().set_partial_io(false);
     broker_ = std::make_unique<TestBroker>(server_, 9092);
     broker_->On<MetadataRequest, MetadataResponse>([](const MetadataRequest&, int16_t) {
       MetadataResponse response;
@@ -48,7 +48,7 @@ class AdminTest : public testing::Test {
                                               *ParseBootstrapServers("server:9092"), options);
     admin_ = std::make_unique<Admin>(*client_);
   }
-  ~AdminTest() override { node_.Crash(env::SimNode::Death::kProcess); }
+  ~AdminTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
   env::Executor& executor() { return *node_.env().executors.front(); }
 
   template <typename T>
@@ -95,13 +95,14 @@ TEST_F(AdminTest, SplitsTopicCreationToFitControllerLimit) {
 }
 
 TEST_F(AdminTest, AssignmentOverridesPartitionAndReplicaCounts) {
-  std::vector<std::vector<int32_t>> asked;
+  std::vector<std::vector<int32_t>> requested;
   broker_->On<CreateTopicsRequest, CreateTopicsResponse>([&](const CreateTopicsRequest& request, int16_t) {
     const auto& topic = request.topics.at(0);
-    asked.push_back({topic.num_partitions, topic.replication_factor});
+    requested.push_back({topic.num_partitions, topic.replication_factor});
     for (const auto& partition : topic.assignments) {
-      asked.push_back({partition.partition_index});
-      asked.back().insert(asked.back().end(), partition.broker_ids.begin(), partition.broker_ids.end());
+      requested.push_back({partition.partition_index});
+      requested.back().insert(requested.back().end(), partition.broker_ids.begin(),
+                              partition.broker_ids.end());
     }
     CreateTopicsResponse response;
     response.topics.emplace_back().name = Text::Copy(topic.name);
@@ -110,7 +111,7 @@ TEST_F(AdminTest, AssignmentOverridesPartitionAndReplicaCounts) {
   NewTopic topic{"t", 5, 2};
   topic.assignment = {{NodeId(3), NodeId(1)}, {NodeId(2), NodeId(3)}};
   EXPECT_TRUE(Run(admin_->CreateTopics({topic}))[0].ok());
-  EXPECT_EQ(asked, (std::vector<std::vector<int32_t>>{{-1, -1}, {0, 3, 1}, {1, 2, 3}}));
+  EXPECT_EQ(requested, (std::vector<std::vector<int32_t>>{{-1, -1}, {0, 3, 1}, {1, 2, 3}}));
 }
 
 TEST_F(AdminTest, UnavailablePreferredReplicaIsNotAnError) {
@@ -201,7 +202,7 @@ TEST_F(AdminTest, QueriesNewlyAddedBrokers) {
 }
 
 TEST_F(AdminTest, UnreachableClusterFailsEveryItem) {
-  server_.Crash(env::SimNode::Death::kProcess);
+  server_.Crash(env::SimNode::CrashKind::kProcess);
   std::vector<std::string> names = {"a", "b"};
   for (const auto& result : Run(admin_->DescribeTopics(names))) {
     EXPECT_EQ(result.status().code(), StatusCode::kUnavailable);

@@ -65,24 +65,24 @@ struct RawResponse {
 
 // A decoded response, together with the bytes that it borrows from.
 template <typename Response>
-struct Answer {
+struct DecodedResponse {
   std::unique_ptr<const std::string> bytes;  // Null if the response was produced in this process.
   Response message;
 };
 
 // Decodes `raw`, or passes its error on. Returns kInvalidArgument if the response is malformed.
 template <typename Response>
-StatusOr<Answer<Response>> DecodeResponse(StatusOr<RawResponse> raw) {
+StatusOr<DecodedResponse<Response>> DecodeResponse(StatusOr<RawResponse> raw) {
   if (!raw.ok()) return raw.status();
-  Answer<Response> answer;
+  DecodedResponse<Response> answer;
   answer.bytes = std::move(raw->bytes);
-  DOHLE_RETURN_IF_ERROR(DecodeWhole(raw->body, raw->version, &answer.message));
+  DOHLE_RETURN_IF_ERROR(DecodeFromBytes(raw->body, raw->version, &answer.message));
   return answer;
 }
 
 // Runs `call` and decodes its result with DecodeResponse().
 template <typename Response>
-env::Task<StatusOr<Answer<Response>>> AwaitResponse(env::Task<StatusOr<RawResponse>> call) {
+env::Task<StatusOr<DecodedResponse<Response>>> AwaitResponse(env::Task<StatusOr<RawResponse>> call) {
   co_return DecodeResponse<Response>(co_await call);
 }
 

@@ -72,14 +72,14 @@ void KeepFirst(const Status& status, Status* first) {
 env::Task<StatusOr<ClusterDescription>> ClusterAdmin::DescribeCluster() {
   DescribeClusterRequest request;
   request.include_fenced_brokers = true;
-  auto answer = co_await client_.Call<DescribeClusterResponse>(Route::Any(), std::move(request),
-                                                               DescribeClusterRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
-  const Status status = StatusFromKafka(answer->message.error_code, View(answer->message.error_message));
+  auto response = co_await client_.Call<DescribeClusterResponse>(Route::Any(), std::move(request),
+                                                                 DescribeClusterRequest::kVersions);
+  if (!response.ok()) co_return response.status();
+  const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
   if (!status.ok()) co_return status;
   ClusterDescription description;
-  description.cluster_id = std::string(answer->message.cluster_id);
-  for (const auto& broker : answer->message.brokers) {
+  description.cluster_id = std::string(response->message.cluster_id);
+  for (const auto& broker : response->message.brokers) {
     description.brokers.push_back(
         {NodeId(broker.broker_id), std::string(View(broker.rack)), broker.is_fenced});
   }
@@ -93,10 +93,10 @@ env::Task<StatusOr<QuorumDescription>> ClusterAdmin::DescribeQuorum() {
   auto& topic = request.topics.emplace_back();
   topic.topic_name = Text(kMetadataTopic);
   topic.partitions.emplace_back();
-  auto answer = co_await client_.Call<DescribeQuorumResponse>(Route::Any(), std::move(request),
-                                                              DescribeQuorumRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
-  const DescribeQuorumResponse& message = answer->message;
+  auto response = co_await client_.Call<DescribeQuorumResponse>(Route::Any(), std::move(request),
+                                                                DescribeQuorumRequest::kVersions);
+  if (!response.ok()) co_return response.status();
+  const DescribeQuorumResponse& message = response->message;
   Status status = StatusFromKafka(message.error_code, View(message.error_message));
   if (!status.ok()) co_return status;
   if (message.topics.size() != 1 || message.topics[0].partitions.size() != 1) {
@@ -117,13 +117,13 @@ env::Task<StatusOr<QuorumDescription>> ClusterAdmin::DescribeQuorum() {
 env::Task<StatusOr<std::vector<OngoingReassignment>>> ClusterAdmin::ListReassignments() {
   ListPartitionReassignmentsRequest request;
   request.timeout_ms = kControllerTimeoutMs;
-  auto answer = co_await client_.Call<ListPartitionReassignmentsResponse>(
+  auto response = co_await client_.Call<ListPartitionReassignmentsResponse>(
       Route::Controller(), std::move(request), ListPartitionReassignmentsRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
-  const Status status = StatusFromKafka(answer->message.error_code, View(answer->message.error_message));
+  if (!response.ok()) co_return response.status();
+  const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
   if (!status.ok()) co_return status;
   std::vector<OngoingReassignment> ongoing;
-  for (const auto& topic : answer->message.topics) {
+  for (const auto& topic : response->message.topics) {
     for (const auto& partition : topic.partitions) {
       ongoing.push_back({std::string(topic.name), partition.partition_index, Nodes(partition.adding_replicas),
                          Nodes(partition.removing_replicas)});
@@ -137,7 +137,7 @@ env::Task<std::vector<StatusOr<std::string>>> ClusterAdmin::DescribeTopicConfig(
   std::vector<StatusOr<std::string>> values(
       topics.size(),
       MakeStatus(StatusCode::kUnavailable, "the broker's response does not include the topic"));
-  for (const Slice slice : CutByCount(topics.size())) {
+  for (const Slice slice : SplitByCount(topics.size())) {
     DescribeConfigsRequest request;
     std::map<std::string_view, size_t> places;
     for (size_t i = slice.begin; i < slice.end; ++i) {
@@ -148,13 +148,13 @@ env::Task<std::vector<StatusOr<std::string>>> ClusterAdmin::DescribeTopicConfig(
       resource.configuration_keys->emplace_back(Text(key));
       places[topics[i]] = i;
     }
-    auto answer = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
-                                                                 DescribeConfigsRequest::kVersions);
-    if (!answer.ok()) {
-      for (size_t i = slice.begin; i < values.size(); ++i) values[i] = answer.status();
+    auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
+                                                                   DescribeConfigsRequest::kVersions);
+    if (!response.ok()) {
+      for (size_t i = slice.begin; i < values.size(); ++i) values[i] = response.status();
       break;
     }
-    for (const auto& resource : answer->message.results) {
+    for (const auto& resource : response->message.results) {
       const auto place = places.find(resource.resource_name.view());
       if (place == places.end()) continue;
       const Status status = StatusFromKafka(resource.error_code, View(resource.error_message));
@@ -174,14 +174,14 @@ env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBr
   resource.resource_type = static_cast<int8_t>(ConfigChange::Kind::kBroker);
   resource.resource_name = Text(std::string());
   resource.configuration_keys.reset();
-  auto answer = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
-                                                               DescribeConfigsRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
-  if (answer->message.results.size() != 1) {
+  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
+                                                                 DescribeConfigsRequest::kVersions);
+  if (!response.ok()) co_return response.status();
+  if (response->message.results.size() != 1) {
     co_return MakeStatus(StatusCode::kUnavailable,
                          "the response does not include the default broker configuration");
   }
-  const auto& result = answer->message.results[0];
+  const auto& result = response->message.results[0];
   const Status status = StatusFromKafka(result.error_code, View(result.error_message));
   if (!status.ok()) co_return status;
   std::map<std::string, std::string> values;
@@ -200,11 +200,11 @@ env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBr
   resource.resource_name = Text(std::to_string(broker.value()));
   resource.configuration_keys.emplace();
   for (const std::string& key : keys) resource.configuration_keys->emplace_back(Text(key));
-  auto answer = co_await client_.Call<DescribeConfigsResponse>(Route::Broker(broker), std::move(request),
-                                                               DescribeConfigsRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
+  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Broker(broker), std::move(request),
+                                                                 DescribeConfigsRequest::kVersions);
+  if (!response.ok()) co_return response.status();
   std::map<std::string, std::string> values;
-  for (const auto& result : answer->message.results) {
+  for (const auto& result : response->message.results) {
     const Status status = StatusFromKafka(result.error_code, View(result.error_message));
     if (!status.ok()) co_return status;
     for (const auto& config : result.configs) {
@@ -216,7 +216,7 @@ env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBr
 
 env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> reassignments) {
   Status first;
-  for (const Slice slice : CutByCount(reassignments.size())) {
+  for (const Slice slice : SplitByCount(reassignments.size())) {
     AlterPartitionReassignmentsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
     std::map<std::string_view, size_t> topics;  // The index of each topic in request.topics.
@@ -229,11 +229,11 @@ env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> rea
       partition.replicas.emplace();
       for (const NodeId replica : reassignments[i].replicas) partition.replicas->push_back(replica.value());
     }
-    auto answer = co_await client_.Call<AlterPartitionReassignmentsResponse>(
+    auto response = co_await client_.Call<AlterPartitionReassignmentsResponse>(
         Route::Controller(), std::move(request), AlterPartitionReassignmentsRequest::kVersions);
-    if (!answer.ok()) co_return answer.status();
-    KeepFirst(StatusFromKafka(answer->message.error_code, View(answer->message.error_message)), &first);
-    for (const auto& topic : answer->message.responses) {
+    if (!response.ok()) co_return response.status();
+    KeepFirst(StatusFromKafka(response->message.error_code, View(response->message.error_message)), &first);
+    for (const auto& topic : response->message.responses) {
       for (const auto& partition : topic.partitions) {
         const Status status = StatusFromKafka(partition.error_code, View(partition.error_message));
         KeepFirst(Unless(status, ErrorCode::kNoReassignmentInProgress), &first);
@@ -257,11 +257,11 @@ env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
     (*request.topic_partitions)[topic->second].partitions.push_back(index);
   }
   const VersionRange versions{1, 2};  // These versions have the election type.
-  auto answer =
+  auto response =
       co_await client_.Call<ElectLeadersResponse>(Route::Controller(), std::move(request), versions);
-  if (!answer.ok()) co_return answer.status();
-  Status first = StatusFromKafka(answer->message.error_code);
-  for (const auto& topic : answer->message.replica_election_results) {
+  if (!response.ok()) co_return response.status();
+  Status first = StatusFromKafka(response->message.error_code);
+  for (const auto& topic : response->message.replica_election_results) {
     for (const auto& partition : topic.partition_result) {
       const Status status = StatusFromKafka(partition.error_code, View(partition.error_message));
       KeepFirst(Unless(status, ErrorCode::kElectionNotNeeded, ErrorCode::kPreferredLeaderNotAvailable),
@@ -276,7 +276,7 @@ env::Task<Status> ClusterAdmin::AlterConfigs(std::vector<ConfigChange> changes) 
   std::map<NodeId, std::vector<ConfigChange>> parts;
   for (ConfigChange& change : changes) {
     int32_t id = kNoNode.value();
-    if (change.kind == ConfigChange::Kind::kBroker && !change.handed_on)
+    if (change.kind == ConfigChange::Kind::kBroker && !change.forward_to_controller)
       std::from_chars(change.name.data(), change.name.data() + change.name.size(), id);
     parts[NodeId(id)].push_back(std::move(change));
   }
@@ -307,11 +307,11 @@ env::Task<Status> ClusterAdmin::AlterConfigsOf(NodeId broker, std::vector<Config
     config.value = change.value ? std::optional<Text>(Text(*change.value)) : std::nullopt;
   }
   Route route = broker == kNoNode ? Route::Controller() : Route::Broker(broker);
-  auto answer = co_await client_.Call<IncrementalAlterConfigsResponse>(
+  auto response = co_await client_.Call<IncrementalAlterConfigsResponse>(
       std::move(route), std::move(request), IncrementalAlterConfigsRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
+  if (!response.ok()) co_return response.status();
   Status first;
-  for (const auto& resource : answer->message.responses) {
+  for (const auto& resource : response->message.responses) {
     KeepFirst(StatusFromKafka(resource.error_code, View(resource.error_message)), &first);
   }
   co_return first;
@@ -327,10 +327,10 @@ env::Task<Status> ClusterAdmin::AddVoter(VoterEndpoint voter) {
   listener.name = voter.listener;
   listener.host = voter.endpoint.host;
   listener.port = voter.endpoint.port;
-  auto answer = co_await client_.Call<AddRaftVoterResponse>(Route::Controller(), std::move(request),
-                                                            AddRaftVoterRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
-  const Status status = StatusFromKafka(answer->message.error_code, View(answer->message.error_message));
+  auto response = co_await client_.Call<AddRaftVoterResponse>(Route::Controller(), std::move(request),
+                                                              AddRaftVoterRequest::kVersions);
+  if (!response.ok()) co_return response.status();
+  const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
   co_return Unless(status, ErrorCode::kDuplicateVoter);
 }
 
@@ -339,20 +339,20 @@ env::Task<Status> ClusterAdmin::RemoveVoter(NodeId id, DirectoryId directory) {
   request.cluster_id.reset();
   request.voter_id = id.value();
   request.voter_directory_id = directory;
-  auto answer = co_await client_.Call<RemoveRaftVoterResponse>(Route::Controller(), std::move(request),
-                                                               RemoveRaftVoterRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
-  const Status status = StatusFromKafka(answer->message.error_code, View(answer->message.error_message));
+  auto response = co_await client_.Call<RemoveRaftVoterResponse>(Route::Controller(), std::move(request),
+                                                                 RemoveRaftVoterRequest::kVersions);
+  if (!response.ok()) co_return response.status();
+  const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
   co_return Unless(status, ErrorCode::kVoterNotFound);
 }
 
 env::Task<Status> ClusterAdmin::UnregisterBroker(NodeId id) {
   UnregisterBrokerRequest request;
   request.broker_id = id.value();
-  auto answer = co_await client_.Call<UnregisterBrokerResponse>(Route::Controller(), std::move(request),
-                                                                UnregisterBrokerRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
-  const Status status = StatusFromKafka(answer->message.error_code, View(answer->message.error_message));
+  auto response = co_await client_.Call<UnregisterBrokerResponse>(Route::Controller(), std::move(request),
+                                                                  UnregisterBrokerRequest::kVersions);
+  if (!response.ok()) co_return response.status();
+  const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
   co_return Unless(status, ErrorCode::kBrokerIdNotRegistered);
 }
 
@@ -380,11 +380,11 @@ env::Task<Status> ClusterAdmin::UpdateFeature(std::string feature, int16_t level
 
 env::Task<Status> ClusterAdmin::SendFeatures(UpdateFeaturesRequest request) {
   const VersionRange versions{1, 2};  // These versions have upgrade_type and validate_only.
-  auto answer =
+  auto response =
       co_await client_.Call<UpdateFeaturesResponse>(Route::Controller(), std::move(request), versions);
-  if (!answer.ok()) co_return answer.status();
-  Status status = StatusFromKafka(answer->message.error_code, View(answer->message.error_message));
-  for (const auto& result : answer->message.results) {
+  if (!response.ok()) co_return response.status();
+  Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
+  for (const auto& result : response->message.results) {
     KeepFirst(StatusFromKafka(result.error_code, View(result.error_message)), &status);
   }
   co_return status;
@@ -396,15 +396,15 @@ env::Task<StatusOr<std::vector<FeatureDescription>>> ClusterAdmin::DescribeFeatu
   request.client_software_version = "1";
   // Before version 4, brokers omit features whose minimum level is 0 (KAFKA-17011).
   const VersionRange versions{3, 4};
-  auto answer = co_await client_.Call<ApiVersionsResponse>(Route::Any(), std::move(request), versions);
-  if (!answer.ok()) co_return answer.status();
-  const Status status = StatusFromKafka(answer->message.error_code);
+  auto response = co_await client_.Call<ApiVersionsResponse>(Route::Any(), std::move(request), versions);
+  if (!response.ok()) co_return response.status();
+  const Status status = StatusFromKafka(response->message.error_code);
   if (!status.ok()) co_return status;
   std::map<std::string, FeatureDescription> features;
-  for (const auto& feature : answer->message.supported_features) {
+  for (const auto& feature : response->message.supported_features) {
     features[std::string(feature.name)].max_supported = feature.max_version;
   }
-  for (const auto& feature : answer->message.finalized_features) {
+  for (const auto& feature : response->message.finalized_features) {
     features[std::string(feature.name)].finalized = feature.max_version_level;
   }
   std::vector<FeatureDescription> described;

@@ -67,7 +67,7 @@ struct ConfigChange {
   std::optional<std::string> value;  // nullopt resets the key to its default.
   // If true, a change for one node takes the controller route instead of being sent to that node, which
   // clients may be unable to reach. Only Dohle accepts this, and only for restart permits.
-  bool handed_on = false;
+  bool forward_to_controller = false;
 };
 
 struct VoterEndpoint {

@@ -22,7 +22,7 @@ using Signal = std::shared_ptr<env::OneShot<bool>>;
 
 constexpr VersionRange kFindCoordinatorVersions{4, 6};  // These versions accept several groups.
 constexpr VersionRange kViewVersions{4, 13};            // These versions can disable topic creation.
-constexpr size_t kGroupsOfRequest = 1000;
+constexpr size_t kMaxGroupsPerRequest = 1000;
 
 StatusOr<env::Endpoint> ParseEndpoint(std::string_view part) {
   const size_t colon = part.rfind(':');
@@ -86,16 +86,16 @@ struct ClusterClient::Link {
     next->Set(true);
   }
   StatusOr<int16_t> Choose(ApiKey key, VersionRange wanted) const {
-    const auto spoken = versions.find(static_cast<int16_t>(key));
-    if (spoken == versions.end()) {
+    const auto supported = versions.find(static_cast<int16_t>(key));
+    if (supported == versions.end()) {
       return MakeStatus(StatusCode::kUnimplemented, "{} does not support API {}", env::ToString(endpoint),
                         static_cast<int>(key));
     }
-    const VersionRange both = Intersect(wanted, spoken->second);
+    const VersionRange both = Intersect(wanted, supported->second);
     if (both.min > both.max) {
       return MakeStatus(StatusCode::kUnimplemented,
                         "{} supports versions {}-{} of API {}, but the client needs one of {}-{}",
-                        env::ToString(endpoint), spoken->second.min, spoken->second.max,
+                        env::ToString(endpoint), supported->second.min, supported->second.max,
                         static_cast<int>(key), wanted.min, wanted.max);
     }
     return both.max;
@@ -163,7 +163,7 @@ env::Task<StatusOr<ClusterClient::Slot>> ClusterClient::Reserve(Route route, Api
 }
 
 env::Task<StatusOr<ClusterClient::Links>> ClusterClient::Candidates(Route route) {
-  if (route.kind == Route::Kind::kAny) co_return Everybody();
+  if (route.kind == Route::Kind::kAny) co_return AllLinks();
   if (route.kind == Route::Kind::kCoordinator) {
     std::vector<std::string> groups = {std::move(route.group)};
     const std::vector<StatusOr<NodeId>> found = co_await FindCoordinators(std::move(groups));
@@ -176,18 +176,18 @@ env::Task<StatusOr<ClusterClient::Links>> ClusterClient::Candidates(Route route)
     view = co_await RefreshView();
     if (!view.ok()) co_return view.status();
   }
-  if (route.kind == Route::Kind::kBroker) co_return LinksOfBroker(route.broker);
+  if (route.kind == Route::Kind::kBroker) co_return BrokerLinks(route.broker);
   Links links;
   if (const BrokerAddress* controller = FindBroker(view->controller)) {
     links.push_back(LinkTo(controller->endpoint));
   }
-  for (std::shared_ptr<Link>& other : Everybody()) {
+  for (std::shared_ptr<Link>& other : AllLinks()) {
     if (links.empty() || other != links.front()) links.push_back(std::move(other));
   }
   co_return links;
 }
 
-ClusterClient::Links ClusterClient::Everybody() {
+ClusterClient::Links ClusterClient::AllLinks() {
   Links links;
   const auto add = [&links](std::shared_ptr<Link> link) {
     if (std::find(links.begin(), links.end(), link) == links.end()) links.push_back(std::move(link));
@@ -198,7 +198,7 @@ ClusterClient::Links ClusterClient::Everybody() {
   return links;
 }
 
-StatusOr<ClusterClient::Links> ClusterClient::LinksOfBroker(NodeId id) {
+StatusOr<ClusterClient::Links> ClusterClient::BrokerLinks(NodeId id) {
   const BrokerAddress* broker = FindBroker(id);
   if (broker == nullptr) {
     return MakeStatus(StatusCode::kUnavailable, "broker {} is currently unavailable", id.value());
@@ -236,10 +236,10 @@ env::Task<Status> ClusterClient::Connect(std::shared_ptr<Link> link) {
   if (link->failure.ok()) {
     link->failures = 0;
   } else {
-    constexpr int kMostDoublings = 20;
+    constexpr int kMaxBackoffDoublings = 20;
     const absl::Duration pause =
-        options_.first_pause * (int64_t{1} << std::min(link->failures, kMostDoublings));
-    link->retry_at = executor_.clock().Now() + std::min(pause, options_.longest_pause);
+        options_.initial_backoff * (int64_t{1} << std::min(link->failures, kMaxBackoffDoublings));
+    link->retry_at = executor_.clock().Now() + std::min(pause, options_.max_backoff);
     ++link->failures;
     view_stale_at_ = env::MonotonicTime();  // The broker's address may have changed.
     if (preferred_ == link) preferred_ = nullptr;
@@ -261,14 +261,14 @@ env::Task<Status> ClusterClient::Negotiate(std::shared_ptr<Link> link) {
   request.client_software_name = "dohle";
   request.client_software_version = "1";
   constexpr int16_t kVersion = 3;
-  auto answer = co_await connection->Call<ApiVersionsResponse>(std::move(request), kVersion);
-  Status status = answer.ok() ? StatusFromKafka(answer->message.error_code) : answer.status();
+  auto result = co_await connection->Call<ApiVersionsResponse>(std::move(request), kVersion);
+  Status status = result.ok() ? StatusFromKafka(result->message.error_code) : result.status();
   if (!status.ok()) {
     connection->Close();
     co_return status;
   }
   link->versions.clear();
-  for (const auto& api : answer->message.api_keys) {
+  for (const auto& api : result->message.api_keys) {
     link->versions[api.api_key] = {api.min_version, api.max_version};
   }
   co_return OkStatus();
@@ -277,9 +277,9 @@ env::Task<Status> ClusterClient::Negotiate(std::shared_ptr<Link> link) {
 env::Task<StatusOr<ClusterView>> ClusterClient::RefreshView() {
   MetadataRequest request;  // An empty topic list requests only the brokers.
   request.allow_auto_topic_creation = false;
-  auto answer = co_await Call<MetadataResponse>(Route::Any(), std::move(request), kViewVersions);
-  if (!answer.ok()) co_return answer.status();
-  view_ = ViewOf(answer->message);
+  auto result = co_await Call<MetadataResponse>(Route::Any(), std::move(request), kViewVersions);
+  if (!result.ok()) co_return result.status();
+  view_ = ViewOf(result->message);
   view_stale_at_ = executor_.clock().Now() + options_.metadata_max_age;
   co_return view_;
 }
@@ -295,8 +295,8 @@ env::Task<std::vector<StatusOr<NodeId>>> ClusterClient::FindCoordinators(std::ve
     if (!coordinators_.contains(std::string_view(group))) unknown.push_back(group);
   }
   Status asked;
-  for (size_t begin = 0; begin < unknown.size() && asked.ok(); begin += kGroupsOfRequest) {
-    const size_t end = std::min(begin + kGroupsOfRequest, unknown.size());
+  for (size_t begin = 0; begin < unknown.size() && asked.ok(); begin += kMaxGroupsPerRequest) {
+    const size_t end = std::min(begin + kMaxGroupsPerRequest, unknown.size());
     std::vector<std::string> part(unknown.begin() + static_cast<ptrdiff_t>(begin),
                                   unknown.begin() + static_cast<ptrdiff_t>(end));
     asked = co_await FindCoordinatorsOf(std::move(part));
@@ -318,10 +318,10 @@ env::Task<std::vector<StatusOr<NodeId>>> ClusterClient::FindCoordinators(std::ve
 env::Task<Status> ClusterClient::FindCoordinatorsOf(std::vector<std::string> groups) {
   FindCoordinatorRequest request;
   for (const std::string& group : groups) request.coordinator_keys.emplace_back(group);
-  auto answer =
+  auto result =
       co_await Call<FindCoordinatorResponse>(Route::Any(), std::move(request), kFindCoordinatorVersions);
-  if (!answer.ok()) co_return answer.status();
-  for (const auto& item : answer->message.coordinators) {
+  if (!result.ok()) co_return result.status();
+  for (const auto& item : result->message.coordinators) {
     const Status status = StatusFromKafka(
         item.error_code, item.error_message ? item.error_message->view() : std::string_view());
     coordinators_.insert_or_assign(std::string(item.key),

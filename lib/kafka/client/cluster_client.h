@@ -40,8 +40,8 @@ struct ClusterClientOptions {
   // The maximum number of requests in flight on one connection. Further requests wait.
   size_t max_in_flight = 5;
   // The initial and the maximum backoff between connection attempts.
-  absl::Duration first_pause = absl::Milliseconds(100);
-  absl::Duration longest_pause = absl::Seconds(5);
+  absl::Duration initial_backoff = absl::Milliseconds(100);
+  absl::Duration max_backoff = absl::Seconds(5);
   absl::Duration metadata_max_age = absl::Minutes(1);  // How long the list of brokers is cached.
 };
 
@@ -88,7 +88,7 @@ class ClusterClient {
   //   kCancelled                       Close() was called before this call.
   //   kInvalidArgument                 The response is malformed.
   template <typename Response, typename Request>
-  env::Task<StatusOr<Answer<Response>>> Call(Route route, Request request, VersionRange versions) {
+  env::Task<StatusOr<DecodedResponse<Response>>> Call(Route route, Request request, VersionRange versions) {
     return AwaitResponse<Response>(CallRaw(std::move(route), AnyRequest(std::move(request)), versions));
   }
 
@@ -125,8 +125,8 @@ class ClusterClient {
   env::Task<StatusOr<Slot>> Reserve(Route route, ApiKey key, VersionRange versions);
   // Returns the brokers that can serve `route`, in order of preference.
   env::Task<StatusOr<Links>> Candidates(Route route);
-  Links Everybody();
-  StatusOr<Links> LinksOfBroker(NodeId id);
+  Links AllLinks();
+  StatusOr<Links> BrokerLinks(NodeId id);
   std::shared_ptr<Link> LinkTo(const env::Endpoint& endpoint);
   const BrokerAddress* FindBroker(NodeId id) const;
   env::Task<Status> Connect(std::shared_ptr<Link> link);

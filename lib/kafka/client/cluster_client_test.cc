@@ -46,7 +46,7 @@ TEST(KafkaStatusTest, CarriesKafkaErrorCodeAndMessage) {
 class ClusterClientTest : public testing::Test {
  protected:
   ClusterClientTest() {
-    world_.network().set_pieces(false);
+    world_.network().set_partial_io(false);
     for (int i = 0; i < 2; ++i) StartBroker(i);
     ClusterClientOptions options;
     options.connection.client_id = "test";
@@ -56,7 +56,7 @@ class ClusterClientTest : public testing::Test {
     client_ = std::make_unique<ClusterClient>(node_.env().transport, executor(),
                                               *ParseBootstrapServers("broker-0:9092,broker-1:9092"), options);
   }
-  ~ClusterClientTest() override { node_.Crash(env::SimNode::Death::kProcess); }
+  ~ClusterClientTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
   void StartBroker(int i) {
     if (!nodes_[i]->running()) nodes_[i]->Restart();
@@ -92,7 +92,7 @@ class ClusterClientTest : public testing::Test {
         });
   }
   void StopBroker(int i) {
-    nodes_[i]->Crash(env::SimNode::Death::kProcess);
+    nodes_[i]->Crash(env::SimNode::CrashKind::kProcess);
     brokers_[i].reset();
   }
 
@@ -156,7 +156,7 @@ TEST_F(ClusterClientTest, LimitsRequestsInFlightPerConnection) {
       },
       absl::Seconds(5)));
   for (const Result& result : results) EXPECT_TRUE(result->ok()) << result->status();
-  EXPECT_EQ(brokers_[1]->most_under_way, 3);
+  EXPECT_EQ(brokers_[1]->peak_in_flight, 3);
   EXPECT_EQ(brokers_[1]->connections, 1);
 }
 

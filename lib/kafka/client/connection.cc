@@ -30,8 +30,8 @@ struct BrokerConnection::State {
   bool writing = false;
   Status failure;
 
-  void Fail(const Status& why) {
-    if (failure.ok()) failure = why;
+  void Fail(const Status& reason) {
+    if (failure.ok()) failure = reason;
     stream->Close();
     for (auto& [id, waiter] : std::exchange(waiting, {})) waiter->Set(failure);
   }

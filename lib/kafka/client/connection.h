@@ -49,7 +49,7 @@ class BrokerConnection {
   // kDeadlineExceeded after a timeout. In both cases the connection is closed, and the broker may or may not
   // have processed the request. Returns kInvalidArgument if the response is malformed.
   template <typename Response, typename Request>
-  env::Task<StatusOr<Answer<Response>>> Call(Request request, int16_t version) {
+  env::Task<StatusOr<DecodedResponse<Response>>> Call(Request request, int16_t version) {
     return AwaitResponse<Response>(CallRaw(AnyRequest(std::move(request)), version));
   }
   // Does the same as Call(), but leaves the response undecoded.

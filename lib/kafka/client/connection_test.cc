@@ -81,11 +81,11 @@ class ConnectionTest : public testing::Test {
   static env::Task<void> Beat(BrokerConnection* connection, Result* result) {
     HeartbeatRequest request;
     request.group_id = "g";
-    auto answer = co_await connection->Call<HeartbeatResponse>(std::move(request), kVersion);
-    if (answer.ok()) {
-      result->emplace(answer->message.error_code);
+    auto response = co_await connection->Call<HeartbeatResponse>(std::move(request), kVersion);
+    if (response.ok()) {
+      result->emplace(response->message.error_code);
     } else {
-      result->emplace(answer.status());
+      result->emplace(response.status());
     }
   }
   env::Executor& executor() { return *client_.env().executors.front(); }

@@ -18,7 +18,7 @@ namespace {
 
 constexpr VersionRange kProduceVersions{7, 9};  // These versions use topic names.
 constexpr VersionRange kFetchVersions{7, 12};   // These versions use topic names.
-constexpr int32_t kMostBytes = 64 << 10;
+constexpr int32_t kMaxBytes = 64 << 10;
 
 Status Omitted() {
   return MakeStatus(StatusCode::kUnavailable, "the broker's response does not include the partition");
@@ -28,7 +28,7 @@ StatusOr<std::string> ValueAt(std::string_view bytes, int64_t offset) {
   BatchCursor cursor(bytes);
   while (const auto batch = cursor.Next()) {
     DOHLE_RETURN_IF_ERROR(CheckCrc(*batch));
-    DOHLE_ASSIGN_OR_RETURN(RecordReader reader, RecordReader::Open(*batch, kMostBytes));
+    DOHLE_ASSIGN_OR_RETURN(RecordReader reader, RecordReader::Open(*batch, kMaxBytes));
     Record record;
     while (reader.Next(&record)) {
       if (record.offset.value() == offset) return std::string(record.value.value_or(""));
@@ -56,10 +56,10 @@ env::Task<StatusOr<int64_t>> ProduceOne(ClusterClient& client, NodeId leader, To
   auto& data = topic.partition_data.emplace_back();
   data.index = partition.partition.value();
   data.records.emplace(*std::move(batch));
-  auto answer =
+  auto response =
       co_await client.Call<ProduceResponse>(Route::Broker(leader), std::move(request), kProduceVersions);
-  if (!answer.ok()) co_return answer.status();
-  const ProduceResponse& message = answer->message;
+  if (!response.ok()) co_return response.status();
+  const ProduceResponse& message = response->message;
   if (message.responses.empty() || message.responses[0].partition_responses.empty()) co_return Omitted();
   const auto& result = message.responses[0].partition_responses[0];
   const Status status = StatusFromKafka(result.error_code);
@@ -73,21 +73,21 @@ env::Task<StatusOr<std::string>> FetchOne(ClusterClient& client, NodeId leader, 
   request.replica_id = kDebuggingReplicaId;
   request.max_wait_ms = timeout_ms;
   request.min_bytes = 1;
-  request.max_bytes = kMostBytes;
+  request.max_bytes = kMaxBytes;
   auto& topic = request.topics.emplace_back();
   topic.topic = partition.topic;
   auto& wanted = topic.partitions.emplace_back();
   wanted.partition = partition.partition.value();
   wanted.fetch_offset = offset;
-  wanted.partition_max_bytes = kMostBytes;
-  auto answer =
+  wanted.partition_max_bytes = kMaxBytes;
+  auto response =
       co_await client.Call<FetchResponse>(Route::Broker(leader), std::move(request), kFetchVersions);
-  if (!answer.ok()) co_return answer.status();
-  Status status = StatusFromKafka(answer->message.error_code);
+  if (!response.ok()) co_return response.status();
+  Status status = StatusFromKafka(response->message.error_code);
   if (!status.ok()) co_return status;
-  if (answer->message.responses.empty() || answer->message.responses[0].partitions.empty())
+  if (response->message.responses.empty() || response->message.responses[0].partitions.empty())
     co_return Omitted();
-  const auto& data = answer->message.responses[0].partitions[0];
+  const auto& data = response->message.responses[0].partitions[0];
   status = StatusFromKafka(data.error_code);
   if (!status.ok()) co_return status;
   co_return ValueAt(data.records ? data.records->contiguous() : std::string_view(), offset);

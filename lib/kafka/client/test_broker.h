@@ -4,7 +4,7 @@
 //   broker.On<MetadataRequest, MetadataResponse>([](const MetadataRequest&, int16_t) { return response; });
 //
 // It supports ApiVersions and the APIs that have a handler. If a handler returns nullopt, no response is
-// sent. Each response is sent with a single write, so the test must call SimNetwork::set_pieces(false).
+// sent. Each response is sent with a single write, so the test must call SimNetwork::set_partial_io(false).
 #pragma once
 
 #include <algorithm>
@@ -51,10 +51,10 @@ class TestBroker {
     api.versions = versions;
     api.serve = [handler](std::string_view body, int16_t version) -> std::optional<std::string> {
       Request request;
-      DOHLE_CHECK(DecodeWhole(body, version, &request).ok());
+      DOHLE_CHECK(DecodeFromBytes(body, version, &request).ok());
       const std::optional<Response> response = handler(request, version);
       if (!response) return std::nullopt;
-      return EncodeWhole(*response, version);
+      return EncodeToBytes(*response, version);
     };
   }
 
@@ -67,7 +67,7 @@ class TestBroker {
   int connections = 0;
   // The time that the broker takes for each request.
   absl::Duration delay;
-  int under_way = 0, most_under_way = 0;
+  int under_way = 0, peak_in_flight = 0;
 
  private:
   struct Api {
@@ -94,12 +94,12 @@ class TestBroker {
       std::string frame(static_cast<size_t>(LoadBigEndian<int32_t>(prefix.data())), '\0');
       read = co_await env::ReadExactly(*stream, frame.data(), frame.size());
       if (!read.ok()) co_return;
-      env::Spawn(stream->executor(), Answer(broker, stream, std::move(frame)));
+      env::Spawn(stream->executor(), Respond(broker, stream, std::move(frame)));
     }
   }
 
-  static env::Task<void> Answer(TestBroker* broker, std::shared_ptr<env::Connection> stream,
-                                std::string frame) {
+  static env::Task<void> Respond(TestBroker* broker, std::shared_ptr<env::Connection> stream,
+                                 std::string frame) {
     const auto key = LoadBigEndian<int16_t>(frame.data());
     const auto version = LoadBigEndian<int16_t>(frame.data() + 2);
     const auto api_key = static_cast<ApiKey>(key);
@@ -107,7 +107,7 @@ class TestBroker {
     RequestHeader header;
     DOHLE_CHECK(Decode(reader, RequestHeaderVersion(api_key, version), &header).ok());
     if (api_key != ApiKey::kApiVersions) broker->asked.push_back({api_key, version});
-    broker->most_under_way = std::max(broker->most_under_way, ++broker->under_way);
+    broker->peak_in_flight = std::max(broker->peak_in_flight, ++broker->under_way);
     if (broker->delay > absl::ZeroDuration()) co_await env::Sleep(broker->delay);
     const std::optional<std::string> body =
         broker->apis_.at(key).serve(std::string_view(frame).substr(reader.position()), version);
@@ -115,7 +115,7 @@ class TestBroker {
     if (!body) co_return;
     ResponseHeader response;
     response.correlation_id = header.correlation_id;
-    const std::string head = EncodeWhole(response, ResponseHeaderVersion(api_key, version));
+    const std::string head = EncodeToBytes(response, ResponseHeaderVersion(api_key, version));
     std::string bytes(4, '\0');
     StoreBigEndian<int32_t>(bytes.data(), static_cast<int32_t>(head.size() + body->size()));
     bytes += head + *body;

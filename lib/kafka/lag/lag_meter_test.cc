@@ -53,7 +53,7 @@ class FakeLogs : public LogReader {
 
 class LagMeterTest : public testing::Test {
  protected:
-  ~LagMeterTest() override { node_.Crash(env::SimNode::Death::kProcess); }
+  ~LagMeterTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
   // Appends one batch with a record of each age.
   void Append(int32_t partition, const std::vector<int64_t>& ages_seconds, BatchOptions options = {},

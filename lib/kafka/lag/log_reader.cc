@@ -33,7 +33,7 @@ FetchRequest ToFetchRequest(const std::vector<BatchRequest>& requests) {
 
 env::Task<std::vector<std::optional<LogBounds>>> RemoteLogReader::ReadBounds(
     NodeId leader, std::vector<TopicPartition> partitions) {
-  std::vector<client::LeaderOfPartition> wanted;
+  std::vector<client::PartitionWithLeader> wanted;
   for (TopicPartition& partition : partitions) {
     wanted.push_back({std::move(partition.topic), partition.partition.value(), leader});
   }

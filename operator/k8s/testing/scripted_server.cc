@@ -79,7 +79,7 @@ env::Task<void> ScriptedServer::Serve(std::shared_ptr<State> state,
   const Opened opened(state, connection.get());
   std::string received;
   while (true) {
-    SeenRequest request;
+    ReceivedRequest request;
     if (!co_await ReadRequest(connection.get(), &received, &request)) break;
     state->seen.push_back(std::move(request));
     if (state->scripts.empty()) {
@@ -94,7 +94,7 @@ env::Task<void> ScriptedServer::Serve(std::shared_ptr<State> state,
 }
 
 env::Task<bool> ScriptedServer::ReadRequest(env::Connection* connection, std::string* received,
-                                            SeenRequest* out) {
+                                            ReceivedRequest* out) {
   size_t head_end = std::string::npos;
   size_t whole = 0;
   std::array<char, 4096> buffer{};
@@ -130,7 +130,7 @@ env::Task<bool> ScriptedServer::Play(env::Connection* connection, Script script)
   co_return true;
 }
 
-std::string Whole(int code, const std::string& body, const std::string& headers) {
+std::string CompleteResponse(int code, const std::string& body, const std::string& headers) {
   return fmt::format(
       "HTTP/1.1 {} Some Reason\r\nContent-Type: application/json\r\nContent-Length: {}\r\n{}\r\n{}", code,
       body.size(), headers, body);

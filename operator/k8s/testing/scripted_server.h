@@ -14,7 +14,7 @@
 
 namespace dohle::k8s::testing {
 
-struct SeenRequest {
+struct ReceivedRequest {
   std::string method;
   std::string target;
   std::string head;  // The request line and the headers. Each line ends with CRLF.
@@ -37,22 +37,23 @@ class ScriptedServer {
   std::string url() const;
   // Queues the response for one request, whatever that request is. A request that arrives while no response
   // is queued is never answered.
-  void Answer(Script script) { state_->scripts.push_back(std::move(script)); }
-  void Answer(std::string bytes) { Answer(Script{Step{std::move(bytes), nullptr, false}}); }
-  const std::vector<SeenRequest>& seen() const { return state_->seen; }
+  void QueueResponse(Script script) { state_->scripts.push_back(std::move(script)); }
+  void QueueResponse(std::string bytes) { QueueResponse(Script{Step{std::move(bytes), nullptr, false}}); }
+  const std::vector<ReceivedRequest>& seen() const { return state_->seen; }
   int connections() const { return state_->connections; }  // Counts all accepted connections.
   size_t open() const { return state_->open.size(); }      // Counts the connections that are open.
 
  private:
   struct State {
     std::deque<Script> scripts;
-    std::vector<SeenRequest> seen;
+    std::vector<ReceivedRequest> seen;
     std::set<env::Connection*> open;
     int connections = 0;
   };
   class Opened;
   static env::Task<void> Serve(std::shared_ptr<State> state, std::unique_ptr<env::Connection> connection);
-  static env::Task<bool> ReadRequest(env::Connection* connection, std::string* received, SeenRequest* out);
+  static env::Task<bool> ReadRequest(env::Connection* connection, std::string* received,
+                                     ReceivedRequest* out);
   static env::Task<bool> Play(env::Connection* connection, Script script);
 
   const std::shared_ptr<State> state_;
@@ -60,7 +61,7 @@ class ScriptedServer {
 };
 
 // Returns a complete response with a Content-Length. Each line in `headers` must end with CRLF.
-std::string Whole(int code, const std::string& body, const std::string& headers = "");
+std::string CompleteResponse(int code, const std::string& body, const std::string& headers = "");
 // Return the parts of a chunked response: its headers, one chunk, and the terminating chunk.
 std::string ChunkedHead(int code = 200);
 std::string Chunk(const std::string& bytes);

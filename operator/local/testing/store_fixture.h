@@ -36,7 +36,7 @@ class StoreTest : public testing::Test {
   // Kills the process and reopens the store from the same disk.
   Status TryRestart() {
     if (store_ != nullptr) {
-      node_.Crash(env::SimNode::Death::kProcess);
+      node_.Crash(env::SimNode::CrashKind::kProcess);
       store_.reset();
       node_.Restart();
     }

@@ -26,13 +26,13 @@ namespace dohle::reconcile::autoscaling {
 // The autoscaling settings of a Cluster. A target of 0 is disabled.
 struct BrokerLimits {
   // The minimum and the maximum number of brokers.
-  int32_t least = 1, most = 1;
+  int32_t min_brokers = 1, max_brokers = 1;
   double bytes_per_second = 0;  // The target throughput of each broker.
   double cpu_share = 0;         // The target CPU usage, where 1 means all of the broker's CPUs.
   // The target disk usage, where 1 means full.
   double disk_share = 0;
   // The stabilization windows for scaling out and in, and the cooldown after a change.
-  int64_t out_after_ms = 60'000, in_after_ms = 1'800'000, cooldown_ms = 300'000;
+  int64_t scale_out_window_ms = 60'000, scale_in_window_ms = 1'800'000, cooldown_ms = 300'000;
   bool dry_run = false;
 };
 BrokerLimits LimitsOf(const api::ClusterAutoscaling& autoscaling);
@@ -49,9 +49,9 @@ struct BrokerObservation {
   int32_t brokers = 0;  // The desired number of brokers. Brokers that are down have no reading.
   std::vector<BrokerReading> readings;
   // The reason why no broker may be removed now, or "" if scaling in is allowed.
-  std::string no_scale_in;
+  std::string scale_in_blocker;
   // The largest replication factor that must be preserved. The load never scales the cluster below it.
-  int32_t most_replicas = 1;
+  int32_t max_replication_factor = 1;
 };
 
 // The values of BrokerDecision::reason. The first six accompany a decision to scale.
@@ -59,13 +59,13 @@ namespace broker_reason {
 inline constexpr std::string_view kBytes = "BytesPerSecond";
 inline constexpr std::string_view kCpu = "Cpu";
 inline constexpr std::string_view kDisk = "Disk";
-inline constexpr std::string_view kFewerDo = "FewerBrokersDo";
-inline constexpr std::string_view kLeast = "MinBrokers";
-inline constexpr std::string_view kMost = "MaxBrokers";
-inline constexpr std::string_view kWithin = "WithinTargets";
+inline constexpr std::string_view kFewerBrokersSuffice = "FewerBrokersDo";
+inline constexpr std::string_view kBelowMinBrokers = "MinBrokers";
+inline constexpr std::string_view kAboveMaxBrokers = "MaxBrokers";
+inline constexpr std::string_view kWithinTargets = "WithinTargets";
 inline constexpr std::string_view kNoData = "NothingKnownYet";
 // These explain why the cluster does not scale although a different size is required.
-inline constexpr std::string_view kAtMost = "AtMaxBrokers";
+inline constexpr std::string_view kAtMaxBrokers = "AtMaxBrokers";
 inline constexpr std::string_view kStabilizing = "Stabilizing";
 inline constexpr std::string_view kCooldown = "Cooldown";
 inline constexpr std::string_view kBusy = "ClusterIsBusy";
@@ -79,27 +79,28 @@ struct BrokerDecision {
 };
 
 // The history that DecideBrokers() keeps between calls. Start with a default-constructed value.
-struct BrokerState {
+struct BrokerScalingState {
   // The number of brokers that one target requires, before rounding.
-  struct Call {
+  struct Demand {
     double out = 0;  // Assumes that brokers without a reading are idle.
     double in = 0;   // Assumes that they are exactly on target.
   };
   struct Smoothed {
-    std::optional<Call> value;
+    std::optional<Demand> value;
     int64_t time_ms = 0;
   };
   Smoothed bytes, cpu;
   // The history of the required number of whole brokers, for scaling out and for scaling in respectively.
-  SlidingExtremes least_called, most_called;
+  SlidingExtremes scale_out_demand, scale_in_demand;
   std::optional<int64_t> scaled_ms;  // The time when the number of brokers last changed, for whatever reason.
   bool scaled_out = false;           // True if that change was an increase.
   int32_t brokers = 0;               // The desired number of brokers in the previous observation.
 };
 
-// Returns the scaling decision for the observation `seen` and updates `state`. Call it for every observation,
+// Returns the scaling decision for the observation `observed` and updates `state`. Call it for every observation,
 // in chronological order. The caller need not report that it has scaled, because any change of the number of
 // brokers is detected in the next observation.
-BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& seen, BrokerState& state);
+BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& observed,
+                             BrokerScalingState& state);
 
 }  // namespace dohle::reconcile::autoscaling

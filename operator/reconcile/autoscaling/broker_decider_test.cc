@@ -29,8 +29,8 @@ constexpr int64_t kPeriodMs = 5 * kSecondMs;
 class ClusterRun {
  public:
   explicit ClusterRun(int32_t brokers) : brokers_(brokers), serving_(brokers) {
-    limits_.least = 3;
-    limits_.most = 12;
+    limits_.min_brokers = 3;
+    limits_.max_brokers = 12;
     limits_.bytes_per_second = kBrokerTarget;
   }
 
@@ -45,16 +45,16 @@ class ClusterRun {
     for (; now_ms_ < until_ms; now_ms_ += kPeriodMs) {
       if (now_ms_ >= serve_at_ms_) serving_ = brokers_;
       const double total = load(now_ms_) * kBrokerTarget * (noise > 0 ? factors.Next() : 1);
-      Look(total);
+      Evaluate(total);
     }
   }
 
-  void Look(double total) {
-    BrokerObservation seen;
-    seen.time_ms = now_ms_;
-    seen.brokers = brokers_;
-    seen.no_scale_in = serving_ < brokers_ ? "brokers are starting" : busy_;
-    seen.most_replicas = 3;
+  void Evaluate(double total) {
+    BrokerObservation observed;
+    observed.time_ms = now_ms_;
+    observed.brokers = brokers_;
+    observed.scale_in_blocker = serving_ < brokers_ ? "brokers are starting" : busy_;
+    observed.max_replication_factor = 3;
     for (int32_t id = 0; id < serving_; ++id) {
       BrokerReading reading;
       if (!gap_ || !gap_(id)) {
@@ -63,14 +63,14 @@ class ClusterRun {
       }
       reading.disk_used_bytes = disks_(now_ms_) / serving_;
       reading.disk_bytes = 1;
-      seen.readings.push_back(reading);
+      observed.readings.push_back(reading);
     }
-    const BrokerDecision decision = DecideBrokers(limits_, seen, state_);
+    const BrokerDecision decision = DecideBrokers(limits_, observed, state_);
     reason_ = decision.reason;
     if (!decision.scale) return;
     ASSERT_NE(decision.wanted, brokers_);
-    ASSERT_GE(decision.wanted, std::min(limits_.least, brokers_));
-    ASSERT_LE(decision.wanted, std::max(limits_.most, brokers_));
+    ASSERT_GE(decision.wanted, std::min(limits_.min_brokers, brokers_));
+    ASSERT_LE(decision.wanted, std::max(limits_.max_brokers, brokers_));
     changes_.push_back({now_ms_, brokers_, decision.wanted, decision.reason, decision.note});
     if (limits_.dry_run) return;
     if (decision.wanted > brokers_) serve_at_ms_ = now_ms_ + kMinuteMs;
@@ -80,26 +80,26 @@ class ClusterRun {
 
   // Simulates a restart of the operator, which only recovers the last scaling operation.
   void Restart() {
-    const BrokerState before = std::move(state_);
-    state_ = BrokerState();
+    const BrokerScalingState before = std::move(state_);
+    state_ = BrokerScalingState();
     state_.scaled_ms = before.scaled_ms;
     state_.scaled_out = before.scaled_out;
   }
 
   // Returns how often the cluster started to grow or shrink. It flaps if that happens more often than the
   // load changes direction.
-  int Turns() const {
-    int turns = 0;
+  int CountDirectionChanges() const {
+    int direction_changes = 0;
     for (size_t i = 0; i < changes_.size(); ++i) {
       const bool out = changes_[i].to > changes_[i].from;
-      const bool goes_on = i > 0 && out == (changes_[i - 1].to > changes_[i - 1].from);
-      if (!goes_on) ++turns;
+      const bool same_direction = i > 0 && out == (changes_[i - 1].to > changes_[i - 1].from);
+      if (!same_direction) ++direction_changes;
     }
-    return turns;
+    return direction_changes;
   }
 
   BrokerLimits limits_;
-  BrokerState state_;
+  BrokerScalingState state_;
   int32_t brokers_, serving_;
   int64_t now_ms_ = 0, serve_at_ms_ = 0;
   uint64_t seed_ = 1;
@@ -111,7 +111,7 @@ class ClusterRun {
   std::string reason_;
 };
 
-TEST(BrokerDecider, AStepUpIsFollowedAfterTheStabilization) {
+TEST(BrokerDecider, ScalesOutAfterStabilizationWindow) {
   ClusterRun cluster(3);
   cluster.Run(2 * kHourMs, Step(2.5, 8, kHourMs));
   ASSERT_EQ(cluster.changes_.size(), 1U);
@@ -122,12 +122,12 @@ TEST(BrokerDecider, AStepUpIsFollowedAfterTheStabilization) {
   EXPECT_THAT(cluster.changes_[0].note, HasSubstr("the target is 50.0 MiB/s"));
 }
 
-TEST(BrokerDecider, AStepDownIsFollowedAfterItsOwnStabilization) {
+TEST(BrokerDecider, ScalesInAfterStabilizationWindow) {
   ClusterRun cluster(8);
   cluster.Run(3 * kHourMs, Step(7, 3, kHourMs));
   ASSERT_EQ(cluster.changes_.size(), 1U);
   EXPECT_EQ(cluster.changes_[0].to, 4);  // This leaves 10% of headroom.
-  EXPECT_EQ(cluster.changes_[0].reason, broker_reason::kFewerDo);
+  EXPECT_EQ(cluster.changes_[0].reason, broker_reason::kFewerBrokersSuffice);
   EXPECT_GE(cluster.changes_[0].time_ms - kHourMs, 30 * kMinuteMs);
   EXPECT_LE(cluster.changes_[0].time_ms - kHourMs, 33 * kMinuteMs);
 }
@@ -151,24 +151,24 @@ TEST(BrokerDecider, IgnoresLoadWithinTolerance) {
   EXPECT_TRUE(cluster.changes_.empty());
 }
 
-TEST(BrokerDecider, NeverLeavesItsBounds) {
+TEST(BrokerDecider, StaysWithinMinAndMaxBrokers) {
   ClusterRun cluster(3);
   cluster.Run(2 * kHourMs, Steady(100));
   EXPECT_EQ(cluster.brokers_, 12);
-  EXPECT_EQ(cluster.reason_, broker_reason::kAtMost);
+  EXPECT_EQ(cluster.reason_, broker_reason::kAtMaxBrokers);
   cluster.Run(6 * kHourMs, Steady(0));
   EXPECT_EQ(cluster.brokers_, 3);
 }
 
-TEST(BrokerDecider, BoundsThatChangeAreFollowedAtOnce) {
+TEST(BrokerDecider, AppliesChangedBoundsImmediately) {
   ClusterRun cluster(2);
   cluster.Run(kPeriodMs, Steady(1));
   EXPECT_EQ(cluster.brokers_, 3);
-  cluster.limits_.most = 2;
-  cluster.limits_.least = 2;
+  cluster.limits_.max_brokers = 2;
+  cluster.limits_.min_brokers = 2;
   cluster.Run(3 * kMinuteMs, Steady(1));
   EXPECT_EQ(cluster.brokers_, 2);
-  EXPECT_EQ(cluster.changes_.back().reason, broker_reason::kMost);
+  EXPECT_EQ(cluster.changes_.back().reason, broker_reason::kAboveMaxBrokers);
 }
 
 TEST(BrokerDecider, ScaleOutBeatsScaleIn) {
@@ -207,7 +207,7 @@ TEST(BrokerDecider, ScalesOutWithoutCooldownAfterScaleIn) {
       << "the cooldown has not ended yet";
 }
 
-TEST(BrokerDecider, ABusyClusterLosesNoBroker) {
+TEST(BrokerDecider, DoesNotScaleInWhileClusterIsBusy) {
   ClusterRun cluster(8);
   cluster.busy_ = "replicas are being moved";
   cluster.Run(2 * kHourMs, Steady(2));
@@ -279,21 +279,21 @@ TEST(BrokerDecider, DoesNotFlapUnderNoise) {
     // The expected changes of direction follow the load. A working day and the sine rise and fall once a day,
     // plus once at the beginning or the end. There are six bursts a day. A steady load adapts once to its
     // noise.
-    const int turns = kind == 2 ? 12 * kDays : kind == 3 ? 1 : 2 * kDays + 1;
-    EXPECT_LE(cluster.Turns(), turns);
+    const int direction_changes = kind == 2 ? 12 * kDays : kind == 3 ? 1 : 2 * kDays + 1;
+    EXPECT_LE(cluster.CountDirectionChanges(), direction_changes);
     for (size_t i = 1; i < cluster.changes_.size(); ++i) {
       const auto& before = cluster.changes_[i - 1];
       const auto& change = cluster.changes_[i];
       const bool in = change.to < change.from;
       if (!in) continue;
-      EXPECT_GE(change.time_ms - before.time_ms, cluster.limits_.in_after_ms / 6);
+      EXPECT_GE(change.time_ms - before.time_ms, cluster.limits_.scale_in_window_ms / 6);
     }
   }
 }
 
 // Repeats a recording of the throughput, CPU and disk usage of real clients. That load varies within minutes,
 // so the cluster must find its size once and keep it.
-TEST(BrokerDecider, ARecordedLoadIsFollowedOnce) {
+TEST(BrokerDecider, ScalesOnceUnderRecordedLoad) {
   for (const double size : {1.0, 2.0, 3.0, 4.5, 6.0, 8.0, 10.0}) {
     SCOPED_TRACE(size);
     ClusterRun cluster(3);
@@ -302,7 +302,7 @@ TEST(BrokerDecider, ARecordedLoadIsFollowedOnce) {
     cluster.cpu_ = Replay(Recorded::kCpu, 0.4 * size, kPeriodMs);
     cluster.disks_ = Replay(Recorded::kDisk, 0.3 * size, kPeriodMs);
     cluster.Run(kDayMs, Replay(Recorded::kBytesInAndOut, size, kPeriodMs));
-    EXPECT_LE(cluster.Turns(), 1);
+    EXPECT_LE(cluster.CountDirectionChanges(), 1);
     EXPECT_GE(cluster.brokers_, std::floor(0.8 * size));
   }
 }
@@ -316,7 +316,7 @@ TEST(BrokerDecider, ScalesUpAndDownOnceADayUnderRecordedLoad) {
     ClusterRun cluster(3);
     const LoadShape hours = WorkingDay(peak);
     cluster.Run(kDays * kDayMs, [&](int64_t time_ms) { return hours(time_ms) * minutes(time_ms); });
-    EXPECT_LE(cluster.Turns(), 2 * kDays);
+    EXPECT_LE(cluster.CountDirectionChanges(), 2 * kDays);
   }
 }
 

@@ -13,7 +13,7 @@ namespace dohle::reconcile::autoscaling {
 
 // Returns the fewest brokers that can hold every topic. Replicas that a reassignment is removing do not
 // count. Internal topics do not count either if their replication factor follows the number of brokers.
-int32_t FewestBrokersForTopics(const api::ClusterSpec& spec, const Topology& topology);
+int32_t MinBrokersForTopics(const api::ClusterSpec& spec, const Topology& topology);
 
 // Returns one reading with the used and the total bytes for each broker that reports its volumes. A volume
 // that shares its file system, such as a directory on the node, counts with the bytes of its replicas and the

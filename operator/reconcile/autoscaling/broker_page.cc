@@ -8,7 +8,7 @@
 namespace dohle::reconcile::autoscaling {
 namespace {
 
-constexpr size_t kMostBytesOfLine = 4096;  // The lines of interest are much shorter.
+constexpr size_t kMaxLineBytes = 4096;  // The lines of interest are much shorter.
 
 std::optional<double> ValueOf(std::string_view line, std::string_view name) {
   if (!line.starts_with(name) || line.size() <= name.size() || line[name.size()] != ' ') return std::nullopt;
@@ -26,35 +26,35 @@ std::optional<double> Rate(std::optional<double> before, std::optional<double> n
 
 }  // namespace
 
-void BrokerPageReader::TakeLine(std::string_view line) {
+void BrokerPageReader::ParseLine(std::string_view line) {
   if (const auto v = ValueOf(line, "process_cpu_seconds_total")) totals_.cpu_seconds = v;
   if (const auto v = ValueOf(line, "kafka_server_brokertopicmetrics_bytesin_total")) totals_.bytes_in = v;
   if (const auto v = ValueOf(line, "kafka_server_brokertopicmetrics_bytesout_total")) totals_.bytes_out = v;
 }
 
-void BrokerPageReader::Take(std::string_view piece) {
+void BrokerPageReader::Feed(std::string_view piece) {
   for (size_t end = piece.find('\n'); end != std::string_view::npos; end = piece.find('\n')) {
     if (line_.empty()) {
-      TakeLine(piece.substr(0, end));
+      ParseLine(piece.substr(0, end));
     } else {
       line_ += piece.substr(0, end);
-      TakeLine(line_);
+      ParseLine(line_);
       line_.clear();
     }
     piece.remove_prefix(end + 1);
   }
-  if (line_.size() < kMostBytesOfLine) line_ += piece.substr(0, kMostBytesOfLine);
+  if (line_.size() < kMaxLineBytes) line_ += piece.substr(0, kMaxLineBytes);
 }
 
-BrokerTotals BrokerPageReader::End() {
-  TakeLine(line_);
+BrokerTotals BrokerPageReader::Finish() {
+  ParseLine(line_);
   line_.clear();
   return totals_;
 }
 
 BrokerRates BrokerRateMeter::Add(const std::string& broker, int64_t time_ms, const BrokerTotals& totals) {
   BrokerRates rates;
-  const auto [it, first] = looks_.try_emplace(broker, Look{time_ms, totals});
+  const auto [it, first] = readings_.try_emplace(broker, Reading{time_ms, totals});
   if (first) return rates;
   const double seconds = static_cast<double>(time_ms - it->second.time_ms) / 1000.0;
   const BrokerTotals before = it->second.totals;
@@ -68,7 +68,7 @@ BrokerRates BrokerRateMeter::Add(const std::string& broker, int64_t time_ms, con
 }
 
 void BrokerRateMeter::KeepOnly(const std::vector<std::string>& brokers) {
-  std::erase_if(looks_, [&](const auto& entry) {
+  std::erase_if(readings_, [&](const auto& entry) {
     return std::find(brokers.begin(), brokers.end(), entry.first) == brokers.end();
   });
 }

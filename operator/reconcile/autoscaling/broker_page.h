@@ -22,12 +22,12 @@ struct BrokerTotals {
 class BrokerPageReader {
  public:
   // Parses the next piece of the page. A piece may end in the middle of a line.
-  void Take(std::string_view piece);
+  void Feed(std::string_view piece);
   // Finishes the page and returns its counters.
-  BrokerTotals End();
+  BrokerTotals Finish();
 
  private:
-  void TakeLine(std::string_view line);
+  void ParseLine(std::string_view line);
   std::string line_;  // The incomplete last line.
   BrokerTotals totals_;
 };
@@ -47,11 +47,11 @@ class BrokerRateMeter {
   void KeepOnly(const std::vector<std::string>& brokers);
 
  private:
-  struct Look {
+  struct Reading {
     int64_t time_ms;
     BrokerTotals totals;
   };
-  std::map<std::string, Look> looks_;
+  std::map<std::string, Reading> readings_;
 };
 
 }  // namespace dohle::reconcile::autoscaling

@@ -16,8 +16,8 @@ constexpr std::string_view kPage =
 TEST(BrokerPage, ParsesPageSplitAtAnyPosition) {
   for (size_t step = 1; step < kPage.size(); step += 7) {
     BrokerPageReader reader;
-    for (size_t at = 0; at < kPage.size(); at += step) reader.Take(kPage.substr(at, step));
-    const BrokerTotals totals = reader.End();
+    for (size_t at = 0; at < kPage.size(); at += step) reader.Feed(kPage.substr(at, step));
+    const BrokerTotals totals = reader.Finish();
     EXPECT_EQ(totals.cpu_seconds, 12.5) << step;
     EXPECT_EQ(totals.bytes_in, 107) << step;
     EXPECT_EQ(totals.bytes_out, 3) << step;

@@ -18,20 +18,20 @@ namespace dohle::reconcile::autoscaling {
 namespace {
 
 constexpr absl::Duration kScrapeTimeout = absl::Seconds(3);
-constexpr size_t kMostPageBytes = size_t{32} << 20;
-constexpr int64_t kDisksMs = 30'000;
+constexpr size_t kMaxMetricsPageBytes = size_t{32} << 20;
+constexpr int64_t kDiskRefreshIntervalMs = 30'000;
 // The minimum interval between status writes without scaling. The figures change with every observation.
-constexpr int64_t kStatusMs = 30'000;
+constexpr int64_t kMinStatusIntervalMs = 30'000;
 constexpr int64_t kRetryMs = 60'000;
 // In a dry run, a recommendation is replaced by a lower one only after this time.
-constexpr int64_t kAdviceMs = 600'000;
+constexpr int64_t kRecommendationHoldMs = 600'000;
 
 k8s::Json EncodeScaling(const api::AutoscalingStatus& status) {
   k8s::Json json = {{"wanted", status.wanted},
                     {"reason", status.reason},
                     {"message", status.message},
-                    {"since", api::TimeText(status.since_ms)}};
-  if (status.scaled_ms != 0) json["lastScaleTime"] = api::TimeText(status.scaled_ms);
+                    {"since", api::FormatTimestamp(status.since_ms)}};
+  if (status.scaled_ms != 0) json["lastScaleTime"] = api::FormatTimestamp(status.scaled_ms);
   return json;
 }
 
@@ -57,7 +57,7 @@ double CoresOf(const api::RawJson& resources) {
   return 1;
 }
 
-std::string WhyNoScaleIn(const ClusterResource& cluster) {
+std::string ScaleInBlocker(const ClusterResource& cluster) {
   const api::ClusterStatus& status = cluster.status;
   if (status.observed_generation != cluster.meta.generation) return "the Cluster's spec has just changed";
   if (status.ready_replicas < cluster.spec.brokers) {
@@ -77,27 +77,27 @@ std::string WhyNoScaleIn(const ClusterResource& cluster) {
 
 env::Task<void> BrokerScaler::Run(env::StopSignal* stop) {
   while (!stop->stopped()) {
-    std::vector<Ref> looked_at;
-    for (const auto& [name, cluster] : parts_.clusters.all()) looked_at.push_back(cluster);
+    std::vector<Ref> evaluated;
+    for (const auto& [name, cluster] : dependencies_.clusters.all()) evaluated.push_back(cluster);
     std::erase_if(clusters_, [this](const auto& entry) {
-      return !entry.second.busy && parts_.clusters.Get(entry.first) == nullptr;
+      return !entry.second.busy && dependencies_.clusters.Get(entry.first) == nullptr;
     });
-    for (const Ref& cluster : looked_at) {
+    for (const Ref& cluster : evaluated) {
       const auto known = clusters_.find(cluster->meta.name);
       if (known != clusters_.end() && known->second.busy) continue;
       if (!cluster->spec.autoscaling) {
-        const bool told = cluster->autoscaling.has_value() && parts_.may_act();
-        if (told) co_await WriteStatus(cluster, std::nullopt);
+        const bool has_stale_status = cluster->autoscaling.has_value() && dependencies_.is_leader();
+        if (has_stale_status) co_await WriteStatus(cluster, std::nullopt);
         clusters_.erase(cluster->meta.name);
-      } else if (!cluster->spec.paused && !cluster->meta.deleting() && cluster->faults.empty() &&
+      } else if (!cluster->spec.paused && !cluster->meta.deleting() && cluster->errors.empty() &&
                  !cluster->brokers_omitted) {
         ClusterOf(*cluster).busy = true;
         // Each cluster has its own task, so that an unresponsive one does not delay the others.
-        env::Spawn(parts_.executor, Look(cluster));
+        env::Spawn(dependencies_.executor, Evaluate(cluster));
       }
       if (stop->stopped()) co_return;
     }
-    const bool stopped = co_await stop->SleepFor(kBrokerLookInterval);
+    const bool stopped = co_await stop->SleepFor(kBrokerEvaluationInterval);
     if (stopped) break;
   }
 }
@@ -110,7 +110,7 @@ BrokerScaler::Cluster& BrokerScaler::ClusterOf(const ClusterResource& resource) 
   cluster.status = resource.autoscaling;
   if (cluster.status && cluster.status->scaled_ms != 0) {
     const int64_t ago_ms =
-        std::max<int64_t>(parts_.executor.clock().WallTimeMs() - cluster.status->scaled_ms, 0);
+        std::max<int64_t>(dependencies_.executor.clock().WallTimeMs() - cluster.status->scaled_ms, 0);
     cluster.state.scaled_ms = NowMs() - ago_ms;
     // The direction is not recorded. Assuming a scale-out only delays the next one until the cooldown ends.
     cluster.state.scaled_out = true;
@@ -118,38 +118,38 @@ BrokerScaler::Cluster& BrokerScaler::ClusterOf(const ClusterResource& resource) 
   return cluster;
 }
 
-env::Task<void> BrokerScaler::Look(Ref resource) {
+env::Task<void> BrokerScaler::Evaluate(Ref resource) {
   Cluster& cluster = ClusterOf(*resource);
-  const BrokerObservation seen = co_await Observe(resource, &cluster);
-  if (parts_.may_act() && NowMs() >= cluster.retry_ms) {
+  const BrokerObservation observed = co_await Observe(resource, &cluster);
+  if (dependencies_.is_leader() && NowMs() >= cluster.retry_ms) {
     const BrokerLimits limits = LimitsOf(*resource->spec.autoscaling);
-    BrokerDecision decision = DecideBrokers(limits, seen, cluster.state);
-    co_await Act(resource, &cluster, std::move(decision));
+    BrokerDecision decision = DecideBrokers(limits, observed, cluster.state);
+    co_await ApplyDecision(resource, &cluster, std::move(decision));
   }
   cluster.busy = false;
 }
 
 env::Task<BrokerObservation> BrokerScaler::Observe(Ref resource, Cluster* cluster) {
-  BrokerObservation seen;
+  BrokerObservation observed;
   const double cores = CoresOf(resource->spec.resources);
-  const std::vector<env::Endpoint> pages = parts_.metrics_pages(resource->meta.name);
+  const std::vector<env::Endpoint> pages = dependencies_.metrics_pages(resource->meta.name);
   std::vector<std::string> brokers;
   for (const env::Endpoint& page : pages) {
     brokers.push_back(ToString(page));
-    co_await ReadPage(page, cores, cluster, &seen.readings);
+    co_await ReadPage(page, cores, cluster, &observed.readings);
   }
   cluster->rates.KeepOnly(brokers);
-  if (!cluster->disks_ms || NowMs() - *cluster->disks_ms >= kDisksMs) {
-    co_await LookAtDisks(resource, cluster);
+  if (!cluster->disks_ms || NowMs() - *cluster->disks_ms >= kDiskRefreshIntervalMs) {
+    co_await ReadDiskUsage(resource, cluster);
   }
-  seen.readings.insert(seen.readings.end(), cluster->disks.begin(), cluster->disks.end());
-  seen.time_ms = NowMs();
-  seen.most_replicas = cluster->most_replicas;
+  observed.readings.insert(observed.readings.end(), cluster->disks.begin(), cluster->disks.end());
+  observed.time_ms = NowMs();
+  observed.max_replication_factor = cluster->max_replication_factor;
   // Read the Cluster again, because it may have changed during the requests above.
-  const Ref now = parts_.clusters.Get(resource->meta.name);
-  seen.brokers = now == nullptr ? resource->spec.brokers : now->spec.brokers;
-  seen.no_scale_in = WhyNoScaleIn(now == nullptr ? *resource : *now);
-  co_return seen;
+  const Ref now = dependencies_.clusters.Get(resource->meta.name);
+  observed.brokers = now == nullptr ? resource->spec.brokers : now->spec.brokers;
+  observed.scale_in_blocker = ScaleInBlocker(now == nullptr ? *resource : *now);
+  co_return observed;
 }
 
 env::Task<void> BrokerScaler::ReadPage(env::Endpoint page, double cores, Cluster* cluster,
@@ -157,22 +157,22 @@ env::Task<void> BrokerScaler::ReadPage(env::Endpoint page, double cores, Cluster
   BrokerPageReader reader;
   http::HttpGetOptions options;
   options.timeout = kScrapeTimeout;
-  options.max_body_bytes = kMostPageBytes;
-  options.take_body = [&reader](std::string_view piece) { reader.Take(piece); };
-  const StatusOr<http::HttpAnswer> answer =
-      co_await http::HttpGet(parts_.env.transport, parts_.executor, page, "/metrics", options);
-  if (!answer.ok() || answer->status != 200) co_return;
-  const BrokerRates rates = cluster->rates.Add(ToString(page), NowMs(), reader.End());
+  options.max_body_bytes = kMaxMetricsPageBytes;
+  options.on_body = [&reader](std::string_view piece) { reader.Feed(piece); };
+  const StatusOr<http::HttpClientResponse> response =
+      co_await http::HttpGet(dependencies_.env.transport, dependencies_.executor, page, "/metrics", options);
+  if (!response.ok() || response->status != 200) co_return;
+  const BrokerRates rates = cluster->rates.Add(ToString(page), NowMs(), reader.Finish());
   BrokerReading reading;
   reading.bytes_per_second = rates.bytes_per_second;
   if (rates.cpu) reading.cpu_share = *rates.cpu / cores;
   readings->push_back(reading);
 }
 
-env::Task<void> BrokerScaler::LookAtDisks(Ref resource, Cluster* cluster) {
-  const std::optional<std::string> address = parts_.address(resource->meta.name);
+env::Task<void> BrokerScaler::ReadDiskUsage(Ref resource, Cluster* cluster) {
+  const std::optional<std::string> address = dependencies_.address(resource->meta.name);
   if (!address) co_return;
-  const StatusOr<std::shared_ptr<KafkaClient>> kafka = parts_.kafka.Get(*address);
+  const StatusOr<std::shared_ptr<KafkaClient>> kafka = dependencies_.kafka.Get(*address);
   if (!kafka.ok()) co_return;
   const std::shared_ptr<KafkaClient> client = *kafka;
   const auto description = co_await client->cluster_admin.DescribeCluster();
@@ -183,31 +183,32 @@ env::Task<void> BrokerScaler::LookAtDisks(Ref resource, Cluster* cluster) {
   if (!topics.ok()) co_return;
   const kafka::client::LogDirs dirs = co_await client->admin.DescribeLogDirs();
   const Topology topology = TopologyOf(*description, *topics, *reassignments, {}, dirs);
-  cluster->most_replicas = FewestBrokersForTopics(resource->spec, topology);
-  cluster->disks = DiskReadings(*resource, parts_.live(resource->meta.name), topology);
+  cluster->max_replication_factor = MinBrokersForTopics(resource->spec, topology);
+  cluster->disks = DiskReadings(*resource, dependencies_.live(resource->meta.name), topology);
   cluster->disks_ms = NowMs();
 }
 
-env::Task<void> BrokerScaler::Act(Ref resource, Cluster* cluster, BrokerDecision decision) {
-  const int64_t wall_ms = parts_.executor.clock().WallTimeMs();
+env::Task<void> BrokerScaler::ApplyDecision(Ref resource, Cluster* cluster, BrokerDecision decision) {
+  const int64_t wall_ms = dependencies_.executor.clock().WallTimeMs();
   api::AutoscalingStatus status = cluster->status.value_or(api::AutoscalingStatus());
   const bool same = cluster->status && status.reason == decision.reason && status.wanted == decision.wanted;
   const bool dry_run = resource->spec.autoscaling->dry_run;
   if (decision.scale && !dry_run) co_await Scale(resource, cluster, &decision);
   const bool scaled = decision.scale && !dry_run;
   if (same && !scaled) co_return;
-  if (!decision.scale && cluster->status && NowMs() - cluster->written_ms < kStatusMs) co_return;
-  const bool advised = dry_run && decision.scale && status.reason == decision.reason &&
-                       decision.wanted <= status.wanted && NowMs() - cluster->written_ms < kAdviceMs;
-  if (advised) co_return;
+  if (!decision.scale && cluster->status && NowMs() - cluster->written_ms < kMinStatusIntervalMs) co_return;
+  const bool already_recommended = dry_run && decision.scale && status.reason == decision.reason &&
+                                   decision.wanted <= status.wanted &&
+                                   NowMs() - cluster->written_ms < kRecommendationHoldMs;
+  if (already_recommended) co_return;
   if (decision.scale && dry_run) {
-    parts_.events.Normal(
+    dependencies_.events.Normal(
         k8s::kClusters, resource->meta, "ScalingAdvised", "Scale",
         fmt::format("Autoscaling would scale from {} to {} brokers, but spec.autoscaling.dryRun is true. {}",
                     resource->spec.brokers, decision.wanted, decision.note));
   }
-  if (decision.reason == broker_reason::kAtMost) {
-    parts_.events.Warning(k8s::kClusters, resource->meta, "AtMaxBrokers", "Scale", decision.note);
+  if (decision.reason == broker_reason::kAtMaxBrokers) {
+    dependencies_.events.Warning(k8s::kClusters, resource->meta, "AtMaxBrokers", "Scale", decision.note);
   }
   status.wanted = decision.wanted;
   status.reason = decision.reason;
@@ -225,19 +226,19 @@ env::Task<void> BrokerScaler::Scale(Ref resource, Cluster* cluster, BrokerDecisi
   k8s::Json patch = k8s::Json::object();
   patch["spec"]["replicas"] = decision->wanted;
   const int32_t before = resource->spec.brokers;
-  const StatusOr<k8s::Json> written =
-      co_await parts_.client.MergePatch(k8s::kClusters, name, std::move(patch), k8s::Subresource::kScale);
+  const StatusOr<k8s::Json> written = co_await dependencies_.client.MergePatch(
+      k8s::kClusters, name, std::move(patch), k8s::Subresource::kScale);
   if (absl::IsNotFound(written.status())) co_return;
   if (!written.ok()) {
     cluster->retry_ms = NowMs() + kRetryMs;
     decision->scale = false;
     decision->note +=
         fmt::format(" The number of brokers could not be changed: {}", Message(written.status()));
-    parts_.events.Warning(k8s::kClusters, resource->meta, "ScalingFailed", "Scale", decision->note);
+    dependencies_.events.Warning(k8s::kClusters, resource->meta, "ScalingFailed", "Scale", decision->note);
     co_return;
   }
   const bool out = decision->wanted > before;
-  parts_.events.Normal(
+  dependencies_.events.Normal(
       k8s::kClusters, resource->meta, out ? "ScaledOut" : "ScaledIn", "Scale",
       fmt::format("Scaled from {} to {} brokers. {}", before, decision->wanted, decision->note));
   log::Info("operator", "Cluster {}: Scaled from {} to {} brokers. {}", ToString(name), before,
@@ -254,7 +255,7 @@ env::Task<void> BrokerScaler::WriteStatus(Ref resource, std::optional<api::Autos
   options.field_manager = kAutoscalerFieldManager;
   options.subresource = k8s::Subresource::kStatus;
   const StatusOr<k8s::Json> written =
-      co_await parts_.client.Apply(k8s::kClusters, std::move(object), std::move(options));
+      co_await dependencies_.client.Apply(k8s::kClusters, std::move(object), std::move(options));
   if (!written.ok() && !absl::IsNotFound(written.status())) {
     log::Warning("operator", "Cluster {}: Cannot write status.autoscaling: {}", ToString(resource->meta.name),
                  Message(written.status()));

@@ -32,12 +32,12 @@
 namespace dohle::reconcile::autoscaling {
 
 inline constexpr std::string_view kAutoscalerFieldManager = "dohle-autoscaler";
-inline constexpr absl::Duration kBrokerLookInterval = absl::Seconds(5);
+inline constexpr absl::Duration kBrokerEvaluationInterval = absl::Seconds(5);
 
 class BrokerScaler {
  public:
   // The dependencies of the autoscaler. All referenced objects must outlive it.
-  struct Parts {
+  struct Dependencies {
     env::Env& env;
     env::Executor& executor;
     k8s::Client& client;
@@ -49,11 +49,11 @@ class BrokerScaler {
     // Returns the "host:port" of a ready broker, or nullopt if there is none.
     std::function<std::optional<std::string>(const k8s::ObjectName& cluster)> address;
     // Returns true if this operator is the elected leader.
-    std::function<bool()> may_act;
+    std::function<bool()> is_leader;
     // Returns the objects that belong to a Cluster. The scaler reads the sizes of the claims.
     std::function<LiveObjects(const k8s::ObjectName& cluster)> live;
   };
-  explicit BrokerScaler(Parts parts) : parts_(std::move(parts)) {}
+  explicit BrokerScaler(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
   // Runs the autoscaler until `stop` is signalled.
   env::Task<void> Run(env::StopSignal* stop);
@@ -62,10 +62,10 @@ class BrokerScaler {
   using Ref = std::shared_ptr<const ClusterResource>;
   struct Cluster {
     std::string uid;
-    BrokerState state;
+    BrokerScalingState state;
     BrokerRateMeter rates;
     std::vector<BrokerReading> disks;
-    int32_t most_replicas = 1;
+    int32_t max_replication_factor = 1;
     std::optional<int64_t> disks_ms;
     std::optional<api::AutoscalingStatus> status;  // The status that was last written.
     int64_t written_ms = 0;
@@ -73,18 +73,18 @@ class BrokerScaler {
     bool busy = false;  // True while this cluster is being evaluated.
   };
 
-  env::Task<void> Look(Ref resource);
+  env::Task<void> Evaluate(Ref resource);
   Cluster& ClusterOf(const ClusterResource& resource);
   env::Task<BrokerObservation> Observe(Ref resource, Cluster* cluster);
   env::Task<void> ReadPage(env::Endpoint page, double cores, Cluster* cluster,
                            std::vector<BrokerReading>* readings);
-  env::Task<void> LookAtDisks(Ref resource, Cluster* cluster);
-  env::Task<void> Act(Ref resource, Cluster* cluster, BrokerDecision decision);
+  env::Task<void> ReadDiskUsage(Ref resource, Cluster* cluster);
+  env::Task<void> ApplyDecision(Ref resource, Cluster* cluster, BrokerDecision decision);
   env::Task<void> Scale(Ref resource, Cluster* cluster, BrokerDecision* decision);
   env::Task<void> WriteStatus(Ref resource, std::optional<api::AutoscalingStatus> status);
-  int64_t NowMs() const { return parts_.executor.clock().Now().nanoseconds() / 1'000'000; }
+  int64_t NowMs() const { return dependencies_.executor.clock().Now().nanoseconds() / 1'000'000; }
 
-  const Parts parts_;
+  const Dependencies dependencies_;
   std::map<k8s::ObjectName, Cluster> clusters_;
 };
 
@@ -93,6 +93,6 @@ class BrokerScaler {
 double CoresOf(const api::RawJson& resources);
 
 // Returns why the status of `cluster` forbids removing a broker now, or "" if it does not.
-std::string WhyNoScaleIn(const ClusterResource& cluster);
+std::string ScaleInBlocker(const ClusterResource& cluster);
 
 }  // namespace dohle::reconcile::autoscaling

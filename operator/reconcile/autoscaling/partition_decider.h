@@ -19,16 +19,16 @@
 #include <vector>
 
 #include "operator/api/topic.h"
-#include "operator/reconcile/autoscaling/rate_trail.h"
+#include "operator/reconcile/autoscaling/rate_history.h"
 
 namespace dohle::reconcile::autoscaling {
 
 // The maximum number of replicas per broker, as recommended for Apache Kafka.
-inline constexpr int64_t kMostReplicasOfBroker = 4000;
+inline constexpr int64_t kMaxReplicasPerBroker = 4000;
 
 // The autoscaling settings of a Topic. A target of 0 is disabled.
 struct PartitionLimits {
-  int32_t most = 1;             // The maximum number of partitions.
+  int32_t max_partitions = 1;   // The maximum number of partitions.
   double bytes_per_second = 0;  // The target produce rate of each partition.
   double lag_seconds = 0;       // The target consumer lag.
   api::KeyOrder key_order = api::KeyOrder::kStrict;
@@ -54,7 +54,8 @@ struct PartitionObservation {
   // The produce rate since the previous observation, or nullopt if unknown.
   std::optional<double> bytes_in_per_second;
   std::optional<bool> has_records;  // True if the topic has ever had a record, or nullopt if unknown.
-  int32_t room = INT32_MAX;         // The most partitions that the brokers can hold for this topic.
+  int32_t max_partitions_that_fit =
+      INT32_MAX;  // The most partitions that the brokers can hold for this topic.
   // The consumer groups, or nullopt if there is no new measurement. Lag is measured only every few seconds.
   std::optional<std::vector<GroupLag>> groups;
 };
@@ -63,11 +64,11 @@ struct PartitionObservation {
 namespace partition_reason {
 inline constexpr std::string_view kBytes = "BytesPerSecond";
 inline constexpr std::string_view kLag = "Lag";
-inline constexpr std::string_view kWithin = "WithinTargets";
+inline constexpr std::string_view kWithinTargets = "WithinTargets";
 inline constexpr std::string_view kNoData = "NothingKnownYet";
 // These explain why the topic does not grow although the load requires it.
-inline constexpr std::string_view kMost = "MaxPartitions";
-inline constexpr std::string_view kRoom = "ClusterIsFull";
+inline constexpr std::string_view kMaxPartitions = "MaxPartitions";
+inline constexpr std::string_view kClusterFull = "ClusterIsFull";
 inline constexpr std::string_view kKeyOrder = "KeyOrderStrict";
 // These explain why more partitions would not help a lagging group.
 inline constexpr std::string_view kFewConsumers = "FewerConsumersThanPartitions";
@@ -84,14 +85,14 @@ struct PartitionDecision {
 };
 
 // The history that DecidePartitions() keeps between calls. Start with a default-constructed value.
-struct PartitionState {
-  RateTrail bytes{60'000};
+struct PartitionScalingState {
+  RateHistory bytes{60'000};
   int64_t last_ms = -1;
   std::optional<int64_t> grown_ms;
   // The last decision in which something prevented growth. It is reported for ten more minutes after the
   // cause has disappeared, so that the status does not flap.
-  PartitionDecision held;
-  std::optional<int64_t> held_ms;
+  PartitionDecision blocked_decision;
+  std::optional<int64_t> blocked_ms;
 
   // The state of a lagging group at the start of its current evaluation window.
   struct Group {
@@ -104,9 +105,9 @@ struct PartitionState {
   int64_t lag_ms = 0;
 };
 
-// Returns the decision for the observation `seen` and updates `state`. Call it for every observation, in
+// Returns the decision for the observation `observed` and updates `state`. Call it for every observation, in
 // chronological order.
-PartitionDecision DecidePartitions(const PartitionLimits& limits, const PartitionObservation& seen,
-                                   PartitionState& state);
+PartitionDecision DecidePartitions(const PartitionLimits& limits, const PartitionObservation& observed,
+                                   PartitionScalingState& state);
 
 }  // namespace dohle::reconcile::autoscaling

@@ -26,8 +26,8 @@ constexpr double kPartitionTarget = 1 << 20;
 // Simulates a topic under a load that is given in multiples of one partition's target.
 class TopicRun {
  public:
-  explicit TopicRun(int32_t partitions, int32_t most = 64) : partitions_(partitions) {
-    limits_.most = most;
+  explicit TopicRun(int32_t partitions, int32_t max_partitions = 64) : partitions_(partitions) {
+    limits_.max_partitions = max_partitions;
     limits_.bytes_per_second = kPartitionTarget;
     limits_.key_order = api::KeyOrder::kRelaxed;
   }
@@ -41,16 +41,16 @@ class TopicRun {
   void Run(int64_t until_ms, const LoadShape& load, double noise = 0) {
     Noise factors(seed_, noise);
     for (; now_ms_ < until_ms; now_ms_ += period_ms_) {
-      double seen = load(now_ms_) * kPartitionTarget;
-      if (noise > 0) seen *= factors.Next();
-      std::optional<double> rate = seen;
+      double observed = load(now_ms_) * kPartitionTarget;
+      if (noise > 0) observed *= factors.Next();
+      std::optional<double> rate = observed;
       if (gap_ && gap_(now_ms_)) rate.reset();
-      NoteSustained(rate);
-      Look(rate);
+      RecordSustainedRate(rate);
+      Evaluate(rate);
     }
   }
   // Tracks the highest sustained load. It must last for three observations, of which one may be missing.
-  void NoteSustained(std::optional<double> rate) {
+  void RecordSustainedRate(std::optional<double> rate) {
     last_ = {last_[1], last_[2], rate};
     double sum = 0;
     int known = 0;
@@ -60,28 +60,29 @@ class TopicRun {
     }
     if (known >= 2) sustained_ = std::max(sustained_, sum / known / kPartitionTarget);
   }
-  void Look(std::optional<double> rate) {
-    PartitionObservation seen;
-    seen.time_ms = now_ms_;
-    seen.partitions = partitions_;
-    seen.bytes_in_per_second = rate;
-    seen.has_records = true;
-    seen.room = room_;
-    const PartitionDecision decision = DecidePartitions(limits_, seen, state_);
+  void Evaluate(std::optional<double> rate) {
+    PartitionObservation observed;
+    observed.time_ms = now_ms_;
+    observed.partitions = partitions_;
+    observed.bytes_in_per_second = rate;
+    observed.has_records = true;
+    observed.max_partitions_that_fit = max_partitions_that_fit_;
+    const PartitionDecision decision = DecidePartitions(limits_, observed, state_);
     if (decision.grow) {
       ASSERT_GT(decision.wanted, partitions_);
-      ASSERT_LE(decision.wanted, limits_.most);
+      ASSERT_LE(decision.wanted, limits_.max_partitions);
       partitions_ = decision.wanted;
       growths_.push_back({now_ms_, partitions_, decision.note});
     } else {
-      if (told_.empty() || told_.back() != decision.reason) told_.push_back(decision.reason);
+      if (reported_reasons_.empty() || reported_reasons_.back() != decision.reason)
+        reported_reasons_.push_back(decision.reason);
     }
   }
 
   PartitionLimits limits_;
-  PartitionState state_;
+  PartitionScalingState state_;
   int32_t partitions_;
-  int32_t room_ = INT32_MAX;
+  int32_t max_partitions_that_fit_ = INT32_MAX;
   int64_t now_ms_ = 0;
   int64_t period_ms_ = kSecondMs;
   std::array<std::optional<double>, 3> last_;
@@ -89,7 +90,7 @@ class TopicRun {
   uint64_t seed_ = 1;
   std::function<bool(int64_t)> gap_;
   std::vector<Growth> growths_;
-  std::vector<std::string> told_;  // The sequence of reasons for not growing.
+  std::vector<std::string> reported_reasons_;  // The sequence of reasons for not growing.
 };
 
 TEST(PartitionDecider, ABurstOfFourTimesTheLoadGetsFourTimesThePartitionsInSeconds) {
@@ -137,16 +138,16 @@ TEST(PartitionDecider, NeverExceedsMaxPartitions) {
   TopicRun topic(4, 10);
   topic.Run(kHourMs, Steady(100));
   EXPECT_EQ(topic.partitions_, 10);
-  EXPECT_EQ(topic.told_.back(), partition_reason::kMost);
-  EXPECT_LE(topic.told_.size(), 4U);
+  EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kMaxPartitions);
+  EXPECT_LE(topic.reported_reasons_.size(), 4U);
 }
 
-TEST(PartitionDecider, TheClusterMustHaveRoom) {
+TEST(PartitionDecider, RespectsClusterCapacity) {
   TopicRun topic(4);
-  topic.room_ = 6;
+  topic.max_partitions_that_fit_ = 6;
   topic.Run(kHourMs, Steady(100));
   EXPECT_EQ(topic.partitions_, 6);
-  EXPECT_EQ(topic.told_.back(), partition_reason::kRoom);
+  EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kClusterFull);
 }
 
 TEST(PartitionDecider, StrictOrderOfKeysForbidsGrowthOnceThereAreRecords) {
@@ -154,8 +155,8 @@ TEST(PartitionDecider, StrictOrderOfKeysForbidsGrowthOnceThereAreRecords) {
   topic.limits_.key_order = api::KeyOrder::kStrict;
   topic.Run(kHourMs, Steady(100));
   EXPECT_EQ(topic.partitions_, 4);
-  EXPECT_EQ(topic.told_.back(), partition_reason::kKeyOrder);
-  EXPECT_EQ(topic.state_.held.wanted, 100);
+  EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kKeyOrder);
+  EXPECT_EQ(topic.state_.blocked_decision.wanted, 100);
 }
 
 TEST(PartitionDecider, BlockingReasonDoesNotFlapUnderNoise) {
@@ -164,7 +165,7 @@ TEST(PartitionDecider, BlockingReasonDoesNotFlapUnderNoise) {
   SCOPED_TRACE(testing::Message() << "DOHLE_SEED=" << topic.seed_);
   // The load is right at the threshold and exceeds it now and then.
   topic.Run(6 * kHourMs, Steady(4.5), 0.3);
-  EXPECT_LE(topic.told_.size(), 100U);
+  EXPECT_LE(topic.reported_reasons_.size(), 100U);
 }
 
 TEST(PartitionDecider, DoesNotGrowWithIncompleteSamples) {
@@ -177,23 +178,23 @@ TEST(PartitionDecider, DoesNotGrowWithIncompleteSamples) {
 TEST(PartitionDecider, DoesNotGrowAgainAfterOperatorRestart) {
   TopicRun topic(4);
   topic.Run(2 * kMinuteMs, Step(3.6, 16, kMinuteMs));
-  topic.state_ = PartitionState();
+  topic.state_ = PartitionScalingState();
   topic.Run(kHourMs, Step(3.6, 16, kMinuteMs));
   EXPECT_EQ(topic.growths_.size(), 1U);
   EXPECT_EQ(topic.partitions_, 16);
 }
 
-TEST(PartitionDecider, ARestartJustAfterTheBurstBeganCostsSecondsOnly) {
+TEST(PartitionDecider, OperatorRestartDuringBurstDelaysGrowthOnlyBriefly) {
   TopicRun topic(4);
   topic.Run(kMinuteMs + 2 * kSecondMs, Step(3.6, 16, kMinuteMs));
-  topic.state_ = PartitionState();
+  topic.state_ = PartitionScalingState();
   topic.Run(kHourMs, Step(3.6, 16, kMinuteMs));
   ASSERT_EQ(topic.growths_.size(), 1U);
   EXPECT_LE(topic.growths_[0].time_ms - kMinuteMs, 7 * kSecondMs);
 }
 
 // Simulates days of noisy load. The topic must grow in few steps and end at a size that fits the load.
-TEST(PartitionDecider, DaysUnderNoiseTakeFewDecisions) {
+TEST(PartitionDecider, MakesFewDecisionsOverDaysOfNoisyLoad) {
   const uint64_t seed = env::TestSeed();
   std::mt19937_64 random(seed);
   std::uniform_real_distribution<double> share(0, 1);
@@ -212,10 +213,10 @@ TEST(PartitionDecider, DaysUnderNoiseTakeFewDecisions) {
                             : kind == 1 ? Sine(peak / 2, peak / 2, kDayMs)
                                         : Bursts(peak / 10, peak, kHourMs, 10 * kMinuteMs);
     topic.Run(kDayMs / 2, shape, noise);
-    topic.state_ = PartitionState();  // The operator restarts.
+    topic.state_ = PartitionScalingState();  // The operator restarts.
     topic.Run(2 * kDayMs, shape, noise);
-    const double most_decisions = 2 + std::log(std::max(peak, 2.0)) / std::log(1.5);
-    EXPECT_LE(static_cast<double>(topic.growths_.size()), most_decisions);
+    const double max_decisions = 2 + std::log(std::max(peak, 2.0)) / std::log(1.5);
+    EXPECT_LE(static_cast<double>(topic.growths_.size()), max_decisions);
     EXPECT_GE(topic.partitions_, 0.85 * peak) << "there are too few partitions for the peak";
     // The last step starts below the required size and may overshoot it by half.
     EXPECT_LE(topic.partitions_, 1.5 * topic.sustained_ + 1)
@@ -245,47 +246,48 @@ TEST(PartitionDecider, StopsGrowingUnderRepeatedRecordedLoad) {
 class LagTest : public testing::Test {
  protected:
   LagTest() {
-    limits_.most = 32;
+    limits_.max_partitions = 32;
     limits_.lag_seconds = 30;
     limits_.key_order = api::KeyOrder::kRelaxed;
   }
-  // Simulates two minutes in which each partition receives `coming` records per second, of which the group
-  // consumes `taken`.
-  PartitionDecision Run(int32_t partitions, std::optional<int> members, int64_t coming, int64_t taken) {
+  // Simulates two minutes in which each partition receives `produce_rate` records per second, of which the group
+  // consumes `consume_rate`.
+  PartitionDecision Run(int32_t partitions, std::optional<int> members, int64_t produce_rate,
+                        int64_t consume_rate) {
     PartitionDecision last;
-    for (int look = 0; look <= 24; ++look) {
+    for (int step = 0; step <= 24; ++step) {
       now_ms_ += 5000;
-      PartitionObservation seen;
-      seen.time_ms = now_ms_;
-      seen.partitions = partitions;
-      seen.has_records = true;
+      PartitionObservation observed;
+      observed.time_ms = now_ms_;
+      observed.partitions = partitions;
+      observed.has_records = true;
       GroupLag group;
       group.group = "readers";
       group.members = members;
       for (int32_t i = 0; i < partitions; ++i) {
         const bool stuck = i == stuck_;
-        const int64_t committed = 1000 + look * 5 * (stuck ? 0 : taken);
-        const int64_t end = 1000 + behind_ + look * 5 * coming;
-        if (only_ >= 0 && i != only_) {
+        const int64_t committed = 1000 + step * 5 * (stuck ? 0 : consume_rate);
+        const int64_t end = 1000 + behind_ + step * 5 * produce_rate;
+        if (only_lagging_partition_ >= 0 && i != only_lagging_partition_) {
           group.partitions.push_back({i, end, 0, 0});
           continue;
         }
-        const double seconds = static_cast<double>(end - committed) / static_cast<double>(coming);
+        const double seconds = static_cast<double>(end - committed) / static_cast<double>(produce_rate);
         group.partitions.push_back({i, committed, end - committed, seconds});
       }
-      seen.groups.emplace();
-      seen.groups->push_back(std::move(group));
-      last = DecidePartitions(limits_, seen, state_);
+      observed.groups.emplace();
+      observed.groups->push_back(std::move(group));
+      last = DecidePartitions(limits_, observed, state_);
       if (last.grow) return last;
     }
     return last;
   }
 
   PartitionLimits limits_;
-  PartitionState state_;
+  PartitionScalingState state_;
   int64_t now_ms_ = 0;
   int64_t behind_ = 100'000;
-  int stuck_ = -1, only_ = -1;
+  int stuck_ = -1, only_lagging_partition_ = -1;
 };
 
 TEST_F(LagTest, GrowsWhenFullyAssignedGroupFallsBehind) {
@@ -296,28 +298,28 @@ TEST_F(LagTest, GrowsWhenFullyAssignedGroupFallsBehind) {
               HasSubstr("Its 4 consumers read 2400 records/s from 4 partitions, and producers write 4000"));
 }
 
-TEST_F(LagTest, IdleConsumersGetPartitions) {
+TEST_F(LagTest, GrowsForIdleConsumers) {
   const PartitionDecision decision = Run(4, 8, 1000, 990);
   EXPECT_TRUE(decision.grow) << decision.reason;
   EXPECT_EQ(decision.wanted, 8);
 }
 
-TEST_F(LagTest, FewerConsumersThanPartitionsAreNotHelped) {
+TEST_F(LagTest, DoesNotGrowWithFewerConsumersThanPartitions) {
   const PartitionDecision decision = Run(4, 3, 1000, 600);
   EXPECT_FALSE(decision.grow);
   EXPECT_EQ(decision.reason, partition_reason::kFewConsumers);
   EXPECT_THAT(decision.note, HasSubstr("3 consumers for 4 partitions"));
 }
 
-TEST_F(LagTest, NoConsumersAreNotHelped) {
+TEST_F(LagTest, DoesNotGrowWithoutConsumers) {
   EXPECT_EQ(Run(4, 0, 1000, 0).reason, partition_reason::kFewConsumers);
 }
 
-TEST_F(LagTest, UnknownConsumersAreNotHelped) {
+TEST_F(LagTest, DoesNotGrowIfConsumerCountIsUnknown) {
   EXPECT_EQ(Run(4, std::nullopt, 1000, 600).reason, partition_reason::kUnknownConsumers);
 }
 
-TEST_F(LagTest, AStuckConsumerIsNotHelped) {
+TEST_F(LagTest, DoesNotGrowForStuckConsumer) {
   stuck_ = 2;
   const PartitionDecision decision = Run(4, 4, 1000, 600);
   EXPECT_FALSE(decision.grow);
@@ -325,22 +327,22 @@ TEST_F(LagTest, AStuckConsumerIsNotHelped) {
   EXPECT_THAT(decision.note, HasSubstr("partition 2"));
 }
 
-TEST_F(LagTest, OneSlowPartitionIsNotHelped) {
-  only_ = 1;
+TEST_F(LagTest, DoesNotGrowForOneSlowPartition) {
+  only_lagging_partition_ = 1;
   EXPECT_EQ(Run(4, 4, 1000, 600).reason, partition_reason::kUneven);
 }
 
-TEST_F(LagTest, AGroupThatCatchesUpNeedsNothing) {
+TEST_F(LagTest, DoesNotGrowWhileGroupCatchesUp) {
   const PartitionDecision decision = Run(4, 4, 1000, 2500);
   EXPECT_FALSE(decision.grow);
-  EXPECT_EQ(decision.reason, partition_reason::kWithin);
+  EXPECT_EQ(decision.reason, partition_reason::kWithinTargets);
 }
 
 TEST_F(LagTest, DoesNotGrowWhenLagIsWithinTarget) {
   behind_ = 20'000;
   const PartitionDecision decision = Run(4, 4, 1000, 1000);
   EXPECT_FALSE(decision.grow);
-  EXPECT_EQ(decision.reason, partition_reason::kWithin);
+  EXPECT_EQ(decision.reason, partition_reason::kWithinTargets);
 }
 
 }  // namespace

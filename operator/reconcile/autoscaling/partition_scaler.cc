@@ -10,10 +10,10 @@ namespace dohle::reconcile::autoscaling {
 namespace {
 
 constexpr absl::Duration kPageTimeout = absl::Seconds(2);
-constexpr size_t kMostBytesOfPage = size_t{32} << 20;
-constexpr int64_t kCountBrokersMs = 30'000;
+constexpr size_t kMaxPageBytes = size_t{32} << 20;
+constexpr int64_t kBrokerCountIntervalMs = 30'000;
 // A request for more partitions expires if it has not been applied within this time.
-constexpr int64_t kAskedForMs = 60'000;
+constexpr int64_t kGrowthRequestTtlMs = 60'000;
 
 // Returns the groups whose lag in `topic` is known. The number of their members is not filled in.
 std::vector<GroupLag> GroupsOn(const kafka::lag::LagSnapshot& snapshot, std::string_view topic) {
@@ -41,10 +41,11 @@ int64_t ReplicasOf(const StringMap<ObservedTopic>& topics) {
   return replicas;
 }
 
-int32_t RoomFor(const kafka::client::TopicDescription& topic, int64_t brokers, int64_t replicas) {
+int32_t MaxPartitionsThatFit(const kafka::client::TopicDescription& topic, int64_t brokers,
+                             int64_t replicas) {
   if (brokers == 0 || topic.partitions.empty()) return INT32_MAX;
   const auto each = static_cast<int64_t>(std::max<size_t>(topic.partitions.front().replicas.size(), 1));
-  const int64_t more = std::max<int64_t>(brokers * kMostReplicasOfBroker - replicas, 0) / each;
+  const int64_t more = std::max<int64_t>(brokers * kMaxReplicasPerBroker - replicas, 0) / each;
   return static_cast<int32_t>(
       std::min<int64_t>(static_cast<int64_t>(topic.partitions.size()) + more, INT32_MAX));
 }
@@ -53,14 +54,14 @@ int32_t RoomFor(const kafka::client::TopicDescription& topic, int64_t brokers, i
 
 // There may be thousands of Topics, so the list is rebuilt only when a Topic or the number of Kafka clusters
 // has changed.
-void PartitionScaler::FindScaled(const TopicController& topics) {
+void PartitionScaler::FindAutoscaledTopics(const TopicController& topics) {
   const std::pair now(topics.topics().changes(), topics.groups().size());
-  if (std::exchange(seen_, now) == now) return;
+  if (std::exchange(scaled_version_, now) == now) return;
   scaled_.clear();
   for (const auto& [key, group] : topics.groups()) {
     for (const auto& [name, topic] : topics.topics().Under(key)) {
       const bool manages_topic = !topic->status.topic_id.empty();
-      if (topic->spec.autoscaling && manages_topic && !topic->meta.deleting() && topic->faults.empty())
+      if (topic->spec.autoscaling && manages_topic && !topic->meta.deleting() && topic->errors.empty())
         scaled_[key].push_back(topic);
     }
   }
@@ -68,7 +69,7 @@ void PartitionScaler::FindScaled(const TopicController& topics) {
 
 env::Task<void> PartitionScaler::Run(TopicController* topics, env::StopSignal* stop) {
   while (!stop->stopped()) {
-    FindScaled(*topics);
+    FindAutoscaledTopics(*topics);
     for (const auto& [key, group] : topics->groups()) {
       const auto known = clusters_.find(key);
       if (known != clusters_.end() && (known->second.busy || known->second.next_ms > NowMs())) continue;
@@ -77,87 +78,89 @@ env::Task<void> PartitionScaler::Run(TopicController* topics, env::StopSignal* s
         if (known != clusters_.end()) clusters_.erase(known);
         continue;
       }
-      Sight sight{scaled->second, group->reconciler->admin(), ReplicasOf(group->reconciler->topics())};
-      if (sight.admin == nullptr) continue;
+      EvaluationInput input{scaled->second, group->reconciler->admin(),
+                            ReplicasOf(group->reconciler->topics())};
+      if (input.admin == nullptr) continue;
       clusters_[key].busy = true;
       // Each cluster has its own task, so that an unresponsive one does not delay the others.
-      env::Spawn(parts_.executor, LookAndTell(key, std::move(sight), topics, stop));
+      env::Spawn(dependencies_.executor, EvaluateAndNotify(key, std::move(input), topics, stop));
     }
-    const bool stopped = co_await stop->SleepFor(kPartitionLookInterval);
+    const bool stopped = co_await stop->SleepFor(kPartitionEvaluationInterval);
     if (stopped) break;
   }
 }
 
-env::Task<void> PartitionScaler::LookAndTell(std::string key, Sight sight, TopicController* topics,
-                                             env::StopSignal* stop) {
-  const bool news = co_await Look(key, std::move(sight));
+env::Task<void> PartitionScaler::EvaluateAndNotify(std::string key, EvaluationInput input,
+                                                   TopicController* topics, env::StopSignal* stop) {
+  const bool changed = co_await Evaluate(key, std::move(input));
   clusters_[key].busy = false;
-  if (news && !stop->stopped()) topics->ScalingChanged(key);
+  if (changed && !stop->stopped()) topics->ScalingChanged(key);
 }
 
-env::Task<bool> PartitionScaler::Look(std::string key, Sight sight) {
-  const std::shared_ptr<kafka::client::Admin> admin = sight.admin;
+env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input) {
+  const std::shared_ptr<kafka::client::Admin> admin = input.admin;
   Names names;
-  for (const TopicRef& resource : sight.resources)
+  for (const TopicRef& resource : input.resources)
     names.emplace(resource->KafkaName(), &*resource->spec.autoscaling);
   Cluster& cluster = clusters_[key];
   std::erase_if(cluster.topics, [&](const auto& entry) { return !names.contains(entry.first); });
   const bool rates_known = co_await ReadPages(key, &names);
-  std::vector<std::string> asked;
-  for (const auto& [name, autoscaling] : names) asked.push_back(name);
-  std::vector<StatusOr<kafka::client::TopicDescription>> described = co_await admin->DescribeTopics(asked);
-  Topics there;
+  std::vector<std::string> requested;
+  for (const auto& [name, autoscaling] : names) requested.push_back(name);
+  std::vector<StatusOr<kafka::client::TopicDescription>> described =
+      co_await admin->DescribeTopics(requested);
+  Topics existing;
   for (auto& topic : described) {
-    if (topic.ok()) there.push_back(*std::move(topic));
+    if (topic.ok()) existing.push_back(*std::move(topic));
   }
   co_await CountBrokers(&cluster, admin.get());
-  co_await FindRecords(&cluster, admin.get(), &there, &names);
-  GroupsOfTopics groups = NewLag(key, cluster, there, names);
+  co_await FindRecords(&cluster, admin.get(), &existing, &names);
+  GroupsByTopic groups = NewLag(key, cluster, existing, names);
   co_await CountConsumers(admin.get(), &groups, &names);
-  bool news = false;
-  for (const auto& topic : there) {
-    PartitionObservation seen;
-    seen.time_ms = NowMs();
-    seen.partitions = static_cast<int32_t>(topic.partitions.size());
-    if (rates_known) seen.bytes_in_per_second = cluster.rates.Of(topic.name).in;
+  bool changed = false;
+  for (const auto& topic : existing) {
+    PartitionObservation observed;
+    observed.time_ms = NowMs();
+    observed.partitions = static_cast<int32_t>(topic.partitions.size());
+    if (rates_known) observed.bytes_in_per_second = cluster.rates.Of(topic.name).in;
     Topic& known = cluster.topics[topic.name];
-    seen.has_records = known.has_records;
-    seen.room = RoomFor(topic, cluster.brokers, sight.replicas);
+    observed.has_records = known.has_records;
+    observed.max_partitions_that_fit = MaxPartitionsThatFit(topic, cluster.brokers, input.replicas);
     if (const auto found = groups.find(topic.name); found != groups.end()) {
-      seen.groups = std::move(found->second);
+      observed.groups = std::move(found->second);
     }
-    news = Decide(known, *names.at(topic.name), seen) || news;
+    changed = Decide(known, *names.at(topic.name), observed) || changed;
   }
   const double pause_ms = 1000 * cluster.page_bytes / kPageBytesPerSecond;
   cluster.next_ms = NowMs() + static_cast<int64_t>(pause_ms);
-  co_return news;
+  co_return changed;
 }
 
 // Scrapes the brokers' metrics. Returns true if every broker responded.
 env::Task<bool> PartitionScaler::ReadPages(std::string key, const Names* names) {
-  const std::vector<env::Endpoint> pages = parts_.metrics_pages(key);
+  const std::vector<env::Endpoint> pages = dependencies_.metrics_pages(key);
   std::vector<std::string> brokers;
-  bool all_told = !pages.empty();
+  bool all_responded = !pages.empty();
   Cluster& cluster = clusters_[key];
   cluster.page_bytes = 0;
   for (const env::Endpoint& page : pages) {
     brokers.push_back(ToString(page));
     http::HttpGetOptions options;
     options.timeout = kPageTimeout;
-    options.max_body_bytes = kMostBytesOfPage;
+    options.max_body_bytes = kMaxPageBytes;
     StringMap<TopicBytes> totals;
     TopicBytesReader reader(&totals);
-    options.take_body = [&reader, &cluster](std::string_view piece) {
+    options.on_body = [&reader, &cluster](std::string_view piece) {
       cluster.page_bytes += static_cast<double>(piece.size());
-      reader.Take(piece);
+      reader.Feed(piece);
     };
-    const StatusOr<http::HttpAnswer> answer =
-        co_await http::HttpGet(parts_.env.transport, parts_.executor, page, "/metrics", options);
-    if (!answer.ok() || answer->status != 200) {
-      all_told = false;
+    const StatusOr<http::HttpClientResponse> response = co_await http::HttpGet(
+        dependencies_.env.transport, dependencies_.executor, page, "/metrics", options);
+    if (!response.ok() || response->status != 200) {
+      all_responded = false;
       continue;
     }
-    reader.End();
+    reader.Finish();
     StringMap<TopicBytes> kept;
     for (const auto& [name, autoscaling] : *names) {
       const auto found = totals.find(name);
@@ -167,11 +170,11 @@ env::Task<bool> PartitionScaler::ReadPages(std::string key, const Names* names) 
     cluster.rates.Add(brokers.back(), NowMs(), std::move(kept));
   }
   cluster.rates.KeepOnly(brokers);
-  co_return all_told;
+  co_return all_responded;
 }
 
 env::Task<void> PartitionScaler::CountBrokers(Cluster* cluster, kafka::client::Admin* admin) {
-  if (cluster->brokers_ms && NowMs() - *cluster->brokers_ms < kCountBrokersMs) co_return;
+  if (cluster->brokers_ms && NowMs() - *cluster->brokers_ms < kBrokerCountIntervalMs) co_return;
   const StatusOr<kafka::client::ClusterView> view = co_await admin->DescribeCluster();
   if (!view.ok()) co_return;
   cluster->brokers = static_cast<int64_t>(view->brokers.size());
@@ -181,11 +184,11 @@ env::Task<void> PartitionScaler::CountBrokers(Cluster* cluster, kafka::client::A
 // Finds out which topics with keyOrder Strict have had records, because those must not grow.
 env::Task<void> PartitionScaler::FindRecords(Cluster* cluster, kafka::client::Admin* admin,
                                              const Topics* topics, const Names* names) {
-  std::vector<kafka::client::LeaderOfPartition> partitions;
+  std::vector<kafka::client::PartitionWithLeader> partitions;
   for (const auto& topic : *topics) {
-    const bool asked = names->at(topic.name)->key_order == api::KeyOrder::kStrict;
+    const bool requested = names->at(topic.name)->key_order == api::KeyOrder::kStrict;
     std::optional<bool>& has_records = cluster->topics[topic.name].has_records;
-    if (!asked || has_records == true) continue;
+    if (!requested || has_records == true) continue;
     has_records = false;
     for (const auto& partition : topic.partitions) {
       partitions.push_back({topic.name, partition.index, partition.leader});
@@ -201,10 +204,10 @@ env::Task<void> PartitionScaler::FindRecords(Cluster* cluster, kafka::client::Ad
 }
 
 // Returns the lag of each topic, or an empty map if it has not been measured since the previous call.
-PartitionScaler::GroupsOfTopics PartitionScaler::NewLag(const std::string& key, Cluster& cluster,
-                                                        const Topics& topics, const Names& names) const {
-  GroupsOfTopics groups;
-  const std::shared_ptr<const kafka::lag::LagSnapshot> lag = parts_.lag(key);
+PartitionScaler::GroupsByTopic PartitionScaler::NewLag(const std::string& key, Cluster& cluster,
+                                                       const Topics& topics, const Names& names) const {
+  GroupsByTopic groups;
+  const std::shared_ptr<const kafka::lag::LagSnapshot> lag = dependencies_.lag(key);
   if (lag == nullptr || lag == cluster.lag) return groups;
   cluster.lag = lag;
   for (const auto& topic : topics) {
@@ -214,22 +217,22 @@ PartitionScaler::GroupsOfTopics PartitionScaler::NewLag(const std::string& key, 
 }
 
 // Sets the number of members of the lagging groups.
-env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, GroupsOfTopics* topics,
+env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics,
                                                 const Names* names) {
   std::vector<GroupLag*> behind;
-  std::vector<std::string> asked;
+  std::vector<std::string> requested;
   for (auto& [topic, groups] : *topics) {
     for (GroupLag& group : groups) {
       if (!IsBehind(group, names->find(topic)->second->target_lag_seconds.value_or(0))) continue;
       behind.push_back(&group);
-      asked.push_back(group.group);
+      requested.push_back(group.group);
     }
   }
-  if (asked.empty()) co_return;
+  if (requested.empty()) co_return;
   // Each of the two requests describes the groups of one protocol. DescribeGroups may report a group of the
   // consumer protocol (KIP-848) as dead, so the other answer takes precedence.
-  const auto classic = co_await admin->DescribeGroups(asked);
-  const auto modern = co_await admin->DescribeConsumerGroups(asked);
+  const auto classic = co_await admin->DescribeGroups(requested);
+  const auto modern = co_await admin->DescribeConsumerGroups(requested);
   for (size_t i = 0; i < behind.size(); ++i) {
     const StatusOr<kafka::client::GroupDescription>& described = modern[i].ok() ? modern[i] : classic[i];
     if (described.ok()) behind[i]->members = described->members;
@@ -237,16 +240,17 @@ env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, Gro
 }
 
 bool PartitionScaler::Decide(Topic& topic, const api::TopicAutoscaling& autoscaling,
-                             const PartitionObservation& seen) {
+                             const PartitionObservation& observed) {
   const PartitionDecision before = std::move(topic.scaling.decision);
-  topic.scaling.decision = DecidePartitions(LimitsOf(autoscaling), seen, topic.state);
+  topic.scaling.decision = DecidePartitions(LimitsOf(autoscaling), observed, topic.state);
   const PartitionDecision& now = topic.scaling.decision;
   if (now.grow) {
     topic.scaling.partitions = std::max(topic.scaling.partitions, now.wanted);
-    topic.asked_ms = seen.time_ms;
-    log::Info("operator", "Autoscaling requests {} partitions instead of {}. {}", now.wanted, seen.partitions,
-              now.note);
-  } else if (topic.scaling.partitions > seen.partitions && seen.time_ms - topic.asked_ms < kAskedForMs) {
+    topic.requested_ms = observed.time_ms;
+    log::Info("operator", "Autoscaling requests {} partitions instead of {}. {}", now.wanted,
+              observed.partitions, now.note);
+  } else if (topic.scaling.partitions > observed.partitions &&
+             observed.time_ms - topic.requested_ms < kGrowthRequestTtlMs) {
     // The partitions have not been added yet, so keep the decision that requested them.
     topic.scaling.decision = before;
     return false;

@@ -27,13 +27,13 @@ namespace dohle::reconcile::autoscaling {
 
 // The interval between measurements. It is longer for a cluster whose metrics pages are so large that
 // scraping them would exceed kPageBytesPerSecond.
-inline constexpr absl::Duration kPartitionLookInterval = absl::Seconds(1);
+inline constexpr absl::Duration kPartitionEvaluationInterval = absl::Seconds(1);
 inline constexpr double kPageBytesPerSecond = 2 << 20;
 
 class PartitionScaler {
  public:
   // The dependencies of the autoscaler, which must outlive it. `key` is the KafkaKey() of a Kafka cluster.
-  struct Parts {
+  struct Dependencies {
     env::Env& env;
     env::Executor& executor;
     // Returns the metrics endpoints of the brokers. The result is empty for an external cluster, whose topics
@@ -42,7 +42,7 @@ class PartitionScaler {
     // Returns the latest consumer lag, or null if it has not been measured yet.
     std::function<std::shared_ptr<const kafka::lag::LagSnapshot>(const std::string& key)> lag;
   };
-  explicit PartitionScaler(Parts parts) : parts_(std::move(parts)) {}
+  explicit PartitionScaler(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
   // Runs the autoscaler until `stop` is signalled. `topics` must outlive the returned task.
   env::Task<void> Run(TopicController* topics, env::StopSignal* stop);
@@ -52,9 +52,9 @@ class PartitionScaler {
 
  private:
   struct Topic {
-    PartitionState state;
+    PartitionScalingState state;
     TopicScaling scaling;
-    int64_t asked_ms = 0;  // The time when scaling.partitions was last set.
+    int64_t requested_ms = 0;  // The time when scaling.partitions was last set.
     // Whether the topic has ever had a record. It is unset while a leader does not answer, and stays true
     // once set.
     std::optional<bool> has_records;
@@ -70,34 +70,35 @@ class PartitionScaler {
     bool busy = false;  // True while this cluster is being evaluated.
   };
   using Topics = std::vector<kafka::client::TopicDescription>;
-  using GroupsOfTopics = std::map<std::string, std::vector<GroupLag>, std::less<>>;
+  using GroupsByTopic = std::map<std::string, std::vector<GroupLag>, std::less<>>;
   using Names = std::map<std::string, const api::TopicAutoscaling*, std::less<>>;
 
   // The input of one evaluation of a Kafka cluster.
-  struct Sight {
+  struct EvaluationInput {
     std::vector<TopicRef> resources;  // The Topics that have autoscaling.
     std::shared_ptr<kafka::client::Admin> admin;
     int64_t replicas = 0;  // The number of replicas of all topics.
   };
-  void FindScaled(const TopicController& topics);
-  env::Task<void> LookAndTell(std::string key, Sight sight, TopicController* topics, env::StopSignal* stop);
+  void FindAutoscaledTopics(const TopicController& topics);
+  env::Task<void> EvaluateAndNotify(std::string key, EvaluationInput input, TopicController* topics,
+                                    env::StopSignal* stop);
   // Evaluates the topics of one cluster. Returns true if the reconciler must be notified.
-  env::Task<bool> Look(std::string key, Sight sight);
+  env::Task<bool> Evaluate(std::string key, EvaluationInput input);
   env::Task<bool> ReadPages(std::string key, const Names* names);
   env::Task<void> CountBrokers(Cluster* cluster, kafka::client::Admin* admin);
   env::Task<void> FindRecords(Cluster* cluster, kafka::client::Admin* admin, const Topics* topics,
                               const Names* names);
-  GroupsOfTopics NewLag(const std::string& key, Cluster& cluster, const Topics& topics,
-                        const Names& names) const;
-  env::Task<void> CountConsumers(kafka::client::Admin* admin, GroupsOfTopics* topics, const Names* names);
-  bool Decide(Topic& topic, const api::TopicAutoscaling& autoscaling, const PartitionObservation& seen);
-  int64_t NowMs() const { return parts_.executor.clock().Now().nanoseconds() / 1'000'000; }
+  GroupsByTopic NewLag(const std::string& key, Cluster& cluster, const Topics& topics,
+                       const Names& names) const;
+  env::Task<void> CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics, const Names* names);
+  bool Decide(Topic& topic, const api::TopicAutoscaling& autoscaling, const PartitionObservation& observed);
+  int64_t NowMs() const { return dependencies_.executor.clock().Now().nanoseconds() / 1'000'000; }
 
-  const Parts parts_;
+  const Dependencies dependencies_;
   std::map<std::string, Cluster> clusters_;
   std::map<std::string, std::vector<TopicRef>> scaled_;  // The Topics that have autoscaling, by key.
   // The informer's change count and the number of Kafka clusters when `scaled_` was built.
-  std::optional<std::pair<uint64_t, size_t>> seen_;
+  std::optional<std::pair<uint64_t, size_t>> scaled_version_;
 };
 
 }  // namespace dohle::reconcile::autoscaling

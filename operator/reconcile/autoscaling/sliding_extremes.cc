@@ -4,8 +4,8 @@
 
 namespace dohle::reconcile::autoscaling {
 
-void SlidingExtremes::Add(int64_t time_ms, int32_t value, int64_t keep_ms, int64_t most_gap_ms) {
-  if (!last_ms_ || time_ms - *last_ms_ >= most_gap_ms || time_ms < *last_ms_) {
+void SlidingExtremes::Add(int64_t time_ms, int32_t value, int64_t keep_ms, int64_t max_gap_ms) {
+  if (!last_ms_ || time_ms - *last_ms_ >= max_gap_ms || time_ms < *last_ms_) {
     falling_.clear();
     rising_.clear();
     since_ms_ = time_ms;
@@ -19,14 +19,16 @@ void SlidingExtremes::Add(int64_t time_ms, int32_t value, int64_t keep_ms, int64
   while (rising_.front().time_ms < time_ms - keep_ms) rising_.pop_front();
 }
 
-std::optional<int32_t> SlidingExtremes::Of(const std::deque<Entry>& entries, int64_t window_ms) const {
+std::optional<int32_t> SlidingExtremes::ExtremeOf(const std::deque<Entry>& entries, int64_t window_ms) const {
   if (!last_ms_ || since_ms_ > *last_ms_ - window_ms) return std::nullopt;
   const auto first = std::find_if(entries.begin(), entries.end(),
                                   [&](const Entry& entry) { return entry.time_ms >= *last_ms_ - window_ms; });
   return first->value;
 }
 
-std::optional<int32_t> SlidingExtremes::Greatest(int64_t window_ms) const { return Of(falling_, window_ms); }
-std::optional<int32_t> SlidingExtremes::Least(int64_t window_ms) const { return Of(rising_, window_ms); }
+std::optional<int32_t> SlidingExtremes::Max(int64_t window_ms) const {
+  return ExtremeOf(falling_, window_ms);
+}
+std::optional<int32_t> SlidingExtremes::Min(int64_t window_ms) const { return ExtremeOf(rising_, window_ms); }
 
 }  // namespace dohle::reconcile::autoscaling

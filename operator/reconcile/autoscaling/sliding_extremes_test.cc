@@ -16,21 +16,21 @@ constexpr int64_t kGapMs = 20'000;
 
 TEST(SlidingExtremes, ReturnsNothingBeforeWindowIsFull) {
   SlidingExtremes extremes;
-  EXPECT_FALSE(extremes.Greatest(0).has_value());
+  EXPECT_FALSE(extremes.Max(0).has_value());
   extremes.Add(0, 3, kKeepMs, kGapMs);
-  EXPECT_EQ(extremes.Greatest(0), 3);
-  EXPECT_FALSE(extremes.Greatest(10'000).has_value());
+  EXPECT_EQ(extremes.Max(0), 3);
+  EXPECT_FALSE(extremes.Max(10'000).has_value());
   extremes.Add(10'000, 2, kKeepMs, kGapMs);
-  EXPECT_EQ(extremes.Greatest(10'000), 3);
-  EXPECT_EQ(extremes.Least(10'000), 2);
+  EXPECT_EQ(extremes.Max(10'000), 3);
+  EXPECT_EQ(extremes.Min(10'000), 2);
 }
 
 TEST(SlidingExtremes, GapClearsHistory) {
   SlidingExtremes extremes;
   extremes.Add(0, 3, kKeepMs, kGapMs);
   extremes.Add(kGapMs, 2, kKeepMs, kGapMs);
-  EXPECT_FALSE(extremes.Greatest(kGapMs).has_value());
-  EXPECT_EQ(extremes.Greatest(0), 2);
+  EXPECT_FALSE(extremes.Max(kGapMs).has_value());
+  EXPECT_EQ(extremes.Max(0), 2);
 }
 
 TEST(SlidingExtremes, MatchesBruteForce) {
@@ -46,15 +46,15 @@ TEST(SlidingExtremes, MatchesBruteForce) {
     extremes.Add(now, all.back().second, kKeepMs, kGapMs);
     const auto window = static_cast<int64_t>(random() % kKeepMs);
     if (now < window) continue;
-    int32_t least = 1000, greatest = -1;
+    int32_t min = 1000, max = -1;
     for (const auto& [time, value] : all) {
       if (time < now - window) continue;
-      least = std::min(least, value);
-      greatest = std::max(greatest, value);
+      min = std::min(min, value);
+      max = std::max(max, value);
     }
     if (all.front().first > now - window) continue;
-    ASSERT_EQ(extremes.Least(window), least);
-    ASSERT_EQ(extremes.Greatest(window), greatest);
+    ASSERT_EQ(extremes.Min(window), min);
+    ASSERT_EQ(extremes.Max(window), max);
   }
 }
 

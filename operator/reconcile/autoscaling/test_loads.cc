@@ -51,8 +51,8 @@ LoadShape Ramp(double before, double after, int64_t from_ms, int64_t to_ms) {
 
 LoadShape Sine(double mean, double amplitude, int64_t period_ms) {
   return [=](int64_t time_ms) {
-    const double turns = static_cast<double>(time_ms) / static_cast<double>(period_ms);
-    return mean + amplitude * std::sin(2 * std::numbers::pi * turns);
+    const double periods = static_cast<double>(time_ms) / static_cast<double>(period_ms);
+    return mean + amplitude * std::sin(2 * std::numbers::pi * periods);
   };
 }
 

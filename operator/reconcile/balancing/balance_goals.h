@@ -32,7 +32,8 @@ struct BalanceGoals {
   std::vector<NodeId> drained;  // The brokers that must hold no replicas, whether registered or not.
   // The desired replication factors, by topic name. Other topics keep their current one.
   absl::flat_hash_map<std::string, int32_t> replication_factors;
-  MovedReplicas moved;  // The replicas that must not move again just to even out load (see balance_trail.h).
+  MovedReplicas
+      moved;  // The replicas that must not move again just to even out load (see balance_history.h).
   // True if the replicas in `moved` may move again for client traffic or to spread leaders.
   bool moves_settled = false;
   // The planner starts from these moves where they are still possible. A half-finished balance looks uneven
@@ -58,6 +59,6 @@ inline constexpr double kDiskLimitMoving = 0.95;
 
 // Returns the number of bytes that must always stay free on a disk of `disk_bytes`. This is the only disk
 // limit for moves that the user requested, which are drains and changes of the replication factor.
-inline double LeastFree(double disk_bytes) { return std::min(0.01 * disk_bytes, 1024.0 * 1024 * 1024); }
+inline double MinFreeBytes(double disk_bytes) { return std::min(0.01 * disk_bytes, 1024.0 * 1024 * 1024); }
 
 }  // namespace dohle::reconcile

@@ -23,9 +23,10 @@ bool SameSet(const Replicas& a, const Replicas& b) {
 
 // Returns why loads cannot be compared at the moment, or "". Replicas that were moved while a broker is away
 // would be moved again when it is back.
-std::string WhyLoadsWait(const Topology& topology, const Placement& placement) {
-  if (placement.awaited() != kNoNode)
-    return fmt::format("balancing waits until broker {} has registered", placement.awaited().value());
+std::string LoadWaitReason(const Topology& topology, const Placement& placement) {
+  if (placement.first_unregistered() != kNoNode)
+    return fmt::format("balancing waits until broker {} has registered",
+                       placement.first_unregistered().value());
   for (const BrokerIndex b : placement.usable()) {
     const PlacedBroker& broker = placement.brokers()[b];
     if (broker.down) return fmt::format("balancing waits because broker {} is down", broker.id.value());
@@ -33,9 +34,9 @@ std::string WhyLoadsWait(const Topology& topology, const Placement& placement) {
       return fmt::format("balancing waits because broker {} accepts no new replicas", broker.id.value());
   }
   // The partitions of a broker that did not answer DescribeLogDirs would seem to be empty.
-  const auto has_sizes = [](const BrokerPlace& broker) { return !broker.log_dirs.empty(); };
+  const auto has_sizes = [](const BrokerInfo& broker) { return !broker.log_dirs.empty(); };
   if (std::none_of(topology.brokers.begin(), topology.brokers.end(), has_sizes)) return "";
-  for (const BrokerPlace& broker : topology.brokers) {
+  for (const BrokerInfo& broker : topology.brokers) {
     if (!has_sizes(broker) && placement.brokers()[placement.IndexOf(broker.id)].usable)
       return fmt::format("balancing waits until broker {} reports the sizes of its replicas",
                          broker.id.value());
@@ -53,18 +54,18 @@ void BalanceLoad(const BalanceGoals& goals, Placement& placement) {
   const LoadBands limits(placement, goals, goals.tolerance);
   const LoadBands aims(placement, goals, goals.tolerance * kBalanceAim);
   Leadership leadership(placement, aims, goals);
-  if (limits.ReplicasOut(placement)) BalanceReplicas(aims, leadership, placement);
+  if (limits.ReplicasOutsideBands(placement)) BalanceReplicas(aims, leadership, placement);
   BalanceTraffic(leadership);
   SpreadLeaders(aims, goals, placement);
-  if (limits.LeadersOut(placement)) BalanceLeaders(aims, leadership, placement);
-  if (limits.LeadersOut(placement)) BalanceLeadersByMoves(aims, leadership, placement);
+  if (limits.LeadersOutsideBands(placement)) BalanceLeaders(aims, leadership, placement);
+  if (limits.LeadersOutsideBands(placement)) BalanceLeadersByMoves(aims, leadership, placement);
 }
 
 // Balances the loads if that is possible now. Otherwise returns why it has to wait.
 std::string BalanceLoadOrWait(const Topology& topology, const BalanceGoals& goals, Placement& placement) {
   if (!goals.load || goals.only_factors || placement.usable().empty()) return "";
-  std::string waits = WhyLoadsWait(topology, placement);
-  if (!waits.empty() || !AllReplicasOnUsableBrokers(placement)) return waits;
+  std::string wait_reason = LoadWaitReason(topology, placement);
+  if (!wait_reason.empty() || !AllReplicasOnUsableBrokers(placement)) return wait_reason;
   if (!topology.traffic_pending) {
     BalanceLoad(goals, placement);
     return "";
@@ -79,31 +80,31 @@ std::string BalanceLoadOrWait(const Topology& topology, const BalanceGoals& goal
 
 // Returns the target replicas for `move` of partition `p`. They are empty if the partition has changed since
 // the move was planned, or if one of its brokers can no longer take the replica.
-Seats SeatsOfPendingMove(const PendingMove& move, uint32_t p, const Placement& placement) {
+BrokerList AssignmentOfPendingMove(const PendingMove& move, uint32_t p, const Placement& placement) {
   const PlacedPartition& partition = placement.partition(p);
   const auto id_of = [&](BrokerIndex b) { return placement.brokers()[b].id; };
-  if (move.to.size() != move.from.size() || !std::ranges::equal(partition.seats, move.from, {}, id_of))
+  if (move.to.size() != move.from.size() || !std::ranges::equal(partition.assignment, move.from, {}, id_of))
     return {};
-  Seats seats;
+  BrokerList assignment;
   for (const NodeId id : move.to) {
     const auto broker = std::ranges::find(placement.usable(), id, id_of);
     if (broker == placement.usable().end()) return {};
     if (!placement.Holds(p, *broker) && !placement.Fits(*broker, partition.bytes)) return {};
-    seats.push_back(*broker);
+    assignment.push_back(*broker);
   }
-  return seats;
+  return assignment;
 }
 
 void ResumePendingMoves(const Topology& topology, const BalanceGoals& goals, Placement& placement) {
-  if (goals.pending.empty() || !goals.load || !WhyLoadsWait(topology, placement).empty()) return;
+  if (goals.pending.empty() || !goals.load || !LoadWaitReason(topology, placement).empty()) return;
   for (uint32_t p = 0; p < topology.partitions.size(); ++p) {
-    const PartitionPlace& place = topology.partitions[p];
-    const auto move = goals.pending.find({topology.topics[place.topic].name, place.index});
-    if (move == goals.pending.end() || place.leader == kNoNode) continue;
-    const Seats seats = SeatsOfPendingMove(move->second, p, placement);
-    if (!seats.empty()) placement.SetSeats(p, seats, move->second.reason);
+    const PartitionInfo& info = topology.partitions[p];
+    const auto move = goals.pending.find({topology.topics[info.topic].name, info.index});
+    if (move == goals.pending.end() || info.leader == kNoNode) continue;
+    const BrokerList assignment = AssignmentOfPendingMove(move->second, p, placement);
+    if (!assignment.empty()) placement.SetAssignment(p, assignment, move->second.reason);
   }
-  placement.Settle();
+  placement.CommitMoves();
 }
 
 // Converts the differences between a placement and the topology into moves.
@@ -112,7 +113,7 @@ class Differences {
   Differences(const Topology& topology, const Placement& placement)
       : topology_(topology), placement_(placement) {}
 
-  void Tell(BalancePlan& plan) const {
+  void FillPlan(BalancePlan& plan) const {
     for (uint32_t p = 0; p < topology_.partitions.size(); ++p) {
       BalanceMove move = MoveOf(p);
       if (move.from == move.to) {
@@ -131,29 +132,29 @@ class Differences {
 
  private:
   BalanceMove MoveOf(uint32_t p) const {
-    const PartitionPlace& place = topology_.partitions[p];
+    const PartitionInfo& info = topology_.partitions[p];
     BalanceMove move;
     move.partition = p;
     move.reason = placement_.partition(p).reason;
     Replicas original;
-    for (const NodeId id : place.replicas) {
-      if (!Has(place.removing, id)) move.from.push_back(id);
-      if (!Has(place.adding, id)) original.push_back(id);
+    for (const NodeId id : info.replicas) {
+      if (!Has(info.removing, id)) move.from.push_back(id);
+      if (!Has(info.adding, id)) original.push_back(id);
     }
-    for (const BrokerIndex b : placement_.partition(p).seats) {
+    for (const BrokerIndex b : placement_.partition(p).assignment) {
       const NodeId id = placement_.brokers()[b].id;
       move.to.push_back(id);
-      if (!Has(place.replicas, id)) move.bytes += std::max<int64_t>(place.bytes, 0);
+      if (!Has(info.replicas, id)) move.bytes += std::max<int64_t>(info.bytes, 0);
     }
-    move.cancels = place.reassigned() && SameSet(move.to, original);
+    move.cancels = info.reassigned() && SameSet(move.to, original);
     return move;
   }
 
   bool WantsElection(uint32_t p) const {
-    const PartitionPlace& place = topology_.partitions[p];
-    if (place.reassigned() || place.replicas.empty() || place.leader == place.replicas[0]) return false;
-    const PlacedBroker& preferred = placement_.brokers()[placement_.partition(p).seats[0]];
-    return preferred.usable && !preferred.down && Has(place.in_sync, preferred.id);
+    const PartitionInfo& info = topology_.partitions[p];
+    if (info.reassigned() || info.replicas.empty() || info.leader == info.replicas[0]) return false;
+    const PlacedBroker& preferred = placement_.brokers()[placement_.partition(p).assignment[0]];
+    return preferred.usable && !preferred.down && Has(info.in_sync, preferred.id);
   }
 
   const Topology& topology_;
@@ -183,21 +184,21 @@ BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals)
   for (int round = 0; round < kMaxPlanningRounds; ++round) {
     const int64_t before = placement.changes();
     plan.blocks.clear();
-    ReachHardGoals(topology, goals, placement, plan.blocks);
-    plan.load_waits = BalanceLoadOrWait(topology, goals, placement);
+    SatisfyHardGoals(topology, goals, placement, plan.blocks);
+    plan.load_wait_reason = BalanceLoadOrWait(topology, goals, placement);
     if (placement.changes() == before) break;
-    placement.Settle();
+    placement.CommitMoves();
   }
   plan.after = placement.Spreads();
-  Differences(topology, placement).Tell(plan);
+  Differences(topology, placement).FillPlan(plan);
   return plan;
 }
 
 PendingMoves PendingMovesOf(const Topology& topology, const BalancePlan& plan) {
   PendingMoves pending;
   for (const BalanceMove& move : plan.moves) {
-    const PartitionPlace& place = topology.partitions[move.partition];
-    pending[{topology.topics[place.topic].name, place.index}] = {move.from, move.to, move.reason};
+    const PartitionInfo& info = topology.partitions[move.partition];
+    pending[{topology.topics[info.topic].name, info.index}] = {move.from, move.to, move.reason};
   }
   return pending;
 }

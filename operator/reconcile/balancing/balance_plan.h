@@ -8,7 +8,7 @@
 // 3. The replicas of each partition are in as many racks as possible.
 // 4. No disk is fuller than kDiskLimit.
 //
-// The first two goals may fill a disk beyond kDiskLimit, until only LeastFree() bytes remain. A move for a
+// The first two goals may fill a disk beyond kDiskLimit, until only MinFreeBytes() bytes remain. A move for a
 // load goal may exceed that limit only if the target disk ends up no fuller than the source was. Disk limits
 // are ignored if all brokers share one disk (disks.h).
 //
@@ -41,7 +41,7 @@ enum class MoveReason : uint8_t {
   kNone,
   kReplicationFactor,
   kRacks,
-  kEmptied,
+  kDrain,
   kDiskSpace,
   kTraffic,
   kLoad,
@@ -75,14 +75,14 @@ std::string_view Name(Load load);  // Returns a name such as "bytes in/s".
 
 // The minimum, mean and maximum of one load over the brokers that may hold replicas.
 struct LoadSpread {
-  double least = 0, mean = 0, most = 0;
+  double min = 0, mean = 0, max = 0;
 };
 using LoadSpreads = std::array<LoadSpread, kLoadKinds>;  // Indexed by Load.
 
 // A goal that cannot be met, with a sentence that explains why.
 struct BalanceBlock {
   MoveReason reason = MoveReason::kNone;
-  std::string why;
+  std::string message;
 
   bool operator==(const BalanceBlock&) const = default;
 };
@@ -97,7 +97,7 @@ struct BalancePlan {
   LoadSpreads before, after;
   std::vector<BalanceBlock> blocks;
 
-  std::string load_waits;  // The reason why the load goals are postponed, or "" if they are not.
+  std::string load_wait_reason;  // The reason why the load goals are postponed, or "" if they are not.
 
   bool empty() const { return moves.empty() && elect.empty() && blocks.empty(); }
 };

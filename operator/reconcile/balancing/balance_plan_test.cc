@@ -12,10 +12,10 @@ namespace {
 
 TEST(BalancePlanTest, MatchesGoldenFile) {
   CheckPlanCases(DOHLE_TESTDATA "/balance_plan.txt", [](const PlanCase& one) {
-    const TopologyText text(one.scene);
+    const TopologyText text(one.scenario);
     const BalancePlan plan = MakeBalancePlan(text.topology, text.goals);
     // After the plan has been executed, the next plan must be empty.
-    const Topology reached = Reached(text.topology, plan);
+    const Topology reached = TopologyAfterPlan(text.topology, plan);
     const BalancePlan again = MakeBalancePlan(reached, text.goals);
     EXPECT_TRUE(again.moves.empty() && again.elect.empty()) << one.name << "\n" << ToText(reached, again);
     return ToText(text.topology, plan);

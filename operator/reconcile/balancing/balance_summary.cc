@@ -27,7 +27,7 @@ std::string_view PurposeOf(MoveReason reason) {
       return "change replication factors";
     case MoveReason::kRacks:
       return "spread replicas over racks";
-    case MoveReason::kEmptied:
+    case MoveReason::kDrain:
       return "drain brokers";
     case MoveReason::kDiskSpace:
       return "free disk space";
@@ -49,8 +49,8 @@ std::string RangeText(Load load, const LoadSpread& spread) {
     // Sums of rates can end slightly below zero.
     return BytesText(std::max(value, 0.0)) + (load == Load::kBytes ? "" : "/s");
   };
-  const std::string least = text(spread.least), most = text(spread.most);
-  return least == most ? least : fmt::format("{} to {}", least, most);
+  const std::string min = text(spread.min), max = text(spread.max);
+  return min == max ? min : fmt::format("{} to {}", min, max);
 }
 
 }  // namespace

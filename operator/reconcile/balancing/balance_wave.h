@@ -28,15 +28,15 @@ struct BalanceWave {
   // The elections to run. Here an empty list means none, so the caller must not send it as a request for all
   // partitions.
   ElectPreferredLeaders elect;
-  std::vector<size_t> begun;    // The indexes in BalancePlan::moves of the moves in `reassign`.
-  size_t copied = 0;            // The number of new moves in `reassign` that copy data.
-  int64_t bytes = 0;            // The number of bytes that they copy.
-  size_t cancelled = 0;         // The number of reassignments in progress that are cancelled or redirected.
-  size_t under_way = 0;         // The number of partitions that are already being copied.
-  int64_t bytes_under_way = 0;  // The full size of those copies, regardless of their progress.
-  size_t waiting = 0;           // The number of moves that are left for later waves.
-  std::string waits_for;        // The reason why those moves wait, or "" if none does.
-  bool held = false;            // Set by the caller if the copies are held back until the throttle is set.
+  std::vector<size_t> started;    // The indexes in BalancePlan::moves of the moves in `reassign`.
+  size_t copied = 0;              // The number of new moves in `reassign` that copy data.
+  int64_t bytes = 0;              // The number of bytes that they copy.
+  size_t cancelled = 0;           // The number of reassignments in progress that are cancelled or redirected.
+  size_t in_progress = 0;         // The number of partitions that are already being copied.
+  int64_t bytes_in_progress = 0;  // The full size of those copies, regardless of their progress.
+  size_t waiting = 0;             // The number of moves that are left for later waves.
+  std::string wait_reason;        // The reason why those moves wait, or "" if none does.
+  bool held = false;              // Set by the caller if the copies are held back until the throttle is set.
 
   bool empty() const { return reassign.moves.empty() && elect.partitions.empty(); }
 };
@@ -48,6 +48,6 @@ struct BalanceWave {
 BalanceWave NextWave(const Topology& topology, const BalancePlan& plan, const MoveLimits& limits);
 
 // Returns the topology as it would be right after `wave` has started, before any copy has finished.
-Topology Begun(Topology topology, const BalancePlan& plan, const BalanceWave& wave);
+Topology TopologyAfterStart(Topology topology, const BalancePlan& plan, const BalanceWave& wave);
 
 }  // namespace dohle::reconcile

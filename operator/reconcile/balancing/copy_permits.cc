@@ -2,34 +2,34 @@
 
 namespace dohle::reconcile {
 
-bool CopyPermits::Ask(const std::string& cluster, const std::set<std::string>& topics) {
-  Asked(cluster);
+bool CopyPermits::Request(const std::string& cluster, const std::set<std::string>& topics) {
+  Requested(cluster);
   bool all = true;
   for (const std::string& topic : topics) {
-    Wish& wish = wishes_[cluster][topic];
-    wish.until = clock_.Now() + kCopyPermitKept;
-    all = all && wish.permitted;
+    PermitRequest& request = requests_[cluster][topic];
+    request.until = clock_.Now() + kCopyPermitTtl;
+    all = all && request.permitted;
   }
-  if (!all && on_asked_) on_asked_(cluster);
+  if (!all && on_request_) on_request_(cluster);
   return all;
 }
 
-std::set<std::string> CopyPermits::Asked(const std::string& cluster) {
-  std::set<std::string> asked;
-  const auto wishes = wishes_.find(cluster);
-  if (wishes == wishes_.end()) return asked;
-  std::erase_if(wishes->second, [&](const auto& wish) { return wish.second.until <= clock_.Now(); });
-  for (const auto& [topic, wish] : wishes->second) asked.insert(topic);
-  if (asked.empty()) wishes_.erase(wishes);
-  return asked;
+std::set<std::string> CopyPermits::Requested(const std::string& cluster) {
+  std::set<std::string> requested;
+  const auto requests = requests_.find(cluster);
+  if (requests == requests_.end()) return requested;
+  std::erase_if(requests->second, [&](const auto& request) { return request.second.until <= clock_.Now(); });
+  for (const auto& [topic, request] : requests->second) requested.insert(topic);
+  if (requested.empty()) requests_.erase(requests);
+  return requested;
 }
 
 void CopyPermits::Permit(const std::string& cluster, const std::set<std::string>& topics) {
-  const auto wishes = wishes_.find(cluster);
-  if (wishes == wishes_.end()) return;
+  const auto requests = requests_.find(cluster);
+  if (requests == requests_.end()) return;
   for (const std::string& topic : topics) {
-    if (const auto wish = wishes->second.find(topic); wish != wishes->second.end())
-      wish->second.permitted = true;
+    if (const auto request = requests->second.find(topic); request != requests->second.end())
+      request->second.permitted = true;
   }
 }
 

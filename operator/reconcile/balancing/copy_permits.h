@@ -16,31 +16,34 @@
 namespace dohle::reconcile {
 
 // A request, and its permit, expire if the request is not repeated within this time.
-inline constexpr absl::Duration kCopyPermitKept = absl::Seconds(10);
+inline constexpr absl::Duration kCopyPermitTtl = absl::Seconds(10);
 
 class CopyPermits {
  public:
   // `clock` must outlive this object. All methods identify a Cluster as "NAMESPACE/NAME".
   explicit CopyPermits(const env::Clock& clock) : clock_(clock) {}
-  // Sets a callback that runs whenever Ask() returns false.
-  void OnAsked(std::function<void(const std::string& cluster)> asked) { on_asked_ = std::move(asked); }
+  // Sets a callback that runs whenever Request() returns false.
+  void OnRequest(std::function<void(const std::string& cluster)> requested) {
+    on_request_ = std::move(requested);
+  }
 
   // Requests permits for `topics` and returns true if all of them are granted. Repeat the call until it
   // succeeds, and call it again right before the copies start.
-  bool Ask(const std::string& cluster, const std::set<std::string>& topics);
+  bool Request(const std::string& cluster, const std::set<std::string>& topics);
   // Returns the topics with a request that has not expired, whether it was granted or not.
-  std::set<std::string> Asked(const std::string& cluster);
+  std::set<std::string> Requested(const std::string& cluster);
   // Grants the requests for `topics`. Topics without a request are ignored.
   void Permit(const std::string& cluster, const std::set<std::string>& topics);
 
  private:
-  struct Wish {
+  struct PermitRequest {
     env::MonotonicTime until;
     bool permitted = false;
   };
   const env::Clock& clock_;
-  std::function<void(const std::string& cluster)> on_asked_;
-  std::map<std::string, std::map<std::string, Wish>> wishes_;  // Keyed by cluster and then by topic.
+  std::function<void(const std::string& cluster)> on_request_;
+  std::map<std::string, std::map<std::string, PermitRequest>>
+      requests_;  // Keyed by cluster and then by topic.
 };
 
 }  // namespace dohle::reconcile

@@ -23,13 +23,13 @@ FairShares::FairShares(const Placement& placement) : kind_of_(placement.brokers(
     kind_of_[b] = kind_of_size.at(size_of.at(placement.brokers()[b].rack));
 }
 
-double FairShares::MostIn(size_t racks, size_t replicas) const {
-  const double brokers = brokers_up_to_.back(), there = brokers_up_to_[racks];
+double FairShares::MaxReplicasInRacks(size_t racks, size_t replicas) const {
+  const double brokers = brokers_up_to_.back(), brokers_in_racks = brokers_up_to_[racks];
   const auto wanted = static_cast<double>(replicas);
-  if (wanted >= brokers) return wanted * there / brokers;
+  if (wanted >= brokers) return wanted * brokers_in_racks / brokers;
   if (replicas <= kind_of_rack_.size()) return static_cast<double>(std::min(racks, replicas));
   // Each of the other racks holds at least one replica.
-  return std::min(there, wanted - static_cast<double>(kind_of_rack_.size() - racks));
+  return std::min(brokers_in_racks, wanted - static_cast<double>(kind_of_rack_.size() - racks));
 }
 
 // The set of racks that can take the least load per broker gets exactly that load, and the other racks divide
@@ -38,21 +38,22 @@ double FairShares::MostIn(size_t racks, size_t replicas) const {
 // racks, maximum load of those racks).
 std::vector<double> FairShares::Of(const std::vector<double>& loads) const {
   const size_t racks = kind_of_rack_.size();
-  std::vector<double> most(racks + 1);
+  std::vector<double> maximum(racks + 1);
   for (size_t m = 1; m <= racks; ++m) {
-    for (size_t r = 1; r < loads.size(); ++r) most[m] += loads[r] == 0 ? 0 : loads[r] * MostIn(m, r);
+    for (size_t r = 1; r < loads.size(); ++r)
+      maximum[m] += loads[r] == 0 ? 0 : loads[r] * MaxReplicasInRacks(m, r);
   }
   std::vector<double> shares(kinds_);
   for (size_t from = 0; from < racks;) {
     size_t to = racks;
-    double least = (most[racks] - most[from]) / (brokers_up_to_[racks] - brokers_up_to_[from]);
+    double minimum = (maximum[racks] - maximum[from]) / (brokers_up_to_[racks] - brokers_up_to_[from]);
     for (size_t m = racks - 1; m > from; --m) {
-      const double slope = (most[m] - most[from]) / (brokers_up_to_[m] - brokers_up_to_[from]);
-      if (slope >= least * (1 - 1e-9)) continue;
-      least = slope;
+      const double slope = (maximum[m] - maximum[from]) / (brokers_up_to_[m] - brokers_up_to_[from]);
+      if (slope >= minimum * (1 - 1e-9)) continue;
+      minimum = slope;
       to = m;
     }
-    for (size_t m = from; m < to; ++m) shares[kind_of_rack_[m]] = least;
+    for (size_t m = from; m < to; ++m) shares[kind_of_rack_[m]] = minimum;
     from = to;
   }
   return shares;

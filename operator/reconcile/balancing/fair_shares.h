@@ -25,7 +25,7 @@ class FairShares {
 
  private:
   // Returns how many of a partition's `replicas` replicas the `racks` largest racks can hold at most.
-  double MostIn(size_t racks, size_t replicas) const;
+  double MaxReplicasInRacks(size_t racks, size_t replicas) const;
 
   size_t kinds_ = 1;
   std::vector<size_t> kind_of_;              // Indexed by broker.

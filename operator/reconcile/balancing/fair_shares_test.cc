@@ -16,16 +16,16 @@ namespace {
 // Returns the share of each broker. `racks` has one letter for each broker, and `partitions[i]` is the number
 // of partitions with i + 1 replicas.
 std::vector<double> Shares(const std::string& racks, std::vector<double> partitions) {
-  std::string scene;
-  for (size_t b = 0; b < racks.size(); ++b) scene += fmt::format("broker {} rack={}\n", b, racks[b]);
-  const TopologyText text(scene);
+  std::string scenario;
+  for (size_t b = 0; b < racks.size(); ++b) scenario += fmt::format("broker {} rack={}\n", b, racks[b]);
+  const TopologyText text(scenario);
   const Placement placement(text.topology, text.goals);
   const FairShares shares(placement);
   partitions.insert(partitions.begin(), 0);
-  const std::vector<double> of_kind = shares.Of(partitions);
-  std::vector<double> of_broker;
-  for (const BrokerIndex b : placement.usable()) of_broker.push_back(of_kind[shares.KindOf(b)]);
-  return of_broker;
+  const std::vector<double> load_by_kind = shares.Of(partitions);
+  std::vector<double> load_by_broker;
+  for (const BrokerIndex b : placement.usable()) load_by_broker.push_back(load_by_kind[shares.KindOf(b)]);
+  return load_by_broker;
 }
 
 TEST(FairSharesTest, AreEvenWhereRacksAllowIt) {
@@ -52,16 +52,16 @@ Topology Spread(std::mt19937_64& random, int racks, int brokers) {
     topology.topics.emplace_back().name = fmt::format("t{}", t);
     const int partitions = 1 + Below(random, 50);
     for (int index = 0; index < partitions; ++index) {
-      PartitionPlace& place = topology.partitions.emplace_back();
-      place.topic = static_cast<uint32_t>(t);
-      place.index = index;
-      place.bytes = 1 << Below(random, 20);
+      PartitionInfo& partition = topology.partitions.emplace_back();
+      partition.topic = static_cast<uint32_t>(t);
+      partition.index = index;
+      partition.bytes = 1 << Below(random, 20);
       for (int rack = 0; rack < racks; ++rack) {
         const int in_rack = (brokers - rack + racks - 1) / racks;
-        place.replicas.push_back(NodeId(rack + racks * Below(random, in_rack)));
+        partition.replicas.push_back(NodeId(rack + racks * Below(random, in_rack)));
       }
-      place.in_sync = place.replicas;
-      place.leader = place.replicas[0];
+      partition.in_sync = partition.replicas;
+      partition.leader = partition.replicas[0];
     }
   }
   return topology;
@@ -72,22 +72,22 @@ TEST(FairSharesTest, NewBrokerSharesReplicasOfItsRackAndGetsEqualLeaders) {
     const int racks = 2 + Below(random, 2), brokers = racks + Below(random, 6);
     Topology topology = Spread(random, racks, brokers);
     const BalanceGoals goals;
-    topology = Reached(topology, MakeBalancePlan(topology, goals));
+    topology = TopologyAfterPlan(topology, MakeBalancePlan(topology, goals));
     topology.brokers.push_back(BrokerInRack(brokers, racks));
-    topology = Reached(topology, MakeBalancePlan(topology, goals));
+    topology = TopologyAfterPlan(topology, MakeBalancePlan(topology, goals));
     std::map<NodeId, int> replicas, leaders;
     std::map<std::string, int> in_rack;
-    for (const PartitionPlace& place : topology.partitions) {
-      ++leaders[place.leader];
-      for (const NodeId id : place.replicas) ++replicas[id];
+    for (const PartitionInfo& partition : topology.partitions) {
+      ++leaders[partition.leader];
+      for (const NodeId id : partition.replicas) ++replicas[id];
     }
-    for (const BrokerPlace& broker : topology.brokers) ++in_rack[broker.rack];
+    for (const BrokerInfo& broker : topology.brokers) ++in_rack[broker.rack];
     const auto partitions = static_cast<double>(topology.partitions.size());
-    const auto expect_near = [&](double is, double share) {
-      EXPECT_GE(is, share * (1 - goals.tolerance) - 1);
-      EXPECT_LE(is, share * (1 + goals.tolerance) + 1);
+    const auto expect_near = [&](double actual, double share) {
+      EXPECT_GE(actual, share * (1 - goals.tolerance) - 1);
+      EXPECT_LE(actual, share * (1 + goals.tolerance) + 1);
     };
-    for (const BrokerPlace& broker : topology.brokers) {
+    for (const BrokerInfo& broker : topology.brokers) {
       SCOPED_TRACE(fmt::format("broker {} in rack {}", broker.id.value(), broker.rack));
       expect_near(replicas[broker.id], partitions / in_rack[broker.rack]);
       expect_near(leaders[broker.id], partitions / static_cast<double>(topology.brokers.size()));

@@ -23,13 +23,13 @@ class HardGoals {
         blocks_(blocks),
         bands_(placement, goals, goals.tolerance) {}
 
-  void Reach() {
-    for (uint32_t p = 0; p < placement_.partitions().size(); ++p) ReachReplicationFactor(p);
+  void Satisfy() {
+    for (uint32_t p = 0; p < placement_.partitions().size(); ++p) SatisfyReplicationFactor(p);
     ReportTooFewBrokers();
     if (goals_.only_factors) return ReportUnplaced();
     bands_ = LoadBands(placement_, goals_, goals_.tolerance);
-    EmptyBrokers(true);
-    EmptyBrokers(false);
+    DrainBrokers(true);
+    DrainBrokers(false);
     for (uint32_t p = 0; p < placement_.partitions().size() && AllRacksKnown(); ++p) SpreadOverRacks(p);
     for (const BrokerIndex b : placement_.usable()) RelieveDisk(b);
     ReportUnplaced();
@@ -45,67 +45,68 @@ class HardGoals {
   std::string NameOf(uint32_t p) const { return reconcile::NameOf(topology_, topology_.partitions[p]); }
   size_t Usable() const { return placement_.usable().size(); }
   // A broker that has not registered yet may add a rack, which would change the best placement.
-  bool AllRacksKnown() const { return placement_.awaited() == kNoNode; }
+  bool AllRacksKnown() const { return placement_.first_unregistered() == kNoNode; }
   int RacksToKeep(uint32_t p, size_t replicas) const {
-    return std::min(placement_.DistinctRacks(At(p).seats), WantedRacks(placement_, replicas));
+    return std::min(placement_.DistinctRacks(At(p).assignment), WantedRacks(placement_, replicas));
   }
 
-  void ReachReplicationFactor(uint32_t p) {
+  void SatisfyReplicationFactor(uint32_t p) {
     const uint32_t topic = At(p).topic;
     const auto it = goals_.replication_factors.find(topology_.topics[topic].name);
     if (it == goals_.replication_factors.end() || it->second < 1) return;
     const auto wanted = static_cast<size_t>(it->second);
-    if (At(p).seats.size() != wanted && topology_.partitions[p].leader == kNoNode)
-      return unfollowable_.push_back(p);
-    while (At(p).seats.size() > wanted) DropReplica(p);
-    if (At(p).seats.size() < wanted && wanted > Usable()) {
+    if (At(p).assignment.size() != wanted && topology_.partitions[p].leader == kNoNode)
+      return unchangeable_.push_back(p);
+    while (At(p).assignment.size() > wanted) DropReplica(p);
+    if (At(p).assignment.size() < wanted && wanted > Usable()) {
       too_few_brokers_[wanted].push_back(topic);
       return;
     }
-    while (At(p).seats.size() < wanted) {
-      const auto to = FindBroker(placement_, bands_, p, At(p).seats.size(), 0, DiskUse::kAsked);
+    while (At(p).assignment.size() < wanted) {
+      const auto to =
+          FindBroker(placement_, bands_, p, At(p).assignment.size(), 0, DiskPolicy::kAllowNearlyFull);
       if (!to) return unplaced_[MoveReason::kReplicationFactor].push_back(p);
-      Seats seats = At(p).seats;
-      seats.push_back(*to);
-      placement_.SetSeats(p, seats, MoveReason::kReplicationFactor);
+      BrokerList assignment = At(p).assignment;
+      assignment.push_back(*to);
+      placement_.SetAssignment(p, assignment, MoveReason::kReplicationFactor);
     }
   }
 
   // Removes the most dispensable replica. It prefers replicas that are out of sync, and then followers.
   void DropReplica(uint32_t p) {
-    const Seats& seats = At(p).seats;
-    const PartitionPlace& place = topology_.partitions[p];
+    const BrokerList& assignment = At(p).assignment;
+    const PartitionInfo& partition = topology_.partitions[p];
     size_t dropped = 0;
-    std::tuple<bool, bool, bool, int, bool, double> most_dispensable;
-    for (size_t i = 0; i < seats.size(); ++i) {
-      const PlacedBroker& broker = Broker(seats[i]);
-      Seats rest = seats;
+    std::tuple<bool, bool, bool, int, bool, double> best_rank_to_drop;
+    for (size_t i = 0; i < assignment.size(); ++i) {
+      const PlacedBroker& broker = Broker(assignment[i]);
+      BrokerList rest = assignment;
       rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(i));
       const std::tuple dispensable(
-          !Has(place.in_sync, broker.id) || broker.down, broker.id != place.leader, !broker.usable,
+          !Has(partition.in_sync, broker.id) || broker.down, broker.id != partition.leader, !broker.usable,
           std::min(placement_.DistinctRacks(rest), WantedRacks(placement_, rest.size())), i != 0,
-          bands_.Busyness(placement_, At(p).topic, seats[i]));
-      if (i != 0 && dispensable <= most_dispensable) continue;
-      most_dispensable = dispensable;
+          bands_.Utilization(placement_, At(p).topic, assignment[i]));
+      if (i != 0 && dispensable <= best_rank_to_drop) continue;
+      best_rank_to_drop = dispensable;
       dropped = i;
     }
-    Seats rest = seats;
+    BrokerList rest = assignment;
     rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(dropped));
-    placement_.SetSeats(p, rest, MoveReason::kReplicationFactor);
+    placement_.SetAssignment(p, rest, MoveReason::kReplicationFactor);
   }
 
   // Drains either the brokers that are down, as far as possible, or the running ones, completely or not at
   // all.
-  void EmptyBrokers(bool down) {
-    const auto concerned = [&](BrokerIndex b) { return Broker(b).drained && Broker(b).down == down; };
+  void DrainBrokers(bool down) {
+    const auto is_drain_source = [&](BrokerIndex b) { return Broker(b).drained && Broker(b).down == down; };
     if (std::none_of(placement_.brokers().begin(), placement_.brokers().end(),
                      [&](const PlacedBroker& b) { return b.drained && b.down == down; })) {
       return;
     }
     std::vector<uint32_t> held;
     for (uint32_t p = 0; p < placement_.partitions().size(); ++p) {
-      const Seats& seats = At(p).seats;
-      if (std::any_of(seats.begin(), seats.end(), concerned)) held.push_back(p);
+      const BrokerList& assignment = At(p).assignment;
+      if (std::any_of(assignment.begin(), assignment.end(), is_drain_source)) held.push_back(p);
     }
     // Place large partitions first, while there is still room for them.
     std::stable_sort(held.begin(), held.end(),
@@ -113,15 +114,15 @@ class HardGoals {
     const Placement untouched = down ? Placement({}, {}) : placement_;
     bool refused = false;
     for (const uint32_t p : held) {
-      for (size_t seat = 0; seat < At(p).seats.size(); ++seat) {
-        if (concerned(At(p).seats[seat])) refused |= !Evacuate(p, seat);
+      for (size_t position = 0; position < At(p).assignment.size(); ++position) {
+        if (is_drain_source(At(p).assignment[position])) refused |= !Evacuate(p, position);
       }
     }
     if (!down && refused) placement_ = untouched;
   }
 
-  bool Evacuate(uint32_t p, size_t seat) {
-    const size_t replicas = At(p).seats.size();
+  bool Evacuate(uint32_t p, size_t position) {
+    const size_t replicas = At(p).assignment.size();
     if (replicas > Usable()) {
       too_few_for_drain_[replicas].push_back(At(p).topic);
       return false;
@@ -130,28 +131,31 @@ class HardGoals {
       leaderless_.push_back(p);
       return true;
     }
-    const auto to = FindBroker(placement_, bands_, p, seat, RacksToKeep(p, replicas), DiskUse::kAsked);
+    const auto to =
+        FindBroker(placement_, bands_, p, position, RacksToKeep(p, replicas), DiskPolicy::kAllowNearlyFull);
     if (!to) {
-      unplaced_[MoveReason::kEmptied].push_back(p);
+      unplaced_[MoveReason::kDrain].push_back(p);
       return false;
     }
-    placement_.Move(p, seat, *to, MoveReason::kEmptied);
+    placement_.Move(p, position, *to, MoveReason::kDrain);
     return true;
   }
 
   void SpreadOverRacks(uint32_t p) {
     if (topology_.partitions[p].leader == kNoNode) return;
     for (;;) {
-      const Seats& seats = At(p).seats;
-      const int racks = placement_.DistinctRacks(seats);
-      if (racks >= WantedRacks(placement_, seats.size())) return;
+      const BrokerList& assignment = At(p).assignment;
+      const int racks = placement_.DistinctRacks(assignment);
+      if (racks >= WantedRacks(placement_, assignment.size())) return;
       bool moved = false;
-      for (size_t seat = seats.size(); seat-- > 0 && !moved;) {
-        const auto same_rack = [&](BrokerIndex b) { return Broker(b).rack == Broker(seats[seat]).rack; };
-        if (std::count_if(seats.begin(), seats.end(), same_rack) < 2) continue;
-        const auto to = FindBroker(placement_, bands_, p, seat, racks + 1);
+      for (size_t position = assignment.size(); position-- > 0 && !moved;) {
+        const auto same_rack = [&](BrokerIndex b) {
+          return Broker(b).rack == Broker(assignment[position]).rack;
+        };
+        if (std::count_if(assignment.begin(), assignment.end(), same_rack) < 2) continue;
+        const auto to = FindBroker(placement_, bands_, p, position, racks + 1);
         if (!to) continue;
-        placement_.Move(p, seat, *to, MoveReason::kRacks);
+        placement_.Move(p, position, *to, MoveReason::kRacks);
         moved = true;
       }
       if (!moved) return unplaced_[MoveReason::kRacks].push_back(p);
@@ -163,16 +167,17 @@ class HardGoals {
     std::vector<uint32_t> held;
     for (uint32_t p = 0; p < placement_.partitions().size(); ++p) {
       const bool leads = topology_.partitions[p].leader != kNoNode;
-      if (leads && At(p).bytes > 0 && Contains(At(p).seats, b)) held.push_back(p);
+      if (leads && At(p).bytes > 0 && Contains(At(p).assignment, b)) held.push_back(p);
     }
     std::stable_sort(held.begin(), held.end(),
                      [&](uint32_t x, uint32_t y) { return At(x).bytes > At(y).bytes; });
     for (const uint32_t p : held) {
       if (placement_.Fits(b, 0)) return;
-      const Seats& seats = At(p).seats;
-      const auto seat = static_cast<size_t>(std::find(seats.begin(), seats.end(), b) - seats.begin());
-      const auto to = FindBroker(placement_, bands_, p, seat, RacksToKeep(p, seats.size()));
-      if (to) placement_.Move(p, seat, *to, MoveReason::kDiskSpace);
+      const BrokerList& assignment = At(p).assignment;
+      const auto position =
+          static_cast<size_t>(std::find(assignment.begin(), assignment.end(), b) - assignment.begin());
+      const auto to = FindBroker(placement_, bands_, p, position, RacksToKeep(p, assignment.size()));
+      if (to) placement_.Move(p, position, *to, MoveReason::kDiskSpace);
     }
     if (placement_.Fits(b, 0)) return;
     Block(MoveReason::kDiskSpace,
@@ -182,7 +187,7 @@ class HardGoals {
   }
 
   // Returns "topic x needs 4 replicas". Of several topics, only the first is named.
-  std::string TopicsNeed(std::vector<uint32_t> topics, size_t replicas) const {
+  std::string RequiredReplicasText(std::vector<uint32_t> topics, size_t replicas) const {
     std::sort(topics.begin(), topics.end());
     topics.erase(std::unique(topics.begin(), topics.end()), topics.end());
     const std::string& first = topology_.topics[topics.front()].name;
@@ -202,25 +207,25 @@ class HardGoals {
     for (const auto& [replicas, topics] : too_few_brokers_) {
       Block(MoveReason::kReplicationFactor,
             "{}, but the cluster has only {}; add brokers or lower the replication factor",
-            TopicsNeed(topics, replicas), CountText(Usable(), "broker"));
+            RequiredReplicasText(topics, replicas), CountText(Usable(), "broker"));
     }
   }
 
   void ReportUnplaced() {
     for (const auto& [replicas, topics] : too_few_for_drain_) {
-      Block(MoveReason::kEmptied,
+      Block(MoveReason::kDrain,
             "{}, but only {} would remain; keep more brokers or lower the replication factor",
-            TopicsNeed(topics, replicas), CountText(Usable(), "broker"));
+            RequiredReplicasText(topics, replicas), CountText(Usable(), "broker"));
     }
     if (!leaderless_.empty()) {
-      Block(MoveReason::kEmptied,
+      Block(MoveReason::kDrain,
             "there is no leader to copy {} from; start a broker that has an in-sync replica",
             PartitionsText(leaderless_));
     }
-    if (!unfollowable_.empty()) {
+    if (!unchangeable_.empty()) {
       Block(MoveReason::kReplicationFactor,
             "the replication factor of {} cannot change until a leader is elected",
-            PartitionsText(unfollowable_));
+            PartitionsText(unchangeable_));
     }
     for (const auto& [reason, partitions] : unplaced_) {
       Block(reason, "no available broker{} has room for a replica of {}; add a broker or enlarge the volumes",
@@ -235,15 +240,15 @@ class HardGoals {
   LoadBands bands_;
   // The affected topics, keyed by the number of replicas that they need.
   std::map<size_t, std::vector<uint32_t>> too_few_brokers_, too_few_for_drain_;
-  std::vector<uint32_t> leaderless_, unfollowable_;
+  std::vector<uint32_t> leaderless_, unchangeable_;
   std::map<MoveReason, std::vector<uint32_t>> unplaced_;
 };
 
 }  // namespace
 
-void ReachHardGoals(const Topology& topology, const BalanceGoals& goals, Placement& placement,
-                    std::vector<BalanceBlock>& blocks) {
-  HardGoals(topology, goals, placement, blocks).Reach();
+void SatisfyHardGoals(const Topology& topology, const BalanceGoals& goals, Placement& placement,
+                      std::vector<BalanceBlock>& blocks) {
+  HardGoals(topology, goals, placement, blocks).Satisfy();
 }
 
 }  // namespace dohle::reconcile

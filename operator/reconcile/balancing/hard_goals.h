@@ -12,7 +12,7 @@ namespace dohle::reconcile {
 // Makes the changes to `placement` that the hard goals require. Goals that cannot be met are appended to
 // `blocks`. Running brokers are drained completely or not at all, except for partitions without a leader.
 // Brokers that are down are drained as far as possible.
-void ReachHardGoals(const Topology& topology, const BalanceGoals& goals, Placement& placement,
-                    std::vector<BalanceBlock>& blocks);
+void SatisfyHardGoals(const Topology& topology, const BalanceGoals& goals, Placement& placement,
+                      std::vector<BalanceBlock>& blocks);
 
 }  // namespace dohle::reconcile

@@ -66,9 +66,10 @@ class LeaderSearch {
 
   void AddItem(uint32_t p) {
     const PlacedPartition& partition = placement_.partition(p);
-    Item item{p, leadership_.TrafficOf(p), {partition.seats.begin(), partition.seats.end()}, nullptr};
+    Item item{
+        p, leadership_.TrafficOf(p), {partition.assignment.begin(), partition.assignment.end()}, nullptr};
     for (const BrokerIndex b : placement_.usable()) {
-      if (!Contains(partition.seats, b) && leadership_.CanTransfer({p, b}, goal_.copying))
+      if (!Contains(partition.assignment, b) && leadership_.CanTransfer({p, b}, goal_.copying))
         item.candidates.push_back(b);
     }
     const Placement::TopicCount* counts = placement_.CountsOf(partition.topic);
@@ -89,7 +90,7 @@ class LeaderSearch {
     }
     if (item.leaders != nullptr) (*item.leaders)[broker] += sign;
     const PlacedPartition& partition = placement_.partition(item.partition);
-    if (!Contains(partition.seats, broker)) incoming_bytes_[broker] += sign * partition.bytes;
+    if (!Contains(partition.assignment, broker)) incoming_bytes_[broker] += sign * partition.bytes;
   }
 
   bool Overloaded(BrokerIndex b) const {
@@ -98,9 +99,9 @@ class LeaderSearch {
 
   bool HasRoom(const Item& item, BrokerIndex b) const {
     const PlacedPartition& partition = placement_.partition(item.partition);
-    if (item.leaders != nullptr && (*item.leaders)[b] > leadership_.SpreadRange(partition.topic).most)
+    if (item.leaders != nullptr && (*item.leaders)[b] > leadership_.SpreadRange(partition.topic).max)
       return false;
-    return Contains(partition.seats, b) || placement_.Fits(b, incoming_bytes_[b]);
+    return Contains(partition.assignment, b) || placement_.Fits(b, incoming_bytes_[b]);
   }
 
   // Returns whether the partitions that are not placed yet carry enough traffic for the brokers that lack

@@ -30,11 +30,11 @@ class TopicSpread {
   void Run(Copying copying) {
     for (uint32_t p = begin_; p < end_; ++p) TransferLeader(p, copying);
     const Leadership::Range& range = leadership_.SpreadRange(topic_);
-    while (TransferAlongChain(range.most) || TransferAlongChain(range.least)) {
+    while (TransferAlongChain(range.max) || TransferAlongChain(range.min)) {
     }
     size_t attempts = 0;
     for (uint32_t p = begin_; p < end_ && attempts < kMaxExchangeCandidates; ++p) {
-      if (counts_[leadership_.LeaderOf(p)].leaders <= range.least) continue;
+      if (counts_[leadership_.LeaderOf(p)].leaders <= range.min) continue;
       if (leadership_.IsSpread(topic_)) return;
       ++attempts;
       ExchangeLeader(p, copying);
@@ -43,14 +43,15 @@ class TopicSpread {
 
  private:
   void TransferLeader(uint32_t p, Copying copying) {
-    const Seats& seats = placement_.partition(p).seats;
-    if (counts_[seats[0]].leaders <= leadership_.SpreadRange(topic_).least) return;
-    const auto candidates = copying == Copying::kNone ? absl::MakeConstSpan(seats.data(), seats.size())
-                                                      : absl::MakeConstSpan(placement_.usable());
+    const BrokerList& assignment = placement_.partition(p).assignment;
+    if (counts_[assignment[0]].leaders <= leadership_.SpreadRange(topic_).min) return;
+    const auto candidates = copying == Copying::kNone
+                                ? absl::MakeConstSpan(assignment.data(), assignment.size())
+                                : absl::MakeConstSpan(placement_.usable());
     std::optional<BrokerIndex> best;
     std::tuple<int, double> best_rank;
     for (const BrokerIndex to : candidates) {
-      const int gain = to == seats[0] ? 0 : leadership_.SpreadGain({p, to});
+      const int gain = to == assignment[0] ? 0 : leadership_.SpreadGain({p, to});
       if (gain <= 0) continue;
       const std::tuple rank(gain, -placement_.brokers()[to].load[Of(Load::kLeaders)]);
       if (best && rank <= best_rank) continue;
@@ -77,7 +78,7 @@ class TopicSpread {
     for (size_t next = 0; next < queue.size(); ++next) {
       const BrokerIndex from = queue[next];
       for (const uint32_t p : led[from]) {
-        for (const BrokerIndex to : placement_.partition(p).seats) {
+        for (const BrokerIndex to : placement_.partition(p).assignment) {
           if (chains[to] || !leadership_.CanTransfer({p, to}, Copying::kNone)) continue;
           std::vector<LeaderTransfer> chain = *chains[from];
           chain.push_back({p, to});
@@ -128,7 +129,7 @@ uint32_t UnevenTopics(const Leadership& leadership) {
 // Spreads the topics with steps of which each one keeps the traffic balanced.
 void SpreadStepByStep(Leadership& leadership) {
   const Placement& placement = leadership.placement();
-  for (const Copying copying : {Copying::kNone, Copying::kFirstTime, Copying::kAlsoAgain}) {
+  for (const Copying copying : {Copying::kNone, Copying::kFirstTime, Copying::kAnyReplica}) {
     for (uint32_t topic = 0; topic < placement.topics().size(); ++topic) {
       if (!leadership.IsSpread(topic)) TopicSpread(leadership, topic).Run(copying);
     }

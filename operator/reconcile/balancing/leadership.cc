@@ -25,16 +25,16 @@ Leadership::Leadership(Placement& placement, const LoadBands& bands, const Balan
   std::vector<std::pair<double, uint32_t>> by_traffic;
   for (uint32_t p = 0; p < placement.partitions().size(); ++p) {
     const ScaledTraffic traffic = TrafficOf(p);
-    const bool movable = placement.partition(p).freedom == PlacedPartition::Freedom::kMoves;
+    const bool movable = placement.partition(p).mobility == PlacedPartition::Mobility::kMovable;
     if (movable && traffic[0] + traffic[1] > 0) by_traffic.emplace_back(-traffic[0] - traffic[1], p);
   }
   std::sort(by_traffic.begin(), by_traffic.end());
   for (const auto& [traffic, p] : by_traffic) busy_.push_back(p);
   for (const Placement::TopicTotal& topic : placement.topics()) {
     const double share = topic.partitions / brokers;
-    const double least = std::min(std::floor(share), std::ceil(share * (1 - goals.tolerance)));
-    const double most = std::max(std::ceil(share), std::floor(share * (1 + goals.tolerance)));
-    ranges_.push_back({static_cast<int32_t>(least), static_cast<int32_t>(most)});
+    const double min = std::min(std::floor(share), std::ceil(share * (1 - goals.tolerance)));
+    const double max = std::max(std::ceil(share), std::floor(share * (1 + goals.tolerance)));
+    ranges_.push_back({static_cast<int32_t>(min), static_cast<int32_t>(max)});
   }
 }
 
@@ -103,45 +103,46 @@ int Leadership::SpreadGainOfExchange(uint32_t p, uint32_t q) const {
 bool Leadership::Allows(const LeaderTransfer& transfer) const {
   const uint32_t topic = placement_.partition(transfer.partition).topic;
   if (const Placement::TopicCount* counts = placement_.CountsOf(topic)) {
-    if (counts[LeaderOf(transfer.partition)].leaders <= ranges_[topic].least) return false;
-    if (counts[transfer.to].leaders >= ranges_[topic].most) return false;
+    if (counts[LeaderOf(transfer.partition)].leaders <= ranges_[topic].min) return false;
+    if (counts[transfer.to].leaders >= ranges_[topic].max) return false;
   }
   return KeepsTraffic({transfer});
 }
 
-std::optional<size_t> Leadership::SeatFor(const LeaderTransfer& transfer, Copying copying) const {
+std::optional<size_t> Leadership::PositionFor(const LeaderTransfer& transfer, Copying copying) const {
   const uint32_t p = transfer.partition;
   const PlacedPartition& partition = placement_.partition(p);
-  if (partition.freedom != PlacedPartition::Freedom::kMoves) return std::nullopt;
-  const auto own = std::find(partition.seats.begin(), partition.seats.end(), transfer.to);
-  if (own != partition.seats.end()) return static_cast<size_t>(own - partition.seats.begin());
+  if (partition.mobility != PlacedPartition::Mobility::kMovable) return std::nullopt;
+  const auto own = std::find(partition.assignment.begin(), partition.assignment.end(), transfer.to);
+  if (own != partition.assignment.end()) return static_cast<size_t>(own - partition.assignment.begin());
   if (copying == Copying::kNone || !placement_.Fits(transfer.to, partition.bytes)) return std::nullopt;
-  const bool may_move_again = copying == Copying::kAlsoAgain && moves_settled_;
-  const int racks = placement_.DistinctRacks(partition.seats);
+  const bool may_move_again = copying == Copying::kAnyReplica && moves_settled_;
+  const int racks = placement_.DistinctRacks(partition.assignment);
   std::optional<size_t> best;
   std::tuple<bool, bool, double> best_rank;
-  for (size_t seat = 0; seat < partition.seats.size(); ++seat) {
-    const BrokerIndex from = partition.seats[seat];
+  for (size_t position = 0; position < partition.assignment.size(); ++position) {
+    const BrokerIndex from = partition.assignment[position];
     const bool moved_before = Contains(partition.arrived, from);
-    Seats seats = partition.seats;
-    seats[seat] = transfer.to;
-    if ((moved_before && !may_move_again) || placement_.DistinctRacks(seats) < racks) continue;
+    BrokerList assignment = partition.assignment;
+    assignment[position] = transfer.to;
+    if ((moved_before && !may_move_again) || placement_.DistinctRacks(assignment) < racks) continue;
     // Redirecting a copy that is only planned costs nothing, so such a replica is given up first.
-    const std::tuple rank(!placement_.Holds(p, from), !moved_before, bands_.LeavingGain(placement_, p, from));
+    const std::tuple rank(!placement_.Holds(p, from), !moved_before,
+                          bands_.DepartureGain(placement_, p, from));
     if (best && rank <= best_rank) continue;
-    best = seat;
+    best = position;
     best_rank = rank;
   }
   return best;
 }
 
 void Leadership::Transfer(const LeaderTransfer& transfer, Copying copying, MoveReason reason) {
-  const std::optional<size_t> seat = SeatFor(transfer, copying);
-  DOHLE_CHECK(seat.has_value());
-  Seats seats = placement_.partition(transfer.partition).seats;
-  seats[*seat] = transfer.to;
-  std::swap(seats[0], seats[*seat]);
-  placement_.SetSeats(transfer.partition, seats, reason);
+  const std::optional<size_t> position = PositionFor(transfer, copying);
+  DOHLE_CHECK(position.has_value());
+  BrokerList assignment = placement_.partition(transfer.partition).assignment;
+  assignment[*position] = transfer.to;
+  std::swap(assignment[0], assignment[*position]);
+  placement_.SetAssignment(transfer.partition, assignment, reason);
 }
 
 }  // namespace dohle::reconcile

@@ -30,9 +30,9 @@ struct LeaderTransfer {
 
 // Which transfers a planner may use.
 enum class Copying : uint8_t {
-  kNone,       // The new leader must already have a replica.
-  kFirstTime,  // A replica may be moved, unless the current balance has moved it before.
-  kAlsoAgain,  // Any replica may be moved, provided that BalanceGoals::moves_settled is true.
+  kNone,        // The new leader must already have a replica.
+  kFirstTime,   // A replica may be moved, unless the current balance has moved it before.
+  kAnyReplica,  // Any replica may be moved, provided that BalanceGoals::moves_settled is true.
 };
 
 // A view of a Placement in which all replicas are on usable brokers. Not thread-safe.
@@ -43,7 +43,7 @@ class Leadership {
   Leadership(Placement& placement, const LoadBands& bands, const BalanceGoals& goals);
 
   const Placement& placement() const { return placement_; }
-  BrokerIndex LeaderOf(uint32_t p) const { return placement_.partition(p).seats[0]; }
+  BrokerIndex LeaderOf(uint32_t p) const { return placement_.partition(p).assignment[0]; }
 
   // Returns the partitions that have traffic and may be moved, the busiest first.
   const std::vector<uint32_t>& busy() const { return busy_; }
@@ -58,8 +58,8 @@ class Leadership {
 
   // The number of partitions of one topic that each broker should lead.
   struct Range {
-    int32_t least = 0, most = 0;
-    int32_t Excess(int32_t leaders) const { return std::max({leaders - most, least - leaders, 0}); }
+    int32_t min = 0, max = 0;
+    int32_t Excess(int32_t leaders) const { return std::max({leaders - max, min - leaders, 0}); }
   };
   const Range& SpreadRange(uint32_t topic) const { return ranges_[topic]; }
   bool IsSpread(uint32_t topic) const;
@@ -74,7 +74,7 @@ class Leadership {
 
   // Returns whether the transfer is possible without losing a rack or filling a disk beyond kDiskLimit.
   bool CanTransfer(const LeaderTransfer& transfer, Copying copying) const {
-    return SeatFor(transfer, copying).has_value();
+    return PositionFor(transfer, copying).has_value();
   }
   // Changes the placement. Requires CanTransfer() with the same arguments.
   void Transfer(const LeaderTransfer& transfer, Copying copying, MoveReason reason);
@@ -82,7 +82,7 @@ class Leadership {
  private:
   // Returns the position of the new leader in the replica list, or the position of the replica that it
   // replaces.
-  std::optional<size_t> SeatFor(const LeaderTransfer& transfer, Copying copying) const;
+  std::optional<size_t> PositionFor(const LeaderTransfer& transfer, Copying copying) const;
 
   Placement& placement_;
   const LoadBands& bands_;

@@ -9,7 +9,7 @@ namespace {
 // An excess replica of one topic weighs half as much as an excess in the total number of replicas.
 constexpr double kTopicWeight = 0.5;
 
-double Most(double mean, double tolerance) {
+double MaxTopicReplicas(double mean, double tolerance) {
   return std::max(std::ceil(mean) + 1, std::ceil(mean * (1 + 2 * tolerance)));
 }
 
@@ -17,7 +17,7 @@ double Most(double mean, double tolerance) {
 std::vector<double> LoadsByReplicas(const Placement& placement, size_t load) {
   std::vector<double> loads;
   for (uint32_t p = 0; p < placement.partitions().size(); ++p) {
-    const size_t replicas = placement.partition(p).seats.size();
+    const size_t replicas = placement.partition(p).assignment.size();
     if (loads.size() <= replicas) loads.resize(replicas + 1);
     loads[replicas] += placement.LoadOf(p, 1)[load];
   }
@@ -25,8 +25,8 @@ std::vector<double> LoadsByReplicas(const Placement& placement, size_t load) {
 }
 
 // Returns the gain of removing one replica, or of adding one if `less` is -1.
-double CountGain(double count, double most, double less) {
-  return std::max(0.0, count - most) - std::max(0.0, count - less - most);
+double CountGain(double count, double maximum, double less) {
+  return std::max(0.0, count - maximum) - std::max(0.0, count - less - maximum);
 }
 
 }  // namespace
@@ -55,7 +55,7 @@ LoadBands::LoadBands(const Placement& placement, const BalanceGoals& goals, doub
       band.lower = count ? std::min(std::floor(band.share), band.share - width) : band.share - width;
       band.upper = count ? std::max(std::ceil(band.share), band.share + width) : band.share + width;
       band.weight = 1 / scales_[i];
-      band.of_most = 1 / std::max(1.0, band.upper);
+      band.inverse_upper = 1 / std::max(1.0, band.upper);
     }
   }
   MeasureTopics(placement, tolerance);
@@ -64,23 +64,23 @@ LoadBands::LoadBands(const Placement& placement, const BalanceGoals& goals, doub
 
 void LoadBands::MeasureTopics(const Placement& placement, double tolerance) {
   // Element r holds the share of each kind of broker in one partition with r replicas.
-  std::vector<std::vector<double>> of_partition;
-  most_replicas_.reserve(placement.topics().size() * shares_.kinds());
+  std::vector<std::vector<double>> partition_loads;
+  max_replicas_.reserve(placement.topics().size() * shares_.kinds());
   for (const Placement::TopicTotal& topic : placement.topics()) {
     const auto replicas = static_cast<size_t>(topic.replicas / std::max(topic.partitions, 1));
-    while (of_partition.size() <= replicas) {
-      std::vector<double> one(of_partition.size() + 1);
+    while (partition_loads.size() <= replicas) {
+      std::vector<double> one(partition_loads.size() + 1);
       one.back() = 1;
-      of_partition.push_back(shares_.Of(one));
+      partition_loads.push_back(shares_.Of(one));
     }
     const double partitions =
         static_cast<double>(topic.replicas) / static_cast<double>(std::max<size_t>(replicas, 1));
-    for (const double share : of_partition[replicas])
-      most_replicas_.push_back(static_cast<float>(Most(partitions * share, tolerance)));
+    for (const double share : partition_loads[replicas])
+      max_replicas_.push_back(static_cast<float>(MaxTopicReplicas(partitions * share, tolerance)));
   }
 }
 
-bool LoadBands::ReplicasOut(const Placement& placement) const {
+bool LoadBands::ReplicasOutsideBands(const Placement& placement) const {
   for (const BrokerIndex b : placement.usable()) {
     for (const Load load : {Load::kReplicas, Load::kBytes, Load::kBytesWritten}) {
       if (BandOf(load, b).Excess(placement.brokers()[b].load[Of(load)]) > 0) return true;
@@ -90,13 +90,13 @@ bool LoadBands::ReplicasOut(const Placement& placement) const {
     const Placement::TopicCount* counts = placement.CountsOf(t);
     if (counts == nullptr) continue;
     for (const BrokerIndex b : placement.usable()) {
-      if (counts[b].replicas > MostReplicas(t, b)) return true;
+      if (counts[b].replicas > MaxReplicas(t, b)) return true;
     }
   }
   return false;
 }
 
-bool LoadBands::LeadersOut(const Placement& placement) const {
+bool LoadBands::LeadersOutsideBands(const Placement& placement) const {
   return std::any_of(placement.usable().begin(), placement.usable().end(), [&](BrokerIndex b) {
     return BandOf(Load::kLeaders, b).Excess(placement.brokers()[b].load[Of(Load::kLeaders)]) > 0;
   });
@@ -108,16 +108,16 @@ double LoadBands::ReplicaGain(const Placement& placement, uint32_t p, BrokerInde
                 OneGain(Load::kBytes, placement, less * partition.bytes, broker) +
                 OneGain(Load::kBytesWritten, placement, less * partition.bytes_in, broker);
   if (const Placement::TopicCount* counts = placement.CountsOf(partition.topic)) {
-    gain += topic_weight_ * CountGain(counts[broker].replicas, MostReplicas(partition.topic, broker), less);
+    gain += topic_weight_ * CountGain(counts[broker].replicas, MaxReplicas(partition.topic, broker), less);
   }
   return gain;
 }
 
-double LoadBands::LeavingGain(const Placement& placement, uint32_t p, BrokerIndex from) const {
+double LoadBands::DepartureGain(const Placement& placement, uint32_t p, BrokerIndex from) const {
   return ReplicaGain(placement, p, from, 1);
 }
 
-double LoadBands::ComingGain(const Placement& placement, uint32_t p, BrokerIndex to) const {
+double LoadBands::ArrivalGain(const Placement& placement, uint32_t p, BrokerIndex to) const {
   return ReplicaGain(placement, p, to, -1);
 }
 
@@ -130,14 +130,14 @@ double LoadBands::EvenLeaderGain(const Placement& placement, BrokerIndex from, B
   return leaders(from) - leaders(to) - 1;
 }
 
-double LoadBands::Busyness(const Placement& placement, uint32_t topic, BrokerIndex broker) const {
+double LoadBands::Utilization(const Placement& placement, uint32_t topic, BrokerIndex broker) const {
   const Loads& load = placement.brokers()[broker].load;
   double sum = 0;
   for (const Load kind : {Load::kReplicas, Load::kBytes, Load::kBytesWritten}) {
-    sum += load[Of(kind)] * BandOf(kind, broker).of_most;
+    sum += load[Of(kind)] * BandOf(kind, broker).inverse_upper;
   }
   if (const Placement::TopicCount* counts = placement.CountsOf(topic)) {
-    sum += static_cast<double>(counts[broker].replicas) / MostReplicas(topic, broker);
+    sum += static_cast<double>(counts[broker].replicas) / MaxReplicas(topic, broker);
   }
   return sum / 4;
 }

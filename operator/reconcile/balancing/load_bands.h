@@ -13,8 +13,8 @@ namespace dohle::reconcile {
 // The acceptable range of one load on one broker, around the broker's fair `share`.
 struct LoadBand {
   double share = 0, lower = 0, upper = 0;
-  double weight = 1;   // The reciprocal of the mean load of all brokers.
-  double of_most = 1;  // The reciprocal of `upper`.
+  double weight = 1;         // The reciprocal of the mean load of all brokers.
+  double inverse_upper = 1;  // The reciprocal of `upper`.
 
   // Returns how far `load` lies outside the band, as a fraction of the mean load.
   double Excess(double load) const { return std::max({load - upper, lower - load, 0.0}) * weight; }
@@ -36,27 +36,27 @@ class LoadBands {
   double Scale(Load load) const { return scales_[static_cast<size_t>(load)]; }
 
   // Returns the maximum number of replicas of `topic` that a usable broker should hold.
-  double MostReplicas(uint32_t topic, BrokerIndex broker) const {
-    return most_replicas_[topic * shares_.kinds() + shares_.KindOf(broker)];
+  double MaxReplicas(uint32_t topic, BrokerIndex broker) const {
+    return max_replicas_[topic * shares_.kinds() + shares_.KindOf(broker)];
   }
 
   // Returns whether the replicas of a usable broker are outside a band: by number, bytes, writes or topic.
-  bool ReplicasOut(const Placement& placement) const;
+  bool ReplicasOutsideBands(const Placement& placement) const;
   // Returns whether the number of partitions that a usable broker leads is outside its band.
-  bool LeadersOut(const Placement& placement) const;
+  bool LeadersOutsideBands(const Placement& placement) const;
 
   // These return by how much the imbalance falls when a follower of `p` leaves `from` or arrives at `to`. A
   // negative gain is a loss. The gain of a move is the sum of both. They are separate because the planner
   // tries many destinations for each source.
-  double LeavingGain(const Placement& placement, uint32_t p, BrokerIndex from) const;
-  double ComingGain(const Placement& placement, uint32_t p, BrokerIndex to) const;
+  double DepartureGain(const Placement& placement, uint32_t p, BrokerIndex from) const;
+  double ArrivalGain(const Placement& placement, uint32_t p, BrokerIndex to) const;
   // Returns the same for the number of leaders, when one leadership goes from `from` to `to`.
   double LeaderGain(const Placement& placement, BrokerIndex from, BrokerIndex to) const;
   // Like LeaderGain, but it also rewards getting closer to the mean within the bands.
   double EvenLeaderGain(const Placement& placement, BrokerIndex from, BrokerIndex to) const;
   // Returns the utilization of a broker, where 1 means that its loads are at the top of their bands on
   // average. It breaks ties between otherwise equal brokers.
-  double Busyness(const Placement& placement, uint32_t topic, BrokerIndex broker) const;
+  double Utilization(const Placement& placement, uint32_t topic, BrokerIndex broker) const;
 
  private:
   // Returns the gain of reducing one load of `broker` by `amount`, which may be negative.
@@ -72,7 +72,7 @@ class LoadBands {
   FairShares shares_;
   Loads totals_ = {}, scales_ = {};
   std::vector<std::array<LoadBand, kLoadKinds>> bands_;  // Indexed by broker.
-  std::vector<float> most_replicas_;                     // Indexed by topic and then by kind of broker.
+  std::vector<float> max_replicas_;                      // Indexed by topic and then by kind of broker.
   double topic_weight_ = 0;
 };
 

@@ -9,24 +9,24 @@
 namespace dohle::reconcile {
 namespace {
 
-PlacedPartition::Freedom FreedomOf(const PartitionPlace& p) {
-  if (p.reassigned()) return PlacedPartition::Freedom::kReturns;
+PlacedPartition::Mobility MobilityOf(const PartitionInfo& p) {
+  if (p.reassigned()) return PlacedPartition::Mobility::kReturnOnly;
   // An offline or under-replicated partition needs its brokers' bandwidth to recover, so it is not moved for
   // load.
-  const bool well = p.leader != kNoNode && p.in_sync.size() == p.replicas.size();
-  return well ? PlacedPartition::Freedom::kMoves : PlacedPartition::Freedom::kStays;
+  const bool healthy = p.leader != kNoNode && p.in_sync.size() == p.replicas.size();
+  return healthy ? PlacedPartition::Mobility::kMovable : PlacedPartition::Mobility::kPinned;
 }
 
 // Returns the rates below which a partition counts as idle. Otherwise a trickle, such as offset commits,
 // would keep a partition from moving whenever the traffic goal cannot be met. All trickles together amount to
 // at most a tenth of the tolerance.
-ClientTraffic TrickleLimit(const Topology& topology, double tolerance) {
+ClientTraffic NegligibleTraffic(const Topology& topology, double tolerance) {
   ClientTraffic limit;
   const double fraction =
       0.1 * tolerance / static_cast<double>(std::max<size_t>(topology.partitions.size(), 1));
-  for (const PartitionPlace& place : topology.partitions) {
-    limit.in_bytes_per_second += fraction * place.steady_traffic.in_bytes_per_second;
-    limit.out_bytes_per_second += fraction * place.steady_traffic.out_bytes_per_second;
+  for (const PartitionInfo& info : topology.partitions) {
+    limit.in_bytes_per_second += fraction * info.steady_traffic.in_bytes_per_second;
+    limit.out_bytes_per_second += fraction * info.steady_traffic.out_bytes_per_second;
   }
   return limit;
 }
@@ -52,16 +52,16 @@ BrokerIndex Placement::AddBroker(NodeId id) {
 void Placement::AddBrokers(const Topology& topology, const BalanceGoals& goals) {
   absl::flat_hash_map<std::string, uint16_t> rack_of;
   std::vector<bool> usable_racks;
-  for (const BrokerPlace& place : topology.brokers) {
-    const BrokerIndex index = AddBroker(place.id);
+  for (const BrokerInfo& info : topology.brokers) {
+    const BrokerIndex index = AddBroker(info.id);
     PlacedBroker& broker = brokers_[index];
-    broker.down = place.fenced;
-    broker.cordoned = place.cordoned;
-    broker.drained = std::find(goals.drained.begin(), goals.drained.end(), place.id) != goals.drained.end();
-    const bool wanted = goals.brokers.empty() || std::find(goals.brokers.begin(), goals.brokers.end(),
-                                                           place.id) != goals.brokers.end();
+    broker.down = info.fenced;
+    broker.cordoned = info.cordoned;
+    broker.drained = std::find(goals.drained.begin(), goals.drained.end(), info.id) != goals.drained.end();
+    const bool wanted = goals.brokers.empty() ||
+                        std::find(goals.brokers.begin(), goals.brokers.end(), info.id) != goals.brokers.end();
     broker.usable = wanted && !broker.drained;
-    broker.rack = rack_of.try_emplace(place.rack, static_cast<uint16_t>(rack_of.size())).first->second;
+    broker.rack = rack_of.try_emplace(info.rack, static_cast<uint16_t>(rack_of.size())).first->second;
     usable_racks.resize(rack_of.size());
     if (!broker.usable) continue;
     usable_.push_back(index);
@@ -70,7 +70,7 @@ void Placement::AddBrokers(const Topology& topology, const BalanceGoals& goals) 
   racks_ = static_cast<int>(std::count(usable_racks.begin(), usable_racks.end(), true));
   const auto unknown = std::find_if(goals.brokers.begin(), goals.brokers.end(),
                                     [&](NodeId id) { return !index_.contains(id); });
-  if (unknown != goals.brokers.end()) awaited_ = *unknown;
+  if (unknown != goals.brokers.end()) first_unregistered_ = *unknown;
   // The rack of an unregistered broker is unknown, so each one gets a rack of its own.
   auto next_rack = static_cast<uint16_t>(rack_of.size());
   const auto lost = [&](NodeId id) {
@@ -79,8 +79,8 @@ void Placement::AddBrokers(const Topology& topology, const BalanceGoals& goals) 
     broker.rack = next_rack++;
     broker.drained = std::find(goals.drained.begin(), goals.drained.end(), id) != goals.drained.end();
   };
-  for (const PartitionPlace& place : topology.partitions) {
-    for (const NodeId id : place.replicas) lost(id);
+  for (const PartitionInfo& info : topology.partitions) {
+    for (const NodeId id : info.replicas) lost(id);
   }
 }
 
@@ -98,26 +98,26 @@ void Placement::AddPartitions(const Topology& topology, const BalanceGoals& goal
   counts_.resize(size_t{rows} * brokers_.size());
   partitions_.resize(topology.partitions.size());
   held_.resize(topology.partitions.size());
-  const ClientTraffic trickle = TrickleLimit(topology, goals.tolerance);
+  const ClientTraffic negligible = NegligibleTraffic(topology, goals.tolerance);
   for (uint32_t p = 0; p < topology.partitions.size(); ++p) {
-    const PartitionPlace& place = topology.partitions[p];
-    const TopicPlace& topic = topology.topics[place.topic];
+    const PartitionInfo& info = topology.partitions[p];
+    const TopicInfo& topic = topology.topics[info.topic];
     PlacedPartition& partition = partitions_[p];
-    for (const NodeId id : place.replicas) {
+    for (const NodeId id : info.replicas) {
       held_[p].push_back(index_.at(id));
-      if (!Has(place.removing, id)) partition.seats.push_back(index_.at(id));
+      if (!Has(info.removing, id)) partition.assignment.push_back(index_.at(id));
     }
-    partition.topic = place.topic;
-    partition.freedom = FreedomOf(place);
-    if (const auto moved = goals.moved.find({topic.name, place.index}); moved != goals.moved.end()) {
+    partition.topic = info.topic;
+    partition.mobility = MobilityOf(info);
+    if (const auto moved = goals.moved.find({topic.name, info.index}); moved != goals.moved.end()) {
       for (const NodeId id : moved->second) {
         if (index_.contains(id)) partition.arrived.push_back(index_.at(id));
       }
     }
-    partition.bytes = static_cast<double>(std::max<int64_t>(place.bytes, 0));
-    const auto [in, out] = place.steady_traffic;
-    partition.bytes_in = in < trickle.in_bytes_per_second ? 0 : in;
-    partition.bytes_out = out < trickle.out_bytes_per_second ? 0 : out;
+    partition.bytes = static_cast<double>(std::max<int64_t>(info.bytes, 0));
+    const auto [in, out] = info.steady_traffic;
+    partition.bytes_in = in < negligible.in_bytes_per_second ? 0 : in;
+    partition.bytes_out = out < negligible.out_bytes_per_second ? 0 : out;
     Count(p, 1);
   }
 }
@@ -129,20 +129,20 @@ void Placement::MeasureDisks(const Topology& topology) {
   }
   for (PlacedBroker& broker : brokers_) broker.disk_bytes = std::numeric_limits<double>::infinity();
   if (ShareDisk(topology)) return;
-  for (const BrokerPlace& place : topology.brokers) {
-    const BrokerIndex b = index_.at(place.id);
-    if (place.disk_bytes <= 0) continue;
-    brokers_[b].disk_bytes = static_cast<double>(place.disk_bytes);
-    if (place.disk_free_bytes < 0) continue;
-    const auto used = static_cast<double>(place.disk_bytes - place.disk_free_bytes);
+  for (const BrokerInfo& info : topology.brokers) {
+    const BrokerIndex b = index_.at(info.id);
+    if (info.disk_bytes <= 0) continue;
+    brokers_[b].disk_bytes = static_cast<double>(info.disk_bytes);
+    if (info.disk_free_bytes < 0) continue;
+    const auto used = static_cast<double>(info.disk_bytes - info.disk_free_bytes);
     brokers_[b].other_bytes = std::max(0.0, used - held_bytes[b]);
   }
 }
 
-Loads Placement::LoadOf(uint32_t p, size_t seat) const {
+Loads Placement::LoadOf(uint32_t p, size_t position) const {
   const PlacedPartition& partition = partitions_[p];
   Loads loads = {1, partition.bytes, partition.bytes_in, 0, 0, 0};
-  if (seat == 0) {
+  if (position == 0) {
     loads[Of(Load::kBytesIn)] = partition.bytes_in;
     loads[Of(Load::kBytesOut)] = partition.bytes_out;
     loads[Of(Load::kLeaders)] = 1;
@@ -153,58 +153,59 @@ Loads Placement::LoadOf(uint32_t p, size_t seat) const {
 void Placement::Count(uint32_t p, int sign) {
   const PlacedPartition& partition = partitions_[p];
   const uint32_t row = row_of_topic_[partition.topic];
-  topics_[partition.topic].replicas += sign * static_cast<int32_t>(partition.seats.size());
-  for (size_t seat = 0; seat < partition.seats.size(); ++seat) {
-    const BrokerIndex b = partition.seats[seat];
-    const Loads loads = LoadOf(p, seat);
+  topics_[partition.topic].replicas += sign * static_cast<int32_t>(partition.assignment.size());
+  for (size_t position = 0; position < partition.assignment.size(); ++position) {
+    const BrokerIndex b = partition.assignment[position];
+    const Loads loads = LoadOf(p, position);
     for (size_t i = 0; i < kLoadKinds; ++i) brokers_[b].load[i] += sign * loads[i];
     if (row == kNoRow) continue;
     TopicCount& count = counts_[size_t{row} * brokers_.size() + b];
     count.replicas += sign;
-    if (seat == 0) count.leaders += sign;
+    if (position == 0) count.leaders += sign;
   }
 }
 
-void Placement::Explain(uint32_t p, MoveReason reason) {
+void Placement::RecordReason(uint32_t p, MoveReason reason) {
   if (partitions_[p].reason == MoveReason::kNone) partitions_[p].reason = reason;
 }
 
-void Placement::SetSeats(uint32_t p, const Seats& seats, MoveReason reason) {
+void Placement::SetAssignment(uint32_t p, const BrokerList& assignment, MoveReason reason) {
   Count(p, -1);
-  partitions_[p].seats = seats;
+  partitions_[p].assignment = assignment;
   Count(p, 1);
   ++changes_;
-  Explain(p, reason);
+  RecordReason(p, reason);
 }
 
-void Placement::Move(uint32_t p, size_t seat, BrokerIndex to, MoveReason reason) {
-  Seats seats = partitions_[p].seats;
-  seats[seat] = to;
-  SetSeats(p, seats, reason);
+void Placement::Move(uint32_t p, size_t position, BrokerIndex to, MoveReason reason) {
+  BrokerList assignment = partitions_[p].assignment;
+  assignment[position] = to;
+  SetAssignment(p, assignment, reason);
 }
 
-void Placement::Prefer(uint32_t p, size_t seat, MoveReason reason) {
-  Seats seats = partitions_[p].seats;
-  std::swap(seats[0], seats[seat]);
-  SetSeats(p, seats, reason);
+void Placement::Prefer(uint32_t p, size_t position, MoveReason reason) {
+  BrokerList assignment = partitions_[p].assignment;
+  std::swap(assignment[0], assignment[position]);
+  SetAssignment(p, assignment, reason);
 }
 
-void Placement::Settle() {
+void Placement::CommitMoves() {
   for (PlacedBroker& broker : brokers_) broker.load = {};
   for (uint32_t p = 0; p < partitions_.size(); ++p) {
-    held_[p] = partitions_[p].seats;
-    for (size_t seat = 0; seat < held_[p].size(); ++seat) {
-      const Loads loads = LoadOf(p, seat);
-      for (size_t i = 0; i < kLoadKinds; ++i) brokers_[held_[p][seat]].load[i] += loads[i];
+    held_[p] = partitions_[p].assignment;
+    for (size_t position = 0; position < held_[p].size(); ++position) {
+      const Loads loads = LoadOf(p, position);
+      for (size_t i = 0; i < kLoadKinds; ++i) brokers_[held_[p][position]].load[i] += loads[i];
     }
   }
 }
 
-int Placement::DistinctRacks(const Seats& seats) const {
+int Placement::DistinctRacks(const BrokerList& assignment) const {
   int distinct = 0;
-  for (size_t i = 0; i < seats.size(); ++i) {
+  for (size_t i = 0; i < assignment.size(); ++i) {
     bool first = true;
-    for (size_t j = 0; j < i && first; ++j) first = brokers_[seats[j]].rack != brokers_[seats[i]].rack;
+    for (size_t j = 0; j < i && first; ++j)
+      first = brokers_[assignment[j]].rack != brokers_[assignment[i]].rack;
     distinct += first ? 1 : 0;
   }
   return distinct;
@@ -214,11 +215,11 @@ LoadSpreads Placement::Spreads() const {
   LoadSpreads spreads;
   for (size_t i = 0; i < kLoadKinds && !usable_.empty(); ++i) {
     LoadSpread& spread = spreads[i];
-    spread.least = std::numeric_limits<double>::infinity();
+    spread.min = std::numeric_limits<double>::infinity();
     for (const BrokerIndex b : usable_) {
       const double load = brokers_[b].load[i];
-      spread.least = std::min(spread.least, load);
-      spread.most = std::max(spread.most, load);
+      spread.min = std::min(spread.min, load);
+      spread.max = std::max(spread.max, load);
       spread.mean += load / static_cast<double>(usable_.size());
     }
   }

@@ -1,5 +1,5 @@
 // The working model of the balance planner: the planned replicas of every partition, and the load that they
-// put on each broker. A "seat" is a position in a partition's replica list, and seat 0 is the preferred
+// put on each broker. An assignment is the replica list of a partition, and position 0 is the preferred
 // leader. A partition `p` is identified by its index in Topology::partitions.
 //
 // The model is compact, and 100,000 partitions take about 8 MB. Placement is not thread-safe.
@@ -20,13 +20,13 @@ namespace dohle::reconcile {
 
 // An index into Placement::brokers(), which has all brokers that are registered or hold replicas.
 using BrokerIndex = uint16_t;
-using Seats = absl::InlinedVector<BrokerIndex, 8>;
+using BrokerList = absl::InlinedVector<BrokerIndex, 8>;
 using Loads = std::array<double, kLoadKinds>;  // Indexed by Load.
 constexpr size_t Of(Load load) { return static_cast<size_t>(load); }
 
-inline bool Contains(const Seats& seats, BrokerIndex broker) {
-  for (const BrokerIndex seat : seats) {
-    if (seat == broker) return true;
+inline bool Contains(const BrokerList& assignment, BrokerIndex broker) {
+  for (const BrokerIndex position : assignment) {
+    if (position == broker) return true;
   }
   return false;
 }
@@ -44,15 +44,15 @@ struct PlacedBroker {
 };
 
 struct PlacedPartition {
-  // The moves that the load goals may make. kMoves allows any move, kReturns only allows a move back to a
-  // broker that still holds the data, and kStays allows none.
-  enum class Freedom : uint8_t { kMoves, kReturns, kStays };
+  // The moves that the load goals may make. kMovable allows any move, kReturnOnly only allows a move back to a
+  // broker that still holds the data, and kPinned allows none.
+  enum class Mobility : uint8_t { kMovable, kReturnOnly, kPinned };
 
-  Seats seats;
+  BrokerList assignment;
   uint32_t topic = 0;
   MoveReason reason = MoveReason::kNone;
-  Freedom freedom = Freedom::kMoves;
-  Seats arrived;  // The brokers to which the current balance has moved it. Those replicas stay.
+  Mobility mobility = Mobility::kMovable;
+  BrokerList arrived;  // The brokers to which the current balance has moved it. Those replicas stay.
   double bytes = 0;
   double bytes_in = 0, bytes_out = 0;  // The steady client traffic, in bytes per second.
 };
@@ -69,35 +69,35 @@ class Placement {
   BrokerIndex IndexOf(NodeId id) const { return index_.at(id); }
   int racks() const { return racks_; }  // Returns the number of racks with a usable broker.
   // Returns the first desired broker that is not registered, or kNoNode if all are.
-  NodeId awaited() const { return awaited_; }
+  NodeId first_unregistered() const { return first_unregistered_; }
 
-  // Move() replaces the broker at one seat, SetSeats() replaces all replicas, and Prefer() swaps a seat with
+  // Move() replaces the broker at one position, SetAssignment() replaces all replicas, and Prefer() swaps a position with
   // that of the preferred leader. A partition keeps the `reason` of its first change.
-  void Move(uint32_t p, size_t seat, BrokerIndex to, MoveReason reason);
-  void SetSeats(uint32_t p, const Seats& seats, MoveReason reason);
-  void Prefer(uint32_t p, size_t seat, MoveReason reason);
+  void Move(uint32_t p, size_t position, BrokerIndex to, MoveReason reason);
+  void SetAssignment(uint32_t p, const BrokerList& assignment, MoveReason reason);
+  void Prefer(uint32_t p, size_t position, MoveReason reason);
 
   // Returns true if `broker` has the data of `p` or is copying it, so that placing a replica there is free.
   bool Holds(uint32_t p, BrokerIndex broker) const { return Contains(held_[p], broker); }
-  const Seats& held(uint32_t p) const { return held_[p]; }
+  const BrokerList& held(uint32_t p) const { return held_[p]; }
   // Returns the number of changes so far.
   int64_t changes() const { return changes_; }
   // Treats all planned moves as completed. It updates Holds() and recomputes the brokers' loads from scratch.
-  void Settle();
+  void CommitMoves();
 
-  // Returns the load that the replica at `seat` puts on its broker.
-  Loads LoadOf(uint32_t p, size_t seat) const;
-  int DistinctRacks(const Seats& seats) const;
+  // Returns the load that the replica at `position` puts on its broker.
+  Loads LoadOf(uint32_t p, size_t position) const;
+  int DistinctRacks(const BrokerList& assignment) const;
   // These return true if `broker` has room for `bytes` more. Fits() applies kDiskLimit. FitsFrom() also
-  // accepts a disk that ends up no fuller than that of `from` is now. FitsAtAll() only keeps LeastFree()
+  // accepts a disk that ends up no fuller than that of `from` is now. FitsWithMinFree() only keeps MinFreeBytes()
   // free.
-  bool Fits(BrokerIndex broker, double bytes) const { return FullAfter(broker, bytes) <= kDiskLimit; }
+  bool Fits(BrokerIndex broker, double bytes) const { return DiskUsageAfter(broker, bytes) <= kDiskLimit; }
   bool FitsFrom(BrokerIndex from, BrokerIndex broker, double bytes) const {
-    return Fits(broker, bytes) || FullAfter(broker, bytes) <= FullAfter(from, 0);
+    return Fits(broker, bytes) || DiskUsageAfter(broker, bytes) <= DiskUsageAfter(from, 0);
   }
-  bool FitsAtAll(BrokerIndex broker, double bytes) const {
+  bool FitsWithMinFree(BrokerIndex broker, double bytes) const {
     const double disk = brokers_[broker].disk_bytes;
-    return bytes <= 0 || FullAfter(broker, bytes) <= 1 - LeastFree(disk) / disk;
+    return bytes <= 0 || DiskUsageAfter(broker, bytes) <= 1 - MinFreeBytes(disk) / disk;
   }
   LoadSpreads Spreads() const;
 
@@ -124,9 +124,9 @@ class Placement {
   void AddPartitions(const Topology& topology, const BalanceGoals& goals);
   void MeasureDisks(const Topology& topology);
   void Count(uint32_t p, int sign);
-  void Explain(uint32_t p, MoveReason reason);
+  void RecordReason(uint32_t p, MoveReason reason);
   // Returns the disk usage, as a fraction, after `bytes` are added.
-  double FullAfter(BrokerIndex broker, double bytes) const {
+  double DiskUsageAfter(BrokerIndex broker, double bytes) const {
     const PlacedBroker& b = brokers_[broker];
     return (b.other_bytes + b.load[static_cast<size_t>(Load::kBytes)] + bytes) / b.disk_bytes;
   }
@@ -135,10 +135,10 @@ class Placement {
   absl::flat_hash_map<NodeId, BrokerIndex> index_;
   std::vector<BrokerIndex> usable_;
   int racks_ = 0;
-  NodeId awaited_ = kNoNode;
+  NodeId first_unregistered_ = kNoNode;
   int64_t changes_ = 0;
   std::vector<PlacedPartition> partitions_;
-  std::vector<Seats> held_;
+  std::vector<BrokerList> held_;
   std::vector<TopicTotal> topics_;
   std::vector<uint32_t> row_of_topic_;
   std::vector<TopicCount> counts_;  // One row for each topic, and one column for each broker.

@@ -16,19 +16,19 @@ constexpr const char* kRates[] = {kLeaderThrottle, kFollowerThrottle};
 constexpr const char* kReplicas[] = {"leader.replication.throttled.replicas", kThrottledReplicas};
 
 // The fraction of the unused capacity that copies may use. The rest is headroom for bursts.
-constexpr double kShare = 0.8;
+constexpr double kSpareCapacityFraction = 0.8;
 // The throttle is at least this fraction of the client load, even on a saturated network.
-constexpr double kLeastShare = 0.2;
+constexpr double kMinLoadFraction = 0.2;
 // The throttle is at least this multiple of the produce rate, so that a new replica can catch up.
-constexpr double kKeepUp = 2;
+constexpr double kMinThrottleToProduceRatio = 2;
 // The throttle is only updated if it would change by at least this fraction.
-constexpr double kStep = 0.25;
+constexpr double kMinRelativeChange = 0.25;
 
 // An automatic throttle is never lower than this, so that every copy finishes.
 constexpr int64_t kMinThrottleBytesPerSecond = 1 << 20;
 
 // A smaller amount of missing data would be copied before a throttle could take effect.
-constexpr int64_t kLeastRefill = 256 << 20;
+constexpr int64_t kMinRefillBytes = 256 << 20;
 
 bool IsThrottled(const Topology& topology, const std::string& topic) {
   if (!topology.throttled_topics) return false;
@@ -47,7 +47,7 @@ double Busiest(const BrokerLoads& brokers) {
   return busiest;
 }
 
-int64_t TwoDigits(double value) {
+int64_t RoundToTwoDigits(double value) {
   const double unit = std::pow(10, std::max(0.0, std::floor(std::log10(std::max(value, 1.0))) - 1));
   return static_cast<int64_t>(std::floor(value / unit) * unit);
 }
@@ -58,35 +58,37 @@ int64_t ThrottleRate(const ThrottleGoals& goals) {
   if (goals.bytes_per_second > 0) return goals.bytes_per_second;
   if (goals.broker_bytes_per_second <= 0) return 0;
   const double load = goals.busiest_bytes_per_second;
-  const double spare = std::max({kShare * (static_cast<double>(goals.broker_bytes_per_second) - load),
-                                 kLeastShare * load, kKeepUp * goals.copied_bytes_per_second});
-  const int64_t rate = std::max(kMinThrottleBytesPerSecond, TwoDigits(spare));
+  const double spare =
+      std::max({kSpareCapacityFraction * (static_cast<double>(goals.broker_bytes_per_second) - load),
+                kMinLoadFraction * load, kMinThrottleToProduceRatio * goals.copied_bytes_per_second});
+  const int64_t rate = std::max(kMinThrottleBytesPerSecond, RoundToTwoDigits(spare));
   const auto set = static_cast<double>(goals.set_bytes_per_second);
-  const bool near = std::abs(static_cast<double>(rate) - set) < kStep * set;
+  const bool near = std::abs(static_cast<double>(rate) - set) < kMinRelativeChange * set;
   return near ? goals.set_bytes_per_second : rate;
 }
 
-double BusiestBroker(const Topology& topology) {
+double MaxBrokerTraffic(const Topology& topology) {
   BrokerLoads brokers;
-  for (const PartitionPlace& place : topology.partitions) {
-    const auto [in, out] = place.recent_traffic;
-    const auto settled = static_cast<double>(place.replicas.size() - place.adding.size());
-    for (const NodeId id : place.replicas) {
-      const bool copied = std::find(place.adding.begin(), place.adding.end(), id) != place.adding.end();
+  for (const PartitionInfo& partition : topology.partitions) {
+    const auto [in, out] = partition.recent_traffic;
+    const auto settled = static_cast<double>(partition.replicas.size() - partition.adding.size());
+    for (const NodeId id : partition.replicas) {
+      const bool copied =
+          std::find(partition.adding.begin(), partition.adding.end(), id) != partition.adding.end();
       if (!copied) brokers[id].in += in;
     }
-    brokers[place.leader].out += out + std::max(settled - 1, 0.0) * in;
+    brokers[partition.leader].out += out + std::max(settled - 1, 0.0) * in;
   }
   return Busiest(brokers);
 }
 
-double BusiestCopier(const Topology& topology) {
+double MaxCopiedProduceRate(const Topology& topology) {
   BrokerLoads brokers;
-  for (const PartitionPlace& place : topology.partitions) {
-    const double in = place.recent_traffic.in_bytes_per_second;
-    for (const NodeId id : place.adding) {
+  for (const PartitionInfo& partition : topology.partitions) {
+    const double in = partition.recent_traffic.in_bytes_per_second;
+    for (const NodeId id : partition.adding) {
       brokers[id].in += in;
-      brokers[place.leader].out += in;
+      brokers[partition.leader].out += in;
     }
   }
   return Busiest(brokers);
@@ -110,40 +112,40 @@ int64_t ThrottleOf(const std::map<std::string, std::string>& configs) {
   return 0;
 }
 
-bool Copies(const Topology& topology) {
+bool HasCopiesInProgress(const Topology& topology) {
   return std::any_of(topology.partitions.begin(), topology.partitions.end(),
-                     [](const PartitionPlace& place) { return !place.adding.empty(); });
+                     [](const PartitionInfo& partition) { return !partition.adding.empty(); });
 }
 
 std::set<std::string> CopiedTopics(const Topology& topology) {
   std::set<std::string> copied;
-  for (const PartitionPlace& place : topology.partitions) {
-    if (!place.adding.empty()) copied.insert(topology.topics[place.topic].name);
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (!partition.adding.empty()) copied.insert(topology.topics[partition.topic].name);
   }
   return copied;
 }
 
 std::set<std::string> RefilledTopics(const Topology& topology) {
   absl::flat_hash_map<NodeId, int64_t> wanted;
-  for (const PartitionPlace& place : topology.partitions) {
-    for (const NodeId id : place.replicas) {
-      if (!Has(place.adding, id)) wanted[id] += place.bytes;
+  for (const PartitionInfo& partition : topology.partitions) {
+    for (const NodeId id : partition.replicas) {
+      if (!Has(partition.adding, id)) wanted[id] += partition.bytes;
     }
   }
   absl::flat_hash_map<NodeId, bool> refilled;  // Only unfenced brokers have an entry.
-  for (const BrokerPlace& broker : topology.brokers) {
+  for (const BrokerInfo& broker : topology.brokers) {
     if (broker.fenced || broker.log_dirs.empty()) continue;
-    const int64_t lacks = wanted[broker.id] - broker.bytes;
-    refilled[broker.id] = lacks > kLeastRefill && lacks > wanted[broker.id] / 2;
+    const int64_t missing_bytes = wanted[broker.id] - broker.bytes;
+    refilled[broker.id] = missing_bytes > kMinRefillBytes && missing_bytes > wanted[broker.id] / 2;
   }
   std::set<std::string> topics;
-  for (const PartitionPlace& place : topology.partitions) {
-    const std::string& topic = topology.topics[place.topic].name;
-    const bool goes_on = IsThrottled(topology, topic);
-    for (const NodeId id : place.replicas) {
+  for (const PartitionInfo& partition : topology.partitions) {
+    const std::string& topic = topology.topics[partition.topic].name;
+    const bool already_throttled = IsThrottled(topology, topic);
+    for (const NodeId id : partition.replicas) {
       const auto broker = refilled.find(id);
-      if (broker == refilled.end() || Has(place.in_sync, id) || Has(place.adding, id)) continue;
-      if (broker->second || goes_on) topics.insert(topic);
+      if (broker == refilled.end() || Has(partition.in_sync, id) || Has(partition.adding, id)) continue;
+      if (broker->second || already_throttled) topics.insert(topic);
     }
   }
   return topics;
@@ -156,7 +158,7 @@ AlterConfigs ThrottleTopics(const Topology& topology, const std::set<std::string
     for (const char* key : kReplicas)
       changes.changes.push_back({AlterConfigs::Kind::kTopic, topic, key, value});
   };
-  for (const TopicPlace& topic : topology.topics) {
+  for (const TopicInfo& topic : topology.topics) {
     if (copied.contains(topic.name) && !topology.throttled_topics->contains(topic.name))
       change(topic.name, "*");
   }

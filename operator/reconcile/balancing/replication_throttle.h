@@ -42,11 +42,11 @@ int64_t ThrottleRate(const ThrottleGoals& goals);
 // Returns the bytes per second that the busiest broker receives or sends, whichever is more. This covers
 // clients and the replication to existing replicas, but not the replicas that are being added. It uses the
 // recent traffic.
-double BusiestBroker(const Topology& topology);
+double MaxBrokerTraffic(const Topology& topology);
 
 // Returns the bytes per second that producers add to the replicas that are being copied, for the broker that
 // receives or sends most of them. It uses the recent traffic.
-double BusiestCopier(const Topology& topology);
+double MaxCopiedProduceRate(const Topology& topology);
 
 // Returns the dynamic broker defaults that set the given throttle, or an empty map for 0.
 std::map<std::string, std::string> ThrottleConfigs(int64_t bytes_per_second);
@@ -54,9 +54,9 @@ std::map<std::string, std::string> ThrottleConfigs(int64_t bytes_per_second);
 // number still counts as a throttle, and the result is then 1.
 int64_t ThrottleOf(const std::map<std::string, std::string>& configs);
 
-// Copies() returns true if any reassignment is adding replicas, no matter who started it. CopiedTopics()
+// HasCopiesInProgress() returns true if any reassignment is adding replicas, no matter who started it. CopiedTopics()
 // returns the affected topics.
-bool Copies(const Topology& topology);
+bool HasCopiesInProgress(const Topology& topology);
 std::set<std::string> CopiedTopics(const Topology& topology);
 
 // Returns the topics whose replicas are being copied again after the loss of a disk. This is assumed when an

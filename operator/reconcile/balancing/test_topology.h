@@ -47,8 +47,8 @@ inline void RunSeeds(uint64_t quick, uint64_t full, void (*run)(std::mt19937_64&
 }
 
 // Returns a broker that is assigned round-robin to one of `racks` racks, or to none if `racks` is 0.
-inline BrokerPlace BrokerInRack(int id, int racks) {
-  BrokerPlace broker;
+inline BrokerInfo BrokerInRack(int id, int racks) {
+  BrokerInfo broker;
   broker.id = NodeId(id);
   if (racks > 0) broker.rack = fmt::format("r{}", id % racks);
   return broker;
@@ -56,13 +56,13 @@ inline BrokerPlace BrokerInRack(int id, int racks) {
 
 // Sets each broker's bytes to the total size of its replicas, without those that are still being added.
 inline void SumBytes(Topology& topology) {
-  for (BrokerPlace& broker : topology.brokers) {
+  for (BrokerInfo& broker : topology.brokers) {
     broker.bytes = 0;
-    for (const PartitionPlace& place : topology.partitions) {
+    for (const PartitionInfo& info : topology.partitions) {
       const auto has = [&](const Replicas& ids) {
         return std::find(ids.begin(), ids.end(), broker.id) != ids.end();
       };
-      if (has(place.replicas) && !has(place.adding)) broker.bytes += place.bytes;
+      if (has(info.replicas) && !has(info.adding)) broker.bytes += info.bytes;
     }
   }
 }
@@ -145,7 +145,7 @@ class TopologyText {
     goals.replication_factors[topic] = std::stoi(Word(in));
   }
   void ReadBroker(std::istringstream& in) {
-    BrokerPlace broker;
+    BrokerInfo broker;
     broker.id = NodeId(std::stoi(Word(in)));
     Words words = Rest(in);
     broker.rack = Value(words, "rack");
@@ -156,7 +156,7 @@ class TopologyText {
     topology.brokers.push_back(broker);
   }
   void ReadTopic(std::istringstream& in) {
-    TopicPlace topic;
+    TopicInfo topic;
     topic.name = Word(in);
     Words words = Rest(in);
     if (words.contains("min_isr")) topic.min_in_sync_replicas = std::stoi(words["min_isr"]);
@@ -166,7 +166,7 @@ class TopologyText {
     const size_t dash = verb.rfind('-');
     const std::string name = verb.substr(0, dash);
     const auto topic = std::find_if(topology.topics.begin(), topology.topics.end(),
-                                    [&](const TopicPlace& t) { return t.name == name; });
+                                    [&](const TopicInfo& t) { return t.name == name; });
     DOHLE_CHECK(topic != topology.topics.end());
     const size_t dots = verb.find("..", dash);
     const int first = std::stoi(verb.substr(dash + 1));
@@ -174,7 +174,7 @@ class TopologyText {
     Words words = Rest(in);
     const Replicas over = Nodes(Value(words, "over"));
     for (int index = first; index <= last; ++index) {
-      PartitionPlace partition;
+      PartitionInfo partition;
       partition.topic = static_cast<uint32_t>(topic - topology.topics.begin());
       partition.index = index;
       partition.bytes = words.contains("bytes") ? static_cast<int64_t>(Figure(words["bytes"])) : 0;
@@ -231,32 +231,32 @@ inline std::string ToText(const Topology& topology, const BalancePlan& plan) {
                     Name(move.reason));
   }
   for (const uint32_t p : plan.elect) text += fmt::format("elect {}\n", PartitionText(topology, p));
-  if (!plan.load_waits.empty()) text += fmt::format("waits: {}\n", plan.load_waits);
-  for (const BalanceBlock& block : plan.blocks) text += fmt::format("blocked: {}\n", block.why);
+  if (!plan.load_wait_reason.empty()) text += fmt::format("waits: {}\n", plan.load_wait_reason);
+  for (const BalanceBlock& block : plan.blocks) text += fmt::format("blocked: {}\n", block.message);
   for (size_t i = 0; i < kLoadKinds; ++i) {
     const LoadSpread &before = plan.before[i], &after = plan.after[i];
-    if (before.least == after.least && before.most == after.most) continue;
-    text += fmt::format("{}: {}..{} -> {}..{}\n", Name(static_cast<Load>(i)), FigureText(before.least),
-                        FigureText(before.most), FigureText(after.least), FigureText(after.most));
+    if (before.min == after.min && before.max == after.max) continue;
+    text += fmt::format("{}: {}..{} -> {}..{}\n", Name(static_cast<Load>(i)), FigureText(before.min),
+                        FigureText(before.max), FigureText(after.min), FigureText(after.max));
   }
   return text.empty() ? "nothing\n" : text;
 }
 
 // Returns the topology after all moves and elections of `plan` have completed.
-inline Topology Reached(Topology topology, const BalancePlan& plan) {
+inline Topology TopologyAfterPlan(Topology topology, const BalancePlan& plan) {
   const auto use_disk = [&](const Replicas& replicas, int64_t bytes) {
-    for (BrokerPlace& broker : topology.brokers) {
+    for (BrokerInfo& broker : topology.brokers) {
       const bool has = std::find(replicas.begin(), replicas.end(), broker.id) != replicas.end();
       if (has && broker.disk_bytes >= 0) broker.disk_free_bytes -= bytes;
     }
   };
   for (const BalanceMove& move : plan.moves) {
-    PartitionPlace& place = topology.partitions[move.partition];
-    use_disk(place.replicas, -place.bytes);
-    use_disk(move.to, place.bytes);
-    place.replicas = place.in_sync = move.to;
-    place.adding = place.removing = {};
-    place.leader = move.to[0];
+    PartitionInfo& info = topology.partitions[move.partition];
+    use_disk(info.replicas, -info.bytes);
+    use_disk(move.to, info.bytes);
+    info.replicas = info.in_sync = move.to;
+    info.adding = info.removing = {};
+    info.leader = move.to[0];
   }
   for (const uint32_t p : plan.elect) topology.partitions[p].leader = topology.partitions[p].replicas[0];
   SumBytes(topology);

@@ -56,7 +56,7 @@ class TrafficSteps {
 
   Copying copying() const {
     if (!copies_) return Copying::kNone;
-    return careful_ ? Copying::kFirstTime : Copying::kAlsoAgain;
+    return careful_ ? Copying::kFirstTime : Copying::kAnyReplica;
   }
 
   // Returns how much the sum of the squared deviations shrinks if `shift` goes from one broker to the other.
@@ -77,13 +77,13 @@ class TrafficSteps {
     bool changed = false;
     for (const uint32_t p : leadership_.busy()) {
       const ScaledTraffic traffic = leadership_.TrafficOf(p);
-      const Seats& seats = placement_.partition(p).seats;
+      const BrokerList& assignment = placement_.partition(p).assignment;
       const auto candidates = copies_ ? absl::MakeConstSpan(placement_.usable())
-                                      : absl::MakeConstSpan(seats.data(), seats.size());
+                                      : absl::MakeConstSpan(assignment.data(), assignment.size());
       std::optional<BrokerIndex> best;
       double best_gain = 0;
       for (const BrokerIndex to : candidates) {
-        const double gain = Gain(seats[0], to, traffic);
+        const double gain = Gain(assignment[0], to, traffic);
         if (gain <= best_gain || (careful_ && leadership_.SpreadGain({p, to}) < 0)) continue;
         if (!leadership_.CanTransfer({p, to}, copying())) continue;
         best = to;
@@ -162,7 +162,7 @@ void BalanceTraffic(Leadership& leadership) {
       TrafficSteps(leadership, copies, kNextStepMargin).Run();
     if (leadership.WorstDeviation() <= kBalanceAim) return;
     LeaderSearchGoal goal;
-    goal.copying = copies ? Copying::kAlsoAgain : Copying::kNone;
+    goal.copying = copies ? Copying::kAnyReplica : Copying::kNone;
     if (SearchLeaders(goal, leadership)) return;
     goal.deviation = kBarelyWithin;
     if (initial_deviation > kClearlyOutside && leadership.WorstDeviation() > 1)

@@ -16,7 +16,7 @@ double TrafficImbalance(const Topology& topology) {
   double worst = 0;
   for (const auto rate : {&ClientTraffic::in_bytes_per_second, &ClientTraffic::out_bytes_per_second}) {
     std::vector<double> loads(topology.brokers.size());
-    for (const PartitionPlace& p : topology.partitions)
+    for (const PartitionInfo& p : topology.partitions)
       loads[static_cast<size_t>(p.leader.value())] += p.steady_traffic.*rate;
     const double mean = std::accumulate(loads.begin(), loads.end(), 0.0) / static_cast<double>(loads.size());
     for (const double load : loads) worst = std::max(worst, mean > 0 ? std::abs(load / mean - 1) : 0);
@@ -27,14 +27,14 @@ double TrafficImbalance(const Topology& topology) {
 // Returns the difference between the most and the fewest leaders that brokers have of a topic.
 int LeaderGap(const Topology& topology, uint32_t topic) {
   std::vector<int> leaders(topology.brokers.size());
-  for (const PartitionPlace& p : topology.partitions)
+  for (const PartitionInfo& p : topology.partitions)
     leaders[static_cast<size_t>(p.leader.value())] += p.topic == topic;
   return std::ranges::max(leaders) - std::ranges::min(leaders);
 }
 
 // Carries out a plan with the default goals, and checks that nothing is left to do afterwards.
 Topology Balanced(const Topology& topology) {
-  Topology reached = Reached(topology, MakeBalancePlan(topology, {}));
+  Topology reached = TopologyAfterPlan(topology, MakeBalancePlan(topology, {}));
   const BalancePlan again = MakeBalancePlan(reached, {});
   EXPECT_TRUE(again.empty()) << ToText(reached, again);
   return reached;
@@ -44,18 +44,18 @@ Topology Balanced(const Topology& topology) {
 void AddRandomTopic(std::mt19937_64& random, const std::vector<ClientTraffic>& traffic, int replicas,
                     Topology* topology) {
   for (const ClientTraffic& rates : traffic) {
-    PartitionPlace place;
-    place.topic = static_cast<uint32_t>(topology->topics.size());
-    place.index = static_cast<int32_t>(&rates - traffic.data());
-    place.steady_traffic = rates;
-    place.bytes = static_cast<int64_t>(60 * rates.in_bytes_per_second);
-    while (std::ssize(place.replicas) < replicas) {
+    PartitionInfo partition;
+    partition.topic = static_cast<uint32_t>(topology->topics.size());
+    partition.index = static_cast<int32_t>(&rates - traffic.data());
+    partition.steady_traffic = rates;
+    partition.bytes = static_cast<int64_t>(60 * rates.in_bytes_per_second);
+    while (std::ssize(partition.replicas) < replicas) {
       const NodeId id(Below(random, static_cast<int>(topology->brokers.size())));
-      if (!Has(place.replicas, id)) place.replicas.push_back(id);
+      if (!Has(partition.replicas, id)) partition.replicas.push_back(id);
     }
-    place.in_sync = place.replicas;
-    place.leader = place.replicas[0];
-    topology->partitions.push_back(place);
+    partition.in_sync = partition.replicas;
+    partition.leader = partition.replicas[0];
+    topology->partitions.push_back(partition);
   }
   topology->topics.push_back({.name = fmt::format("t{}", topology->topics.size())});
 }
@@ -134,7 +134,7 @@ TEST(TrafficGoalTest, NoisySamplesOfASteadyLoadCauseNoFurtherMoves) {
       history.Fill(&topology);
       const BalancePlan plan = MakeBalancePlan(topology, {});
       EXPECT_TRUE(round == 4 || plan.moves.empty()) << "round " << round << "\n" << ToText(topology, plan);
-      topology = Reached(topology, plan);
+      topology = TopologyAfterPlan(topology, plan);
     }
   });
 }
@@ -174,7 +174,8 @@ TEST(TrafficGoalTest, AReplicaThatWasMovedEarlierMayMoveAgainForTraffic) {
   EXPECT_TRUE(MakeBalancePlan(text.topology, text.goals).moves.empty())
       << "The earlier balance is still in progress.";
   text.goals.moves_settled = true;
-  EXPECT_EQ(TrafficImbalance(Reached(text.topology, MakeBalancePlan(text.topology, text.goals))), 0);
+  EXPECT_EQ(TrafficImbalance(TopologyAfterPlan(text.topology, MakeBalancePlan(text.topology, text.goals))),
+            0);
 }
 
 TEST(TrafficGoalTest, LeadershipIsPassedAlongAChainInsteadOfCopying) {
@@ -183,7 +184,7 @@ TEST(TrafficGoalTest, LeadershipIsPassedAlongAChainInsteadOfCopying) {
       "topic b\nb-0 2 bytes=1G\ntolerance 70\n");
   const BalancePlan plan = MakeBalancePlan(text.topology, text.goals);
   EXPECT_EQ(plan.bytes, 0);
-  EXPECT_EQ(LeaderGap(Reached(text.topology, plan), 0), 0);
+  EXPECT_EQ(LeaderGap(TopologyAfterPlan(text.topology, plan), 0), 0);
 }
 
 }  // namespace

@@ -18,9 +18,9 @@ constexpr int64_t kMaxRoundsChanging = 3;
 constexpr int64_t kRoundsBetweenChanges = 7;
 
 bool HasReplicasOnFencedBroker(const Topology& topology) {
-  return std::any_of(topology.brokers.begin(), topology.brokers.end(), [&](const BrokerPlace& broker) {
+  return std::any_of(topology.brokers.begin(), topology.brokers.end(), [&](const BrokerInfo& broker) {
     return broker.fenced && std::any_of(topology.partitions.begin(), topology.partitions.end(),
-                                        [&](const PartitionPlace& p) { return Has(p.replicas, broker.id); });
+                                        [&](const PartitionInfo& p) { return Has(p.replicas, broker.id); });
   });
 }
 
@@ -55,15 +55,15 @@ double SteadyRate::ExpectedChange() const {
 
 void TrafficHistory::Track(const Topology& topology) {
   std::vector<size_t> sizes(topology.topics.size());
-  for (const PartitionPlace& place : topology.partitions)
-    sizes[place.topic] = std::max(sizes[place.topic], static_cast<size_t>(place.index) + 1);
+  for (const PartitionInfo& info : topology.partitions)
+    sizes[info.topic] = std::max(sizes[info.topic], static_cast<size_t>(info.index) + 1);
   StringMap<Topic> tracked;
   for (size_t t = 0; t < sizes.size(); ++t) {
-    const TopicPlace& place = topology.topics[t];
-    Topic& topic = tracked[place.name];
-    const auto old = topics_.find(place.name);
-    if (old != topics_.end() && old->second.id == place.id) topic = std::move(old->second);
-    topic.id = place.id;
+    const TopicInfo& info = topology.topics[t];
+    Topic& topic = tracked[info.name];
+    const auto old = topics_.find(info.name);
+    if (old != topics_.end() && old->second.id == info.id) topic = std::move(old->second);
+    topic.id = info.id;
     if (topic.partitions.size() >= sizes[t]) continue;
     const bool idle =
         started_ && std::all_of(topic.partitions.begin(), topic.partitions.end(), [](const Partition& p) {
@@ -100,10 +100,10 @@ void TrafficHistory::AddRound(const Topology& topology, const std::vector<Traffi
     add(partition.in, sample.traffic.in_bytes_per_second);
     add(partition.out, sample.traffic.out_bytes_per_second);
   }
-  NoteChange(change);
+  RecordChange(change);
 }
 
-void TrafficHistory::NoteChange(double change) {
+void TrafficHistory::RecordChange(double change) {
   double total = 0, expected = 0;
   for (const auto& [name, topic] : topics_) {
     for (const Partition& partition : topic.partitions) {
@@ -120,11 +120,11 @@ void TrafficHistory::NoteChange(double change) {
 void TrafficHistory::Fill(Topology* topology) {
   Track(*topology);
   topology->traffic_pending = changing_;
-  for (PartitionPlace& place : topology->partitions) {
-    const Topic& topic = topics_.at(topology->topics[place.topic].name);
-    const Partition& partition = topic.partitions[static_cast<size_t>(place.index)];
-    place.steady_traffic = {partition.in.value(), partition.out.value()};
-    place.recent_traffic = partition.recent;
+  for (PartitionInfo& info : topology->partitions) {
+    const Topic& topic = topics_.at(topology->topics[info.topic].name);
+    const Partition& partition = topic.partitions[static_cast<size_t>(info.index)];
+    info.steady_traffic = {partition.in.value(), partition.out.value()};
+    info.recent_traffic = partition.recent;
     if (!partition.in.known() && rounds_ - topic.unknown_since_round < kMaxRoundsUnknown)
       topology->traffic_pending = true;
   }

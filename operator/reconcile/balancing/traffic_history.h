@@ -76,7 +76,7 @@ class TrafficHistory {
   // Adds the topics and partitions that are new in `topology`, and forgets deleted topics.
   void Track(const Topology& topology);
   // Updates `changing_` after a round that changed the rates by `change` bytes per second in total.
-  void NoteChange(double change);
+  void RecordChange(double change);
 
   StringMap<Topic> topics_;
   int64_t rounds_ = 0;

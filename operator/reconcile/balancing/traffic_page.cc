@@ -48,10 +48,10 @@ double LogGrowth(const TrafficPage::Partition& before, const TrafficPage::Partit
 void AddCountedSamples(const std::string& name, const TrafficPage::Topic& before,
                        const TrafficPage::Topic& after, double seconds, std::vector<TrafficSample>* samples) {
   for (const auto& [index, now] : after.partitions) {
-    const auto then = before.partitions.find(index);
-    if (then == before.partitions.end()) continue;
-    const double in = now.bytes_in.value_or(0) - then->second.bytes_in.value_or(0);
-    const double out = now.bytes_out.value_or(0) - then->second.bytes_out.value_or(0);
+    const auto previous = before.partitions.find(index);
+    if (previous == before.partitions.end()) continue;
+    const double in = now.bytes_in.value_or(0) - previous->second.bytes_in.value_or(0);
+    const double out = now.bytes_out.value_or(0) - previous->second.bytes_out.value_or(0);
     if (in >= 0 && out >= 0) samples->push_back({name, index, {in / seconds, out / seconds}});
   }
 }
@@ -77,22 +77,22 @@ void AddEstimatedSamples(const std::string& name, const TrafficPage::Topic& befo
 
 }  // namespace
 
-void TrafficPageReader::Take(std::string_view piece) {
+void TrafficPageReader::Feed(std::string_view piece) {
   for (size_t end = piece.find('\n'); end != std::string_view::npos; end = piece.find('\n')) {
     partial_line_ += piece.substr(0, std::min(end, kMaxPageLineBytes));
-    TakeLine(partial_line_);
+    ParseLine(partial_line_);
     partial_line_.clear();
     piece.remove_prefix(end + 1);
   }
   if (partial_line_.size() < kMaxPageLineBytes) partial_line_ += piece.substr(0, kMaxPageLineBytes);
 }
 
-void TrafficPageReader::TakeLine(std::string_view line) {
+void TrafficPageReader::ParseLine(std::string_view line) {
   const std::string_view name = line.substr(0, line.find('{'));
-  const bool of_topic = name == kTopicBytesIn || name == kTopicBytesOut;
-  const bool of_partition = name == kPartitionBytesIn || name == kPartitionBytesOut || name == kEndOffset ||
-                            name == kStartOffset || name == kLogBytes;
-  if (!of_topic && !of_partition) return;
+  const bool is_topic_metric = name == kTopicBytesIn || name == kTopicBytesOut;
+  const bool is_partition_metric = name == kPartitionBytesIn || name == kPartitionBytesOut ||
+                                   name == kEndOffset || name == kStartOffset || name == kLogBytes;
+  if (!is_topic_metric && !is_partition_metric) return;
   const size_t labels_end = line.find("} ");
   if (labels_end == std::string_view::npos) return;
   const std::string_view topic_name = LabelValue(line, "topic=\"");
@@ -112,7 +112,7 @@ void TrafficPageReader::TakeLine(std::string_view line) {
 }
 
 TrafficPage TrafficPageReader::Finish() {
-  TakeLine(partial_line_);
+  ParseLine(partial_line_);
   for (auto& [name, topic] : page_.topics)
     std::erase_if(topic.partitions, [](const auto& entry) { return !entry.second.end_offset; });
   absl::erase_if(page_.topics, [](const auto& entry) { return entry.second.partitions.empty(); });
@@ -124,12 +124,12 @@ std::vector<TrafficSample> TrafficBetween(const TrafficPage& before, const Traff
   std::vector<TrafficSample> samples;
   if (seconds <= 0) return samples;
   for (const auto& [name, now] : after.topics) {
-    const auto then = before.topics.find(name);
-    if (then == before.topics.end() || now.partitions.empty()) continue;
+    const auto previous = before.topics.find(name);
+    if (previous == before.topics.end() || now.partitions.empty()) continue;
     if (now.partitions.begin()->second.bytes_in) {
-      AddCountedSamples(name, then->second, now, seconds, &samples);
+      AddCountedSamples(name, previous->second, now, seconds, &samples);
     } else {
-      AddEstimatedSamples(name, then->second, now, seconds, &samples);
+      AddEstimatedSamples(name, previous->second, now, seconds, &samples);
     }
   }
   return samples;

@@ -37,12 +37,12 @@ struct TrafficPage {
 // understand.
 class TrafficPageReader {
  public:
-  void Take(std::string_view piece);
+  void Feed(std::string_view piece);
   // Returns the page. The reader must not be used afterwards.
   TrafficPage Finish();
 
  private:
-  void TakeLine(std::string_view line);
+  void ParseLine(std::string_view line);
 
   std::string partial_line_;
   TrafficPage page_;

@@ -7,7 +7,7 @@ namespace dohle::reconcile {
 namespace {
 
 // Returns the lines that brokers of every version write for a partition of topic "t" that they lead.
-std::string LedLog(int partition, int start, int end, int bytes) {
+std::string LeaderLogMetrics(int partition, int start, int end, int bytes) {
   return fmt::format(
       "kafka_log_log_size{{topic=\"t\",partition=\"{0}\"}} {3}\n"
       "kafka_topic_partition_current_offset{{topic=\"t\",partition=\"{0}\"}} {2}\n"
@@ -24,7 +24,7 @@ std::string TopicCounters(int in, int out) {
 }
 
 std::string CountedPartition(int partition, int in, int out) {
-  return LedLog(partition, 0, 0, 0) +
+  return LeaderLogMetrics(partition, 0, 0, 0) +
          fmt::format(
              "dohle_partition_bytes_in_total{{topic=\"t\",partition=\"{0}\"}} {1}\n"
              "dohle_partition_bytes_out_total{{topic=\"t\",partition=\"{0}\"}} {2}\n",
@@ -33,7 +33,7 @@ std::string CountedPartition(int partition, int in, int out) {
 
 TrafficPage ParseInPieces(std::string_view text) {
   TrafficPageReader reader;
-  for (size_t i = 0; i < text.size(); i += 7) reader.Take(text.substr(i, 7));
+  for (size_t i = 0; i < text.size(); i += 7) reader.Feed(text.substr(i, 7));
   return reader.Finish();
 }
 
@@ -55,24 +55,26 @@ TEST(TrafficPageTest, UsesTheCountersOfEachPartition) {
 TEST(TrafficPageTest, HasNoSampleAfterARestartOrALeaderChange) {
   EXPECT_EQ(RatesText(CountedPartition(0, 5000, 0), CountedPartition(0, 10, 0) + CountedPartition(1, 900, 0)),
             "");
-  EXPECT_EQ(
-      RatesText(TopicCounters(5000, 0) + LedLog(0, 0, 1, 10), TopicCounters(10, 0) + LedLog(0, 0, 2, 20)),
-      "");
-  EXPECT_EQ(RatesText(TopicCounters(0, 0) + LedLog(0, 0, 0, 0) + LedLog(1, 0, 0, 0),
-                      TopicCounters(900, 0) + LedLog(0, 0, 1, 10)),
+  EXPECT_EQ(RatesText(TopicCounters(5000, 0) + LeaderLogMetrics(0, 0, 1, 10),
+                      TopicCounters(10, 0) + LeaderLogMetrics(0, 0, 2, 20)),
+            "");
+  EXPECT_EQ(RatesText(TopicCounters(0, 0) + LeaderLogMetrics(0, 0, 0, 0) + LeaderLogMetrics(1, 0, 0, 0),
+                      TopicCounters(900, 0) + LeaderLogMetrics(0, 0, 1, 10)),
             "");
 }
 
 TEST(TrafficPageTest, DividesTheTopicsBytesOfAnOlderBrokerByLogGrowth) {
   const std::string follower = "kafka_log_log_size{topic=\"t\",partition=\"2\"} 77777\n";
-  EXPECT_EQ(RatesText(LedLog(0, 0, 0, 0) + LedLog(1, 0, 0, 0),
-                      TopicCounters(1000, 2000) + LedLog(0, 0, 1, 900) + LedLog(1, 0, 10, 100) + follower),
+  EXPECT_EQ(RatesText(LeaderLogMetrics(0, 0, 0, 0) + LeaderLogMetrics(1, 0, 0, 0),
+                      TopicCounters(1000, 2000) + LeaderLogMetrics(0, 0, 1, 900) +
+                          LeaderLogMetrics(1, 0, 10, 100) + follower),
             "0:90/180 1:10/20 ");
 }
 
 TEST(TrafficPageTest, UsesOffsetsWhileRetentionShrinksALog) {
-  EXPECT_EQ(RatesText(LedLog(0, 0, 100, 1000) + LedLog(1, 0, 0, 0),
-                      TopicCounters(1000, 0) + LedLog(0, 140, 190, 500) + LedLog(1, 0, 10, 100)),
+  EXPECT_EQ(RatesText(LeaderLogMetrics(0, 0, 100, 1000) + LeaderLogMetrics(1, 0, 0, 0),
+                      TopicCounters(1000, 0) + LeaderLogMetrics(0, 140, 190, 500) +
+                          LeaderLogMetrics(1, 0, 10, 100)),
             "0:90/0 1:10/0 ");
 }
 

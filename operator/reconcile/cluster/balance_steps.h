@@ -19,34 +19,35 @@
 #include "operator/reconcile/balancing/balance_goals.h"
 #include "operator/reconcile/cluster/cluster_plan.h"
 #include "operator/reconcile/cluster/cluster_resource.h"
-#include "operator/reconcile/cluster/formation.h"
+#include "operator/reconcile/cluster/membership.h"
 #include "operator/reconcile/cluster/remaining_moves.h"
 #include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
 
 // The observed state of the replication throttle. All rates are in bytes per second.
-struct ThrottleSight {
-  int64_t ours = 0;  // The throttle that the operator has set, or 0 if there is none or it is unknown.
+struct ThrottleState {
+  int64_t operator_rate =
+      0;  // The throttle that the operator has set, or 0 if there is none or it is unknown.
   // True if another tool has set a throttle.
-  bool others = false;
-  double busiest_broker = 0;  // The result of BusiestBroker(), or 0 if it is unknown.
-  double to_keep_up = 0;      // The result of BusiestCopier(), or 0 if it is unknown.
+  bool set_externally = false;
+  double busiest_broker = 0;       // The result of MaxBrokerTraffic(), or 0 if it is unknown.
+  double copied_produce_rate = 0;  // The result of MaxCopiedProduceRate(), or 0 if it is unknown.
   // The topics that the topic reconciler wants to copy once they are throttled (see copy_permits.h).
-  std::set<std::string> awaited_by;
+  std::set<std::string> requested_topics;
 };
 
 // Determines whether the operator or another tool has set the current throttle. `defaults` is the
 // cluster-wide dynamic broker configuration. `remembered` is the operator's record of its own settings, which
 // may still list a throttle that has already been removed.
-ThrottleSight SeeThrottle(const std::map<std::string, std::string>& defaults,
-                          const std::map<std::string, std::string>& remembered);
+ThrottleState ObserveThrottle(const std::map<std::string, std::string>& defaults,
+                              const std::map<std::string, std::string>& remembered);
 
 struct BalanceSteps {
   std::vector<PlannedStep> steps;
   api::BalanceStatus status;  // The new value of status.balance.
   int64_t throttle = 0;       // The throttle that the operator should set, or 0 for none.
-  // The topics from ThrottleSight::awaited_by that may be copied now, because their throttle is in place or
+  // The topics from ThrottleState::requested_topics that may be copied now, because their throttle is in place or
   // none is wanted.
   std::set<std::string> permitted;
   RemainingMoves remaining;
@@ -55,15 +56,15 @@ struct BalanceSteps {
   std::optional<PendingMoves> pending;
 };
 
-// Returns the balance goals for `formation`. Brokers that stay hold the replicas. Brokers that leave are
+// Returns the balance goals for `membership`. Brokers that stay hold the replicas. Brokers that leave are
 // drained once they are cordoned or down. Load is balanced only while no broker is being removed.
-BalanceGoals GoalsOf(const Formation& formation, const Topology& topology);
+BalanceGoals GoalsOf(const Membership& membership, const Topology& topology);
 
 // Plans the balancing steps and the throttle. `goals` supplies the brokers and the replication factors, while
 // the mode, the tolerance and the limits come from the spec. If `goals` is nullopt, no move is started and
 // only the throttle is maintained. `topology` must be a complete observation. Without one, the caller must
 // skip this function and keep status.balance unchanged.
 BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topology,
-                         std::optional<BalanceGoals> goals, const ThrottleSight& throttle = {});
+                         std::optional<BalanceGoals> goals, const ThrottleState& throttle = {});
 
 }  // namespace dohle::reconcile

@@ -18,24 +18,24 @@ orders-0..3 over=0 bytes=1G in=2M
 
 class BalanceStepsTest : public testing::Test {
  protected:
-  BalanceSteps Plan(const std::string& scene, const std::string& balance = "{}",
-                    const ThrottleSight& throttle = {}) {
+  BalanceSteps Plan(const std::string& scenario, const std::string& balance = "{}",
+                    const ThrottleState& throttle = {}) {
     api::BalanceStatus status = cluster_.status.balance;
     const api::StringPairs annotations = cluster_.meta.annotations;
     cluster_ = TestCluster(R"({"balance":)" + balance + "}");
-    EXPECT_TRUE(cluster_.faults.empty());
+    EXPECT_TRUE(cluster_.errors.empty());
     // Most tests are about moves, which would otherwise wait for the throttle.
     if (balance.find("throttle") == std::string::npos) cluster_.spec.balance.throttle = api::kNoThrottle;
     cluster_.meta.annotations = annotations;
     cluster_.status.balance = status;
-    TopologyText text(scene);
+    TopologyText text(scenario);
     text.topology.throttled_topics = throttled_topics_;
     BalanceSteps planned = PlanBalance(cluster_, text.topology, text.goals, throttle);
     cluster_.status.balance = planned.status;
     return planned;
   }
-  std::string Text(const std::string& scene, const std::string& balance = "{}") {
-    return ToText(Plan(scene, balance).steps);
+  std::string Text(const std::string& scenario, const std::string& balance = "{}") {
+    return ToText(Plan(scenario, balance).steps);
   }
   ClusterResource cluster_ = TestCluster();
   using Topics = std::map<std::string, std::string>;
@@ -64,9 +64,9 @@ TEST_F(BalanceStepsTest, RespectsMaxMovesInFlight) {
       "orders-1..3 over=0 bytes=1G\n",
       R"({"maxMovesInFlight":1})");
   ASSERT_EQ(next.steps.size(), 1U);
-  EXPECT_EQ(next.steps[0].shown.blocked_by,
+  EXPECT_EQ(next.steps[0].description.blocked_by,
             "the operator is copying 1 partition and will start 1 more move afterwards");
-  EXPECT_TRUE(next.steps[0].awaited);
+  EXPECT_TRUE(next.steps[0].waiting);
 }
 
 TEST_F(BalanceStepsTest, WaitsForMovesInProgress) {
@@ -85,15 +85,15 @@ TEST_F(BalanceStepsTest, OffModeMakesOnlyRequiredMoves) {
 
 TEST_F(BalanceStepsTest, EachPlanNeedsItsOwnApproval) {
   constexpr char kApprove[] = R"({"mode":"Approve"})";
-  const BalanceSteps asked = Plan(kUneven, kApprove);
-  ASSERT_EQ(asked.steps.size(), 1U);
-  const std::string id = asked.status.plan;
+  const BalanceSteps unapproved = Plan(kUneven, kApprove);
+  ASSERT_EQ(unapproved.steps.size(), 1U);
+  const std::string id = unapproved.status.plan;
   EXPECT_EQ(
-      asked.steps[0].shown.blocked_by,
+      unapproved.steps[0].description.blocked_by,
       "the plan has not started because it waits for approval; set the annotation dohle.dev/approve to " +
           id);
-  EXPECT_NE(asked.steps[0].shown.reason.find("plan " + id), std::string::npos);
-  EXPECT_EQ(asked.steps[0].action, nullptr);
+  EXPECT_NE(unapproved.steps[0].description.reason.find("plan " + id), std::string::npos);
+  EXPECT_EQ(unapproved.steps[0].action, nullptr);
   // The ID of another plan does not approve this one, and partition sizes do not affect the ID.
   cluster_.meta.annotations = {{"dohle.dev/approve", "another"}};
   EXPECT_TRUE(Plan(kUneven, kApprove).steps[0].blocked());
@@ -127,7 +127,7 @@ TEST_F(BalanceStepsTest, ReportsBlockedGoals) {
       ToText(drain.steps),
       "MoveReplicas Broker/2: 1 replica must still move to the remaining brokers | blocked: topic a needs 3 "
       "replicas, but only 2 brokers would remain; keep more brokers or lower the replication factor\n");
-  EXPECT_FALSE(drain.steps[0].background || drain.steps[0].awaited) << "the user must intervene";
+  EXPECT_FALSE(drain.steps[0].background || drain.steps[0].waiting) << "the user must intervene";
   const BalanceSteps racks = Plan("broker 0 rack=a\nbroker 1 rack=b fenced\ntopic a\na-0 0,2\n");
   ASSERT_FALSE(racks.steps.empty());
   for (const PlannedStep& step : racks.steps) EXPECT_TRUE(step.background);
@@ -166,26 +166,26 @@ TEST_F(BalanceStepsTest, DrainsBrokerInEveryMode) {
 }
 
 TEST_F(BalanceStepsTest, DrainOnSharedDiskWaitsForFreeSpace) {
-  const auto scene = [](int free) {
+  const auto scenario = [](int free) {
     return fmt::format(
         "broker 0 disk=100G free={0}G\nbroker 1 disk=100G free={0}G\ntopic a\na-0 0 bytes=1G\na-1 1 "
         "bytes=1G\ndrain 1\n",
         free);
   };
-  EXPECT_EQ(Text(scene(3)),
+  EXPECT_EQ(Text(scenario(3)),
             "MoveReplicas Broker/1: the operator moves 1 of 1 replica to the remaining brokers\n");
-  const BalanceSteps full = Plan(scene(1));
+  const BalanceSteps full = Plan(scenario(1));
   EXPECT_EQ(ToText(full.steps),
             "MoveReplicas Broker/1: 1 replica must still move to the remaining brokers | blocked: the disk "
             "of broker 0 does not yet have room for partition a-1 (1.0 GiB)\n");
-  EXPECT_FALSE(full.steps[0].awaited);
+  EXPECT_FALSE(full.steps[0].waiting);
 }
 
 std::string ConfigsText(const BalanceSteps& planned) {
   std::string text = fmt::format("brokers {}\n", planned.throttle);
   for (const PlannedStep& step : planned.steps) {
     const auto* configs = step.action == nullptr ? nullptr : std::get_if<AlterConfigs>(step.action.get());
-    if (configs == nullptr) text += step.blocked() ? "wait: " + step.shown.blocked_by + "\n" : "move\n";
+    if (configs == nullptr) text += step.blocked() ? "wait: " + step.description.blocked_by + "\n" : "move\n";
     if (configs == nullptr) continue;
     for (const auto& change : configs->changes)
       text += fmt::format("{} {}={}\n", change.name, change.key, change.value.value_or("unset"));
@@ -198,16 +198,16 @@ constexpr char kMoving[] =
     "orders-1 0 bytes=1G\n";
 constexpr char kThrottled[] = R"({"throttle":"50M"})";
 
-TEST_F(BalanceStepsTest, TheThrottleComesFirstAndGoesLast) {
+TEST_F(BalanceStepsTest, SetsThrottleBeforeMovesAndRemovesItAfterwards) {
   EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled)),
             "brokers 50000000\nwait: the replication throttle must be set first\n");
-  const ThrottleSight set = {.ours = 50'000'000};
+  const ThrottleState set = {.operator_rate = 50'000'000};
   EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled, set)),
             "brokers 50000000\nwait: the replication throttle must be set first\n")
       << "the topic configurations are not known yet";
   throttled_topics_.emplace();
-  const std::string begun = ConfigsText(Plan(kUneven, kThrottled, set));
-  EXPECT_EQ(begun,
+  const std::string started = ConfigsText(Plan(kUneven, kThrottled, set));
+  EXPECT_EQ(started,
             "brokers 50000000\norders leader.replication.throttled.replicas=*\n"
             "orders follower.replication.throttled.replicas=*\nmove\n");
   throttled_topics_ = Topics{{"orders", "*"}, {"late", "*"}, {"theirs", "0:1"}};
@@ -227,15 +227,15 @@ TEST_F(BalanceStepsTest, TheThrottleComesFirstAndGoesLast) {
 TEST_F(BalanceStepsTest, DoesNotRestoreRemovedThrottle) {
   const std::map<std::string, std::string> rates = {{kLeaderThrottle, "50000000"},
                                                     {kFollowerThrottle, "50000000"}};
-  constexpr char kCalm[] = "broker 0\nbroker 1\ntopic orders\norders-0 0\norders-1 1\n";
+  constexpr char kBalanced[] = "broker 0\nbroker 1\ntopic orders\norders-0 0\norders-1 1\n";
   throttled_topics_.emplace();
-  const ThrottleSight set = SeeThrottle(rates, rates);
-  EXPECT_EQ(set.ours, 50'000'000);
-  EXPECT_EQ(Plan(kCalm, kThrottled, set).throttle, 0);
+  const ThrottleState set = ObserveThrottle(rates, rates);
+  EXPECT_EQ(set.operator_rate, 50'000'000);
+  EXPECT_EQ(Plan(kBalanced, kThrottled, set).throttle, 0);
   // The operator's record lasts one more pass, while the topics' throttles are no longer fetched.
   throttled_topics_.reset();
-  EXPECT_EQ(Plan(kCalm, kThrottled, SeeThrottle({}, rates)).throttle, 0);
-  EXPECT_TRUE(SeeThrottle(rates, {}).others);
+  EXPECT_EQ(Plan(kBalanced, kThrottled, ObserveThrottle({}, rates)).throttle, 0);
+  EXPECT_TRUE(ObserveThrottle(rates, {}).set_externally);
 }
 
 TEST_F(BalanceStepsTest, ThrottlesReassignmentsOfOtherTools) {
@@ -248,28 +248,28 @@ TEST_F(BalanceStepsTest, ThrottlesReassignmentsOfOtherTools) {
 }
 
 TEST_F(BalanceStepsTest, PermitsTopicCopiesOnceThrottleIsSet) {
-  constexpr char kCalm[] = "broker 0\nbroker 1\ntopic orders\norders-0 0\norders-1 1\n";
+  constexpr char kBalanced[] = "broker 0\nbroker 1\ntopic orders\norders-0 0\norders-1 1\n";
   using Names = std::set<std::string>;
-  ThrottleSight sight = {.awaited_by = {"orders", "new"}};
-  EXPECT_EQ(Plan(kCalm, "{}", sight).permitted, sight.awaited_by) << "no throttle is configured";
-  BalanceSteps planned = Plan(kCalm, kThrottled, sight);
+  ThrottleState state = {.requested_topics = {"orders", "new"}};
+  EXPECT_EQ(Plan(kBalanced, "{}", state).permitted, state.requested_topics) << "no throttle is configured";
+  BalanceSteps planned = Plan(kBalanced, kThrottled, state);
   EXPECT_EQ(ConfigsText(planned), "brokers 50000000\n");
   EXPECT_EQ(planned.permitted, Names());
-  sight.ours = 50'000'000;
-  EXPECT_EQ(Plan(kCalm, kThrottled, sight).permitted, Names())
+  state.operator_rate = 50'000'000;
+  EXPECT_EQ(Plan(kBalanced, kThrottled, state).permitted, Names())
       << "the topic configurations are not known yet";
   throttled_topics_.emplace();
-  planned = Plan(kCalm, kThrottled, sight);
+  planned = Plan(kBalanced, kThrottled, state);
   EXPECT_EQ(ConfigsText(planned),
             "brokers 50000000\norders leader.replication.throttled.replicas=*\n"
             "orders follower.replication.throttled.replicas=*\n");
   EXPECT_EQ(planned.permitted, Names());
   throttled_topics_ = Topics{{"orders", "*"}};
-  planned = Plan(kCalm, kThrottled, sight);
+  planned = Plan(kBalanced, kThrottled, state);
   EXPECT_EQ(ConfigsText(planned), "brokers 50000000\n");
   EXPECT_EQ(planned.permitted, Names{"orders"}) << "the other topic has not been observed yet";
-  sight.others = true;
-  EXPECT_EQ(Plan(kCalm, kThrottled, sight).permitted, sight.awaited_by);
+  state.set_externally = true;
+  EXPECT_EQ(Plan(kBalanced, kThrottled, state).permitted, state.requested_topics);
 }
 
 TEST_F(BalanceStepsTest, ThrottlesRecoveryOfLostDiskUntilInSync) {
@@ -278,13 +278,13 @@ TEST_F(BalanceStepsTest, ThrottlesRecoveryOfLostDiskUntilInSync) {
       "b\n"
       "b-0 1,0,2 bytes=1G\n");
   using Names = std::set<std::string>;
-  BrokerPlace& broker = text.topology.brokers[2];
+  BrokerInfo& broker = text.topology.brokers[2];
   const auto refilled = [&](double gib) {
     broker.bytes = static_cast<int64_t>(gib * (1 << 30));
     return RefilledTopics(text.topology);
   };
   EXPECT_EQ(refilled(1), Names()) << "the broker does not report its replicas";
-  for (BrokerPlace& each : text.topology.brokers) each.log_dirs.emplace_back();
+  for (BrokerInfo& each : text.topology.brokers) each.log_dirs.emplace_back();
   EXPECT_EQ(refilled(1), Names{"a"});
   EXPECT_EQ(refilled(2), Names()) << "the broker was only down for a while";
   text.topology.throttled_topics = Topics{{"a", "*"}};
@@ -298,17 +298,19 @@ TEST_F(BalanceStepsTest, ThrottlesRecoveryOfLostDiskUntilInSync) {
   cluster_ = TestCluster(R"({"balance":{"throttle":"50M"}})");
   EXPECT_EQ(PlanBalance(cluster_, text.topology, std::nullopt).throttle, 50'000'000);
   text.topology.throttled_topics.emplace();
-  EXPECT_EQ(ConfigsText(PlanBalance(cluster_, text.topology, std::nullopt, {.ours = 50'000'000})),
+  EXPECT_EQ(ConfigsText(PlanBalance(cluster_, text.topology, std::nullopt, {.operator_rate = 50'000'000})),
             "brokers 50000000\na leader.replication.throttled.replicas=*\n"
             "a follower.replication.throttled.replicas=*\n");
-  for (PartitionPlace& place : text.topology.partitions) place.in_sync = place.replicas;
-  EXPECT_EQ(PlanBalance(cluster_, text.topology, std::nullopt, {.ours = 50'000'000}).throttle, 0);
+  for (PartitionInfo& partition : text.topology.partitions) partition.in_sync = partition.replicas;
+  EXPECT_EQ(PlanBalance(cluster_, text.topology, std::nullopt, {.operator_rate = 50'000'000}).throttle, 0);
 }
 
 TEST_F(BalanceStepsTest, AutoThrottleUsesSpareNetworkCapacity) {
   constexpr char kAuto[] = R"({"throttle":"Auto"})";
-  const auto throttle = [&](double busiest, int64_t set = 0, double to_keep_up = 0) {
-    return Plan(kMoving, kAuto, {.ours = set, .busiest_broker = busiest, .to_keep_up = to_keep_up}).throttle;
+  const auto throttle = [&](double busiest, int64_t set = 0, double copied_produce_rate = 0) {
+    return Plan(kMoving, kAuto,
+                {.operator_rate = set, .busiest_broker = busiest, .copied_produce_rate = copied_produce_rate})
+        .throttle;
   };
   EXPECT_EQ(throttle(0), 100'000'000) << "the throttle is four fifths of 125M";
   EXPECT_EQ(throttle(75e6), 40'000'000);
@@ -324,20 +326,21 @@ TEST_F(BalanceStepsTest, AutoThrottleUsesSpareNetworkCapacity) {
 
 TEST_F(BalanceStepsTest, BusiestBrokerExcludesReplicasBeingAdded) {
   TopologyText text("broker 0\nbroker 1\nbroker 2\ntopic a\na-0 0,1,2 adding=2 in=9 out=3\na-1 1,0 in=4\n");
-  EXPECT_EQ(BusiestBroker(text.topology), 13) << "Brokers 0 and 1 receive the writes to both partitions.";
-  EXPECT_EQ(BusiestCopier(text.topology), 9) << "Broker 2 receives the writes to the hot partition.";
+  EXPECT_EQ(MaxBrokerTraffic(text.topology), 13) << "Brokers 0 and 1 receive the writes to both partitions.";
+  EXPECT_EQ(MaxCopiedProduceRate(text.topology), 9) << "Broker 2 receives the writes to the hot partition.";
   text.topology.partitions[0].recent_traffic.out_bytes_per_second = 60;
-  EXPECT_EQ(BusiestBroker(text.topology), 69) << "Broker 0 sends to consumers and to one existing follower.";
+  EXPECT_EQ(MaxBrokerTraffic(text.topology), 69)
+      << "Broker 0 sends to consumers and to one existing follower.";
 }
 
 TEST_F(BalanceStepsTest, KeepsThrottleOfOtherTools) {
   throttled_topics_ = Topics{{"orders", "*"}};
-  EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled, {.others = true})), "brokers 0\nmove\n");
+  EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled, {.set_externally = true})), "brokers 0\nmove\n");
 }
 
 TEST_F(BalanceStepsTest, RemovesDisabledThrottleDuringMoves) {
   throttled_topics_ = Topics{{"orders", "*"}};
-  EXPECT_EQ(ConfigsText(Plan(kMoving, "{}", {.ours = 7})),
+  EXPECT_EQ(ConfigsText(Plan(kMoving, "{}", {.operator_rate = 7})),
             "brokers 7\norders leader.replication.throttled.replicas=unset\n"
             "orders follower.replication.throttled.replicas=unset\n"
             "wait: the brokers are still copying 1 partition with a total size of 1.0 GiB\n");

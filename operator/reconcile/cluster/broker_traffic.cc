@@ -7,7 +7,7 @@
 #include "lib/http/http_client.h"
 #include "operator/api/cluster.h"
 #include "operator/reconcile/cluster/occupancy.h"
-#include "operator/reconcile/look_interval.h"
+#include "operator/reconcile/resync_interval.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -23,8 +23,8 @@ env::Task<StatusOr<TrafficPage>> ReadTrafficPage(env::Transport* transport, env:
   http::HttpGetOptions options;
   options.timeout = kTrafficPageTimeout;
   options.max_body_bytes = size_t{32} << 20;
-  options.take_body = [&reader](std::string_view piece) { reader.Take(piece); };
-  const StatusOr<http::HttpAnswer> page =
+  options.on_body = [&reader](std::string_view piece) { reader.Feed(piece); };
+  const StatusOr<http::HttpClientResponse> page =
       co_await http::HttpGet(*transport, *executor, endpoint, "/metrics", options);
   if (!page.ok()) co_return page.status();
   if (page->status != 200)
@@ -34,14 +34,14 @@ env::Task<StatusOr<TrafficPage>> ReadTrafficPage(env::Transport* transport, env:
 
 }  // namespace
 
-AskTraffic AskTrafficOver(env::Transport& transport, env::Executor& executor) {
+TrafficFetcher MakeHttpTrafficFetcher(env::Transport& transport, env::Executor& executor) {
   return [&transport, &executor](std::string pod_ip) {
     return ReadTrafficPage(&transport, &executor, std::move(pod_ip));
   };
 }
 
 env::Task<void> BrokerTraffic::Measure(k8s::ObjectName name, std::vector<PodState> pods, Topology* topology) {
-  if (!ask_) co_return;
+  if (!fetch_) co_return;
   std::shared_ptr<Cluster>& entry = clusters_[name];
   const bool first = entry == nullptr || entry->id != topology->cluster_id;
   if (first) {
@@ -50,10 +50,10 @@ env::Task<void> BrokerTraffic::Measure(k8s::ObjectName name, std::vector<PodStat
   }
   const std::shared_ptr<Cluster> cluster = entry;
   if (first || clock_.Now() >= cluster->due) {
-    const absl::Duration interval = LookInterval(kTrafficSampleInterval, topology->partitions.size());
+    const absl::Duration interval = ResyncInterval(kTrafficSampleInterval, topology->partitions.size());
     cluster->due = clock_.Now() + (first ? kFirstTrafficSampleInterval : interval);
     std::erase_if(pods, [&](const PodState& pod) {
-      const BrokerPlace* broker = FindBroker(*topology, pod.broker);
+      const BrokerInfo* broker = FindBroker(*topology, pod.broker);
       return !pod.ready || broker == nullptr || broker->fenced;
     });
     std::erase_if(cluster->readings, [&](const auto& reading) {
@@ -70,7 +70,7 @@ env::Task<void> BrokerTraffic::Measure(k8s::ObjectName name, std::vector<PodStat
 env::Task<void> BrokerTraffic::Read(PodState pod, std::shared_ptr<Cluster> cluster) {
   // The broker reads its counters when the request arrives, however long the page then takes to transfer.
   const env::MonotonicTime now = clock_.Now();
-  StatusOr<TrafficPage> page = co_await ask_(pod.pod_ip);
+  StatusOr<TrafficPage> page = co_await fetch_(pod.pod_ip);
   if (!page.ok()) co_return;
   const auto [last, first] = cluster->readings.try_emplace(pod.uid);
   if (!first) {

@@ -18,13 +18,13 @@
 namespace dohle::reconcile {
 
 // Reads the metrics page of the broker at a Pod's address.
-using AskTraffic = std::function<env::Task<StatusOr<TrafficPage>>(std::string pod_ip)>;
+using TrafficFetcher = std::function<env::Task<StatusOr<TrafficPage>>(std::string pod_ip)>;
 
-// Returns an AskTraffic that uses HTTP. Both arguments must outlive the result.
-AskTraffic AskTrafficOver(env::Transport& transport, env::Executor& executor);
+// Returns an TrafficFetcher that uses HTTP. Both arguments must outlive the result.
+TrafficFetcher MakeHttpTrafficFetcher(env::Transport& transport, env::Executor& executor);
 
 // The shortest time between two rounds of reading. It is a little less than kClusterResync, so that every
-// reconcile of an idle Cluster takes a sample. It grows with the number of partitions (look_interval.h),
+// reconcile of an idle Cluster takes a sample. It grows with the number of partitions (resync_interval.h),
 // which bounds the number of bytes that are read per second.
 inline constexpr absl::Duration kTrafficSampleInterval = absl::Seconds(8);
 // The second round may follow sooner, because the throttle has no rates until then.
@@ -32,8 +32,8 @@ inline constexpr absl::Duration kFirstTrafficSampleInterval = absl::Milliseconds
 
 class BrokerTraffic {
  public:
-  // If `ask` is empty, all partitions count as idle. `clock` must outlive this object.
-  BrokerTraffic(AskTraffic ask, const env::Clock& clock) : ask_(std::move(ask)), clock_(clock) {}
+  // If `fetch` is empty, all partitions count as idle. `clock` must outlive this object.
+  BrokerTraffic(TrafficFetcher fetch, const env::Clock& clock) : fetch_(std::move(fetch)), clock_(clock) {}
 
   // Reads the pages of the brokers that serve if a round is due, and then fills in the traffic of `topology`
   // (TrafficHistory::Fill). The partitions of a broker that does not answer keep their rates. `topology` must
@@ -55,7 +55,7 @@ class BrokerTraffic {
   };
   env::Task<void> Read(PodState pod, std::shared_ptr<Cluster> cluster);
 
-  const AskTraffic ask_;
+  const TrafficFetcher fetch_;
   const env::Clock& clock_;
   std::map<k8s::ObjectName, std::shared_ptr<Cluster>> clusters_;
 };

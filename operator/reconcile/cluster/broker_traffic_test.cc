@@ -11,7 +11,7 @@ namespace {
 // Broker N leads partition N of topic "t" and receives 1,000 * (N + 1) bytes per second.
 class BrokerTrafficTest : public testing::Test {
  protected:
-  env::Task<StatusOr<TrafficPage>> Ask(std::string pod_ip) {
+  env::Task<StatusOr<TrafficPage>> FetchPage(std::string pod_ip) {
     ++requests_;
     if (pod_ip == silent_pod_) co_return MakeStatus(StatusCode::kUnavailable, "the broker does not answer");
     const int broker = std::stoi(pod_ip);
@@ -39,7 +39,8 @@ class BrokerTrafficTest : public testing::Test {
   Topology topology_ = TopologyText("broker 0\nbroker 1\ntopic t\nt-0..1 over=0,1\n").topology;
   std::string silent_pod_;
   int requests_ = 0;
-  BrokerTraffic traffic_{[this](std::string pod_ip) { return Ask(std::move(pod_ip)); }, node_.env().clock};
+  BrokerTraffic traffic_{[this](std::string pod_ip) { return FetchPage(std::move(pod_ip)); },
+                         node_.env().clock};
 };
 
 TEST_F(BrokerTrafficTest, MeasuresEachPartitionAndKeepsTheRatesOfASilentBroker) {

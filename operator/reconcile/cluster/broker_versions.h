@@ -20,33 +20,34 @@ namespace dohle::reconcile {
 
 // Queries the version of the broker at a Pod's address. The result is "" if the broker does not report a
 // version. After an error, the query is repeated later.
-using AskVersion = std::function<env::Task<StatusOr<std::string>>(std::string pod_ip)>;
+using VersionFetcher = std::function<env::Task<StatusOr<std::string>>(std::string pod_ip)>;
 
-// Returns an AskVersion that uses HTTP. Both arguments must outlive the result.
-AskVersion AskVersionOver(env::Transport& transport, env::Executor& executor);
+// Returns an VersionFetcher that uses HTTP. Both arguments must outlive the result.
+VersionFetcher MakeHttpVersionFetcher(env::Transport& transport, env::Executor& executor);
 
 // Extracts the version from a response to GET /version. Returns "" unless the response is a short, printable
 // word, because the value is copied into the status.
-std::string VersionIn(const http::HttpAnswer& answer);
+std::string ParseVersionResponse(const http::HttpClientResponse& response);
 
 class BrokerVersions {
  public:
-  // If `ask` is empty, all versions stay unknown.
-  explicit BrokerVersions(AskVersion ask) : ask_(std::move(ask)) {}
+  // If `fetch` is empty, all versions stay unknown.
+  explicit BrokerVersions(VersionFetcher fetch) : fetch_(std::move(fetch)) {}
 
   // Returns the version of each Pod in `pods`, in the same order, with "" for an unknown version. It queries
   // the ready Pods whose version is not cached.
-  env::Task<std::vector<std::string>> Of(k8s::ObjectName cluster, std::vector<PodState> pods);
+  env::Task<std::vector<std::string>> Get(k8s::ObjectName cluster, std::vector<PodState> pods);
   void Forget(const k8s::ObjectName& cluster) { known_.erase(cluster); }
 
  private:
-  struct Known {
+  struct CachedVersion {
     std::string pod_uid;
     int64_t restarts = 0;
     std::string version;
   };
-  const AskVersion ask_;
-  std::map<k8s::ObjectName, std::map<std::string, Known>> known_;  // Keyed by Cluster and then by Pod name.
+  const VersionFetcher fetch_;
+  std::map<k8s::ObjectName, std::map<std::string, CachedVersion>>
+      known_;  // Keyed by Cluster and then by Pod name.
 };
 
 }  // namespace dohle::reconcile

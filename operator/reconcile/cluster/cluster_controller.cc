@@ -22,40 +22,44 @@ std::string ClusterOf(const OwnedObject& object) {
   return cluster.empty() ? std::string() : fmt::format("{}/{}", object.meta.name.ns, cluster);
 }
 
-bool SameWishes(const k8s::ObjectMeta& a, const k8s::ObjectMeta& b) {
+bool SameDesiredState(const k8s::ObjectMeta& a, const k8s::ObjectMeta& b) {
   return a.uid == b.uid && a.generation == b.generation && a.annotations == b.annotations &&
          a.deleting() == b.deleting();
 }
 
 }  // namespace
 
-ClusterController::ClusterController(Parts parts)
-    : executor_(parts.executor),
-      clusters_(parts.client, parts.random, {k8s::kClusters, parts.ns, {}}, &ReadCluster),
-      reconciler_({parts.client, parts.kafka, parts.events, parts.executor.clock(), clusters_,
-                   [this](const k8s::ObjectName& cluster) { return LiveOf(cluster); }, parts.options,
-                   parts.ask_version, parts.ask_traffic, parts.copies, parts.may_act}),
+ClusterController::ClusterController(Dependencies dependencies)
+    : executor_(dependencies.executor),
+      clusters_(dependencies.client, dependencies.random, {k8s::kClusters, dependencies.ns, {}},
+                &ReadCluster),
+      reconciler_({dependencies.client, dependencies.kafka, dependencies.events,
+                   dependencies.executor.clock(), clusters_,
+                   [this](const k8s::ObjectName& cluster) { return LiveOf(cluster); }, dependencies.options,
+                   dependencies.fetch_version, dependencies.fetch_traffic, dependencies.copies,
+                   dependencies.is_leader}),
       controller_(
-          "cluster", parts.executor, parts.random,
-          [this](k8s::ObjectName name) { return reconciler_.Reconcile(std::move(name)); }, parts.observer) {
+          "cluster", dependencies.executor, dependencies.random,
+          [this](k8s::ObjectName name) { return reconciler_.Reconcile(std::move(name)); },
+          dependencies.observer) {
   clusters_.AddHandler([this](const auto& before, const auto& after) {
     // Ignore changes of the status, which the operator writes itself.
-    if (before != nullptr && after != nullptr && SameWishes(before->meta, after->meta)) return;
+    if (before != nullptr && after != nullptr && SameDesiredState(before->meta, after->meta)) return;
     controller_.queue().Add(after != nullptr ? after->meta.name : before->meta.name);
   });
-  for (const k8s::Resource* resource : kOwnedKinds) AddKind(parts, *resource);
+  for (const k8s::Resource* resource : kOwnedKinds) AddKind(dependencies, *resource);
 }
 
-void ClusterController::AddKind(const Parts& parts, const k8s::Resource& resource) {
-  k8s::Selector ours;
-  ours.labels = fmt::format("{}={}", resources::kManagedByLabel, resources::kManagedBy);
+void ClusterController::AddKind(const Dependencies& dependencies, const k8s::Resource& resource) {
+  k8s::Selector owned;
+  owned.labels = fmt::format("{}={}", resources::kManagedByLabel, resources::kManagedBy);
   auto informer = std::make_unique<OwnedInformer>(
-      parts.client, parts.random, runtime::Reflector::Scope{resource, parts.ns, std::move(ours)},
-      &ReadOwnedObject);
+      dependencies.client, dependencies.random,
+      runtime::Reflector::Scope{resource, dependencies.ns, std::move(owned)}, &ReadOwnedObject);
   informer->SetIndex(&ClusterOf);
   informer->AddHandler([this, resource](const auto& before, const auto& after) {
     const OwnedObject& object = after != nullptr ? *after : *before;
-    reconciler_.Seen(resource, object.meta.name, after != nullptr ? &after->meta : nullptr);
+    reconciler_.OnObjectChanged(resource, object.meta.name, after != nullptr ? &after->meta : nullptr);
     const std::string_view cluster = object.meta.Label(resources::kClusterLabel);
     if (!cluster.empty()) controller_.queue().Add({object.meta.name.ns, std::string(cluster)});
   });
@@ -73,9 +77,9 @@ void ClusterController::Watch(env::StopSignal& stop) {
   for (const Kind& kind : kinds_) env::Spawn(executor_, kind.informer->Run(stop));
 }
 
-void ClusterController::Act() {
+void ClusterController::StartReconciling() {
   for (const auto& [name, cluster] : clusters_.all()) controller_.queue().Add(name);
-  if (!std::exchange(acting_, true)) controller_.Start(kWorkers);
+  if (!std::exchange(reconciling_, true)) controller_.Start(kWorkers);
 }
 
 env::Task<void> ClusterController::Stop() {

@@ -16,7 +16,7 @@ namespace dohle::reconcile {
 
 class ClusterController {
  public:
-  struct Parts {
+  struct Dependencies {
     k8s::Client& client;
     KafkaControl& kafka;
     EventSink& events;
@@ -25,19 +25,19 @@ class ClusterController {
     resources::Options options;
     std::string ns;  // The namespace to watch, or "" for all namespaces.
     runtime::ReconcileObserver observer;
-    AskVersion ask_version = nullptr;  // If it is not set, the brokers' versions stay unknown.
-    AskTraffic ask_traffic = nullptr;  // If it is not set, all partitions count as idle.
-    CopyPermits* copies = nullptr;     // It may be null.
+    VersionFetcher fetch_version = nullptr;  // If it is not set, the brokers' versions stay unknown.
+    TrafficFetcher fetch_traffic = nullptr;  // If it is not set, all partitions count as idle.
+    CopyPermits* copies = nullptr;           // It may be null.
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
-    std::function<bool()> may_act = nullptr;
+    std::function<bool()> is_leader = nullptr;
   };
-  // The objects that `parts` refers to must outlive the controller.
-  explicit ClusterController(Parts parts);
+  // The objects that `dependencies` refers to must outlive the controller.
+  explicit ClusterController(Dependencies dependencies);
 
-  // Starts the informers, which run until `stop` is signalled. Nothing is reconciled before Act() is called.
+  // Starts the informers, which run until `stop` is signalled. Nothing is reconciled before StartReconciling() is called.
   void Watch(env::StopSignal& stop);
   // Starts to reconcile and enqueues every Cluster. Call it each time that this operator becomes the leader.
-  void Act();
+  void StartReconciling();
   // Stops accepting work and completes when all reconcile passes have ended. Call it after signalling the
   // StopSignal that was passed to Watch().
   env::Task<void> Stop();
@@ -63,7 +63,7 @@ class ClusterController {
     k8s::Resource resource;
     std::unique_ptr<OwnedInformer> informer;
   };
-  void AddKind(const Parts& parts, const k8s::Resource& resource);
+  void AddKind(const Dependencies& dependencies, const k8s::Resource& resource);
   std::optional<PodState> ReadyBroker(const k8s::ObjectName& cluster) const;
 
   env::Executor& executor_;
@@ -71,7 +71,7 @@ class ClusterController {
   std::vector<Kind> kinds_;
   ClusterReconciler reconciler_;
   runtime::Controller controller_;
-  bool acting_ = false;
+  bool reconciling_ = false;
 };
 
 }  // namespace dohle::reconcile

@@ -22,7 +22,7 @@ std::vector<ClusterEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus&
                                                        int64_t now_ms) {
   std::vector<ClusterEvent> events;
   if (operation) {
-    if (stages_.empty()) began_ms_ = now_ms;
+    if (stages_.empty()) started_ms_ = now_ms;
     if (stages_.insert(operation->reason).second) {
       const std::string cause = operation->cause.empty() ? "" : fmt::format(" ({})", operation->cause);
       events.push_back({false, std::string(operation->reason), ProgressMessage(*operation) + cause});
@@ -31,25 +31,25 @@ std::vector<ClusterEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus&
   const api::Condition& ready = *api::FindCondition(status.conditions, "Ready");
   const bool is_ready = ready.status == "True";
   const bool ready_changed = std::exchange(ready_, is_ready).value_or(is_ready) != is_ready;
-  const std::string_view problem = TroubleOf(status);
+  const std::string_view problem = DegradedReason(status);
   const bool problem_changed = problem != std::exchange(problem_, std::string(problem));
-  const bool at_rest = !operation && api::FindCondition(status.conditions, "Progressing")->status != "True";
+  const bool idle = !operation && api::FindCondition(status.conditions, "Progressing")->status != "True";
   if (!problem.empty()) {
     if (problem_changed)
       events.push_back({true, problem_, api::FindCondition(status.conditions, "Degraded")->message});
-  } else if (at_rest && !stages_.empty()) {
+  } else if (idle && !stages_.empty()) {
     events.push_back(
         {false, "OperationFinished",
-         fmt::format("Finished after {} s. {}", (now_ms - began_ms_ + 500) / 1000, ready.message)});
+         fmt::format("Finished after {} s. {}", (now_ms - started_ms_ + 500) / 1000, ready.message)});
   } else if (problem_changed || (ready_changed && stages_.empty())) {
     events.push_back({ready.reason == kReasonOffline, ready.reason, ready.message});
   }
-  if (at_rest) stages_.clear();
+  if (idle) stages_.clear();
   return events;
 }
 
 bool ClusterEventFilter::IsWorthAnEvent(const PlannedStep& step) const {
-  const std::string& action = step.shown.action;
+  const std::string& action = step.description.action;
   // Configuration changes in the background only set and remove replication throttles.
   if (action.starts_with("AlterConfig")) return !step.background;
   const bool routine = std::ranges::any_of(

@@ -36,7 +36,7 @@ class ClusterEventFilter {
 
  private:
   std::set<std::string_view> stages_;  // The kinds of operation reported since the Cluster was last idle.
-  int64_t began_ms_ = 0;               // The time at which the first of them began.
+  int64_t started_ms_ = 0;             // The time at which the first of them began.
   std::string problem_;                // The reason of Degraded that was reported last, or empty.
   std::optional<bool> ready_;          // The last known value of the Ready condition.
 };

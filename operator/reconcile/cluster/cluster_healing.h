@@ -6,19 +6,19 @@
 
 #include "operator/reconcile/cluster/cluster_plan.h"
 #include "operator/reconcile/cluster/cluster_resource.h"
-#include "operator/reconcile/cluster/formation.h"
+#include "operator/reconcile/cluster/membership.h"
 #include "operator/reconcile/cluster/node_states.h"
 #include "operator/reconcile/cluster/pod_state.h"
 #include "operator/reconcile/healing/heal_plan.h"
 
 namespace dohle::reconcile {
 
-// Builds the input of the healing planner, without the fields that HealWatch sets. `pods` must be the result
+// Builds the input of the healing planner, without the fields that HealingTracker sets. `pods` must be the result
 // of BrokerPods() for the same `live`. `topology` is null if the cluster could not be observed, and otherwise
 // it must outlive the result. `now_ms` is the wall-clock time.
-HealSight HealSightOf(const ClusterResource& cluster, const Formation& formation,
-                      const std::vector<PodState>& pods, const LiveObjects& live, const NodeStates& nodes,
-                      const Topology* topology, int64_t now_ms);
+HealingInput BuildHealingInput(const ClusterResource& cluster, const Membership& membership,
+                               const std::vector<PodState>& pods, const LiveObjects& live,
+                               const NodeStates& nodes, const Topology* topology, int64_t now_ms);
 
 // Inserts the steps of `plan` at the front of `steps`. It skips objects that another step already deletes.
 // Deleting the Pod of a broker that still serves requires a restart permit (see cluster_roll.h). `now_ms` is

@@ -14,12 +14,12 @@ using k8s::Json;
 
 class ClusterHealingTest : public ::testing::Test {
  protected:
-  ClusterHealingTest() : live_(AsAsked(cluster_)), topology_({0, 1, 2}) {}
+  ClusterHealingTest() : live_(ConvergedObjects(cluster_)), topology_({0, 1, 2}) {}
 
-  HealBroker See(size_t broker) {
-    const Formation formation = FormationOf(cluster_, live_, &*topology_);
-    return HealSightOf(cluster_, formation, BrokerPods(cluster_, formation, live_), live_, nodes_,
-                       &*topology_, kNowMs)
+  HealBroker Observe(size_t broker) {
+    const Membership membership = ComputeMembership(cluster_, live_, &*topology_);
+    return BuildHealingInput(cluster_, membership, BrokerPods(cluster_, membership, live_), live_, nodes_,
+                             &*topology_, kNowMs)
         .brokers.at(broker);
   }
   void Change(const k8s::Resource& resource, const std::string& name, const std::string& patch) {
@@ -36,50 +36,50 @@ class ClusterHealingTest : public ::testing::Test {
   TestTopology topology_;
 };
 
-TEST_F(ClusterHealingTest, AllIsWell) {
-  const HealBroker broker = See(1);
+TEST_F(ClusterHealingTest, ReportsHealthyCluster) {
+  const HealBroker broker = Observe(1);
   EXPECT_EQ(broker.pod, "quickstart-broker-1");
   EXPECT_TRUE(broker.wanted && broker.running && broker.started);
   EXPECT_FALSE(broker.deleting || broker.crash_looping || broker.damaged || broker.stuck_pending);
   ASSERT_EQ(broker.claims.size(), 2U);
   EXPECT_EQ(broker.claims[1].name, "more-quickstart-1");
   EXPECT_EQ(broker.claims[1].uid, "uid-of-more-quickstart-1");
-  EXPECT_TRUE(DiskTroubleOf(broker).claims.empty());
+  EXPECT_TRUE(FindDiskFailure(broker).claims.empty());
 }
 
 TEST_F(ClusterHealingTest, FailedDirectoriesAreFoundByTheirPaths) {
   topology_.Broker(1).failed_directories = {"/var/lib/dohle/more/log"};
-  EXPECT_FALSE(See(1).claims[0].failed);
-  EXPECT_TRUE(See(1).claims[1].failed);
-  EXPECT_FALSE(See(2).claims[1].failed);
+  EXPECT_FALSE(Observe(1).claims[0].failed);
+  EXPECT_TRUE(Observe(1).claims[1].failed);
+  EXPECT_FALSE(Observe(2).claims[1].failed);
   // In local mode, the path contains the name of the claim.
   topology_.Broker(1).failed_directories = {"/home/me/.dohle/volumes/default/data-quickstart-1/log"};
-  EXPECT_TRUE(See(1).claims[0].failed);
-  EXPECT_FALSE(See(1).claims[1].failed);
+  EXPECT_TRUE(Observe(1).claims[0].failed);
+  EXPECT_FALSE(Observe(1).claims[1].failed);
 }
 
 TEST_F(ClusterHealingTest, AnOfflineDirectoryWithSizesHasNotFailed) {
   topology_.Broker(1).failed_directories = {"/var/lib/dohle/more/log"};
-  topology_.Broker(1).log_dirs = {{.path = "/var/lib/dohle/more/log", .works = false, .total_bytes = 100}};
-  EXPECT_TRUE(See(1).claims[1].unwritable);
-  EXPECT_TRUE(DiskTroubleOf(See(1)).claims.empty());
+  topology_.Broker(1).log_dirs = {{.path = "/var/lib/dohle/more/log", .online = false, .total_bytes = 100}};
+  EXPECT_TRUE(Observe(1).claims[1].unwritable);
+  EXPECT_TRUE(FindDiskFailure(Observe(1)).claims.empty());
 }
 
-TEST_F(ClusterHealingTest, DamagedUntilItHasBeenReady) {
+TEST_F(ClusterHealingTest, ReportsDamageUntilBrokerIsReady) {
   const char* kEnded = R"({"status":{"conditions":[{"type":"Ready","status":"False"}],
     "containerStatuses":[{"name":"broker","started":false,"restartCount":2,
       "state":{"running":{}},"lastState":{"terminated":{"exitCode":3}}}]}})";
   Change(k8s::kPods, "quickstart-broker-1", kEnded);
-  EXPECT_TRUE(See(1).damaged) << "the container runs only briefly";
-  EXPECT_FALSE(See(0).damaged);
+  EXPECT_TRUE(Observe(1).damaged) << "the container runs only briefly";
+  EXPECT_FALSE(Observe(0).damaged);
   Change(k8s::kPods, "quickstart-broker-1",
          R"({"status":{"containerStatuses":[{"name":"broker","started":true,
             "lastState":{"terminated":{"exitCode":3}}}]}})");
-  EXPECT_FALSE(See(1).damaged);
+  EXPECT_FALSE(Observe(1).damaged);
   Change(k8s::kPods, "quickstart-broker-1",
          R"({"status":{"containerStatuses":[{"name":"broker","started":false,
             "lastState":{"terminated":{"exitCode":1}}}]}})");
-  EXPECT_FALSE(See(1).damaged);
+  EXPECT_FALSE(Observe(1).damaged);
 }
 
 TEST_F(ClusterHealingTest, OnlyTheLatestExitCodeCounts) {
@@ -87,8 +87,8 @@ TEST_F(ClusterHealingTest, OnlyTheLatestExitCodeCounts) {
          R"({"status":{"conditions":[{"type":"Ready","status":"False"}],"containerStatuses":[
             {"name":"broker","started":false,"state":{"terminated":{"exitCode":3}},
              "lastState":{"terminated":{"exitCode":4}}}]}})");
-  EXPECT_TRUE(See(1).damaged);
-  EXPECT_FALSE(See(1).disk_failed);
+  EXPECT_TRUE(Observe(1).damaged);
+  EXPECT_FALSE(Observe(1).disk_failed);
 }
 
 // A service mesh injects a sidecar that starts immediately, while the broker is still recovering its logs.
@@ -97,34 +97,34 @@ TEST_F(ClusterHealingTest, IgnoresStateOfSidecar) {
          R"({"status":{"conditions":[{"type":"Ready","status":"False"}],"containerStatuses":[
             {"name":"broker","started":false,"lastState":{"terminated":{"exitCode":3}}},
             {"name":"proxy","started":true}]}})");
-  EXPECT_FALSE(See(1).started);
-  EXPECT_TRUE(See(1).damaged);
+  EXPECT_FALSE(Observe(1).started);
+  EXPECT_TRUE(Observe(1).damaged);
 }
 
 TEST_F(ClusterHealingTest, DetectsLostVolumeAndLostNode) {
   Change(k8s::kPersistentVolumeClaims, "more-quickstart-2", R"({"status":{"phase":"Lost"}})");
-  EXPECT_TRUE(See(2).claims[1].lost);
+  EXPECT_TRUE(Observe(2).claims[1].lost);
   Change(k8s::kPersistentVolumeClaims, "data-quickstart-0",
          R"({"metadata":{"annotations":{"volume.kubernetes.io/selected-node":"n0"}}})");
-  EXPECT_EQ(See(0).claims[0].node, "n0");
-  EXPECT_EQ(See(0).claims[0].node_state, NodeState::kUnknown);
+  EXPECT_EQ(Observe(0).claims[0].node, "n0");
+  EXPECT_EQ(Observe(0).claims[0].node_state, NodeState::kUnknown);
   nodes_.by_name["n0"] = NodeState::kGone;
-  EXPECT_EQ(See(0).claims[0].node_state, NodeState::kUnknown)
+  EXPECT_EQ(Observe(0).claims[0].node_state, NodeState::kUnknown)
       << "the volume may be available on another Node";
   nodes_.local_claims.insert({"ns", "data-quickstart-0"});
-  EXPECT_EQ(See(0).claims[0].node_state, NodeState::kGone);
-  EXPECT_FALSE(See(0).no_node_for_volume);
+  EXPECT_EQ(Observe(0).claims[0].node_state, NodeState::kGone);
+  EXPECT_FALSE(Observe(0).volume_affinity_conflict);
   for (const char* words : {"1 node(s) had volume node affinity conflict",
                             "1 node(s) didn't match PersistentVolume's node affinity"}) {
     Change(k8s::kPods, "quickstart-broker-0",
            fmt::format(R"({{"status":{{"conditions":[{{"type":"PodScheduled","status":"False",
                           "message":"0/3 nodes are available: {}."}}]}}}})",
                        words));
-    EXPECT_TRUE(See(0).no_node_for_volume) << words;
+    EXPECT_TRUE(Observe(0).volume_affinity_conflict) << words;
   }
 }
 
-TEST_F(ClusterHealingTest, StepsComeFirstAndOnlyOnce) {
+TEST_F(ClusterHealingTest, InsertsHealingStepsFirstWithoutDuplicates) {
   HealPlan plan;
   HealStep& step = plan.steps.emplace_back();
   step.kind = HealStep::Kind::kReplacePod;
@@ -136,31 +136,32 @@ TEST_F(ClusterHealingTest, StepsComeFirstAndOnlyOnce) {
   plan.steps.back().kind = HealStep::Kind::kForceDeletePod;
   plan.steps.back().uid = "u2";
   plan.steps.push_back(plan.steps.front());
-  plan.steps.back().serves = true;
+  plan.steps.back().broker_serving = true;
   plan.steps.back().uid = "u3";
   std::vector<PlannedStep> steps(1);
   steps.front().kind = PlannedStep::Kind::kDelete;
   steps.front().uid = "u1";
-  steps.front().shown.action = "RestartBroker";
+  steps.front().description.action = "RestartBroker";
   AddHealing(plan, cluster_, kNowMs, &steps);
   ASSERT_EQ(steps.size(), 3U);
   EXPECT_EQ(steps[0].grace_s, 0) << "the Pod is deleted by force";
-  EXPECT_EQ(steps[0].shown.object, "Pod/quickstart-broker-1");
+  EXPECT_EQ(steps[0].description.object, "Pod/quickstart-broker-1");
   EXPECT_EQ(steps[1].restarts, NodeId(1)) << "a serving broker needs a restart permit";
   EXPECT_NE(steps[1].action, nullptr);
   EXPECT_EQ(steps[1].grace_s, std::nullopt);
-  EXPECT_EQ(steps[2].shown.action, "RestartBroker");
+  EXPECT_EQ(steps[2].description.action, "RestartBroker");
 }
 
 TEST(ReadNodeStateTest, DerivesStateFromConditionsAndTaints) {
-  const auto of = [](const std::string& json) { return ReadNodeState(k8s::ReadJson(json)); };
+  const auto state_of = [](const std::string& json) { return ReadNodeState(k8s::ReadJson(json)); };
   EXPECT_EQ(ReadNodeState(MakeStatus(StatusCode::kNotFound, "no")), NodeState::kGone);
   EXPECT_EQ(ReadNodeState(MakeStatus(StatusCode::kPermissionDenied, "no")), NodeState::kUnknown);
   EXPECT_EQ(ReadNodeState(MakeStatus(StatusCode::kUnavailable, "no")), NodeState::kUnknown);
-  EXPECT_EQ(of(R"({"status":{"conditions":[{"type":"Ready","status":"True"}]}})"), NodeState::kReady);
-  EXPECT_EQ(of(R"({"status":{"conditions":[{"type":"Ready","status":"Unknown"}]}})"), NodeState::kNotReady);
-  EXPECT_EQ(of("{}"), NodeState::kNotReady);
-  EXPECT_EQ(of(R"({"spec":{"taints":[{"key":"node.kubernetes.io/unreachable"},
+  EXPECT_EQ(state_of(R"({"status":{"conditions":[{"type":"Ready","status":"True"}]}})"), NodeState::kReady);
+  EXPECT_EQ(state_of(R"({"status":{"conditions":[{"type":"Ready","status":"Unknown"}]}})"),
+            NodeState::kNotReady);
+  EXPECT_EQ(state_of("{}"), NodeState::kNotReady);
+  EXPECT_EQ(state_of(R"({"spec":{"taints":[{"key":"node.kubernetes.io/unreachable"},
                     {"key":"node.kubernetes.io/out-of-service"}]}})"),
             NodeState::kOutOfService);
 }

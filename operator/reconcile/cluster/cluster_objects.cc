@@ -8,9 +8,9 @@
 #include <string>
 #include <utility>
 
-#include "operator/reconcile/cluster/controller_formation.h"
-#include "operator/reconcile/cluster/controller_renewal.h"
-#include "operator/reconcile/cluster/formation.h"
+#include "operator/reconcile/cluster/controller_membership.h"
+#include "operator/reconcile/cluster/controller_volume_replacement.h"
+#include "operator/reconcile/cluster/membership.h"
 #include "operator/reconcile/cluster/upgrade_steps.h"
 #include "operator/reconcile/cluster/wipe_history.h"
 #include "operator/resources/broker_config.h"
@@ -21,16 +21,16 @@
 namespace dohle::reconcile {
 namespace {
 
-const OwnedObjects& OfKind(const LiveObjects& live, const k8s::Resource& resource) {
+const OwnedObjects& ObjectsOfKind(const LiveObjects& live, const k8s::Resource& resource) {
   static const OwnedObjects* const kNone = new OwnedObjects;
   const auto it = live.find(resource.plural);
   return it == live.end() ? *kNone : it->second;
 }
 
-resources::ServiceFactsByName Services(const LiveObjects& live) {
-  resources::ServiceFactsByName facts;
-  for (const auto& [name, service] : OfKind(live, k8s::kServices)) {
-    facts[name.name] = resources::ReadServiceFacts(*service->body);
+resources::ServiceAddressesByName Services(const LiveObjects& live) {
+  resources::ServiceAddressesByName facts;
+  for (const auto& [name, service] : ObjectsOfKind(live, k8s::kServices)) {
+    facts[name.name] = resources::ReadServiceAddresses(*service->body);
   }
   return facts;
 }
@@ -40,12 +40,12 @@ resources::ServiceFactsByName Services(const LiveObjects& live) {
 void KeepConfigsInUse(const ClusterResource& cluster, const LiveObjects& live,
                       std::vector<resources::DesiredObject>* desired) {
   std::set<std::string> names = {WipeHistoryName(cluster)};
-  for (const auto& [name, pod] : OfKind(live, k8s::kPods))
+  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods))
     names.insert(resources::PropertiesMapOf(*pod->body));
   for (const resources::DesiredObject& object : *desired) {
     if (object.resource == k8s::kConfigMaps) names.erase(k8s::FindString(object.body, "metadata.name"));
   }
-  const OwnedObjects& maps = OfKind(live, k8s::kConfigMaps);
+  const OwnedObjects& maps = ObjectsOfKind(live, k8s::kConfigMaps);
   for (const std::string& name : names) {
     const auto map = maps.find({cluster.meta.name.ns, name});
     if (map != maps.end()) desired->push_back({k8s::kConfigMaps, *map->second->body, ""});
@@ -55,16 +55,16 @@ void KeepConfigsInUse(const ClusterResource& cluster, const LiveObjects& live,
 }  // namespace
 
 std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
-                                                     const Formation& formation, const LiveObjects& live,
+                                                     const Membership& membership, const LiveObjects& live,
                                                      const resources::Options& options) {
   api::ClusterSpec spec = cluster.spec;
-  spec.brokers = static_cast<int32_t>(formation.members.size());
-  spec.image = BrokerImage(cluster, BrokerPods(cluster, formation, live), options);
-  std::vector<resources::Member> members = formation.members;
+  spec.brokers = static_cast<int32_t>(membership.members.size());
+  spec.image = BrokerImage(cluster, BrokerPods(cluster, membership, live), options);
+  std::vector<resources::Member> members = membership.members;
   if (cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete)
     std::erase_if(members, [](const auto& member) { return member.removal == resources::Removal::kDone; });
   std::vector<resources::DesiredObject> desired = resources::BuildObjects(
-      {cluster.meta, spec, options, formation.quorum, std::move(members), formation.controllers},
+      {cluster.meta, spec, options, membership.quorum, std::move(members), membership.controllers},
       Services(live));
   SizeControllerClaims(cluster, live, &desired);
   KeepConfigsInUse(cluster, live, &desired);
@@ -73,27 +73,28 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
 
 void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
                    std::vector<resources::DesiredObject>* desired) {
-  const bool lacking = std::any_of(topology.partitions.begin(), topology.partitions.end(), [](const auto& p) {
-    return p.in_sync.size() + p.adding.size() < p.replicas.size();
-  });
-  if (!lacking) return;
+  const bool under_replicated =
+      std::any_of(topology.partitions.begin(), topology.partitions.end(),
+                  [](const auto& p) { return p.in_sync.size() + p.adding.size() < p.replicas.size(); });
+  if (!under_replicated) return;
   const std::string name = resources::DisruptionBudgetName(cluster.meta.name.name);
   for (resources::DesiredObject& object : *desired) {
     if (object.resource != k8s::kPodDisruptionBudgets) continue;
     if (k8s::FindString(object.body, "metadata.name") != name) continue;
-    k8s::Json& least = object.body["spec"]["minAvailable"];
-    if (least > 0) least = least.get<int64_t>() + 1;
+    k8s::Json& min_available = object.body["spec"]["minAvailable"];
+    if (min_available > 0) min_available = min_available.get<int64_t>() + 1;
   }
 }
 
-std::vector<PodState> BrokerPods(const ClusterResource& cluster, const Formation& formation,
+std::vector<PodState> BrokerPods(const ClusterResource& cluster, const Membership& membership,
                                  const LiveObjects& live) {
   std::vector<PodState> pods;
-  const OwnedObjects& there = OfKind(live, k8s::kPods);
-  for (const resources::Member& member : formation.members) {
+  const OwnedObjects& existing = ObjectsOfKind(live, k8s::kPods);
+  for (const resources::Member& member : membership.members) {
     PodState pod;
-    const auto it = there.find({cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, member.id)});
-    if (it != there.end()) pod = ReadPodState(*it->second);
+    const auto it =
+        existing.find({cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, member.id)});
+    if (it != existing.end()) pod = ReadPodState(*it->second);
     pod.broker = NodeId(member.id);
     if (member.runs || !pod.name.empty()) pods.push_back(std::move(pod));
   }
@@ -101,15 +102,15 @@ std::vector<PodState> BrokerPods(const ClusterResource& cluster, const Formation
 }
 
 std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live) {
-  std::vector<PodState> pods = BrokerPods(cluster, FormationOf(cluster, live, nullptr), live);
+  std::vector<PodState> pods = BrokerPods(cluster, ComputeMembership(cluster, live, nullptr), live);
   std::erase_if(pods, [](const PodState& pod) { return pod.name.empty(); });
   return pods;
 }
 
 std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects& live) {
-  const Formation formation = FormationOf(cluster, live, nullptr);
-  std::vector<PodState> pods = BrokerPods(cluster, formation, live);
-  for (PodState& pod : ControllerPods(cluster, formation, live)) pods.push_back(std::move(pod));
+  const Membership membership = ComputeMembership(cluster, live, nullptr);
+  std::vector<PodState> pods = BrokerPods(cluster, membership, live);
+  for (PodState& pod : ControllerPods(cluster, membership, live)) pods.push_back(std::move(pod));
   std::erase_if(pods, [](const PodState& pod) { return pod.name.empty(); });
   return pods;
 }
@@ -124,7 +125,7 @@ std::vector<api::ListenerStatus> ListenerAddresses(const ClusterResource& cluste
 }
 
 std::string ProbeAddress(const ClusterResource& cluster, const PodState& pod) {
-  return fmt::format("{}:{}", pod.pod_ip, resources::InnerListener(cluster.spec).port);
+  return fmt::format("{}:{}", pod.pod_ip, resources::InterBrokerListener(cluster.spec).port);
 }
 
 }  // namespace dohle::reconcile

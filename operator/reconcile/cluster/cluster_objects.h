@@ -7,7 +7,7 @@
 
 #include "operator/reconcile/cluster/cluster_plan.h"
 #include "operator/reconcile/cluster/cluster_resource.h"
-#include "operator/reconcile/cluster/formation.h"
+#include "operator/reconcile/cluster/membership.h"
 #include "operator/reconcile/cluster/pod_state.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/resources/options.h"
@@ -16,7 +16,7 @@ namespace dohle::reconcile {
 
 // Returns the objects that the Cluster should have, in the order in which they must be created.
 std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
-                                                     const Formation& formation, const LiveObjects& live,
+                                                     const Membership& membership, const LiveObjects& live,
                                                      const resources::Options& options);
 
 // Tightens the PodDisruptionBudget in `desired` while a partition is under-replicated, so that no ready
@@ -25,9 +25,9 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
 void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
                    std::vector<resources::DesiredObject>* desired);
 
-// Returns one entry for each broker that has a Pod or should have one (see formation.h), sorted by ID. The
+// Returns one entry for each broker that has a Pod or should have one (see membership.h), sorted by ID. The
 // name is empty if the Pod does not exist.
-std::vector<PodState> BrokerPods(const ClusterResource& cluster, const Formation& formation,
+std::vector<PodState> BrokerPods(const ClusterResource& cluster, const Membership& membership,
                                  const LiveObjects& live);
 // Returns the existing broker Pods, sorted by ID.
 std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live);

@@ -10,8 +10,8 @@
 
 #include "operator/reconcile/cluster/drift.h"
 #include "operator/reconcile/cluster/pod_state.h"
-#include "operator/resources/made_of.h"
 #include "operator/resources/names.h"
+#include "operator/resources/pod_settings.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -30,10 +30,10 @@ class Planner {
   Planner(const std::string& cluster_name, const std::string& cluster_uid, const LiveObjects& live)
       : cluster_name_(cluster_name), cluster_uid_(cluster_uid), live_(live) {}
 
-  void Want(const DesiredObject& desired);
-  // Must be called after all calls of Want().
+  void PlanObject(const DesiredObject& desired);
+  // Must be called after all calls of PlanObject().
   void Prune();
-  std::vector<PlannedStep> Take() { return std::move(steps_); }
+  std::vector<PlannedStep> TakeSteps() { return std::move(steps_); }
 
  private:
   PlannedStep& Add(Kind kind, const k8s::Resource& resource, const k8s::ObjectName& name,
@@ -42,36 +42,37 @@ class Planner {
     step.kind = kind;
     step.resource = resource;
     step.name = name;
-    step.shown.action = std::string(kind == Kind::kApply ? "Apply" : "Delete") + std::string(resource.kind);
-    step.shown.object = std::string(resource.kind) + "/" + name.name;
-    step.shown.reason = std::move(reason);
+    step.description.action =
+        std::string(kind == Kind::kApply ? "Apply" : "Delete") + std::string(resource.kind);
+    step.description.object = std::string(resource.kind) + "/" + name.name;
+    step.description.reason = std::move(reason);
     steps_.push_back(std::move(step));
     return steps_.back();
   }
   PlannedStep& Apply(const DesiredObject& desired, const k8s::ObjectName& name, std::string reason) {
     PlannedStep& step = Add(Kind::kApply, desired.resource, name, std::move(reason));
     step.body = std::make_shared<const Json>(desired.body);
-    step.shown.blocked_by = desired.blocked_by;
-    step.awaited = !desired.blocked_by.empty();
+    step.description.blocked_by = desired.blocked_by;
+    step.waiting = !desired.blocked_by.empty();
     return step;
   }
   void Delete(const k8s::Resource& resource, const OwnedObject& object, const char* action,
               std::string reason) {
     PlannedStep& step = Add(Kind::kDelete, resource, object.meta.name, std::move(reason));
     step.uid = object.meta.uid;
-    step.shown.action = action;
+    step.description.action = action;
   }
-  bool Ours(const k8s::Resource& resource, const k8s::ObjectMeta& meta) const {
+  bool IsOwned(const k8s::Resource& resource, const k8s::ObjectMeta& meta) const {
     if (meta.ControlledBy(cluster_uid_)) return true;
     return resource == k8s::kPersistentVolumeClaims &&
            meta.Label(resources::kClusterLabel) == cluster_name_ &&
            meta.Label(resources::kManagedByLabel) == resources::kManagedBy;
   }
-  const OwnedObject* Live(const k8s::Resource& resource, const k8s::ObjectName& name) const {
-    const auto of_kind = live_.find(resource.plural);
-    if (of_kind == live_.end()) return nullptr;
-    const auto it = of_kind->second.find(name);
-    return it == of_kind->second.end() ? nullptr : it->second.get();
+  const OwnedObject* FindLive(const k8s::Resource& resource, const k8s::ObjectName& name) const {
+    const auto objects = live_.find(resource.plural);
+    if (objects == live_.end()) return nullptr;
+    const auto it = objects->second.find(name);
+    return it == objects->second.end() ? nullptr : it->second.get();
   }
   void Change(const DesiredObject& desired, const OwnedObject& object);
   void ChangePod(const DesiredObject& desired, const OwnedObject& pod);
@@ -88,25 +89,25 @@ std::string AnnotationOf(const Json& object, std::string_view name) {
   return annotations == nullptr ? "" : annotations->value(std::string(name), "");
 }
 
-void Planner::Want(const DesiredObject& desired) {
+void Planner::PlanObject(const DesiredObject& desired) {
   const k8s::ObjectName name{FindString(desired.body, "metadata.namespace"),
                              FindString(desired.body, "metadata.name")};
   wanted_.insert({desired.resource.plural, name});
-  const OwnedObject* object = Live(desired.resource, name);
+  const OwnedObject* object = FindLive(desired.resource, name);
   if (object == nullptr) {
-    Apply(desired, name, "the object does not exist yet").fresh = true;
+    Apply(desired, name, "the object does not exist yet").creates = true;
     return;
   }
-  if (!Ours(desired.resource, object->meta)) {
-    Apply(desired, name, "the Cluster needs the object").shown.blocked_by = fmt::format(
+  if (!IsOwned(desired.resource, object->meta)) {
+    Apply(desired, name, "the Cluster needs the object").description.blocked_by = fmt::format(
         "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
         desired.resource.kind);
     return;
   }
   if (object->meta.deleting()) {
     PlannedStep& again = Apply(desired, name, "the object must be recreated");
-    again.shown.blocked_by = "the old object is still being deleted";
-    again.awaited = true;
+    again.description.blocked_by = "the old object is still being deleted";
+    again.waiting = true;
     return;
   }
   if (desired.resource == k8s::kPods) {
@@ -130,15 +131,16 @@ void Planner::Change(const DesiredObject& desired, const OwnedObject& object) {
                                    : fmt::format("{} differs from the desired value", *path));
   // Readiness does not wait for the PodDisruptionBudget, which follows the state of the replicas, or for the
   // metadata of claims and Pods.
-  const bool noted = (desired.resource == k8s::kPersistentVolumeClaims || desired.resource == k8s::kPods) &&
-                     path->starts_with("metadata.");
-  step.background = noted || desired.resource == k8s::kPodDisruptionBudgets;
+  const bool metadata_only =
+      (desired.resource == k8s::kPersistentVolumeClaims || desired.resource == k8s::kPods) &&
+      path->starts_with("metadata.");
+  step.background = metadata_only || desired.resource == k8s::kPodDisruptionBudgets;
 }
 
 // Returns the changes of the spec that require a restart of `pod`, or "" if there are none.
-std::string WhyRestarted(const Json& desired, const OwnedObject& pod) {
-  const std::string_view recorded = pod.meta.Annotation(resources::kMadeOfAnnotation);
-  const Json wanted = k8s::ReadJson(AnnotationOf(desired, resources::kMadeOfAnnotation));
+std::string RestartReason(const Json& desired, const OwnedObject& pod) {
+  const std::string_view recorded = pod.meta.Annotation(resources::kPodSettingsAnnotation);
+  const Json wanted = k8s::ReadJson(AnnotationOf(desired, resources::kPodSettingsAnnotation));
   if (const auto changes = resources::ChangesSince(recorded, wanted))
     return changes->empty() ? ""
                             : fmt::format("these settings changed after the Pod was created: {}", *changes);
@@ -151,11 +153,11 @@ std::string WhyRestarted(const Json& desired, const OwnedObject& pod) {
 // Returns the desired Pod with the spec of the running one, so that only its metadata changes. The spec,
 // including changes by admission webhooks, stays until the Pod is replaced. Most of it is immutable, and
 // changing the rest would restart containers.
-DesiredObject AsItWasMade(const DesiredObject& desired, const OwnedObject& pod) {
+DesiredObject WithRunningSpec(const DesiredObject& desired, const OwnedObject& pod) {
   DesiredObject kept = desired;
   Json& annotations = kept.body["metadata"]["annotations"];
-  const std::string_view made_of = pod.meta.Annotation(resources::kMadeOfAnnotation);
-  if (!made_of.empty()) annotations[std::string(resources::kMadeOfAnnotation)] = made_of;
+  const std::string_view made_of = pod.meta.Annotation(resources::kPodSettingsAnnotation);
+  if (!made_of.empty()) annotations[std::string(resources::kPodSettingsAnnotation)] = made_of;
   annotations[std::string(resources::kRevisionAnnotation)] =
       pod.meta.Annotation(resources::kRevisionAnnotation);
   // Apply the whole spec, because server-side apply removes the fields that a manager omits.
@@ -172,25 +174,25 @@ void Planner::ChangePod(const DesiredObject& desired, const OwnedObject& pod) {
            fmt::format("the Pod has terminated in phase {}", state.phase));
     return;
   }
-  if (const std::string changes = WhyRestarted(desired.body, pod); !changes.empty()) {
+  if (const std::string changes = RestartReason(desired.body, pod); !changes.empty()) {
     if (!desired.blocked_by.empty()) {
       // Keep the old Pod, because its replacement could not be created yet.
-      Apply(desired, pod.meta.name, changes).shown.action = "RestartBroker";
+      Apply(desired, pod.meta.name, changes).description.action = "RestartBroker";
       return;
     }
     Delete(desired.resource, pod, "RestartBroker", changes);
     steps_.back().restarts = state.broker;
-    steps_.back().successor = std::make_shared<const Json>(desired.body);
+    steps_.back().replacement_pod = std::make_shared<const Json>(desired.body);
     return;
   }
-  Change(AsItWasMade(desired, pod), pod);
+  Change(WithRunningSpec(desired, pod), pod);
 }
 
 void Planner::Prune() {
   for (const k8s::Resource* resource : kPruned) {
-    const auto of_kind = live_.find(resource->plural);
-    if (of_kind == live_.end()) continue;
-    for (const auto& [name, object] : of_kind->second) {
+    const auto objects = live_.find(resource->plural);
+    if (objects == live_.end()) continue;
+    for (const auto& [name, object] : objects->second) {
       if (wanted_.contains({resource->plural, name}) || object->meta.deleting()) continue;
       if (!object->meta.ControlledBy(cluster_uid_)) continue;
       Delete(*resource, *object, "Prune", "the Cluster no longer needs the object");
@@ -203,9 +205,9 @@ void Planner::Prune() {
 std::vector<PlannedStep> PlanCluster(const std::string& cluster_name, const std::string& cluster_uid,
                                      const std::vector<DesiredObject>& desired, const LiveObjects& live) {
   Planner planner(cluster_name, cluster_uid, live);
-  for (const DesiredObject& object : desired) planner.Want(object);
+  for (const DesiredObject& object : desired) planner.PlanObject(object);
   planner.Prune();
-  return planner.Take();
+  return planner.TakeSteps();
 }
 
 }  // namespace dohle::reconcile

@@ -28,7 +28,7 @@ using resources::DesiredObject;
 // necessarily own all of them.
 using LiveObjects = std::map<std::string_view, OwnedObjects>;
 
-// One action of the reconciler. A step is executed only if it is neither blocked() nor `awaited`.
+// One action of the reconciler. A step is executed only if it is neither blocked() nor `waiting`.
 struct PlannedStep {
   // kApply and kDelete change a Kubernetes object, and kKafka sends a request to the Kafka cluster.
   enum class Kind { kApply, kDelete, kKafka };
@@ -37,7 +37,7 @@ struct PlannedStep {
   k8s::Resource resource;
   k8s::ObjectName name;
   std::shared_ptr<const k8s::Json> body;  // For kApply, the object to apply.
-  bool fresh = false;                     // For kApply, true if the object does not exist yet.
+  bool creates = false;                   // For kApply, true if the object does not exist yet.
   std::string uid;                        // For kDelete, the UID that the object must have.
   // For kDelete, a grace period in seconds that overrides the Pod's own. A value of 0 forces the deletion.
   std::optional<int64_t> grace_s;
@@ -48,20 +48,20 @@ struct PlannedStep {
   NodeId restarts = kNoNode;
   // For kDelete, the Pod that will replace the deleted one. The old Pod stays if Kubernetes rejects the new
   // one in a dry run.
-  std::shared_ptr<const k8s::Json> successor;
+  std::shared_ptr<const k8s::Json> replacement_pod;
   // True if the step only has to wait, because it was already taken or its obstacle is temporary.
-  bool awaited = false;
+  bool waiting = false;
   // True for a long-running step that does not keep the Cluster from being Ready.
   bool background = false;
-  // The reason for the Degraded condition if the step is blocked and not `awaited`. If it is empty, the
+  // The reason for the Degraded condition if the step is blocked and not `waiting`. If it is empty, the
   // reason is StepBlocked, and a background step does not degrade the Cluster at all.
-  std::string_view degraded_as;
+  std::string_view degraded_reason;
   // True if the wait is so long that the Cluster need not be reconciled more often than an idle one.
-  bool far_off = false;
+  bool long_wait = false;
   // The description of the step in status.plan.
-  api::PlanStep shown;
+  api::PlanStep description;
 
-  bool blocked() const { return !shown.blocked_by.empty(); }
+  bool blocked() const { return !description.blocked_by.empty(); }
 };
 
 // Returns the steps that turn `live` into `desired`, which must be in creation order. The Cluster owns the

@@ -14,23 +14,23 @@
 
 #include "lib/env/executor.h"
 #include "operator/k8s/client.h"
-#include "operator/reconcile/balancing/balance_trail.h"
+#include "operator/reconcile/balancing/balance_history.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/cluster/balance_steps.h"
-#include "operator/reconcile/cluster/broker_facts.h"
 #include "operator/reconcile/cluster/broker_traffic.h"
 #include "operator/reconcile/cluster/broker_versions.h"
 #include "operator/reconcile/cluster/cluster_objects.h"
 #include "operator/reconcile/cluster/cluster_plan.h"
 #include "operator/reconcile/cluster/cluster_status.h"
+#include "operator/reconcile/cluster/cluster_summary.h"
 #include "operator/reconcile/cluster/expectations.h"
 #include "operator/reconcile/cluster/live_config_plan.h"
 #include "operator/reconcile/cluster/node_states.h"
-#include "operator/reconcile/cluster/roll_lookout.h"
+#include "operator/reconcile/cluster/roll_monitor.h"
 #include "operator/reconcile/cluster/status_reporter.h"
 #include "operator/reconcile/cluster/voters.h"
 #include "operator/reconcile/event_sink.h"
-#include "operator/reconcile/healing/heal_watch.h"
+#include "operator/reconcile/healing/healing_tracker.h"
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/runtime/controller.h"
 #include "operator/runtime/informer.h"
@@ -40,15 +40,15 @@ namespace dohle::reconcile {
 inline constexpr std::string_view kFieldManager = "dohle-operator";
 
 // The interval at which an idle Cluster is reconciled, which bounds the age of the figures in its status. It
-// grows up to kLongestClusterResync with the number and size of the Clusters (see look_interval.h).
-inline constexpr absl::Duration kClusterResync = absl::Seconds(10), kLongestClusterResync = absl::Seconds(30);
+// grows up to kMaxClusterResync with the number and size of the Clusters (see resync_interval.h).
+inline constexpr absl::Duration kClusterResync = absl::Seconds(10), kMaxClusterResync = absl::Seconds(30);
 // The interval while a change is in progress.
 inline constexpr absl::Duration kClusterPoll = absl::Seconds(1);
 
 class ClusterReconciler {
  public:
   // The dependencies, which must outlive the reconciler. `live` returns the objects with a Cluster's label.
-  struct Parts {
+  struct Dependencies {
     k8s::Client& client;
     KafkaControl& kafka;
     EventSink& events;
@@ -56,25 +56,26 @@ class ClusterReconciler {
     const runtime::Informer<ClusterResource>& clusters;
     std::function<LiveObjects(const k8s::ObjectName& cluster)> live;
     resources::Options options;
-    AskVersion ask_version = nullptr;
-    AskTraffic ask_traffic = nullptr;
+    VersionFetcher fetch_version = nullptr;
+    TrafficFetcher fetch_traffic = nullptr;
     CopyPermits* copies = nullptr;  // It may be null if the copies of Topics need no permits.
     // Returns true if this operator is the elected leader. It is checked before each action in Kafka, just as
     // `client` checks it before each write. If it is not set, acting is always allowed.
-    std::function<bool()> may_act = nullptr;
+    std::function<bool()> is_leader = nullptr;
   };
-  explicit ClusterReconciler(Parts parts);
+  explicit ClusterReconciler(Dependencies dependencies);
 
   // Runs one reconcile pass for the Cluster `name`. Returns the delay until the next pass, nullopt if the
   // Cluster is gone or being deleted, or the error of a failed step. Passes for one Cluster must not overlap.
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
   // Records that an informer has delivered a change of an owned object. `meta` is null if it was deleted.
-  void Seen(const k8s::Resource& resource, const k8s::ObjectName& name, const k8s::ObjectMeta* meta) {
-    expected_.Seen(resource, name, meta);
+  void OnObjectChanged(const k8s::Resource& resource, const k8s::ObjectName& name,
+                       const k8s::ObjectMeta* meta) {
+    expected_.OnObjectChanged(resource, name, meta);
   }
 
   // Returns the state of the rolling restarts, for metrics.
-  const RollLookout& rolls() const { return rolls_; }
+  const RollMonitor& rolls() const { return rolls_; }
   // Returns the result of CountDue() for the plan of each Cluster, for metrics.
   std::map<k8s::ObjectName, int64_t> DueSteps() const;
   // Returns the latest status of each existing Cluster, for metrics.
@@ -85,45 +86,46 @@ class ClusterReconciler {
 
   // Resync() returns the interval for an idle Cluster, and Poll() the interval while steps are pending.
   absl::Duration Resync(const Topology& topology) const;
-  absl::Duration Poll(const ClusterSighting& seen) const;
+  absl::Duration Poll(const ClusterObservation& observation) const;
   // Observes the Cluster and plans its steps.
-  env::Task<ClusterSighting> See(Ref cluster);
-  // Fills in the steps of `seen`, and whether a rolling restart has halted.
+  env::Task<ClusterObservation> Observe(Ref cluster);
+  // Fills in the steps of `observation`, and whether a rolling restart has halted.
   void Plan(const ClusterResource& cluster, const LiveObjects& live, const NodeStates& nodes,
-            ClusterSighting* seen);
-  void PlanRestarts(const ClusterResource& cluster, const std::string& pause, ClusterSighting* seen);
+            ClusterObservation* observation);
+  void PlanRestarts(const ClusterResource& cluster, const std::string& pause,
+                    ClusterObservation* observation);
   // Adds the detected failures of nodes and the steps that repair them.
   void PlanHealing(const ClusterResource& cluster, const LiveObjects& live, const NodeStates& nodes,
-                   ClusterSighting* seen);
+                   ClusterObservation* observation);
   // Plans the moves of replicas and leaders. Load is only balanced while the set of brokers is stable.
-  BalanceSteps PlanMoves(const ClusterResource& cluster, const ClusterSighting& seen,
+  BalanceSteps PlanMoves(const ClusterResource& cluster, const ClusterObservation& observation,
                          const ConfigValues& remembered);
   env::Task<Status> WriteStatus(Ref cluster, api::ClusterStatus status);
-  // Executes the steps that are not blocked, in order, and removes them from `seen`. It stops at the first
-  // failure unless OthersGoOn() allows it to continue.
-  env::Task<Status> Act(Ref cluster, ClusterSighting* seen);
-  env::Task<Status> Take(Ref cluster, std::string bootstrap, const PlannedStep& step);
+  // Executes the steps that are not blocked, in order, and removes them from `observation`. It stops at the first
+  // failure unless CanContinueAfter() allows it to continue.
+  env::Task<Status> ExecuteSteps(Ref cluster, ClusterObservation* observation);
+  env::Task<Status> Execute(Ref cluster, std::string bootstrap, const PlannedStep& step);
   env::Task<Status> Delete(Ref cluster, std::string bootstrap, const PlannedStep& step);
-  env::Task<Status> AskKafka(std::string bootstrap, std::shared_ptr<const KafkaAction> action);
+  env::Task<Status> SendKafkaAction(std::string bootstrap, std::shared_ptr<const KafkaAction> action);
   // Returns true, and postpones `step`, if it failed only because its restart permit was refused.
-  bool HeldUp(const ClusterResource& cluster, const Status& taken, PlannedStep* step);
-  env::Task<Status> CheckFree(std::string cluster_uid, const PlannedStep& step);
+  bool PostponeIfPermitRefused(const ClusterResource& cluster, const Status& result, PlannedStep* step);
+  env::Task<Status> CheckNameIsFree(std::string cluster_uid, const PlannedStep& step);
 
-  Parts parts_;
+  Dependencies dependencies_;
   Expectations expected_;
   BrokerVersions versions_;
   BrokerTraffic traffic_;
   std::map<k8s::ObjectName, Status> step_failures_;  // The result of the last attempt for each Cluster.
-  RollLookout rolls_;
+  RollMonitor rolls_;
   StatusReporter reporter_;
   struct Health {
-    HealWatch watch;
-    SilentVoters silent;
-    std::string answered;  // The broker that responded last. It is tried first, to avoid a hung one.
+    HealingTracker watch;
+    UnreachableVoterTracker unreachable_voters;
+    std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
     int64_t due_steps = 0;
   };
   std::map<k8s::ObjectName, Health> health_;
-  std::map<k8s::ObjectName, BalanceTrail> trails_;
+  std::map<k8s::ObjectName, BalanceHistory> balance_histories_;
 };
 
 }  // namespace dohle::reconcile

@@ -6,7 +6,7 @@
 
 #include "lib/base/status.h"
 #include "operator/api/cluster.h"
-#include "operator/api/fault.h"
+#include "operator/api/field_error.h"
 #include "operator/k8s/json.h"
 #include "operator/k8s/object.h"
 
@@ -17,7 +17,7 @@ struct ClusterResource {
   // The spec with its omitted fields resolved (omitted_fields.h). An invalid field has its default value.
   api::ClusterSpec spec;
   // The validation errors of the spec.
-  std::vector<api::Fault> faults;
+  std::vector<api::FieldError> errors;
   api::RawJson stated_spec;      // The spec as it is stored in the API server.
   bool brokers_omitted = false;  // True if `stated_spec` has no `brokers`.
   api::StringPairs kept_config;  // The entries of `spec.config` that `stated_spec` no longer contains.
@@ -27,7 +27,7 @@ struct ClusterResource {
   std::optional<api::AutoscalingStatus> autoscaling;
 };
 
-// Parses a Cluster. It fails only if the metadata is invalid. An invalid spec is reported in `faults`.
+// Parses a Cluster. It fails only if the metadata is invalid. An invalid spec is reported in `errors`.
 StatusOr<ClusterResource> ReadCluster(const k8s::Json& object);
 
 }  // namespace dohle::reconcile

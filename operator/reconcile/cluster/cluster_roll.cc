@@ -15,10 +15,10 @@ namespace {
 constexpr const char* kRestartPermit = "dohle.restart.permit.until.ms";
 // The duration of a permit in addition to the termination grace period.
 constexpr int64_t kPermitMs = 60'000;
-constexpr int64_t kLongestPermitMs = 15 * 60'000;  // The controller grants no longer permits.
+constexpr int64_t kMaxPermitDurationMs = 15 * 60'000;  // The controller grants no longer permits.
 
 template <typename Action>
-bool Does(const PlannedStep& step) {
+bool HasAction(const PlannedStep& step) {
   return step.action != nullptr && std::holds_alternative<Action>(*step.action);
 }
 
@@ -27,30 +27,31 @@ PlannedStep Election(const RollPlan& roll, const ClusterResource& cluster) {
   step.kind = PlannedStep::Kind::kKafka;
   step.resource = k8s::kClusters;
   step.name = cluster.meta.name;
-  step.action = std::make_shared<const KafkaAction>(ElectPreferredLeaders{roll.leaders_to_return});
-  step.shown.action = "ElectLeaders";
-  step.shown.object = "Cluster/" + cluster.meta.name.name;
-  step.shown.reason =
+  step.action = std::make_shared<const KafkaAction>(ElectPreferredLeaders{roll.preferred_elections});
+  step.description.action = "ElectLeaders";
+  step.description.object = "Cluster/" + cluster.meta.name.name;
+  step.description.reason =
       fmt::format("the preferred replica takes over the leadership of {}, such as {}-{}",
-                  CountText(roll.leaders_to_return.size(), "partition"), roll.leaders_to_return.front().first,
-                  roll.leaders_to_return.front().second);
+                  CountText(roll.preferred_elections.size(), "partition"),
+                  roll.preferred_elections.front().first, roll.preferred_elections.front().second);
   return step;
 }
 
 // Sorts the steps of `wave` into the wave's order. All other steps keep their positions.
 void Order(const std::vector<NodeId>& wave, std::vector<PlannedStep>* steps) {
-  const auto place = [&](const PlannedStep& step) {
+  const auto wave_position = [&](const PlannedStep& step) {
     return std::find(wave.begin(), wave.end(), step.restarts) - wave.begin();
   };
-  std::vector<PlannedStep> of_wave;
+  std::vector<PlannedStep> wave_steps;
   for (PlannedStep& step : *steps) {
-    if (step.restarts != kNoNode && place(step) < std::ssize(wave)) of_wave.push_back(step);
+    if (step.restarts != kNoNode && wave_position(step) < std::ssize(wave)) wave_steps.push_back(step);
   }
-  std::stable_sort(of_wave.begin(), of_wave.end(),
-                   [&](const PlannedStep& a, const PlannedStep& b) { return place(a) < place(b); });
-  auto next = of_wave.begin();
+  std::stable_sort(wave_steps.begin(), wave_steps.end(), [&](const PlannedStep& a, const PlannedStep& b) {
+    return wave_position(a) < wave_position(b);
+  });
+  auto next = wave_steps.begin();
   for (PlannedStep& step : *steps) {
-    if (step.restarts != kNoNode && place(step) < std::ssize(wave)) step = std::move(*next++);
+    if (step.restarts != kNoNode && wave_position(step) < std::ssize(wave)) step = std::move(*next++);
   }
 }
 
@@ -59,13 +60,13 @@ void Order(const std::vector<NodeId>& wave, std::vector<PlannedStep>* steps) {
 std::shared_ptr<const KafkaAction> RestartPermit(NodeId broker, const api::ClusterSpec& spec,
                                                  int64_t now_ms) {
   const int64_t length_ms = std::min(kPermitMs + spec.termination_grace_period_seconds * int64_t{1000},
-                                     kLongestPermitMs - kPermitMs);
+                                     kMaxPermitDurationMs - kPermitMs);
   AlterConfigs::Change change;
   change.kind = AlterConfigs::Kind::kBroker;
   change.name = fmt::format("{}", broker.value());
   change.key = kRestartPermit;
   change.value = fmt::format("{}", now_ms + length_ms);
-  change.handed_on = resources::IsDedicated(broker.value());
+  change.forward_to_controller = resources::IsDedicated(broker.value());
   AlterConfigs action;
   action.changes.push_back(std::move(change));
   return std::make_shared<const KafkaAction>(std::move(action));
@@ -82,7 +83,7 @@ std::vector<RollBroker> RollBrokers(const std::vector<PodState>& pods, const std
     broker.ready = pod.ready;
     broker.deleting = pod.deleting;
     broker.since_ms = pod.ready_since_ms;
-    broker.trouble = pod.trouble_message;
+    broker.problem = pod.problem_message;
     broker.changing = changing(resources::PodName(cluster_name, broker.id.value()));
     broker.restart = std::any_of(steps.begin(), steps.end(),
                                  [&](const PlannedStep& step) { return step.restarts == broker.id; });
@@ -93,7 +94,7 @@ std::vector<RollBroker> RollBrokers(const std::vector<PodState>& pods, const std
 RollLimits LimitsOf(const api::ClusterSpec& spec, int32_t brokers) {
   RollLimits limits;
   limits.max_unavailable = MaxUnavailable(spec.roll.max_unavailable, brokers);
-  limits.ready_patience_ms = spec.roll.ready_timeout_seconds * int64_t{1000};
+  limits.ready_timeout_ms = spec.roll.ready_timeout_seconds * int64_t{1000};
   return limits;
 }
 
@@ -103,23 +104,24 @@ void ApplyRoll(const RollPlan& roll, const ClusterResource& cluster, int64_t now
   for (PlannedStep& step : *steps) {
     if (step.restarts == kNoNode || resources::IsDedicated(step.restarts.value())) continue;
     if (std::find(roll.wave.begin(), roll.wave.end(), step.restarts) != roll.wave.end()) {
-      step.shown.reason += "; " + roll.wave_reason;
-      if (roll.serves) step.action = RestartPermit(step.restarts, cluster.spec, now_ms);
+      step.description.reason += "; " + roll.wave_reason;
+      if (roll.needs_permit) step.action = RestartPermit(step.restarts, cluster.spec, now_ms);
     } else {
-      step.awaited = true;
-      step.shown.blocked_by = roll.waits;
+      step.waiting = true;
+      step.description.blocked_by = roll.wait_reason;
     }
   }
-  if (!roll.leaders_to_return.empty()) steps->insert(steps->begin(), Election(roll, cluster));
+  if (!roll.preferred_elections.empty()) steps->insert(steps->begin(), Election(roll, cluster));
 }
 
-void LeaveToRoll(const std::vector<PlannedStep>& steps, bool leaving, std::vector<PlannedStep>* moves) {
+void DropMovesDuringRoll(const std::vector<PlannedStep>& steps, bool leaving,
+                         std::vector<PlannedStep>* moves) {
   const bool restarts = std::any_of(steps.begin(), steps.end(),
                                     [](const PlannedStep& step) { return step.restarts != kNoNode; });
-  const bool elects = std::any_of(steps.begin(), steps.end(), Does<ElectPreferredLeaders>);
+  const bool elects = std::any_of(steps.begin(), steps.end(), HasAction<ElectPreferredLeaders>);
   std::erase_if(*moves, [&](const PlannedStep& step) {
-    if (Does<ElectPreferredLeaders>(step)) return elects || (restarts && !leaving);
-    return Does<ReassignPartitions>(step) && restarts && !leaving;
+    if (HasAction<ElectPreferredLeaders>(step)) return elects || (restarts && !leaving);
+    return HasAction<ReassignPartitions>(step) && restarts && !leaving;
   });
 }
 

@@ -32,7 +32,8 @@ void ApplyRoll(const RollPlan& roll, const ClusterResource& cluster, int64_t now
 // Removes the steps from `moves` that conflict with the rolling restart in `steps`, to which ApplyRoll() must
 // have been applied. Replicas do not move during a rolling restart, unless brokers are being removed
 // (`leaving`). Leaders are not elected twice.
-void LeaveToRoll(const std::vector<PlannedStep>& steps, bool leaving, std::vector<PlannedStep>* moves);
+void DropMovesDuringRoll(const std::vector<PlannedStep>& steps, bool leaving,
+                         std::vector<PlannedStep>* moves);
 
 // Returns the request for a restart permit, with which the active controller confirms that a broker or
 // dedicated controller may stop (see dohle.restart.permit.until.ms in README.md). `now_ms` is the wall-clock

@@ -13,7 +13,7 @@ constexpr char kChanged[] =
 
 class ClusterRollTest : public testing::Test {
  protected:
-  ClusterRollTest() : live_(AsAsked(TestCluster(kThree))) {}
+  ClusterRollTest() : live_(ConvergedObjects(TestCluster(kThree))) {}
 
   std::vector<PlannedStep> Steps() const {
     return PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster_, live_, {}), live_);
@@ -28,8 +28,9 @@ class ClusterRollTest : public testing::Test {
     std::string text;
     for (const PlannedStep& step : steps) {
       if (step.restarts == kNoNode && step.action == nullptr) continue;
-      text += fmt::format("{} {}: {}", step.shown.action, step.shown.object, step.shown.reason);
-      if (step.blocked()) text += " | " + step.shown.blocked_by;
+      text +=
+          fmt::format("{} {}: {}", step.description.action, step.description.object, step.description.reason);
+      if (step.blocked()) text += " | " + step.description.blocked_by;
       if (step.action != nullptr) {
         if (const auto* alter = std::get_if<AlterConfigs>(step.action.get())) {
           const AlterConfigs::Change& change = alter->changes.at(0);
@@ -58,9 +59,9 @@ TEST_F(ClusterRollTest, MarksBrokersThatNeedRestart) {
 TEST_F(ClusterRollTest, WaveGetsPermitsAndOtherRestartsWait) {
   RollPlan roll;
   roll.wave = {NodeId(0), NodeId(2)};
-  roll.serves = true;
+  roll.needs_permit = true;
   roll.wave_reason = "two at once";
-  roll.waits = "its turn comes";
+  roll.wait_reason = "its turn comes";
   EXPECT_EQ(Applied(roll),
             "RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: config "
             "log.retention.hours, terminationGracePeriodSeconds; two at once | dohle.restart.permit.until.ms "
@@ -89,7 +90,7 @@ TEST_F(ClusterRollTest, NonServingBrokerNeedsNoPermit) {
   RollPlan roll;
   roll.wave = {NodeId(1)};
   roll.wave_reason = "the broker serves no clients";
-  roll.waits = "not now";
+  roll.wait_reason = "not now";
   EXPECT_NE(Applied(roll).find(
                 "broker-1: these settings changed after the Pod was created: config log.retention.hours, "
                 "terminationGracePeriodSeconds; the broker serves no clients\n"),
@@ -99,15 +100,15 @@ TEST_F(ClusterRollTest, NonServingBrokerNeedsNoPermit) {
 
 TEST_F(ClusterRollTest, ElectsLeadersBeforeOtherSteps) {
   RollPlan roll;
-  roll.waits = "leaders first";
-  roll.leaders_to_return = {{"t", 3}, {"t", 4}};
+  roll.wait_reason = "leaders first";
+  roll.preferred_elections = {{"t", 3}, {"t", 4}};
   EXPECT_TRUE(
       Applied(roll).starts_with("ElectLeaders Cluster/quickstart: the preferred replica takes over the "
                                 "leadership of 2 partitions, such as t-3\n"))
       << Applied(roll);
 }
 
-PlannedStep Doing(KafkaAction action) {
+PlannedStep StepWithAction(KafkaAction action) {
   PlannedStep step;
   step.action = std::make_shared<const KafkaAction>(std::move(action));
   return step;
@@ -116,24 +117,25 @@ PlannedStep Doing(KafkaAction action) {
 TEST_F(ClusterRollTest, ElectsLeadersOnlyOnce) {
   // No broker needs a restart. All have just started, as after hibernation.
   cluster_ = TestCluster(kThree);
-  std::vector<PlannedStep> moves = {Doing(ElectPreferredLeaders{{{"t", 3}}}), Doing(ReassignPartitions{})};
+  std::vector<PlannedStep> moves = {StepWithAction(ElectPreferredLeaders{{{"t", 3}}}),
+                                    StepWithAction(ReassignPartitions{})};
   std::vector<PlannedStep> steps = Steps();
-  LeaveToRoll(steps, /*leaving=*/false, &moves);
+  DropMovesDuringRoll(steps, /*leaving=*/false, &moves);
   EXPECT_EQ(moves.size(), 2U) << "the rolling restart does not elect leaders";
   RollPlan roll;
-  roll.leaders_to_return = {{"t", 3}};
+  roll.preferred_elections = {{"t", 3}};
   ApplyRoll(roll, cluster_, 1'000'000, &steps);
-  LeaveToRoll(steps, /*leaving=*/false, &moves);
+  DropMovesDuringRoll(steps, /*leaving=*/false, &moves);
   ASSERT_EQ(moves.size(), 1U);
   EXPECT_TRUE(std::holds_alternative<ReassignPartitions>(*moves[0].action));
 }
 
 TEST_F(ClusterRollTest, SuspendsMovesDuringRestartsUnlessDraining) {
-  std::vector<PlannedStep> moves = {Doing(ElectPreferredLeaders{{{"t", 3}}}), Doing(ReassignPartitions{}),
-                                    Doing(AlterConfigs{})};
-  LeaveToRoll(Steps(), /*leaving=*/true, &moves);
+  std::vector<PlannedStep> moves = {StepWithAction(ElectPreferredLeaders{{{"t", 3}}}),
+                                    StepWithAction(ReassignPartitions{}), StepWithAction(AlterConfigs{})};
+  DropMovesDuringRoll(Steps(), /*leaving=*/true, &moves);
   EXPECT_EQ(moves.size(), 3U);
-  LeaveToRoll(Steps(), /*leaving=*/false, &moves);
+  DropMovesDuringRoll(Steps(), /*leaving=*/false, &moves);
   ASSERT_EQ(moves.size(), 1U);
   EXPECT_TRUE(std::holds_alternative<AlterConfigs>(*moves[0].action));
 }

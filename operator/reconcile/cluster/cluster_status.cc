@@ -12,14 +12,14 @@
 #include "operator/reconcile/cluster/occupancy.h"
 #include "operator/reconcile/cluster/omitted_fields.h"
 #include "operator/reconcile/message_text.h"
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
-#include "operator/resources/subject.h"
 
 namespace dohle::reconcile {
 namespace {
 
 // The value of one condition.
-struct Verdict {
+struct ConditionValue {
   bool is_true = false;
   std::string_view reason;
   std::string message;
@@ -27,18 +27,18 @@ struct Verdict {
 };
 
 // Returns the first step that needs the user's attention. A background step only counts if it sets
-// degraded_as.
-const PlannedStep* FirstBlocked(const ClusterSighting& s) {
+// degraded_reason.
+const PlannedStep* FirstBlocked(const ClusterObservation& s) {
   const auto it = std::find_if(s.steps.begin(), s.steps.end(), [](const auto& step) {
-    return step.blocked() && !step.awaited && (!step.background || !step.degraded_as.empty());
+    return step.blocked() && !step.waiting && (!step.background || !step.degraded_reason.empty());
   });
   return it == s.steps.end() ? nullptr : &*it;
 }
 
-const PodState* FirstInTrouble(const ClusterSighting& s) {
+const PodState* FirstPodWithProblem(const ClusterObservation& s) {
   for (const std::vector<PodState>* pods : {&s.controllers, &s.pods}) {
-    const auto it =
-        std::find_if(pods->begin(), pods->end(), [](const PodState& pod) { return !pod.trouble.empty(); });
+    const auto it = std::find_if(pods->begin(), pods->end(),
+                                 [](const PodState& pod) { return !pod.problem_reason.empty(); });
     if (it != pods->end()) return &*it;
   }
   return nullptr;
@@ -48,9 +48,9 @@ int32_t CountReady(const std::vector<PodState>& pods) {
   return static_cast<int32_t>(
       std::count_if(pods.begin(), pods.end(), [](const PodState& pod) { return pod.ready; }));
 }
-int32_t ReadyPods(const ClusterSighting& s) { return CountReady(s.pods); }
+int32_t ReadyPods(const ClusterObservation& s) { return CountReady(s.pods); }
 
-bool AllReady(const ClusterSighting& s) {
+bool AllReady(const ClusterObservation& s) {
   const auto all = [](const std::vector<PodState>& pods) {
     return static_cast<size_t>(CountReady(pods)) == pods.size();
   };
@@ -58,7 +58,7 @@ bool AllReady(const ClusterSighting& s) {
 }
 
 // Returns text such as "3 of 3 brokers" or "3 of 3 brokers and 2 of 3 controllers".
-std::string HowMany(const ClusterSighting& s) {
+std::string ReadyCountText(const ClusterObservation& s) {
   std::string text = fmt::format("{} of {} brokers", ReadyPods(s), s.pods.size());
   if (!s.controllers.empty())
     text += fmt::format(" and {} of {} controllers", CountReady(s.controllers), s.controllers.size());
@@ -66,36 +66,36 @@ std::string HowMany(const ClusterSighting& s) {
 }
 
 // Returns true if the operator is in the middle of a change that may take replicas out of sync.
-bool UnderWay(const ClusterSighting& s) {
+bool IsChangeInProgress(const ClusterObservation& s) {
   return !s.cluster->spec.paused && std::any_of(s.steps.begin(), s.steps.end(), [](const PlannedStep& step) {
-    return !step.far_off && !step.background && (!step.blocked() || step.awaited);
+    return !step.long_wait && !step.background && (!step.blocked() || step.waiting);
   });
 }
 
 // Returns true if all lagging replicas are on recently started brokers, which are expected to catch up.
-bool CatchesUp(const ClusterSighting& s, int64_t now_ms) {
-  constexpr int64_t kMostMs = 60'000;
-  if (!s.facts_status.ok() || s.facts.under_replicated_partitions == 0 || s.cluster->spec.paused)
+bool OnlyRestartedBrokersLag(const ClusterObservation& s, int64_t now_ms) {
+  constexpr int64_t kMaxCatchUpMs = 60'000;
+  if (!s.observe_status.ok() || s.summary.under_replicated_partitions == 0 || s.cluster->spec.paused)
     return false;
-  absl::flat_hash_set<NodeId> fresh;
+  absl::flat_hash_set<NodeId> recently_started;
   for (const PodState& pod : s.pods) {
-    if (!pod.name.empty() && now_ms - pod.began_ms < kMostMs) fresh.insert(pod.broker);
+    if (!pod.name.empty() && now_ms - pod.started_ms < kMaxCatchUpMs) recently_started.insert(pod.broker);
   }
-  const auto follows = [&](const PartitionPlace& partition) {
+  const auto follows = [&](const PartitionInfo& partition) {
     return std::all_of(partition.replicas.begin(), partition.replicas.end(), [&](NodeId id) {
-      return Has(partition.in_sync, id) || Has(partition.adding, id) || fresh.contains(id);
+      return Has(partition.in_sync, id) || Has(partition.adding, id) || recently_started.contains(id);
     });
   };
   return std::all_of(s.topology.partitions.begin(), s.topology.partitions.end(), follows);
 }
 
 // Returns true if no broker is running and none should be.
-bool Stopped(const ClusterSighting& s) {
+bool Stopped(const ClusterObservation& s) {
   const bool controllers = s.cluster->spec.hibernated && !s.controllers.empty();
-  return s.pods.empty() && !controllers && s.cluster->faults.empty();
+  return s.pods.empty() && !controllers && s.cluster->errors.empty();
 }
 
-Verdict WhyStopped(const ClusterSighting& s) {
+ConditionValue StoppedCondition(const ClusterObservation& s) {
   if (s.cluster->spec.hibernated)
     return {false, kReasonHibernated, "All brokers are stopped. Set spec.hibernated to false to start them."};
   return {false, kReasonFenced,
@@ -103,19 +103,19 @@ Verdict WhyStopped(const ClusterSighting& s) {
                       resources::kFenceAnnotation)};
 }
 
-Verdict Unreachable(const ClusterSighting& s) {
+ConditionValue Unreachable(const ClusterObservation& s) {
   return {true, kReasonUnreachable,
-          fmt::format("{} are ready, but no broker answers the operator: {}", HowMany(s),
-                      Message(s.facts_status)),
+          fmt::format("{} are ready, but no broker answers the operator: {}", ReadyCountText(s),
+                      Message(s.observe_status)),
           /*transient=*/true};
 }
 
-Verdict PartitionsOffline(const ClusterSighting& s) {
+ConditionValue PartitionsOffline(const ClusterObservation& s) {
   // A partition with a single replica is offline for as long as its broker restarts.
-  return {
-      true, kReasonOffline,
-      fmt::format("The cluster has {} without a leader.", CountText(s.facts.offline_partitions, "partition")),
-      /*transient=*/UnderWay(s) || !AllReady(s)};
+  return {true, kReasonOffline,
+          fmt::format("The cluster has {} without a leader.",
+                      CountText(s.summary.offline_partitions, "partition")),
+          /*transient=*/IsChangeInProgress(s) || !AllReady(s)};
 }
 
 // Returns true if repeating the request that ended with `failure` may well succeed.
@@ -124,54 +124,55 @@ bool IsRetriable(const Status& failure) {
          absl::IsCancelled(failure) || absl::IsNotFound(failure) || absl::IsAlreadyExists(failure);
 }
 
-// Returns the first of the most severe ailments. `ailments` must not be empty.
-const Ailment& MostSevere(const std::vector<Ailment>& ailments) {
+// Returns the first of the most severe ailments. `node_problems` must not be empty.
+const NodeProblem& MostSevere(const std::vector<NodeProblem>& node_problems) {
   // Reasons that are not listed rank last.
   static constexpr std::string_view kBySeverity[] = {
       "RepeatedVolumeFailure", "DiskFailed",       "VolumeLost",          "NodeLost",
       "DataDamaged",           "VolumeUnwritable", "PodStuckTerminating", "BrokerHung"};
-  return *std::ranges::min_element(ailments, {}, [](const Ailment& ailment) {
-    return std::ranges::find(kBySeverity, std::string_view(ailment.reason));
+  return *std::ranges::min_element(node_problems, {}, [](const NodeProblem& problem) {
+    return std::ranges::find(kBySeverity, std::string_view(problem.reason));
   });
 }
 
 // Returns everything that is wrong with the Cluster, with the most important problem first.
-std::vector<Verdict> Problems(const ClusterSighting& s, bool catches_up) {
-  std::vector<Verdict> problems;
-  if (!s.cluster->faults.empty())
-    problems.push_back({true, kReasonInvalid, api::ToString(s.cluster->faults)});
+std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_up) {
+  std::vector<ConditionValue> problems;
+  if (!s.cluster->errors.empty())
+    problems.push_back({true, kReasonInvalid, api::ToString(s.cluster->errors)});
   if (!s.step_failure.ok()) {
     problems.push_back(
         {true, kReasonStepFailed, std::string(Message(s.step_failure)), IsRetriable(s.step_failure)});
   }
-  if (!s.ailments.empty()) {
-    const Ailment& ailment = MostSevere(s.ailments);
-    problems.push_back({true, ailment.reason, ailment.message});
+  if (!s.node_problems.empty()) {
+    const NodeProblem& problem = MostSevere(s.node_problems);
+    problems.push_back({true, problem.reason, problem.message});
   }
   // A new Pod is unschedulable until its volume has been provisioned.
-  if (const PodState* pod = FirstInTrouble(s))
-    problems.push_back(
-        {true, pod->trouble, AsSentence(pod->trouble_message), pod->trouble == "Unschedulable"});
+  if (const PodState* pod = FirstPodWithProblem(s))
+    problems.push_back({true, pod->problem_reason, AsSentence(pod->problem_message),
+                        pod->problem_reason == "Unschedulable"});
   if (!s.roll_halted.empty()) {
     problems.push_back({true, kReasonRollHalted,
                         AsSentence(fmt::format("The rolling restart has halted: {}", s.roll_halted))});
   }
   // Many steps are blocked for a moment while the controller changes or replicas catch up.
   if (const PlannedStep* step = FirstBlocked(s)) {
-    problems.push_back({true, step->degraded_as.empty() ? kReasonBlocked : step->degraded_as,
-                        AsSentence(fmt::format("The step {} on {} is blocked: {}", step->shown.action,
-                                               step->shown.object, step->shown.blocked_by)),
-                        !s.facts_status.ok() || s.operation.has_value() || catches_up});
+    problems.push_back({true, step->degraded_reason.empty() ? kReasonBlocked : step->degraded_reason,
+                        AsSentence(fmt::format("The step {} on {} is blocked: {}", step->description.action,
+                                               step->description.object, step->description.blocked_by)),
+                        !s.observe_status.ok() || s.operation.has_value() || catches_up});
   }
-  if (AllReady(s) && !s.pods.empty() && !s.facts_status.ok()) problems.push_back(Unreachable(s));
+  if (AllReady(s) && !s.pods.empty() && !s.observe_status.ok()) problems.push_back(Unreachable(s));
   // Partitions go offline while a cluster starts or hibernates, and that is expected.
   const bool partitions_count =
-      s.facts_status.ok() && !s.cluster->spec.hibernated && !(s.starting && !AllReady(s));
-  if (partitions_count && s.facts.offline_partitions > 0) problems.push_back(PartitionsOffline(s));
-  if (partitions_count && s.facts.under_replicated_partitions > 0 && !catches_up && !UnderWay(s)) {
+      s.observe_status.ok() && !s.cluster->spec.hibernated && !(s.starting && !AllReady(s));
+  if (partitions_count && s.summary.offline_partitions > 0) problems.push_back(PartitionsOffline(s));
+  if (partitions_count && s.summary.under_replicated_partitions > 0 && !catches_up &&
+      !IsChangeInProgress(s)) {
     problems.push_back({true, kReasonUnderReplicated,
                         fmt::format("The cluster has {} with a replica that is not in sync.",
-                                    CountText(s.facts.under_replicated_partitions, "partition")),
+                                    CountText(s.summary.under_replicated_partitions, "partition")),
                         /*transient=*/true});
   }
   if (std::string problem = RackProblem(s.racks); !problem.empty())
@@ -179,80 +180,83 @@ std::vector<Verdict> Problems(const ClusterSighting& s, bool catches_up) {
   return problems;
 }
 
-Verdict Degraded(const ClusterSighting& s, const std::vector<Verdict>& problems) {
-  for (const Verdict& problem : problems) {
+ConditionValue Degraded(const ClusterObservation& s, const std::vector<ConditionValue>& problems) {
+  for (const ConditionValue& problem : problems) {
     if (!problem.transient || !s.in_grace_period) return problem;
   }
   return {false, kReasonHealthy, "The operator has found no problem."};
 }
 
-Verdict Progressing(const ClusterSighting& s, const std::vector<Verdict>& problems, bool catches_up) {
+ConditionValue Progressing(const ClusterObservation& s, const std::vector<ConditionValue>& problems,
+                           bool catches_up) {
   if (s.cluster->meta.deleting()) return {true, kReasonDeleting, "The Cluster is being deleted."};
-  if (!s.cluster->faults.empty())
+  if (!s.cluster->errors.empty())
     return {false, kReasonInvalid, "The operator changes nothing until the spec is corrected."};
   if (s.cluster->spec.paused)
     return {false, kReasonPaused, "The operator changes nothing while spec.paused is true."};
   if (s.operation) return {true, s.operation->reason, ProgressMessage(*s.operation)};
   for (const PlannedStep& step : s.steps) {
-    if (step.blocked() && (!step.awaited || step.background)) continue;
+    if (step.blocked() && (!step.waiting || step.background)) continue;
     if (step.kind == PlannedStep::Kind::kApply && !step.blocked())
-      return {true, kReasonPending, fmt::format("The operator is updating {}.", step.shown.object)};
+      return {true, kReasonPending, fmt::format("The operator is updating {}.", step.description.object)};
     return {true, kReasonPending,
-            fmt::format("The next step is {} on {} ({}). See status.plan for all steps.", step.shown.action,
-                        step.shown.object, step.shown.reason)};
+            fmt::format("The next step is {} on {} ({}). See status.plan for all steps.",
+                        step.description.action, step.description.object, step.description.reason)};
   }
-  if (!AllReady(s)) return {true, kReasonWaiting, HowMany(s) + " are ready."};
-  if (Stopped(s)) return WhyStopped(s);
+  if (!AllReady(s)) return {true, kReasonWaiting, ReadyCountText(s) + " are ready."};
+  if (Stopped(s)) return StoppedCondition(s);
   // Balancing starts only when the controller has unfenced every broker.
-  if (s.facts_status.ok() && s.facts.brokers.size() < s.pods.size()) {
-    return {true, kReasonWaiting,
-            fmt::format("{} of {} brokers have joined the cluster.", s.facts.brokers.size(), s.pods.size())};
+  if (s.observe_status.ok() && s.summary.brokers.size() < s.pods.size()) {
+    return {
+        true, kReasonWaiting,
+        fmt::format("{} of {} brokers have joined the cluster.", s.summary.brokers.size(), s.pods.size())};
   }
   if (catches_up) {
     return {true, kReasonCatchingUp,
             fmt::format("The replicas of {} are catching up after a restart.",
-                        CountText(s.facts.under_replicated_partitions, "partition"))};
+                        CountText(s.summary.under_replicated_partitions, "partition"))};
   }
-  const auto transient = std::ranges::find(problems, true, &Verdict::transient);
+  const auto transient = std::ranges::find(problems, true, &ConditionValue::transient);
   if (transient != problems.end() && s.in_grace_period) return *transient;
   if (FirstBlocked(s) != nullptr)
     return {false, kReasonBlocked,
             "The operator cannot apply the spec. The condition Degraded explains why."};
-  return {false, kReasonAsAsked, "The cluster matches its spec."};
+  return {false, kReasonUpToDate, "The cluster matches its spec."};
 }
 
 // Returns true if all brokers serve, and only background work such as balancing is left.
-bool Converged(const ClusterSighting& s) {
+bool Converged(const ClusterObservation& s) {
   const bool pending = std::ranges::any_of(s.steps, [](const PlannedStep& step) { return !step.background; });
-  return s.cluster->faults.empty() && AllReady(s) && s.facts_status.ok() &&
+  return s.cluster->errors.empty() && AllReady(s) && s.observe_status.ok() &&
          (!pending || s.cluster->spec.paused);
 }
 
 // Ready means that clients can use the cluster, whatever the operator is doing to it.
-Verdict Ready(const ClusterSighting& s, const Verdict& degraded, const Verdict& progressing) {
+ConditionValue Ready(const ClusterObservation& s, const ConditionValue& degraded,
+                     const ConditionValue& progressing) {
   if (s.cluster->meta.deleting()) return {false, kReasonDeleting, "The Cluster is being deleted."};
-  if (Stopped(s)) return WhyStopped(s);
+  if (Stopped(s)) return StoppedCondition(s);
   if (s.cluster->spec.hibernated && s.operation) return {false, kReasonHibernated, progressing.message};
   // A script that waits for a new cluster expects to find all of its brokers.
-  if (s.starting && !degraded.is_true && !(Converged(s) && s.facts.offline_partitions == 0))
+  if (s.starting && !degraded.is_true && !(Converged(s) && s.summary.offline_partitions == 0))
     return {false, kReasonStarting, progressing.message};
-  const auto not_ready = [&](const Verdict& cause) {
-    return degraded.is_true ? Verdict{false, degraded.reason, degraded.message}
-                            : Verdict{false, cause.reason, cause.message};
+  const auto not_ready = [&](const ConditionValue& cause) {
+    return degraded.is_true ? ConditionValue{false, degraded.reason, degraded.message}
+                            : ConditionValue{false, cause.reason, cause.message};
   };
-  if (ReadyPods(s) == 0) return not_ready({true, kReasonWaiting, HowMany(s) + " are ready."});
-  if (!s.facts_status.ok()) {
+  if (ReadyPods(s) == 0) return not_ready({true, kReasonWaiting, ReadyCountText(s) + " are ready."});
+  if (!s.observe_status.ok()) {
     // One failed request, for example during a change of controller, does not mean that clients are affected.
     if (!s.in_grace_period || !s.was_ready) return not_ready(Unreachable(s));
-  } else if (s.facts.offline_partitions > 0) {
+  } else if (s.summary.offline_partitions > 0) {
     return not_ready(PartitionsOffline(s));
   }
-  std::string message = HowMany(s) + " are serving.";
+  std::string message = ReadyCountText(s) + " are serving.";
   if (s.operation) message += " " + progressing.message;
   return {true, Converged(s) ? kReasonReady : kReasonServing, std::move(message)};
 }
 
-Verdict FaultTolerant(const api::FaultToleranceStatus& status) {
+ConditionValue FaultTolerant(const api::FaultToleranceStatus& status) {
   if (status.topics.empty()) return {true, "NoTopicAtRisk", "No topic depends on a single broker."};
   const api::TopicAtRisk& first = status.topics.front();
   const std::string others =
@@ -263,10 +267,10 @@ Verdict FaultTolerant(const api::FaultToleranceStatus& status) {
               first.name, others, first.message)};
 }
 
-std::string PhaseOf(const ClusterSighting& s, const Verdict& ready, const Verdict& progressing,
-                    const Verdict& degraded, bool recovering) {
+std::string PhaseOf(const ClusterObservation& s, const ConditionValue& ready,
+                    const ConditionValue& progressing, const ConditionValue& degraded, bool recovering) {
   if (s.cluster->meta.deleting()) return "Deleting";
-  if (!s.cluster->faults.empty()) return "Invalid";
+  if (!s.cluster->errors.empty()) return "Invalid";
   if (s.cluster->spec.paused) return "Paused";
   if (Stopped(s) && s.cluster->spec.hibernated) return "Hibernated";
   if (degraded.is_true) return "Degraded";
@@ -275,7 +279,7 @@ std::string PhaseOf(const ClusterSighting& s, const Verdict& ready, const Verdic
   return "Pending";
 }
 
-std::vector<api::BrokerStatus> BrokersOf(const ClusterSighting& s) {
+std::vector<api::BrokerStatus> BrokersOf(const ClusterObservation& s) {
   std::vector<api::BrokerStatus> brokers;
   for (const PodState& pod : s.pods) {
     if (pod.name.empty()) continue;
@@ -284,20 +288,20 @@ std::vector<api::BrokerStatus> BrokersOf(const ClusterSighting& s) {
     broker.pod = pod.name;
     broker.node = pod.node;
     broker.ready = pod.ready;
-    if (const auto told = s.versions.find(pod.broker); told != s.versions.end())
-      broker.version = told->second;
-    for (const BrokerFacts& facts : s.facts.brokers) {
-      if (facts.id != broker.id || !s.facts_status.ok()) continue;
-      broker.leaders = facts.leaders;
-      broker.replicas = facts.replicas;
-      broker.bytes = facts.bytes;
+    if (const auto reported = s.versions.find(pod.broker); reported != s.versions.end())
+      broker.version = reported->second;
+    for (const BrokerSummary& summary : s.summary.brokers) {
+      if (summary.id != broker.id || !s.observe_status.ok()) continue;
+      broker.leaders = summary.leaders;
+      broker.replicas = summary.replicas;
+      broker.bytes = summary.bytes;
     }
     brokers.push_back(std::move(broker));
   }
   return brokers;
 }
 
-std::vector<api::ControllerStatus> ControllersOf(const ClusterSighting& s) {
+std::vector<api::ControllerStatus> ControllersOf(const ClusterObservation& s) {
   std::vector<api::ControllerStatus> controllers;
   for (const PodState& pod : s.controllers) {
     if (pod.name.empty()) continue;
@@ -306,9 +310,9 @@ std::vector<api::ControllerStatus> ControllersOf(const ClusterSighting& s) {
     controller.pod = pod.name;
     controller.node = pod.node;
     controller.ready = pod.ready;
-    if (const auto told = s.versions.find(pod.broker); told != s.versions.end())
-      controller.version = told->second;
-    if (!s.facts_status.ok()) continue;
+    if (const auto reported = s.versions.find(pod.broker); reported != s.versions.end())
+      controller.version = reported->second;
+    if (!s.observe_status.ok()) continue;
     controller.votes = IsVoter(s.topology, pod.broker);
     controller.active = s.topology.quorum.leader == pod.broker;
   }
@@ -317,7 +321,7 @@ std::vector<api::ControllerStatus> ControllersOf(const ClusterSighting& s) {
 
 }  // namespace
 
-std::string_view TroubleOf(const api::ClusterStatus& status) {
+std::string_view DegradedReason(const api::ClusterStatus& status) {
   const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
   return degraded != nullptr && degraded->status == "True" ? std::string_view(degraded->reason)
                                                            : std::string_view();
@@ -325,7 +329,7 @@ std::string_view TroubleOf(const api::ClusterStatus& status) {
 
 int64_t CountDue(const std::vector<PlannedStep>& steps) {
   return std::count_if(steps.begin(), steps.end(), [](const PlannedStep& step) {
-    return !step.far_off && !(step.background && step.blocked());
+    return !step.long_wait && !(step.background && step.blocked());
   });
 }
 
@@ -337,28 +341,28 @@ bool IsStarting(const api::ClusterStatus& status) {
          ready->reason == kReasonHibernated || ready->reason == kReasonFenced;
 }
 
-bool HasTransientProblem(const ClusterSighting& s, int64_t now_ms) {
-  if (!s.facts_status.ok() && ReadyPods(s) > 0) return true;
-  return std::ranges::any_of(Problems(s, CatchesUp(s, now_ms)), &Verdict::transient);
+bool HasTransientProblem(const ClusterObservation& s, int64_t now_ms) {
+  if (!s.observe_status.ok() && ReadyPods(s) > 0) return true;
+  return std::ranges::any_of(Problems(s, OnlyRestartedBrokersLag(s, now_ms)), &ConditionValue::transient);
 }
 
-api::ClusterStatus StatusOf(const ClusterSighting& s, int64_t now_ms) {
-  const bool catches_up = CatchesUp(s, now_ms);
-  const std::vector<Verdict> problems = Problems(s, catches_up);
-  const Verdict degraded = Degraded(s, problems);
-  const Verdict progressing = Progressing(s, problems, catches_up);
-  const Verdict ready = Ready(s, degraded, progressing);
+api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
+  const bool catches_up = OnlyRestartedBrokersLag(s, now_ms);
+  const std::vector<ConditionValue> problems = Problems(s, catches_up);
+  const ConditionValue degraded = Degraded(s, problems);
+  const ConditionValue progressing = Progressing(s, problems, catches_up);
+  const ConditionValue ready = Ready(s, degraded, progressing);
 
   api::ClusterStatus status;
   status.observed_generation = s.cluster->meta.generation;
   status.phase = PhaseOf(s, ready, progressing, degraded, catches_up || !problems.empty());
   status.conditions = s.cluster->status.conditions;
-  const auto set = [&](std::string type, const Verdict& verdict) {
+  const auto set = [&](std::string type, const ConditionValue& condition_value) {
     api::Condition condition;
     condition.type = std::move(type);
-    condition.status = verdict.is_true ? "True" : "False";
-    condition.reason = verdict.reason;
-    condition.message = verdict.message;
+    condition.status = condition_value.is_true ? "True" : "False";
+    condition.reason = condition_value.reason;
+    condition.message = condition_value.message;
     condition.observed_generation = s.cluster->meta.generation;
     api::SetCondition(status.conditions, std::move(condition), now_ms);
   };
@@ -372,14 +376,14 @@ api::ClusterStatus StatusOf(const ClusterSighting& s, int64_t now_ms) {
   const resources::Options any_options;  // The labels do not depend on the options.
   status.selector = resources::SelectorText({s.cluster->meta, s.cluster->spec, any_options});
   // Keep the last known value while the cluster is unreachable.
-  status.cluster_id = s.facts_status.ok() ? s.facts.cluster_id : s.cluster->status.cluster_id;
-  if (s.facts_status.ok()) {
-    status.offline_partitions = s.facts.offline_partitions;
-    status.under_replicated_partitions = s.facts.under_replicated_partitions;
+  status.cluster_id = s.observe_status.ok() ? s.summary.cluster_id : s.cluster->status.cluster_id;
+  if (s.observe_status.ok()) {
+    status.offline_partitions = s.summary.offline_partitions;
+    status.under_replicated_partitions = s.summary.under_replicated_partitions;
   }
   status.fault_tolerance =
-      s.facts_status.ok() ? FindTopicsAtRisk(s.topology) : s.cluster->status.fault_tolerance;
-  if (s.facts_status.ok()) set("FaultTolerant", FaultTolerant(status.fault_tolerance));
+      s.observe_status.ok() ? FindTopicsAtRisk(s.topology) : s.cluster->status.fault_tolerance;
+  if (s.observe_status.ok()) set("FaultTolerant", FaultTolerant(status.fault_tolerance));
   status.brokers = BrokersOf(s);
   status.controllers = ControllersOf(s);
   status.listeners = s.listeners;
@@ -389,7 +393,7 @@ api::ClusterStatus StatusOf(const ClusterSighting& s, int64_t now_ms) {
   SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
   for (const PlannedStep& step : s.steps) {
     if (status.plan.size() == api::kMaxPlanSteps) break;
-    status.plan.push_back(step.shown);
+    status.plan.push_back(step.description);
   }
   return status;
 }

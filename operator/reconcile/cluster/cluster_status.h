@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "operator/reconcile/cluster/broker_facts.h"
 #include "operator/reconcile/cluster/cluster_plan.h"
 #include "operator/reconcile/cluster/cluster_resource.h"
-#include "operator/reconcile/cluster/formation.h"
+#include "operator/reconcile/cluster/cluster_summary.h"
+#include "operator/reconcile/cluster/membership.h"
 #include "operator/reconcile/cluster/node_racks.h"
 #include "operator/reconcile/cluster/operation.h"
 #include "operator/reconcile/cluster/pod_state.h"
@@ -20,21 +20,21 @@
 namespace dohle::reconcile {
 
 // Everything that one reconcile pass has observed and planned for a Cluster.
-struct ClusterSighting {
+struct ClusterObservation {
   const ClusterResource* cluster = nullptr;
-  Formation formation;
+  Membership membership;
   std::vector<PodState> pods;         // The result of BrokerPods().
   std::vector<PodState> controllers;  // The result of ControllerPods().
   std::vector<PlannedStep> steps;     // The steps that have not been executed yet.
-  // The result of observing the Kafka cluster. `facts` and `topology` are valid only if it is OK. It is
+  // The result of observing the Kafka cluster. `summary` and `topology` are valid only if it is OK. It is
   // kFailedPrecondition if no broker was ready.
-  Status facts_status;
-  ClusterFacts facts;  // The summary of `topology`.
+  Status observe_status;
+  ClusterSummary summary;  // The summary of `topology`.
   Topology topology;
   std::map<NodeId, std::string> versions;  // The version of each node, or "" if unknown.
-  std::string bootstrap;          // The "host:port" of the broker that responded. Actions are sent to it.
-  std::string roll_halted;        // The reason why the rolling restart has halted, or "" if it has not.
-  std::vector<Ailment> ailments;  // The failures that healing has detected.
+  std::string bootstrap;    // The "host:port" of the broker that responded. Actions are sent to it.
+  std::string roll_halted;  // The reason why the rolling restart has halted, or "" if it has not.
+  std::vector<NodeProblem> node_problems;  // The failures that healing has detected.
   api::BalanceStatus balance;
   RemainingMoves moves;
   int64_t throttle_bytes_per_second = 0;  // The replication throttle that the operator has set, or 0.
@@ -73,11 +73,11 @@ inline constexpr std::string_view kReasonCatchingUp = "ReplicasCatchingUp";
 inline constexpr std::string_view kReasonRackUnknown = "RackUnknown";
 inline constexpr std::string_view kReasonHibernated = "Hibernated";
 inline constexpr std::string_view kReasonFenced = "Fenced";
-inline constexpr std::string_view kReasonAsAsked = "AsAsked";
+inline constexpr std::string_view kReasonUpToDate = "AsAsked";
 inline constexpr std::string_view kReasonHealthy = "Healthy";
 
 // Returns the reason of the Degraded condition, or "" if the Cluster is not degraded.
-std::string_view TroubleOf(const api::ClusterStatus& status);
+std::string_view DegradedReason(const api::ClusterStatus& status);
 // Returns the number of steps that should complete soon. It excludes long waits and blocked background steps,
 // such as those that need approval.
 int64_t CountDue(const std::vector<PlannedStep>& steps);
@@ -87,11 +87,11 @@ bool IsStarting(const api::ClusterStatus& status);
 
 // Returns true if the Cluster has a problem that routine operations cause for a moment, such as a failed
 // request or a replica that is briefly out of sync. The caller measures how long this lasts, and sets
-// ClusterSighting::in_grace_period for the first kTransientProblemGraceMs.
-bool HasTransientProblem(const ClusterSighting& sighting, int64_t now_ms);
+// ClusterObservation::in_grace_period for the first kTransientProblemGraceMs.
+bool HasTransientProblem(const ClusterObservation& observation, int64_t now_ms);
 inline constexpr int64_t kTransientProblemGraceMs = 10'000;
 
 // Returns the status for the wall clock time `now_ms`. docs/operator.md explains the conditions.
-api::ClusterStatus StatusOf(const ClusterSighting& sighting, int64_t now_ms);
+api::ClusterStatus StatusOf(const ClusterObservation& observation, int64_t now_ms);
 
 }  // namespace dohle::reconcile

@@ -23,22 +23,22 @@ HealClaim ClaimOf(const ClusterResource& cluster, NodeId id, const LiveObjects& 
   claim.deleting = object.meta.deleting();
   claim.lost = k8s::FindString(*object.body, "status.phase") == "Lost";
   claim.node = object.meta.Annotation(kSelectedNodeAnnotation);
-  claim.node_state = nodes.OfVolume(object.meta);
+  claim.node_state = nodes.StateOfVolumeNode(object.meta);
   return claim;
 }
 
 }  // namespace
 
-void AddControllers(const ClusterResource& cluster, const Formation& formation,
+void AddControllers(const ClusterResource& cluster, const Membership& membership,
                     const std::vector<PodState>& pods, const LiveObjects& live, const NodeStates& nodes,
-                    int64_t now_ms, HealSight* sight) {
-  HealSight controllers = HealSightOf(cluster, formation, pods, live, nodes, nullptr, now_ms);
+                    int64_t now_ms, HealingInput* input) {
+  HealingInput controllers = BuildHealingInput(cluster, membership, pods, live, nodes, nullptr, now_ms);
   for (HealBroker& controller : controllers.brokers) {
     controller.wanted = std::any_of(
-        formation.controllers.begin(), formation.controllers.end(),
+        membership.controllers.begin(), membership.controllers.end(),
         [&](const resources::Member& member) { return NodeId(member.id) == controller.id && member.runs; });
     controller.claims = {ClaimOf(cluster, controller.id, live, nodes)};
-    sight->brokers.push_back(std::move(controller));
+    input->brokers.push_back(std::move(controller));
   }
 }
 

@@ -7,17 +7,17 @@
 #include <vector>
 
 #include "operator/reconcile/cluster/cluster_resource.h"
-#include "operator/reconcile/cluster/formation.h"
+#include "operator/reconcile/cluster/membership.h"
 #include "operator/reconcile/cluster/node_states.h"
 #include "operator/reconcile/cluster/pod_state.h"
-#include "operator/reconcile/healing/heal_sight.h"
+#include "operator/reconcile/healing/healing_input.h"
 
 namespace dohle::reconcile {
 
-// Appends the controllers to `sight->brokers`. `pods` must be the result of ControllerPods() for the same
+// Appends the controllers to `input->brokers`. `pods` must be the result of ControllerPods() for the same
 // `live`. `now_ms` is the wall-clock time.
-void AddControllers(const ClusterResource& cluster, const Formation& formation,
+void AddControllers(const ClusterResource& cluster, const Membership& membership,
                     const std::vector<PodState>& pods, const LiveObjects& live, const NodeStates& nodes,
-                    int64_t now_ms, HealSight* sight);
+                    int64_t now_ms, HealingInput* input);
 
 }  // namespace dohle::reconcile

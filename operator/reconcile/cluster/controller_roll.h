@@ -14,14 +14,14 @@
 
 #include "operator/reconcile/cluster/cluster_plan.h"
 #include "operator/reconcile/cluster/cluster_resource.h"
-#include "operator/reconcile/cluster/formation.h"
+#include "operator/reconcile/cluster/membership.h"
 #include "operator/reconcile/cluster/pod_state.h"
 
 namespace dohle::reconcile {
 
-struct ControllerRollSight {
+struct ControllerRollInput {
   const api::ClusterSpec& spec;
-  const Formation& formation;
+  const Membership& membership;
   const std::vector<PodState>& pods;   // The result of ControllerPods().
   const Topology* topology = nullptr;  // Null if the cluster could not be observed.
   // Returns true if the operator has changed the node's Pod and has not observed the change yet.
@@ -30,18 +30,18 @@ struct ControllerRollSight {
   // is another operation that has precedence.
   std::string hold, pause;
   // The time for which a controller may be unready before the restart halts, and the wall-clock time.
-  int64_t ready_patience_ms = 0, now_ms = 0;
+  int64_t ready_timeout_ms = 0, now_ms = 0;
 };
 
 struct ControllerRoll {
   // True if some controller needs a restart.
-  bool under_way = false;
+  bool in_progress = false;
   std::string pause;   // The reason why ready brokers must not restart in the meantime, or "" if they may.
   std::string halted;  // A problem that must be resolved before the restart can continue, or "".
 };
 
 // Blocks the controller restarts in `steps` that have to wait, and adds the restart permit to the next one.
 // Restarts of controllers that are being removed are dropped.
-ControllerRoll PlanControllerRoll(const ControllerRollSight& sight, std::vector<PlannedStep>* steps);
+ControllerRoll PlanControllerRoll(const ControllerRollInput& input, std::vector<PlannedStep>* steps);
 
 }  // namespace dohle::reconcile

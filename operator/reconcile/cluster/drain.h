@@ -12,7 +12,7 @@
 namespace dohle::reconcile {
 
 // The maximum number of partitions that are reassigned at once.
-inline constexpr size_t kMovesAtOnce = 50;
+inline constexpr size_t kMaxConcurrentDrainMoves = 50;
 
 struct Drain {
   std::vector<ReassignPartitions::Move> moves;
@@ -22,7 +22,7 @@ struct Drain {
 // Returns the next moves off the brokers in `leaving`. Each replica goes to a broker that has room and no
 // replica of that partition. Brokers in an unused rack are preferred, and then those with the fewest
 // replicas. Fenced and cordoned brokers receive nothing. Reassignments in progress count towards
-// kMovesAtOnce.
+// kMaxConcurrentDrainMoves.
 Drain MovesOff(const Topology& topology, const std::vector<NodeId>& leaving);
 
 // Returns cancellations for the reassignments that are adding replicas to the brokers in `leaving`.

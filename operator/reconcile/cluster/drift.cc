@@ -86,9 +86,9 @@ class Comparison {
       for (const Json& element : desired) {
         const auto& name = element.at(field).get_ref<const std::string&>();
         const std::string below = path + "[" + name + "]";
-        const Json* there = FindNamed(live, field, name);
-        if (there == nullptr) return Differs(below);
-        if (!Covers(element, *there, below)) return false;
+        const Json* existing = FindNamed(live, field, name);
+        if (existing == nullptr) return Differs(below);
+        if (!Covers(element, *existing, below)) return false;
       }
       return true;
     }

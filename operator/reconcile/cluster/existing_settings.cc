@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_split.h"
 #include "operator/api/quantity.h"
-#include "operator/reconcile/cluster/claimed.h"
+#include "operator/reconcile/cluster/claim_state.h"
 #include "operator/reconcile/cluster/live_config_plan.h"
 #include "operator/reconcile/cluster/omitted_fields.h"
 #include "operator/reconcile/volumes/claim.h"
@@ -56,7 +56,8 @@ ExistingNodes FindExistingNodes(const ClusterResource& cluster, const LiveObject
       volume = &nodes.broker_volumes[name.name.substr(0, name.name.size() - suffix.size())];
     }
     const Claim claim = ReadClaim(object->meta, *object->body);
-    volume->size_bytes = std::max(volume->size_bytes, claim.asked > 0 ? claim.asked : claim.requested);
+    volume->size_bytes =
+        std::max(volume->size_bytes, claim.specified > 0 ? claim.specified : claim.requested);
     volume->storage_classes.insert(claim.storage_class);
   }
   return nodes;
@@ -92,8 +93,8 @@ Json ConfigOfConfigMap(const ClusterResource& cluster, const LiveObjects& live) 
   const std::vector<std::string> lines = absl::StrSplit(properties, '\n');
   for (const std::string& line : lines) {
     const std::pair<std::string, std::string> entry = absl::StrSplit(line, absl::MaxSplits('=', 1));
-    const auto by_default = defaults.find(entry.first);
-    if (by_default == defaults.end() || by_default->second != entry.second) config.emplace(entry);
+    const auto default_value = defaults.find(entry.first);
+    if (default_value == defaults.end() || default_value->second != entry.second) config.emplace(entry);
   }
   return config;
 }
@@ -148,7 +149,7 @@ void RequireVolumeOrder(const ExistingNodes& nodes, ClusterResource* cluster) {
   if (k8s::Find(k8s::ReadJson(cluster->stated_spec), "storage.volumes") != nullptr) return;
   std::vector<std::string> names;
   for (const auto& [name, volume] : nodes.broker_volumes) names.push_back(name);
-  cluster->faults.push_back(
+  cluster->errors.push_back(
       {"spec.storage.volumes",
        fmt::format("is required, because the existing claims belong to several volumes ({}) and do not "
                    "record their order. List the volumes in their original order",

@@ -19,7 +19,7 @@ namespace dohle::reconcile {
 
 // If a write does not appear within this time, its watch event is assumed to be lost, and the step may run
 // again.
-inline constexpr absl::Duration kExpectationPatience = absl::Seconds(10);
+inline constexpr absl::Duration kExpectationTimeout = absl::Seconds(10);
 
 class Expectations {
  public:
@@ -33,21 +33,22 @@ class Expectations {
     const env::MonotonicTime now = clock_.Now();
     absl::erase_if(pending_, [now](const auto& entry) { return !(now < entry.second.until); });
     const Key key{std::string(resource.plural), name};
-    const auto shown = shown_.find(key);
-    if (Reaches(shown == shown_.end() ? kGone : shown->second, version)) return;
-    pending_[key] = {version, now + kExpectationPatience};
+    const auto cached = cached_.find(key);
+    if (IsAtLeast(cached == cached_.end() ? kGone : cached->second, version)) return;
+    pending_[key] = {version, now + kExpectationTimeout};
   }
   // Records a change that the informer has delivered. `meta` is null if the object was deleted.
-  void Seen(const k8s::Resource& resource, const k8s::ObjectName& name, const k8s::ObjectMeta* meta) {
+  void OnObjectChanged(const k8s::Resource& resource, const k8s::ObjectName& name,
+                       const k8s::ObjectMeta* meta) {
     const Key key{std::string(resource.plural), name};
     const std::string version = meta == nullptr || meta->deleting() ? kGone : meta->resource_version;
     if (version == kGone) {
-      shown_.erase(key);
+      cached_.erase(key);
     } else {
-      shown_[key] = version;
+      cached_[key] = version;
     }
     const auto pending = pending_.find(key);
-    if (pending != pending_.end() && (version == kGone || Reaches(version, pending->second.version)))
+    if (pending != pending_.end() && (version == kGone || IsAtLeast(version, pending->second.version)))
       pending_.erase(pending);
   }
   // Returns true if a recent write to the object has not appeared in the cache yet.
@@ -63,21 +64,21 @@ class Expectations {
 
  private:
   using Key = std::pair<std::string, k8s::ObjectName>;
-  struct Awaited {
+  struct PendingWrite {
     std::string version;
     env::MonotonicTime until;
   };
 
   // Numeric resource versions increase (KEP-5504). Other values can only be compared for equality.
-  static bool Reaches(const std::string& shown, const std::string& awaited) {
+  static bool IsAtLeast(const std::string& cached, const std::string& expected) {
     uint64_t has = 0, needs = 0;
-    if (absl::SimpleAtoi(shown, &has) && absl::SimpleAtoi(awaited, &needs)) return has >= needs;
-    return shown == awaited;
+    if (absl::SimpleAtoi(cached, &has) && absl::SimpleAtoi(expected, &needs)) return has >= needs;
+    return cached == expected;
   }
 
   const env::Clock& clock_;
-  absl::flat_hash_map<Key, std::string> shown_;  // The versions in the informers' caches.
-  absl::flat_hash_map<Key, Awaited> pending_;
+  absl::flat_hash_map<Key, std::string> cached_;  // The versions in the informers' caches.
+  absl::flat_hash_map<Key, PendingWrite> pending_;
 };
 
 }  // namespace dohle::reconcile

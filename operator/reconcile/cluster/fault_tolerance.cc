@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kFewestFaultTolerantVoters = 3;
 
 // Returns a sentence that describes the risk of `partition`, or an empty string if there is none.
-std::string RiskOf(const Topology& topology, const PartitionPlace& partition) {
+std::string RiskOf(const Topology& topology, const PartitionInfo& partition) {
   const int32_t min_in_sync = topology.topics[partition.topic].min_in_sync_replicas;
   if (partition.replication_factor() == 1)
     return fmt::format("Partition {} has only one replica.", partition.index);
@@ -41,7 +41,7 @@ std::string RiskOf(const Topology& topology, const PartitionPlace& partition) {
 
 api::FaultToleranceStatus FindTopicsAtRisk(const Topology& topology) {
   std::map<std::string_view, std::string> risks;
-  for (const PartitionPlace& partition : topology.partitions) {
+  for (const PartitionInfo& partition : topology.partitions) {
     const std::string& topic = topology.topics[partition.topic].name;
     if (topic == kCanaryTopic || risks.contains(topic)) continue;
     if (std::string risk = RiskOf(topology, partition); !risk.empty()) risks.emplace(topic, std::move(risk));

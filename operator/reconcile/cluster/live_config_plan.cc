@@ -53,7 +53,7 @@ std::string Text(const std::vector<AlterConfigs::Change>& changes) {
 // Returns the values of log.retention.hours and log.retention.minutes with which `pod` starts its broker.
 Json StaticRetentionOf(const Json& pod) {
   const Json* annotations = k8s::Find(pod, "metadata.annotations");
-  const std::string key(resources::kMadeOfAnnotation);
+  const std::string key(resources::kPodSettingsAnnotation);
   const Json made_of = k8s::ReadJson(annotations == nullptr ? "" : annotations->value(key, ""));
   const Json* config = k8s::Find(made_of, "config");
   if (config == nullptr || !config->is_object()) return nullptr;
@@ -80,9 +80,9 @@ PlannedStep Set(const ClusterResource& cluster, std::vector<AlterConfigs::Change
   step.kind = PlannedStep::Kind::kKafka;
   step.resource = k8s::kClusters;
   step.name = cluster.meta.name;
-  step.shown.action = "AlterConfig";
-  step.shown.object = "Cluster/" + cluster.meta.name.name;
-  step.shown.reason = fmt::format("the configuration changes without a restart: {}", Text(changes));
+  step.description.action = "AlterConfig";
+  step.description.object = "Cluster/" + cluster.meta.name.name;
+  step.description.reason = fmt::format("the configuration changes without a restart: {}", Text(changes));
   step.action = std::make_shared<const KafkaAction>(AlterConfigs{std::move(changes)});
   return step;
 }
@@ -105,12 +105,12 @@ LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& r
       plan.remembered[key] = value;
       continue;
     }
-    const auto instead = fallback.find(key);
-    const bool settled = instead != fallback.end() && Has(*observed, key, instead->second);
+    const auto fallback_value = fallback.find(key);
+    const bool settled = fallback_value != fallback.end() && Has(*observed, key, fallback_value->second);
     // The key has been removed or reset already, or another tool has changed it.
     if (!Has(*observed, key, value) || settled) continue;
     plan.remembered[key] = value;
-    change(key, instead == fallback.end() ? std::nullopt : std::optional(instead->second));
+    change(key, fallback_value == fallback.end() ? std::nullopt : std::optional(fallback_value->second));
   }
   return plan;
 }
@@ -129,21 +129,21 @@ std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const L
   const std::string name = resources::ConfigMapName(cluster.meta.name.name);
   const std::string annotation(resources::kLiveConfigAnnotation);
   const ConfigValues remembered = RememberedLiveConfig(cluster, live);
-  ConfigValues asked = resources::LiveConfig(cluster.spec);
-  asked.insert(more.begin(), more.end());
+  ConfigValues desired_config = resources::LiveConfig(cluster.spec);
+  desired_config.insert(more.begin(), more.end());
   // Without log.retention.ms, a broker that has not restarted yet would delete records by its old settings.
   const auto retention = remembered.find("log.retention.ms");
-  if (retention != remembered.end() && !asked.contains(retention->first) &&
+  if (retention != remembered.end() && !desired_config.contains(retention->first) &&
       StaticRetentionIsOutdated(live, *desired))
-    asked.insert(*retention);
+    desired_config.insert(*retention);
   // With eligible leader replicas (KIP-966), the cluster-wide min.insync.replicas cannot be removed.
   ConfigValues fallback = resources::DefaultConfig(cluster.spec);
   std::erase_if(fallback, [](const auto& value) { return value.first != kMinInSyncReplicas; });
-  LiveConfigPlan plan = PlanLiveConfig(asked, remembered, observed, fallback);
+  LiveConfigPlan plan = PlanLiveConfig(desired_config, remembered, observed, fallback);
   for (DesiredObject& object : *desired) {
-    const bool there =
+    const bool is_config_map =
         object.resource == k8s::kConfigMaps && k8s::FindString(object.body, "metadata.name") == name;
-    if (there && !(plan.remembered.empty() && remembered.empty()))
+    if (is_config_map && !(plan.remembered.empty() && remembered.empty()))
       object.body["metadata"]["annotations"][annotation] = k8s::WriteJson(Json(plan.remembered));
   }
   const auto throttles = std::stable_partition(plan.changes.begin(), plan.changes.end(), [](const auto& one) {

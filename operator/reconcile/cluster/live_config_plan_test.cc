@@ -33,7 +33,7 @@ TEST(LiveConfigPlanTest, RemovesOnlyItsOwnSettings) {
   EXPECT_EQ(Plan({}, {{"a", "1"}}, ConfigValues{{"a", "7"}}), "|") << "another client has changed the value";
 }
 
-TEST(LiveConfigPlanTest, FallsBackWhereThereMustBeAValue) {
+TEST(LiveConfigPlanTest, UsesFallbackForRequiredKeys) {
   EXPECT_EQ(Plan({}, {{"m", "1"}}, ConfigValues{{"m", "1"}}, {{"m", "2"}}), "m=2 | m=1");
   EXPECT_EQ(Plan({}, {{"m", "1"}}, ConfigValues{{"m", "2"}}, {{"m", "2"}}), "|");
   EXPECT_EQ(Plan({}, {{"m", "2"}}, ConfigValues{{"m", "2"}}, {{"m", "2"}}), "|");
@@ -46,11 +46,12 @@ TEST(LiveConfigPlanTest, KeepsRecordWhileConfigIsUnknown) {
 TEST(LiveConfigPlanTest, DynamicChangeRestartsNoBroker) {
   const ClusterResource before = TestCluster(R"({"brokers":3})");
   const ClusterResource after = TestCluster(R"({"brokers":3,"config":{"log.retention.ms":"1000"}})");
-  const LiveObjects live = AsAsked(before);
+  const LiveObjects live = ConvergedObjects(before);
   std::vector<DesiredObject> desired = DesiredObjects(after, live, {});
   const auto steps = ApplyLiveConfig(after, live, ConfigValues(), {}, &desired);
   ASSERT_EQ(steps.size(), 1U);
-  EXPECT_EQ(steps[0].shown.reason, "the configuration changes without a restart: log.retention.ms=1000");
+  EXPECT_EQ(steps[0].description.reason,
+            "the configuration changes without a restart: log.retention.ms=1000");
   EXPECT_EQ(
       reconcile::ToText(PlanCluster("quickstart", "cluster-uid", desired, live)),
       "ApplyConfigMap ConfigMap/quickstart-config: metadata.annotations differs from the desired value\n");
@@ -61,7 +62,7 @@ TEST(LiveConfigPlanTest, DynamicChangeRestartsNoBroker) {
 
 TEST(LiveConfigPlanTest, RecordsThrottleUntilItIsRemoved) {
   const ClusterResource cluster = TestCluster();
-  LiveObjects live = AsAsked(cluster);
+  LiveObjects live = ConvergedObjects(cluster);
   const ConfigValues throttle = {{kLeaderThrottle, "1000"}, {kFollowerThrottle, "1000"}};
   std::vector<DesiredObject> desired = DesiredObjects(cluster, live, {});
   const auto set = ApplyLiveConfig(cluster, live, ConfigValues(), throttle, &desired);
@@ -74,22 +75,23 @@ TEST(LiveConfigPlanTest, RecordsThrottleUntilItIsRemoved) {
   EXPECT_EQ(RememberedLiveConfig(cluster, live), throttle);
   desired = DesiredObjects(cluster, live, {});
   EXPECT_TRUE(ApplyLiveConfig(cluster, live, throttle, throttle, &desired).empty());
-  const auto taken_back = ApplyLiveConfig(cluster, live, throttle, {}, &desired);
-  ASSERT_EQ(taken_back.size(), 1U);
-  EXPECT_FALSE(std::get<AlterConfigs>(*taken_back[0].action).changes[0].value);
+  const auto reverted = ApplyLiveConfig(cluster, live, throttle, {}, &desired);
+  ASSERT_EQ(reverted.size(), 1U);
+  EXPECT_FALSE(std::get<AlterConfigs>(*reverted[0].action).changes[0].value);
   // A different value was set by another tool.
   EXPECT_TRUE(ApplyLiveConfig(cluster, live, ConfigValues{{kLeaderThrottle, "5"}}, {}, &desired).empty());
 }
 
 TEST(LiveConfigPlanTest, SetsThrottleInSeparateStep) {
   const ClusterResource cluster = TestCluster(R"({"brokers":3,"config":{"log.retention.ms":"soon"}})");
-  const LiveObjects live = AsAsked(cluster);
+  const LiveObjects live = ConvergedObjects(cluster);
   std::vector<DesiredObject> desired = DesiredObjects(cluster, live, {});
   const auto steps = ApplyLiveConfig(cluster, live, ConfigValues(), {{kLeaderThrottle, "1000"}}, &desired);
   ASSERT_EQ(steps.size(), 2U);
-  EXPECT_EQ(steps[0].shown.reason, "the configuration changes without a restart: log.retention.ms=soon");
+  EXPECT_EQ(steps[0].description.reason,
+            "the configuration changes without a restart: log.retention.ms=soon");
   EXPECT_FALSE(steps[0].background);
-  EXPECT_EQ(steps[1].shown.reason,
+  EXPECT_EQ(steps[1].description.reason,
             "the configuration changes without a restart: leader.replication.throttled.rate=1000");
 }
 
@@ -98,7 +100,7 @@ TEST(LiveConfigPlanTest, DynamicRetentionStaysUntilEveryBrokerHasTheStaticOne) {
   const ClusterResource after = TestCluster(R"({"brokers":3,"config":{"log.retention.hours":"8760"}})");
   const ConfigValues observed = {{"log.retention.ms", "-1"}};
   const auto steps_with_pods_of = [&](const ClusterResource& running) {
-    LiveObjects live = AsAsked(running);
+    LiveObjects live = ConvergedObjects(running);
     std::vector<DesiredObject> desired = DesiredObjects(before, live, {});
     ApplyLiveConfig(before, live, observed, {}, &desired);
     for (const DesiredObject& object : desired) {

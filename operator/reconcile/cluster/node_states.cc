@@ -41,7 +41,7 @@ std::string_view NodeLabel(const k8s::ObjectMeta& meta) {
 }
 
 // The Nodes and PersistentVolumes that need to be fetched.
-struct Questions {
+struct FetchList {
   std::set<std::string> nodes;
   struct Volume {
     k8s::ObjectName claim;
@@ -50,27 +50,27 @@ struct Questions {
   std::vector<Volume> volumes;
 };
 
-Questions QuestionsOf(const LiveObjects& live, int64_t now_ms) {
-  Questions questions;
+FetchList ObjectsToFetch(const LiveObjects& live, int64_t now_ms) {
+  FetchList to_fetch;
   // The IDs of the brokers and controllers whose Pods cannot be scheduled because of their volumes.
-  std::set<std::string_view> homeless;
+  std::set<std::string_view> unschedulable;
   if (const auto pods = live.find(k8s::kPods.plural); pods != live.end()) {
     for (const auto& [name, pod] : pods->second) {
       const std::string node = k8s::FindString(*pod->body, "spec.nodeName");
       const bool stuck = now_ms - pod->meta.deletion_time_ms.value_or(now_ms) >= kStuckMs;
-      if (stuck && !node.empty()) questions.nodes.insert(node);
-      if (ReadPodState(*pod).no_node_for_volume) homeless.insert(NodeLabel(pod->meta));
+      if (stuck && !node.empty()) to_fetch.nodes.insert(node);
+      if (ReadPodState(*pod).volume_affinity_conflict) unschedulable.insert(NodeLabel(pod->meta));
     }
   }
   const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
-  if (claims == live.end()) return questions;
+  if (claims == live.end()) return to_fetch;
   for (const auto& [name, claim] : claims->second) {
     const std::string_view node = claim->meta.Annotation(kSelectedNodeAnnotation);
     std::string volume = k8s::FindString(*claim->body, "spec.volumeName");
-    if (node.empty() || volume.empty() || !homeless.contains(NodeLabel(claim->meta))) continue;
-    questions.volumes.push_back({name, std::move(volume), std::string(node)});
+    if (node.empty() || volume.empty() || !unschedulable.contains(NodeLabel(claim->meta))) continue;
+    to_fetch.volumes.push_back({name, std::move(volume), std::string(node)});
   }
-  return questions;
+  return to_fetch;
 }
 
 bool Names(const Json& expression, std::string_view node) {
@@ -89,14 +89,14 @@ NodeState ReadNodeState(const StatusOr<Json>& node) {
   return IsReady(*node) ? NodeState::kReady : NodeState::kNotReady;
 }
 
-NodeState NodeStates::Of(const std::string& node) const {
+NodeState NodeStates::StateOf(const std::string& node) const {
   const auto found = by_name.find(node);
   return found == by_name.end() ? NodeState::kUnknown : found->second;
 }
 
-NodeState NodeStates::OfVolume(const k8s::ObjectMeta& claim) const {
+NodeState NodeStates::StateOfVolumeNode(const k8s::ObjectMeta& claim) const {
   if (!local_claims.contains(claim.name)) return NodeState::kUnknown;
-  return Of(std::string(claim.Annotation(kSelectedNodeAnnotation)));
+  return StateOf(std::string(claim.Annotation(kSelectedNodeAnnotation)));
 }
 
 bool IsOnlyOn(const Json& volume, std::string_view node) {
@@ -112,15 +112,15 @@ bool IsOnlyOn(const Json& volume, std::string_view node) {
 
 env::Task<NodeStates> FindNodeStates(k8s::Client* client, LiveObjects live, int64_t now_ms) {
   NodeStates states;
-  Questions questions = QuestionsOf(live, now_ms);
-  for (const Questions::Volume& volume : questions.volumes) {
+  FetchList to_fetch = ObjectsToFetch(live, now_ms);
+  for (const FetchList::Volume& volume : to_fetch.volumes) {
     const k8s::ObjectName volume_name{"", volume.name};
     const StatusOr<Json> found = co_await client->Get(k8s::kPersistentVolumes, volume_name);
     if (!found.ok() || !IsOnlyOn(*found, volume.node)) continue;
     states.local_claims.insert(volume.claim);
-    questions.nodes.insert(volume.node);
+    to_fetch.nodes.insert(volume.node);
   }
-  for (const std::string& node : questions.nodes) {
+  for (const std::string& node : to_fetch.nodes) {
     const k8s::ObjectName node_name{"", node};
     const StatusOr<Json> found = co_await client->Get(k8s::kNodes, node_name);
     states.by_name[node] = ReadNodeState(found);

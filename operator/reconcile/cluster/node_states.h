@@ -11,7 +11,7 @@
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
 #include "operator/reconcile/cluster/cluster_plan.h"
-#include "operator/reconcile/healing/heal_sight.h"
+#include "operator/reconcile/healing/healing_input.h"
 
 namespace dohle::reconcile {
 
@@ -21,9 +21,9 @@ struct NodeStates {
   // volume is not listed, because it outlives that Node.
   std::set<k8s::ObjectName> local_claims;
 
-  NodeState Of(const std::string& node) const;
+  NodeState StateOf(const std::string& node) const;
   // Returns the state of the Node that holds the volume of `claim`, or kUnknown if the volume is not local.
-  NodeState OfVolume(const k8s::ObjectMeta& claim) const;
+  NodeState StateOfVolumeNode(const k8s::ObjectMeta& claim) const;
 };
 
 // Converts the result of getting a Node. NotFound means kGone, and any other error means kUnknown.

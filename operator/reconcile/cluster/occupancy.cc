@@ -4,14 +4,14 @@
 
 namespace dohle::reconcile {
 
-const BrokerPlace* FindBroker(const Topology& topology, NodeId id) {
+const BrokerInfo* FindBroker(const Topology& topology, NodeId id) {
   const auto it = std::find_if(topology.brokers.begin(), topology.brokers.end(),
-                               [&](const BrokerPlace& broker) { return broker.id == id; });
+                               [&](const BrokerInfo& broker) { return broker.id == id; });
   return it == topology.brokers.end() ? nullptr : &*it;
 }
 
-bool IsClosed(const Topology& topology, NodeId id) {
-  const BrokerPlace* broker = FindBroker(topology, id);
+bool RejectsNewReplicas(const Topology& topology, NodeId id) {
+  const BrokerInfo* broker = FindBroker(topology, id);
   return broker == nullptr || broker->cordoned || broker->fenced;
 }
 
@@ -22,11 +22,11 @@ bool IsVoter(const Topology& topology, NodeId id) {
 
 int64_t ReplicasOn(const Topology& topology, NodeId id) {
   return std::count_if(topology.partitions.begin(), topology.partitions.end(),
-                       [&](const PartitionPlace& partition) { return Has(partition.replicas, id); });
+                       [&](const PartitionInfo& partition) { return Has(partition.replicas, id); });
 }
 
-bool IsEmpty(const Topology& topology, NodeId id) {
-  return IsClosed(topology, id) && !IsVoter(topology, id) && ReplicasOn(topology, id) == 0;
+bool IsRemovable(const Topology& topology, NodeId id) {
+  return RejectsNewReplicas(topology, id) && !IsVoter(topology, id) && ReplicasOn(topology, id) == 0;
 }
 
 }  // namespace dohle::reconcile

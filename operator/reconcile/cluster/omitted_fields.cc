@@ -58,13 +58,14 @@ void KeepVoters(const Json& earlier, Json* spec) {
   }
   const auto brokers = static_cast<int32_t>(k8s::FindInt(*spec, "brokers", 1));
   const int64_t voters = k8s::FindInt(earlier, "controllers", 0);
-  if (voters > resources::VotersAmong(brokers) && voters <= brokers) (*spec)["controllers"] = voters;
+  if (voters > resources::DefaultVoterCount(brokers) && voters <= brokers) (*spec)["controllers"] = voters;
 }
 
-int64_t GrowthLimitBytes(const Json& owner, int64_t if_none) {
+int64_t GrowthLimitBytes(const Json& owner, int64_t fallback) {
   const Json* limit = k8s::Find(owner, "autoGrow.maxSize");
-  if (limit == nullptr) return if_none;
-  return api::ParseQuantity(limit->is_string() ? limit->get<std::string>() : limit->dump()).value_or(if_none);
+  if (limit == nullptr) return fallback;
+  return api::ParseQuantity(limit->is_string() ? limit->get<std::string>() : limit->dump())
+      .value_or(fallback);
 }
 
 void KeepVolumes(const Json& earlier, Json* spec) {
@@ -115,7 +116,7 @@ void ResolveSpec(const Json& earlier, ClusterResource* cluster) {
   }
   api::Decoded<api::ClusterSpec> decoded = api::DecodeClusterSpec(object);
   cluster->spec = std::move(decoded.value);
-  cluster->faults = std::move(decoded.faults);
+  cluster->errors = std::move(decoded.errors);
   cluster->kept_config = KeptConfig(EarlierConfig(earlier), cluster->spec);
   api::StringPairs& config = cluster->spec.config;
   config.insert(config.end(), cluster->kept_config.begin(), cluster->kept_config.end());
@@ -123,7 +124,7 @@ void ResolveSpec(const Json& earlier, ClusterResource* cluster) {
 }
 
 api::RawJson EffectiveSettings(const ClusterResource& cluster) {
-  if (!cluster.faults.empty()) return cluster.status.effective;
+  if (!cluster.errors.empty()) return cluster.status.effective;
   const Json spec = api::EncodeSpec(cluster.spec);
   Json effective = Json::object();
   for (const char* path :

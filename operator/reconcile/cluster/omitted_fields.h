@@ -13,7 +13,7 @@
 
 namespace dohle::reconcile {
 
-// Decodes `cluster->stated_spec` and sets `spec`, `faults`, `brokers_omitted` and `kept_config`. `earlier`
+// Decodes `cluster->stated_spec` and sets `spec`, `errors`, `brokers_omitted` and `kept_config`. `earlier`
 // holds the earlier values in the structure of a spec. For a new cluster it may be any value that is not an
 // object.
 void ResolveSpec(const k8s::Json& earlier, ClusterResource* cluster);

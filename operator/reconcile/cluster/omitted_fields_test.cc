@@ -25,8 +25,8 @@ class OmittedFieldsTest : public testing::Test {
   // Resolves `spec` and replaces the live objects with those that it describes.
   api::ClusterSpec Apply(const std::string& spec) {
     const ClusterResource cluster = Request(spec);
-    EXPECT_EQ(api::ToString(cluster.faults), "") << spec;
-    live_ = AsAsked(cluster);
+    EXPECT_EQ(api::ToString(cluster.errors), "") << spec;
+    live_ = ConvergedObjects(cluster);
     return cluster.spec;
   }
 
@@ -79,7 +79,7 @@ TEST_F(OmittedFieldsTest, TheOrderOfSeveralVolumesIsNeverGuessed) {
   Apply(R"({"storage":{"volumes":[{"name":"z"},{"name":"a"}]}})");
   EXPECT_EQ(Apply("{}").storage.volumes.at(0).name, "z");
   status_ = {};
-  EXPECT_THAT(api::ToString(Request("{}").faults), testing::HasSubstr("in their original order"));
+  EXPECT_THAT(api::ToString(Request("{}").errors), testing::HasSubstr("in their original order"));
   EXPECT_EQ(status_.effective, "");
 }
 
@@ -128,7 +128,7 @@ TEST_F(OmittedFieldsTest, VotersAndTheAutoscalersMinimumDoNotFall) {
 
 TEST_F(OmittedFieldsTest, AShorterRetentionThatWasOverriddenDoesNotTakeOver) {
   Request(R"({"config":{"log.retention.ms":-1,"log.retention.hours":1}})");
-  for (int turn = 0; turn < 2; ++turn) {
+  for (int round = 0; round < 2; ++round) {
     EXPECT_THAT(Request(R"({"config":{"log.retention.hours":1}})").kept_config,
                 testing::ElementsAre(testing::Pair("log.retention.ms", "-1")));
   }
@@ -163,7 +163,7 @@ TEST_F(OmittedFieldsTest, AnInvalidSpecDoesNotChangeWhatIsRemembered) {
   live_.clear();
   for (const char* spec :
        {"7", R"({"storage":7})", R"({"storage":{"volumes":[7]},"dedicatedControllers":[]})"}) {
-    EXPECT_FALSE(Request(spec).faults.empty()) << spec;
+    EXPECT_FALSE(Request(spec).errors.empty()) << spec;
   }
   ExpectLargeCluster(Apply("{}"));
 }

@@ -18,7 +18,7 @@ namespace {
 // The estimate is based on the progress within this period.
 constexpr int64_t kProgressWindowMs = 60'000;
 // A rate that was measured over a shorter period is mostly noise.
-constexpr int64_t kShortestProgressWindowMs = 2'000;
+constexpr int64_t kMinProgressWindowMs = 2'000;
 // Below this size, the number of replicas says more about the remaining time than their bytes do.
 constexpr int64_t kSignificantBytes = 1 << 20;
 
@@ -41,39 +41,39 @@ int64_t ReplicasOnAll(const Topology& topology, const std::vector<int32_t>& brok
   return replicas;
 }
 
-std::optional<Operation> RemovalOperation(const ClusterSighting& s) {
-  if (!s.formation.leaving.empty()) {
-    const std::string brokers = NamedNodes("broker", s.formation.leaving);
-    const int64_t replicas = ReplicasOnAll(s.topology, s.formation.leaving);
+std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
+  if (!s.membership.leaving.empty()) {
+    const std::string brokers = NamedNodes("broker", s.membership.leaving);
+    const int64_t replicas = ReplicasOnAll(s.topology, s.membership.leaving);
     if (replicas == 0) return Operation{"DrainingBrokers", "Stopping and unregistering " + brokers};
     return Operation{"DrainingBrokers", "Draining " + brokers, replicas, "replica", s.moves.bytes};
   }
-  if (const std::optional<int32_t> id = s.formation.renewals.broker) {
+  if (const std::optional<int32_t> id = s.membership.volume_replacements.broker) {
     return Operation{"ReplacingVolumes", fmt::format("Replacing the volumes of broker {}", *id),
                      s.moves.replicas, "replica", s.moves.bytes};
   }
-  if (const std::optional<int32_t> id = s.formation.controller_renewals.broker)
+  if (const std::optional<int32_t> id = s.membership.controller_volume_replacements.broker)
     return Operation{"ReplacingVolumes", fmt::format("Replacing the volume of controller {}", *id)};
   return std::nullopt;
 }
 
 // A broker that is not ready is new if the cluster has never registered it.
-std::optional<Operation> StartOperation(const ClusterSighting& s) {
+std::optional<Operation> StartOperation(const ClusterObservation& s) {
   std::vector<int32_t> ids;
   for (const PodState& pod : s.pods) {
-    const bool is_new = s.facts_status.ok() && FindBroker(s.topology, pod.broker) == nullptr;
+    const bool is_new = s.observe_status.ok() && FindBroker(s.topology, pod.broker) == nullptr;
     if (!pod.ready && (s.starting || is_new)) ids.push_back(pod.broker.value());
   }
   if (ids.empty()) return std::nullopt;
   return Operation{"StartingBrokers", "Starting " + NamedNodes("broker", ids)};
 }
 
-std::optional<Operation> RestartOperation(const ClusterSighting& s) {
+std::optional<Operation> RestartOperation(const ClusterObservation& s) {
   std::vector<int32_t> brokers, controllers;
   std::string cause;
   for (const PlannedStep& step : s.steps) {
     if (step.restarts == kNoNode) continue;
-    if (cause.empty()) cause = fmt::format("{}: {}", step.shown.object, step.shown.reason);
+    if (cause.empty()) cause = fmt::format("{}: {}", step.description.object, step.description.reason);
     (resources::IsDedicated(step.restarts.value()) ? controllers : brokers).push_back(step.restarts.value());
   }
   if (brokers.empty() && controllers.empty()) return std::nullopt;
@@ -88,7 +88,7 @@ std::optional<Operation> RestartOperation(const ClusterSighting& s) {
                    .cause = std::move(cause)};
 }
 
-std::optional<Operation> MoveOperation(const ClusterSighting& s) {
+std::optional<Operation> MoveOperation(const ClusterObservation& s) {
   if (s.moves.partitions == 0) return std::nullopt;
   if (s.moves.replicas == 0)
     return Operation{"MovingReplicas", "Reassigning partitions", s.moves.partitions, "partition"};
@@ -98,9 +98,9 @@ std::optional<Operation> MoveOperation(const ClusterSighting& s) {
 
 }  // namespace
 
-std::optional<Operation> CurrentOperation(const ClusterSighting& observed) {
+std::optional<Operation> CurrentOperation(const ClusterObservation& observed) {
   const ClusterResource& cluster = *observed.cluster;
-  if (cluster.spec.paused || !cluster.faults.empty()) return std::nullopt;
+  if (cluster.spec.paused || !cluster.errors.empty()) return std::nullopt;
   if (cluster.spec.hibernated) {
     const int64_t nodes = std::ssize(observed.pods) + std::ssize(observed.controllers);
     if (nodes == 0) return std::nullopt;
@@ -136,7 +136,7 @@ std::optional<int64_t> OperationEstimator::Estimate(const Operation& operation,
   const bool by_bytes = operation.bytes_left >= kSignificantBytes;
   const auto left = static_cast<double>(by_bytes ? operation.bytes_left : operation.items_left);
   const double done = static_cast<double>(by_bytes ? oldest.bytes_left : oldest.items_left) - left;
-  if (done > 0 && elapsed_ms >= kShortestProgressWindowMs)
+  if (done > 0 && elapsed_ms >= kMinProgressWindowMs)
     return static_cast<int64_t>(left / done * static_cast<double>(elapsed_ms));
   if (operation.bytes_left > 0 && throttle_bytes_per_second > 0 && elapsed_ms < kProgressWindowMs)
     return operation.bytes_left * 1000 / throttle_bytes_per_second;

@@ -10,7 +10,7 @@
 
 namespace dohle::reconcile {
 
-struct ClusterSighting;
+struct ClusterObservation;
 
 // One long operation, such as the draining of brokers, and the work that it has left.
 struct Operation {
@@ -28,7 +28,7 @@ struct Operation {
 
 // Returns the operation that is in progress, or nothing if the Cluster is idle, paused or invalid. If several
 // are in progress, it returns the one that the others have to wait for.
-std::optional<Operation> CurrentOperation(const ClusterSighting& observed);
+std::optional<Operation> CurrentOperation(const ClusterObservation& observed);
 
 // Returns a message such as "Draining brokers 3 and 4: 18 replicas and 1.2 GiB left, about 40 s".
 std::string ProgressMessage(const Operation& operation);

@@ -30,18 +30,18 @@ const Json& ListAt(const Json& object, std::string_view path) {
 
 // Returns true for the scheduler's message about a volume that is bound to unavailable Nodes. The wording
 // differs between Kubernetes versions (pkg/scheduler/framework/plugins/volumebinding).
-bool IsForVolumes(std::string_view message) {
+bool IsVolumeAffinityConflict(std::string_view message) {
   return message.find("volume node affinity conflict") != std::string_view::npos ||
          message.find("PersistentVolume's node affinity") != std::string_view::npos;
 }
 
 // Returns the last line of a container's termination message, quoted and with a leading space, or "".
-std::string LastWords(std::string message) {
+std::string TerminationMessage(std::string message) {
   while (!message.empty() && message.back() == '\n') message.pop_back();
   const size_t line = message.rfind('\n');
   if (line != std::string::npos) message.erase(0, line + 1);
-  constexpr size_t kMost = 400;
-  if (message.size() > kMost) message.resize(kMost);
+  constexpr size_t kMaxMessageLength = 400;
+  if (message.size() > kMaxMessageLength) message.resize(kMaxMessageLength);
   return message.empty() ? "" : fmt::format(" (\"{}\")", message);
 }
 
@@ -56,8 +56,8 @@ void ReadContainer(const Json& container, PodState& state) {
     const bool dedicated = resources::IsDedicated(state.broker.value());
     const std::string_view kind = resources::NodeKind(state.broker.value());
     state.crash_looping = true;
-    state.trouble = reason == "OOMKilled" ? "OutOfMemory" : "BrokerCrashLooping";
-    state.trouble_message =
+    state.problem_reason = reason == "OOMKilled" ? "OutOfMemory" : "BrokerCrashLooping";
+    state.problem_message =
         reason == "OOMKilled"
             ? fmt::format(
                   "the {} in Pod {} was killed because it ran out of memory; raise the memory in "
@@ -65,23 +65,24 @@ void ReadContainer(const Json& container, PodState& state) {
                   kind, state.name, dedicated ? "dedicatedControllers." : "")
             : fmt::format("the {} in Pod {} exited with code {} after {}{}; see `kubectl logs {} --previous`",
                           kind, state.name, code, CountText(FindInt(container, "restartCount", 0), "restart"),
-                          LastWords(FindString(container, "lastState.terminated.message")), state.name);
+                          TerminationMessage(FindString(container, "lastState.terminated.message")),
+                          state.name);
   } else if (waiting == "ImagePullBackOff" || waiting == "ErrImagePull" || waiting == "InvalidImageName" ||
              waiting == "ErrImageNeverPull") {
-    state.trouble = "ImageUnavailable";
-    state.trouble_message =
+    state.problem_reason = "ImageUnavailable";
+    state.problem_message =
         fmt::format("the image of Pod {} cannot be pulled ({}): {}", state.name, waiting, message);
   } else if (waiting == "CreateContainerConfigError" || waiting == "CreateContainerError" ||
              waiting == "RunContainerError") {
-    state.trouble = "ContainerFailed";
-    state.trouble_message =
+    state.problem_reason = "ContainerFailed";
+    state.problem_message =
         fmt::format("the container of Pod {} cannot start ({}): {}", state.name, waiting, message);
   }
 }
 
 // Prefers the recorded image, because an admission webhook may have redirected the Pod's image to a mirror.
-std::string AskedImage(const k8s::ObjectMeta& meta, std::string image) {
-  const Json record = k8s::ReadJson(meta.Annotation(resources::kMadeOfAnnotation));
+std::string RequestedImage(const k8s::ObjectMeta& meta, std::string image) {
+  const Json record = k8s::ReadJson(meta.Annotation(resources::kPodSettingsAnnotation));
   return record.is_object() ? FindString(record, "image", image) : image;
 }
 
@@ -99,13 +100,13 @@ PodState Read(const OwnedObject& pod) {
   state.host_ip = FindString(body, "status.hostIP");
   for (const Json& container : ListAt(body, "spec.containers")) {
     if (FindString(container, "name") != resources::kBrokerContainer) continue;
-    state.image = AskedImage(pod.meta, FindString(container, "image"));
+    state.image = RequestedImage(pod.meta, FindString(container, "image"));
     const Json& ports = ListAt(container, "ports");
     state.controller = std::any_of(ports.begin(), ports.end(),
                                    [](const Json& port) { return FindString(port, "name") == "controller"; });
   }
   state.phase = FindString(body, "status.phase", "Unknown");
-  state.began_ms = pod.meta.creation_time_ms;
+  state.started_ms = pod.meta.creation_time_ms;
   state.deleting = pod.meta.deleting();
   state.deletion_time_ms = pod.meta.deletion_time_ms.value_or(0);
   for (const Json& condition : ListAt(body, "status.conditions")) {
@@ -113,12 +114,12 @@ PodState Read(const OwnedObject& pod) {
     const std::string status = FindString(condition, "status");
     if (type == "Ready") {
       state.ready = status == "True" && !state.deleting;
-      state.ready_since_ms = api::ParseTimeText(FindString(condition, "lastTransitionTime")).value_or(0);
+      state.ready_since_ms = api::ParseTimestamp(FindString(condition, "lastTransitionTime")).value_or(0);
     }
     if (type == "PodScheduled" && status == "False") {
-      state.trouble = "Unschedulable";
-      state.no_node_for_volume = IsForVolumes(FindString(condition, "message"));
-      state.trouble_message = fmt::format("Pod {} cannot be scheduled on any Node: {}", state.name,
+      state.problem_reason = "Unschedulable";
+      state.volume_affinity_conflict = IsVolumeAffinityConflict(FindString(condition, "message"));
+      state.problem_message = fmt::format("Pod {} cannot be scheduled on any Node: {}", state.name,
                                           FindString(condition, "message"));
     }
   }
@@ -129,8 +130,8 @@ PodState Read(const OwnedObject& pod) {
     // While the container is terminated, lastState describes the exit before the latest one.
     state.exit_code = FindInt(container, "state.terminated.exitCode",
                               FindInt(container, "lastState.terminated.exitCode", 0));
-    if (const auto began_ms = api::ParseTimeText(FindString(container, "state.running.startedAt")))
-      state.began_ms = std::max(state.began_ms, *began_ms);
+    if (const auto started_ms = api::ParseTimestamp(FindString(container, "state.running.startedAt")))
+      state.started_ms = std::max(state.started_ms, *started_ms);
   }
   for (const char* containers : {"status.initContainerStatuses", "status.containerStatuses"}) {
     for (const Json& container : ListAt(body, containers)) ReadContainer(container, state);

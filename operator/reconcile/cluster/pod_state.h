@@ -21,14 +21,14 @@ struct PodState {
   bool deleting = false;
   int64_t deletion_time_ms = 0;  // For a terminating Pod, its deletion deadline.
   int64_t ready_since_ms = 0;    // The time when the Ready condition last changed, or 0 if unknown.
-  int64_t began_ms = 0;          // The time when the container started, or else when the Pod was created.
+  int64_t started_ms = 0;        // The time when the container started, or else when the Pod was created.
   int64_t restarts = 0;
-  bool crash_looping = false;       // True if a container is in CrashLoopBackOff.
-  int64_t exit_code = 0;            // The last exit code of the broker container.
-  bool no_node_for_volume = false;  // True if the Pod cannot be scheduled because of its volumes.
+  bool crash_looping = false;             // True if a container is in CrashLoopBackOff.
+  int64_t exit_code = 0;                  // The last exit code of the broker container.
+  bool volume_affinity_conflict = false;  // True if the Pod cannot be scheduled because of its volumes.
   // The reason why the Pod will not become ready without help, as a CamelCase reason and a message. Both are
   // "" if no problem is known.
-  std::string trouble, trouble_message;
+  std::string problem_reason, problem_message;
 };
 
 // Parses the state of `pod`. It never fails, and missing fields stay empty. The result is valid for as long

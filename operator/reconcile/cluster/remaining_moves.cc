@@ -8,7 +8,7 @@ namespace dohle::reconcile {
 
 RemainingMoves CountRemainingMoves(const Topology& topology, const BalancePlan& plan) {
   RemainingMoves remaining;
-  for (const PartitionPlace& partition : topology.partitions) {
+  for (const PartitionInfo& partition : topology.partitions) {
     if (!partition.reassigned()) continue;
     const int64_t added = std::ssize(partition.adding);
     ++remaining.partitions;
@@ -16,7 +16,7 @@ RemainingMoves CountRemainingMoves(const Topology& topology, const BalancePlan& 
     remaining.bytes += std::max<int64_t>(added * partition.bytes - partition.copied_bytes, 0);
   }
   for (const BalanceMove& move : plan.moves) {
-    const PartitionPlace& partition = topology.partitions[move.partition];
+    const PartitionInfo& partition = topology.partitions[move.partition];
     if (!partition.reassigned()) ++remaining.partitions;
     remaining.replicas +=
         std::ranges::count_if(move.to, [&](NodeId id) { return !Has(partition.replicas, id); });

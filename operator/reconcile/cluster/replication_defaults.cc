@@ -10,8 +10,8 @@
 #include "absl/strings/numbers.h"
 #include "operator/reconcile/kafka/canary.h"
 #include "operator/resources/broker_config.h"
-#include "operator/resources/made_of.h"
 #include "operator/resources/names.h"
+#include "operator/resources/pod_settings.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -21,7 +21,7 @@ constexpr const char* kMinInSyncReplicasKey = "min.insync.replicas";
 // The Topic reconciler notices new brokers independently. It gets this long to start adding replicas.
 constexpr int64_t kTopicReactionMs = 5'000;
 // If the replicas of an internal topic cannot be placed, the other steps proceed after this time.
-constexpr int64_t kInternalTopicPatienceMs = 10 * 60'000;
+constexpr int64_t kInternalTopicTimeoutMs = 10 * 60'000;
 
 struct InternalTopic {
   std::string_view name;
@@ -52,7 +52,8 @@ std::optional<int32_t> StartedWithReplicas(const ReplicationDefaultsInput& input
   if (pods == input.live.end()) return std::nullopt;
   const auto object = pods->second.find({input.cluster.meta.name.ns, pod.name});
   if (object == pods->second.end()) return std::nullopt;
-  return resources::RecordedDefaultReplicas(object->second->meta.Annotation(resources::kMadeOfAnnotation));
+  return resources::RecordedDefaultReplicas(
+      object->second->meta.Annotation(resources::kPodSettingsAnnotation));
 }
 
 // Returns true while some topic is getting more replicas, or is expected to get them in a moment.
@@ -60,7 +61,7 @@ bool ReplicasAreBeingAdded(const ReplicationDefaultsInput& input) {
   if (input.topology == nullptr) return false;
   const int32_t target = resources::DefaultReplicasFor(input.brokers);
   bool below_target = false;
-  for (const PartitionPlace& partition : input.topology->partitions) {
+  for (const PartitionInfo& partition : input.topology->partitions) {
     if (partition.replication_factor() >= target) continue;
     if (partition.adding.size() > partition.removing.size()) return true;
     below_target = true;
@@ -72,7 +73,7 @@ bool ReplicasAreBeingAdded(const ReplicationDefaultsInput& input) {
     });
   };
   if (input.topics_await_copies || broker_arrived_within(kTopicReactionMs)) return true;
-  return broker_arrived_within(kInternalTopicPatienceMs) &&
+  return broker_arrived_within(kInternalTopicTimeoutMs) &&
          !InternalReplicationFactors(input.cluster.spec, *input.topology, input.brokers).empty();
 }
 
@@ -80,7 +81,7 @@ bool ReplicasAreBeingAdded(const ReplicationDefaultsInput& input) {
 bool CanRaiseMinInSyncReplicas(const ReplicationDefaultsInput& input) {
   return !input.cluster.spec.hibernated && std::ranges::all_of(input.pods, &PodState::ready) &&
          !ReplicasAreBeingAdded(input) &&
-         std::ranges::none_of(input.topology->partitions, [](const PartitionPlace& partition) {
+         std::ranges::none_of(input.topology->partitions, [](const PartitionInfo& partition) {
            return partition.replication_factor() == 2;
          });
 }
@@ -104,10 +105,10 @@ std::optional<PlannedStep> ChangeMinInSyncReplicas(const ReplicationDefaultsInpu
   step.name = input.cluster.meta.name;
   step.action = std::make_shared<const KafkaAction>(
       AlterConfigs{{{AlterConfigs::Kind::kBroker, "", kMinInSyncReplicasKey, new_value}}});
-  step.shown = {"AlterConfig", "Cluster/" + step.name.name,
-                fmt::format("{} changes from {} to {}, because the number of brokers is now {}",
-                            kMinInSyncReplicasKey, old_value, new_value, input.brokers),
-                ""};
+  step.description = {"AlterConfig", "Cluster/" + step.name.name,
+                      fmt::format("{} changes from {} to {}, because the number of brokers is now {}",
+                                  kMinInSyncReplicasKey, old_value, new_value, input.brokers),
+                      ""};
   return step;
 }
 
@@ -123,7 +124,7 @@ absl::flat_hash_map<std::string, int32_t> InternalReplicationFactors(const api::
                                                                      int32_t brokers) {
   // An interrupted change leaves partitions with different factors, so every partition is examined.
   std::map<uint32_t, std::pair<int32_t, int32_t>> lowest_and_highest;
-  for (const PartitionPlace& partition : topology.partitions) {
+  for (const PartitionInfo& partition : topology.partitions) {
     if (FindInternalTopic(topology.topics[partition.topic].name) == nullptr) continue;
     const auto factor = static_cast<int32_t>(partition.replicas.size() - partition.removing.size());
     auto& [lowest, highest] = lowest_and_highest.try_emplace(partition.topic, factor, factor).first->second;
@@ -168,8 +169,8 @@ void ApplyReplicationDefaults(const ReplicationDefaultsInput& input, std::vector
     if (!Has(outdated, step.restarts)) continue;
     // The step no longer counts as part of a rolling restart, because replicas do not move during one.
     step.restarts = kNoNode;
-    step.awaited = true;
-    step.shown.blocked_by = wait;
+    step.waiting = true;
+    step.description.blocked_by = wait;
   }
 }
 

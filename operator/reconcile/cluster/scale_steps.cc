@@ -22,14 +22,18 @@ constexpr std::string_view kCordonKey = "cordoned.log.dirs";
 
 class ScalePlanner {
  public:
-  ScalePlanner(const ClusterResource& cluster, const Formation& formation, const std::vector<PodState>& pods,
-               const Topology& topology, resources::Addressing addressing)
-      : cluster_(cluster), formation_(formation), pods_(pods), topology_(topology), addressing_(addressing) {}
+  ScalePlanner(const ClusterResource& cluster, const Membership& membership,
+               const std::vector<PodState>& pods, const Topology& topology, resources::Addressing addressing)
+      : cluster_(cluster),
+        membership_(membership),
+        pods_(pods),
+        topology_(topology),
+        addressing_(addressing) {}
 
   std::vector<PlannedStep> Plan() {
-    for (const Member& member : formation_.members) Cordon(member);
-    if (formation_.quorum.dynamic()) ChangeVoters();
-    for (const Member& member : formation_.members) Forget(member);
+    for (const Member& member : membership_.members) Cordon(member);
+    if (membership_.quorum.dynamic()) ChangeVoters();
+    for (const Member& member : membership_.members) Forget(member);
     return std::move(steps_);
   }
 
@@ -40,11 +44,11 @@ class ScalePlanner {
     step.resource = k8s::kClusters;
     step.name = cluster_.meta.name;
     step.action = std::make_shared<const KafkaAction>(std::move(kafka));
-    step.shown = {std::move(action), std::move(object), std::move(reason), ""};
+    step.description = {std::move(action), std::move(object), std::move(reason), ""};
     steps_.push_back(std::move(step));
     return steps_.back();
   }
-  static std::string Named(NodeId id) {
+  static std::string NodeName(NodeId id) {
     return fmt::format("{}/{}", resources::IsDedicated(id.value()) ? "Controller" : "Broker", id.value());
   }
   static AlterConfigs SetCordon(NodeId id, std::optional<std::string> value) {
@@ -54,16 +58,17 @@ class ScalePlanner {
 
   void Cordon(const Member& member) {
     const NodeId id(member.id);
-    const BrokerPlace* broker = FindBroker(topology_, id);
+    const BrokerInfo* broker = FindBroker(topology_, id);
     if (broker == nullptr || broker->fenced) return;
-    if (formation_.Leaves(member.id)) {
+    if (membership_.NeedsDrain(member.id)) {
       if (!broker->cordoned && member.removal == Removal::kDraining)
-        Add("Cordon", Named(id),
-            formation_.Renewed(member.id) ? "the broker gets no new replicas while its volumes are replaced"
-                                          : "the broker is being removed, so it gets no new replicas",
+        Add("Cordon", NodeName(id),
+            membership_.IsReplacingVolumes(member.id)
+                ? "the broker gets no new replicas while its volumes are replaced"
+                : "the broker is being removed, so it gets no new replicas",
             SetCordon(id, "*"));
     } else if (broker->cordoned) {
-      Add("Uncordon", Named(id), "the broker stays in the cluster and accepts new replicas again",
+      Add("Uncordon", NodeName(id), "the broker stays in the cluster and accepts new replicas again",
           SetCordon(id, std::nullopt));
     }
   }
@@ -77,18 +82,19 @@ class ScalePlanner {
   // has any, and otherwise the brokers that stay and have the controller role.
   std::map<NodeId, std::string> Candidates() const {
     std::map<NodeId, std::string> candidates;
-    if (formation_.wanted_controllers > 0) {
-      for (const Member& member : formation_.controllers) {
-        if (formation_.StaysController(member.id) && formation_.controller_renewals.broker != member.id)
+    if (membership_.wanted_controllers > 0) {
+      for (const Member& member : membership_.controllers) {
+        if (membership_.IsDesiredController(member.id) &&
+            membership_.controller_volume_replacements.broker != member.id)
           candidates[NodeId(member.id)] = "";
       }
       return candidates;
     }
-    for (const Member& member : formation_.members) {
-      if (formation_.Leaves(member.id)) continue;
+    for (const Member& member : membership_.members) {
+      if (membership_.NeedsDrain(member.id)) continue;
       const PodState* pod = PodOf(NodeId(member.id));
       if (pod != nullptr && !pod->controller) continue;
-      const BrokerPlace* broker = FindBroker(topology_, NodeId(member.id));
+      const BrokerInfo* broker = FindBroker(topology_, NodeId(member.id));
       candidates[NodeId(member.id)] = broker == nullptr ? "" : broker->rack;
     }
     return candidates;
@@ -102,25 +108,25 @@ class ScalePlanner {
 
   void ChangeVoters() {
     const VoterChange change =
-        NextVoterChange(topology_.quorum, Candidates(), WantedVoters(cluster_, formation_));
+        NextVoterChange(topology_.quorum, Candidates(), WantedVoters(cluster_, membership_));
     switch (change.kind) {
       case VoterChange::Kind::kNone:
         return;
       case VoterChange::Kind::kAdd:
         if (HostOf(change.id).empty()) return;
-        Add("AddVoter", Named(change.id), change.reason,
+        Add("AddVoter", NodeName(change.id), change.reason,
             AddVoter{change.id, change.directory, HostOf(change.id), api::kControllerPort,
                      std::string(resources::kControllerListenerName)});
         return;
       case VoterChange::Kind::kRemove:
-        Add("RemoveVoter", Named(change.id), change.reason, RemoveVoter{change.id, change.directory});
+        Add("RemoveVoter", NodeName(change.id), change.reason, RemoveVoter{change.id, change.directory});
         return;
       case VoterChange::Kind::kWait: {
         PlannedStep& wait =
-            Add("ChangeVoters", Named(change.id), "the voters of the metadata quorum have to change",
+            Add("ChangeVoters", NodeName(change.id), "the voters of the metadata quorum have to change",
                 RemoveVoter{change.id, change.directory});
-        wait.shown.blocked_by = change.reason;
-        wait.awaited = true;
+        wait.description.blocked_by = change.reason;
+        wait.waiting = true;
         return;
       }
     }
@@ -130,41 +136,43 @@ class ScalePlanner {
   // configuration. If the ID is used again, Cordon() removes the setting.
   void Forget(const Member& member) {
     const NodeId id(member.id);
-    const BrokerPlace* broker = FindBroker(topology_, id);
-    if (member.removal != Removal::kStopping || broker == nullptr || formation_.Renewed(member.id)) return;
+    const BrokerInfo* broker = FindBroker(topology_, id);
+    if (member.removal != Removal::kStopping || broker == nullptr ||
+        membership_.IsReplacingVolumes(member.id))
+      return;
     const bool has_pod = std::any_of(pods_.begin(), pods_.end(), [&](const PodState& pod) {
       return pod.broker == NodeId(member.id) && !pod.name.empty();
     });
-    if (has_pod || !broker->fenced || !IsEmpty(topology_, id)) return;
-    Add("Unregister", Named(id), "the broker has been drained and stopped", UnregisterBroker{id});
+    if (has_pod || !broker->fenced || !IsRemovable(topology_, id)) return;
+    Add("Unregister", NodeName(id), "the broker has been drained and stopped", UnregisterBroker{id});
   }
 
   const ClusterResource& cluster_;
-  const Formation& formation_;
+  const Membership& membership_;
   const std::vector<PodState>& pods_;
   const Topology& topology_;
   const resources::Addressing addressing_;
   std::vector<PlannedStep> steps_;
 };
 
-const Member* MemberOfPod(const ClusterResource& cluster, const Formation& formation,
+const Member* MemberOfPod(const ClusterResource& cluster, const Membership& membership,
                           const std::string& pod) {
-  const auto it = std::find_if(formation.members.begin(), formation.members.end(), [&](const Member& member) {
-    return resources::PodName(cluster.meta.name.name, member.id) == pod;
-  });
-  return it == formation.members.end() ? nullptr : &*it;
+  const auto it = std::find_if(
+      membership.members.begin(), membership.members.end(),
+      [&](const Member& member) { return resources::PodName(cluster.meta.name.name, member.id) == pod; });
+  return it == membership.members.end() ? nullptr : &*it;
 }
 
-const Member* MemberOfClaim(const Formation& formation, const PlannedStep& claim) {
+const Member* MemberOfClaim(const Membership& membership, const PlannedStep& claim) {
   if (claim.body == nullptr) return nullptr;
   const k8s::Json* labels = k8s::Find(*claim.body, "metadata.labels");
   const std::vector<int32_t> ids =
       resources::ParseIds(labels == nullptr ? "" : labels->value(std::string(resources::kBrokerIdLabel), ""));
-  return ids.empty() ? nullptr : formation.Find(ids.front());
+  return ids.empty() ? nullptr : membership.Find(ids.front());
 }
 
-std::string WhyMarked(const Member& member, const Formation& formation) {
-  if (formation.Renewed(member.id)) {
+std::string RemovalReason(const Member& member, const Membership& membership) {
+  if (membership.IsReplacingVolumes(member.id)) {
     return member.removal == Removal::kStopping
                ? "no partition depends on the broker, so it is stopped to replace its volumes"
                : "the broker is drained before its volumes are replaced";
@@ -173,8 +181,8 @@ std::string WhyMarked(const Member& member, const Formation& formation) {
     case Removal::kNone:
       return "the claim's broker stays in the cluster";
     case Removal::kDraining:
-      return formation.Leaves(member.id) ? "the broker is drained before it is removed"
-                                         : "the removal of the broker was cancelled";
+      return membership.NeedsDrain(member.id) ? "the broker is drained before it is removed"
+                                              : "the removal of the broker was cancelled";
     case Removal::kStopping:
       return "the broker has been drained and is being stopped";
     case Removal::kDone:
@@ -185,20 +193,20 @@ std::string WhyMarked(const Member& member, const Formation& formation) {
 
 }  // namespace
 
-std::vector<PlannedStep> PlanScale(const ClusterResource& cluster, const Formation& formation,
+std::vector<PlannedStep> PlanScale(const ClusterResource& cluster, const Membership& membership,
                                    const std::vector<PodState>& pods, const Topology* topology,
                                    resources::Addressing addressing) {
-  if (topology == nullptr || cluster.spec.hibernated || formation.quorum.standalone()) return {};
-  return ScalePlanner(cluster, formation, pods, *topology, addressing).Plan();
+  if (topology == nullptr || cluster.spec.hibernated || membership.quorum.standalone()) return {};
+  return ScalePlanner(cluster, membership, pods, *topology, addressing).Plan();
 }
 
-std::vector<PlannedStep> PlanClaimRemoval(const ClusterResource& cluster, const Formation& formation,
+std::vector<PlannedStep> PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
                                           const LiveObjects& live) {
   std::vector<PlannedStep> steps;
   const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
   if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete || claims == live.end())
     return steps;
-  for (const Member& member : formation.members) {
+  for (const Member& member : membership.members) {
     if (member.removal != Removal::kDone) continue;
     for (const api::StorageVolume& volume : cluster.spec.storage.volumes) {
       const k8s::ObjectName name{cluster.meta.name.ns,
@@ -210,47 +218,48 @@ std::vector<PlannedStep> PlanClaimRemoval(const ClusterResource& cluster, const 
       step.resource = k8s::kPersistentVolumeClaims;
       step.name = name;
       step.uid = claim->second->meta.uid;
-      step.shown = {"DeleteClaim", "PersistentVolumeClaim/" + name.name,
-                    "its broker has been removed, and spec.storage.scaleDownPolicy is Delete", ""};
+      step.description = {"DeleteClaim", "PersistentVolumeClaim/" + name.name,
+                          "its broker has been removed, and spec.storage.scaleDownPolicy is Delete", ""};
       steps.push_back(std::move(step));
     }
   }
   return steps;
 }
 
-void Explain(const ClusterResource& cluster, const Formation& formation, std::vector<PlannedStep>* steps) {
+void ExplainStoppingBrokers(const ClusterResource& cluster, const Membership& membership,
+                            std::vector<PlannedStep>* steps) {
   for (PlannedStep& step : *steps) {
     if (step.resource == k8s::kPersistentVolumeClaims &&
-        step.shown.reason.find(resources::kRemovalAnnotation) != std::string::npos) {
-      if (const Member* member = MemberOfClaim(formation, step))
-        step.shown.reason = WhyMarked(*member, formation);
+        step.description.reason.find(resources::kRemovalAnnotation) != std::string::npos) {
+      if (const Member* member = MemberOfClaim(membership, step))
+        step.description.reason = RemovalReason(*member, membership);
     }
     if (step.kind != PlannedStep::Kind::kDelete || !(step.resource == k8s::kPods)) continue;
-    const Member* member = MemberOfPod(cluster, formation, step.name.name);
+    const Member* member = MemberOfPod(cluster, membership, step.name.name);
     if (member == nullptr || member->runs) continue;
-    step.shown.action = "StopBroker";
-    const auto& fenced = formation.fenced;
+    step.description.action = "StopBroker";
+    const auto& fenced = membership.fenced;
     if (std::find(fenced.begin(), fenced.end(), member->id) != fenced.end()) {
-      step.shown.reason = fmt::format("the annotation {} lists this node", resources::kFenceAnnotation);
+      step.description.reason = fmt::format("the annotation {} lists this node", resources::kFenceAnnotation);
     } else if (cluster.spec.hibernated) {
-      step.shown.reason = "spec.hibernated is set";
-    } else if (formation.Renewed(member->id)) {
-      step.shown.reason = formation.renewals.reason + ", and no partition depends on the broker";
+      step.description.reason = "spec.hibernated is set";
+    } else if (membership.IsReplacingVolumes(member->id)) {
+      step.description.reason =
+          membership.volume_replacements.reason + ", and no partition depends on the broker";
     } else {
-      step.shown.reason = "the broker has been drained and is being removed";
+      step.description.reason = "the broker has been drained and is being removed";
     }
   }
 }
 
-std::string WhyNoRestartWhileScaling(const Formation& formation,
-                                     const std::vector<PlannedStep>& scale_steps) {
-  if (!formation.leaving.empty())
-    return fmt::format("the removal of broker {} must finish first", fmt::join(formation.leaving, ", "));
-  if (formation.renewals.broker)
-    return fmt::format("the volumes of broker {} are being replaced", *formation.renewals.broker);
-  if (formation.controller_renewals.broker)
+std::string ScalingRestartBlocker(const Membership& membership, const std::vector<PlannedStep>& scale_steps) {
+  if (!membership.leaving.empty())
+    return fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", "));
+  if (membership.volume_replacements.broker)
+    return fmt::format("the volumes of broker {} are being replaced", *membership.volume_replacements.broker);
+  if (membership.controller_volume_replacements.broker)
     return fmt::format("the volume of controller {} is being replaced",
-                       *formation.controller_renewals.broker);
+                       *membership.controller_volume_replacements.broker);
   for (const PlannedStep& step : scale_steps) {
     if (step.action == nullptr) continue;
     if (std::holds_alternative<AddVoter>(*step.action) || std::holds_alternative<RemoveVoter>(*step.action))

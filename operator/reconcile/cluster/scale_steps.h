@@ -8,7 +8,7 @@
 
 #include "operator/reconcile/cluster/cluster_plan.h"
 #include "operator/reconcile/cluster/cluster_resource.h"
-#include "operator/reconcile/cluster/formation.h"
+#include "operator/reconcile/cluster/membership.h"
 #include "operator/reconcile/cluster/pod_state.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/resources/options.h"
@@ -16,21 +16,22 @@
 namespace dohle::reconcile {
 
 // Returns the Kafka requests, in order. `pods` has the Pods of the brokers and dedicated controllers in
-// `formation`. The result is empty if `topology` is null, if the Cluster is hibernated, or if it is a
+// `membership`. The result is empty if `topology` is null, if the Cluster is hibernated, or if it is a
 // standalone broker of an older operator. The voters of a static quorum are never changed.
-std::vector<PlannedStep> PlanScale(const ClusterResource& cluster, const Formation& formation,
+std::vector<PlannedStep> PlanScale(const ClusterResource& cluster, const Membership& membership,
                                    const std::vector<PodState>& pods, const Topology* topology,
                                    resources::Addressing addressing);
 
 // Returns the steps that delete the claims of removed brokers, if spec.storage.scaleDownPolicy is Delete.
-std::vector<PlannedStep> PlanClaimRemoval(const ClusterResource& cluster, const Formation& formation,
+std::vector<PlannedStep> PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
                                           const LiveObjects& live);
 
 // Rewrites the generic steps for the Pods and claims of stopping brokers, so that they state the real reason,
 // such as a removal, fencing or hibernation.
-void Explain(const ClusterResource& cluster, const Formation& formation, std::vector<PlannedStep>* steps);
+void ExplainStoppingBrokers(const ClusterResource& cluster, const Membership& membership,
+                            std::vector<PlannedStep>* steps);
 
 // Returns why no ready broker may restart because of a membership change, or "" if none is in progress.
-std::string WhyNoRestartWhileScaling(const Formation& formation, const std::vector<PlannedStep>& scale_steps);
+std::string ScalingRestartBlocker(const Membership& membership, const std::vector<PlannedStep>& scale_steps);
 
 }  // namespace dohle::reconcile

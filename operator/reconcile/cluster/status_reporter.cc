@@ -9,7 +9,7 @@
 
 namespace dohle::reconcile {
 
-api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, ClusterSighting* observed) {
+api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, ClusterObservation* observed) {
   const ClusterResource& cluster = *observed->cluster;
   const k8s::ObjectName& name = cluster.meta.name;
   History& history = histories_[name];
@@ -56,12 +56,12 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
 }
 
 void StatusReporter::StepDone(const ClusterResource& cluster, const PlannedStep& step) {
-  const api::PlanStep& shown = step.shown;
-  log::Info("operator", "Cluster {}: {} {}: {}", ToString(cluster.meta.name), shown.action, shown.object,
-            shown.reason);
+  const api::PlanStep& description = step.description;
+  log::Info("operator", "Cluster {}: {} {}: {}", ToString(cluster.meta.name), description.action,
+            description.object, description.reason);
   if (!histories_[cluster.meta.name].event_filter.IsWorthAnEvent(step)) return;
-  events_.Normal(k8s::kClusters, cluster.meta, shown.action, shown.action,
-                 fmt::format("{}: {}", shown.object, shown.reason));
+  events_.Normal(k8s::kClusters, cluster.meta, description.action, description.action,
+                 fmt::format("{}: {}", description.object, description.reason));
 }
 
 void StatusReporter::Forget(const k8s::ObjectName& cluster) {

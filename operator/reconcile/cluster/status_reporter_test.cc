@@ -34,7 +34,7 @@ class StatusReporterTest : public ::testing::Test, public EventSink, public env:
   std::string ReportAfter(int64_t seconds) {
     now_ms_ += seconds * 1000;
     observed_.topology = *topology_;
-    observed_.facts = FactsOf(observed_.topology);
+    observed_.summary = Summarize(observed_.topology);
     status_ = reporter_.Report(Now(), &observed_);
     return fmt::format("{} Ready={} Degraded={}", status_.phase, Condition("Ready").status,
                        Condition("Degraded").status);
@@ -46,7 +46,7 @@ class StatusReporterTest : public ::testing::Test, public EventSink, public env:
   int64_t now_ms_ = 1'000'000;
   ClusterResource cluster_;
   TestTopology topology_{{0, 1, 2, 3, 4}};
-  ClusterSighting observed_;
+  ClusterObservation observed_;
   api::ClusterStatus status_;
   std::vector<std::string> events_;
   StatusReporter reporter_{*this, *this};
@@ -65,7 +65,7 @@ TEST_F(StatusReporterTest, ANewClusterWaitsForAllBrokersButARunningOneDoesNot) {
 
 TEST_F(StatusReporterTest, DrainingShowsProgressAndEmitsTwoEvents) {
   ReportAfter(1);
-  observed_.formation.leaving = {3, 4};
+  observed_.membership.leaving = {3, 4};
   observed_.moves.bytes = int64_t{1600} << 20;
   observed_.throttle_bytes_per_second = 100 << 20;
   ReportAfter(1);
@@ -80,7 +80,7 @@ TEST_F(StatusReporterTest, DrainingShowsProgressAndEmitsTwoEvents) {
   // A copy that has stalled gets no estimate.
   ReportAfter(60);
   EXPECT_EQ(Condition("Progressing").message, "Draining brokers 3 and 4: 3 replicas and 1.2 GiB left");
-  observed_.formation.leaving.clear();
+  observed_.membership.leaving.clear();
   ReportAfter(1);
   ReportAfter(1);
   EXPECT_THAT(events_, ::testing::ElementsAre("DrainingBrokers", "OperationFinished"));
@@ -89,10 +89,10 @@ TEST_F(StatusReporterTest, DrainingShowsProgressAndEmitsTwoEvents) {
 TEST_F(StatusReporterTest, ABriefFailureIsNotReportedButALastingOneIs) {
   ReportAfter(1);
   cluster_.status = status_;
-  observed_.facts_status = MakeStatus(StatusCode::kUnavailable, "no active controller");
+  observed_.observe_status = MakeStatus(StatusCode::kUnavailable, "no active controller");
   EXPECT_EQ(ReportAfter(1), "Updating Ready=True Degraded=False");
   EXPECT_EQ(ReportAfter(10), "Degraded Ready=False Degraded=True");
-  observed_.facts_status = OkStatus();
+  observed_.observe_status = OkStatus();
   EXPECT_EQ(ReportAfter(1), "Ready Ready=True Degraded=False");
   EXPECT_THAT(events_, ::testing::ElementsAre("Warning BrokerUnreachable", "AllBrokersReady"));
 }
@@ -113,13 +113,14 @@ TEST_F(StatusReporterTest, AReplicaThatIsBeingAddedIsNotMissing) {
 
 TEST_F(StatusReporterTest, AClusterWithAnInvalidSpecStillServes) {
   ReportAfter(1);
-  cluster_.faults.emplace_back();
+  cluster_.errors.emplace_back();
   EXPECT_EQ(ReportAfter(1), "Invalid Ready=True Degraded=True");
 }
 
 TEST_F(StatusReporterTest, ReportsTheMostSevereAilment) {
   ReportAfter(1);
-  observed_.ailments = {{"BrokerHung", "broker 0"}, {"DiskFailed", "broker 2"}, {"DiskFailed", "broker 3"}};
+  observed_.node_problems = {
+      {"BrokerHung", "broker 0"}, {"DiskFailed", "broker 2"}, {"DiskFailed", "broker 3"}};
   ReportAfter(1);
   EXPECT_EQ(Condition("Degraded").reason, "DiskFailed");
   EXPECT_EQ(Condition("Degraded").message, "broker 2");

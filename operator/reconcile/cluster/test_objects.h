@@ -37,14 +37,14 @@ inline void Store(LiveObjects& live, const k8s::Resource& resource, k8s::Json bo
 // These overloads assume that the Kafka cluster could not be observed.
 inline std::vector<DesiredObject> DesiredObjects(const ClusterResource& cluster, const LiveObjects& live,
                                                  const resources::Options& options) {
-  return DesiredObjects(cluster, FormationOf(cluster, live, nullptr), live, options);
+  return DesiredObjects(cluster, ComputeMembership(cluster, live, nullptr), live, options);
 }
 inline std::vector<PodState> BrokerPods(const ClusterResource& cluster, const LiveObjects& live) {
-  return BrokerPods(cluster, FormationOf(cluster, live, nullptr), live);
+  return BrokerPods(cluster, ComputeMembership(cluster, live, nullptr), live);
 }
 
 // Returns the objects that a healthy API server would hold after all steps of `cluster` have been taken.
-inline LiveObjects AsAsked(const ClusterResource& cluster, const resources::Options& options = {}) {
+inline LiveObjects ConvergedObjects(const ClusterResource& cluster, const resources::Options& options = {}) {
   LiveObjects live;
   // The second round is needed because Pods depend on values that Kubernetes assigns to Services.
   for (int round = 0; round < 2; ++round) {
@@ -70,8 +70,9 @@ inline LiveObjects AsAsked(const ClusterResource& cluster, const resources::Opti
 inline std::string ToText(const std::vector<PlannedStep>& steps) {
   std::string text;
   for (const PlannedStep& step : steps) {
-    text += fmt::format("{} {}: {}", step.shown.action, step.shown.object, step.shown.reason);
-    if (step.blocked()) text += fmt::format(" | blocked: {}", step.shown.blocked_by);
+    text +=
+        fmt::format("{} {}: {}", step.description.action, step.description.object, step.description.reason);
+    if (step.blocked()) text += fmt::format(" | blocked: {}", step.description.blocked_by);
     text += '\n';
   }
   return text;

@@ -31,7 +31,7 @@ class TestTopology {
     const auto topic = static_cast<uint32_t>(topology_.topics.size());
     topology_.topics.push_back({.name = name});
     for (const std::vector<int32_t>& replicas : partitions) {
-      PartitionPlace partition;
+      PartitionInfo partition;
       partition.topic = topic;
       partition.index = static_cast<int32_t>(&replicas - partitions.data());
       for (const int32_t id : replicas) partition.replicas.push_back(NodeId(id));
@@ -41,9 +41,9 @@ class TestTopology {
     }
     return *this;
   }
-  BrokerPlace& Broker(int32_t id) {
+  BrokerInfo& Broker(int32_t id) {
     return *std::find_if(topology_.brokers.begin(), topology_.brokers.end(),
-                         [&](const BrokerPlace& broker) { return broker.id == NodeId(id); });
+                         [&](const BrokerInfo& broker) { return broker.id == NodeId(id); });
   }
   TestTopology& Cordon(int32_t id) {
     Broker(id).cordoned = true;
@@ -53,7 +53,7 @@ class TestTopology {
     Broker(id).fenced = true;
     return *this;
   }
-  TestTopology& Behind(int32_t id, int64_t ms) {
+  TestTopology& SetLag(int32_t id, int64_t ms) {
     for (auto* group : {&topology_.quorum.voters, &topology_.quorum.observers}) {
       for (QuorumVoter& replica : *group) {
         if (replica.id == NodeId(id)) replica.ms_since_caught_up = ms;

@@ -19,9 +19,9 @@ std::string BrokerImage(const ClusterResource& cluster, const std::vector<PodSta
                         const resources::Options& options);
 
 // Returns the steps that raise feature levels, and a blocked step if the requested image is refused.
-// `seen->steps` must already contain the restarts. Sets `seen->upgrade` to the new status.upgrade. `now_ms`
+// `observation->steps` must already contain the restarts. Sets `observation->upgrade` to the new status.upgrade. `now_ms`
 // is the wall-clock time.
 std::vector<PlannedStep> PlanUpgradeSteps(const ClusterResource& cluster, const resources::Options& options,
-                                          int64_t now_ms, ClusterSighting* seen);
+                                          int64_t now_ms, ClusterObservation* observation);
 
 }  // namespace dohle::reconcile

@@ -30,11 +30,11 @@ inline constexpr int64_t kLostVoterMs = 120'000;
 // The timers start again when the operator restarts.
 //
 // Use one object for each Cluster. It is not thread-safe and must be used on one executor.
-class SilentVoters {
+class UnreachableVoterTracker {
  public:
   // Sets ms_since_caught_up for the voters whose value has been unknown for more than kLostVoterMs. `now_ms`
   // may come from any monotonic clock.
-  void Look(int64_t now_ms, QuorumPlace* quorum);
+  void Observe(int64_t now_ms, QuorumInfo* quorum);
 
  private:
   std::map<std::pair<NodeId, DirectoryId>, int64_t> since_ms_;
@@ -56,7 +56,7 @@ struct VoterChange {
 // Returns the next change towards `wanted` voters. `candidates` maps the nodes that may be voters to their
 // racks, over which the voters are spread. Returns kNone for a static quorum or one without a leader. The
 // function is pure.
-VoterChange NextVoterChange(const QuorumPlace& quorum, const std::map<NodeId, std::string>& candidates,
+VoterChange NextVoterChange(const QuorumInfo& quorum, const std::map<NodeId, std::string>& candidates,
                             int32_t wanted);
 
 }  // namespace dohle::reconcile

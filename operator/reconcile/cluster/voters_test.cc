@@ -39,9 +39,9 @@ TEST(VotersTest, MakesNoChangeToCorrectOrStaticQuorum) {
 TEST(VotersTest, AddsCaughtUpObserversOneAtATime) {
   TestTopology one({0, 1, 2}, {0});
   EXPECT_EQ(Next(one, Brokers({0, 1, 2}), 3), "add 1: the quorum has 1 of the 3 voters that it needs");
-  one.Behind(1, kCaughtUpMs + 1);
+  one.SetLag(1, kCaughtUpMs + 1);
   EXPECT_EQ(Next(one, Brokers({0, 1, 2}), 3), "add 2: the quorum has 1 of the 3 voters that it needs");
-  one.Behind(2, -1);
+  one.SetLag(2, -1);
   EXPECT_EQ(Next(one, Brokers({0, 1, 2}), 3), "");
 }
 
@@ -66,11 +66,11 @@ TEST(VotersTest, RemovesDepartingVotersWithLeaderLast) {
   EXPECT_EQ(Next(five, Brokers({0, 1, 2, 3, 4}), 3), "remove 4: the desired number of voters is 3");
 }
 
-TEST(VotersTest, ALeavingVoterWaitsForItsSuccessor) {
+TEST(VotersTest, KeepsDepartingVoterUntilItIsReplaced) {
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
-  topology.Behind(3, 60'000);
+  topology.SetLag(3, 60'000);
   EXPECT_EQ(Next(topology, Brokers({0, 1, 3}), 3), "");
-  topology.Behind(3, 0);
+  topology.SetLag(3, 0);
   EXPECT_EQ(Next(topology, Brokers({0, 1, 3}), 3), "add 3: the quorum has 2 of the 3 voters that it needs");
   TestTopology after({0, 1, 2, 3});
   EXPECT_EQ(Next(after, Brokers({0, 1, 3}), 3),
@@ -79,14 +79,14 @@ TEST(VotersTest, ALeavingVoterWaitsForItsSuccessor) {
 
 TEST(VotersTest, RemovesLostVoterWithoutSuccessor) {
   TestTopology topology({0, 1, 2});
-  topology.Behind(2, 20'000);
+  topology.SetLag(2, 20'000);
   EXPECT_EQ(Next(topology, Brokers({0, 1}), 3),
             "remove 2: the node is leaving, is gone, or should no longer be a voter");
 }
 
 TEST(VotersTest, NothingChangesWithoutAMajority) {
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
-  topology.Behind(1, 20'000).Behind(2, 20'000);
+  topology.SetLag(1, 20'000).SetLag(2, 20'000);
   // With node 3 as a fourth voter, only two of four would be caught up.
   EXPECT_EQ(Next(topology, Brokers({0, 1, 3}), 3),
             "wait 3: node 3 cannot become a voter until a majority of the voters has caught up");
@@ -97,7 +97,7 @@ TEST(VotersTest, NothingChangesWithoutAMajority) {
 TEST(VotersTest, ReplacesVoterWhoseDiskChanged) {
   TestTopology topology({0, 1, 2});
   topology->quorum.observers.push_back({NodeId(2), DirectoryId(8, 8), 100, 0});
-  topology.Behind(2, 0);
+  topology.SetLag(2, 0);
   EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "remove 2: the node came back with a different disk");
   topology->quorum.voters.pop_back();
   EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "add 2: the quorum has 2 of the 3 voters that it needs");
@@ -109,26 +109,26 @@ TEST(VotersTest, ReplacesVoterWhoseDiskChanged) {
 
 TEST(VotersTest, ReplacesUnreachableVoterIfCandidateExists) {
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
-  topology.Behind(1, kLostVoterMs);
+  topology.SetLag(1, kLostVoterMs);
   EXPECT_EQ(Next(topology, Brokers({0, 1, 2, 3}), 3), "");
-  topology.Behind(1, kLostVoterMs + 1000);
+  topology.SetLag(1, kLostVoterMs + 1000);
   EXPECT_EQ(Next(topology, Brokers({0, 1, 2, 3}), 3),
             "add 3: the quorum has 2 of the 3 voters that it needs");
   TestTopology after({0, 1, 2, 3});
-  after.Behind(1, kLostVoterMs + 1000);
+  after.SetLag(1, kLostVoterMs + 1000);
   EXPECT_EQ(Next(after, Brokers({0, 1, 2, 3}), 3), "remove 1: the voter has not caught up for 121 s");
   TestTopology alone({0, 1, 2});
-  alone.Behind(1, kLostVoterMs + 1000);
+  alone.SetLag(1, kLostVoterMs + 1000);
   EXPECT_EQ(Next(alone, Brokers({0, 1, 2}), 3), "");
 }
 
 // This happens when the active controller itself is lost, because its successor has never heard from it.
-TEST(VotersTest, AVoterThatTheLeaderNeverHeardOfIsLostAfterTheSameTime) {
-  SilentVoters silent;
+TEST(VotersTest, ReplacesVoterThatNeverContactedLeaderAfterTimeout) {
+  UnreachableVoterTracker unreachable_voters;
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
   const auto next = [&](int64_t now_ms) {
-    topology.Behind(1, -1);
-    silent.Look(now_ms, &topology->quorum);
+    topology.SetLag(1, -1);
+    unreachable_voters.Observe(now_ms, &topology->quorum);
     return Next(topology, Brokers({0, 1, 2, 3}), 3);
   };
   EXPECT_EQ(next(5'000), "");
@@ -137,8 +137,8 @@ TEST(VotersTest, AVoterThatTheLeaderNeverHeardOfIsLostAfterTheSameTime) {
       << "an unknown lag must not count as caught up";
   EXPECT_EQ(next(6'000 + kLostVoterMs), "add 3: the quorum has 2 of the 3 voters that it needs");
   // A brief return resets the timer.
-  topology.Behind(1, 0);
-  silent.Look(7'000 + kLostVoterMs, &topology->quorum);
+  topology.SetLag(1, 0);
+  unreachable_voters.Observe(7'000 + kLostVoterMs, &topology->quorum);
   EXPECT_EQ(next(8'000 + kLostVoterMs), "");
 }
 
@@ -154,12 +154,12 @@ TEST(VotersTest, AreSpreadOverRacks) {
 }
 
 // Starts from random voters and checks that the changes never have to wait and end at the desired voters.
-TEST(VotersTest, ConvergesFromEverywhere) {
+TEST(VotersTest, ConvergesFromAnyState) {
   const auto seed = static_cast<unsigned>(env::TestSeed());
   SCOPED_TRACE(seed);
   std::mt19937 random(seed);
   for (int round = 0; round < 2000; ++round) {
-    QuorumPlace quorum;
+    QuorumInfo quorum;
     Racks candidates;
     const int brokers = 1 + static_cast<int>(random() % 9);
     for (int id = 0; id < brokers; ++id) {

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "operator/resources/subject.h"
+#include "operator/resources/cluster_context.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -28,10 +28,10 @@ Json WipeEntries(const OwnedObject* history) {
 
 std::string WipeHistoryName(const ClusterResource& cluster) { return cluster.meta.name.name + "-healing"; }
 
-void ReadWipeHistory(const ClusterResource& cluster, const LiveObjects& live, HealSight* sight) {
-  sight->wipe_history = WipeHistoryName(cluster);
+void ReadWipeHistory(const ClusterResource& cluster, const LiveObjects& live, HealingInput* input) {
+  input->wipe_history = WipeHistoryName(cluster);
   const Json entries = WipeEntries(FindWipeHistory(cluster, live));
-  for (HealBroker& broker : sight->brokers) {
+  for (HealBroker& broker : input->brokers) {
     for (HealClaim& claim : broker.claims) {
       const auto found = entries.find(claim.name);
       if (found == entries.end() || !found->is_string()) continue;
@@ -57,19 +57,19 @@ void RecordWipes(const ClusterResource& cluster, const LiveObjects& live, HealPl
   for (HealStep& step : plan->steps) {
     if (step.cause.empty() || step.blocked()) continue;
     step.blocked_by = "the operator must record the replacement first";
-    step.awaited = true;
+    step.waiting = true;
   }
   const resources::Options any_options;  // The metadata does not depend on the options.
   PlannedStep record;
   record.resource = k8s::kConfigMaps;
   record.name = {cluster.meta.name.ns, WipeHistoryName(cluster)};
-  record.fresh = history == nullptr;
-  Json body =
-      resources::Skeleton({cluster.meta, cluster.spec, any_options}, k8s::kConfigMaps, record.name.name);
+  record.creates = history == nullptr;
+  Json body = resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, k8s::kConfigMaps,
+                                          record.name.name);
   body["data"] = std::move(entries);
   record.body = std::make_shared<const Json>(std::move(body));
-  record.shown = {"ApplyConfigMap", "ConfigMap/" + record.name.name,
-                  "the operator records that a volume is about to be replaced", ""};
+  record.description = {"ApplyConfigMap", "ConfigMap/" + record.name.name,
+                        "the operator records that a volume is about to be replaced", ""};
   steps->insert(steps->begin(), std::move(record));
 }
 

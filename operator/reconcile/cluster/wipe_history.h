@@ -18,8 +18,8 @@ namespace dohle::reconcile {
 // Returns the name of the ConfigMap that holds the history of `cluster`.
 std::string WipeHistoryName(const ClusterResource& cluster);
 
-// Sets `wipe_history` of `sight`, and `replaced_for` of all its claims.
-void ReadWipeHistory(const ClusterResource& cluster, const LiveObjects& live, HealSight* sight);
+// Sets `wipe_history` of `input`, and `replaced_for` of all its claims.
+void ReadWipeHistory(const ClusterResource& cluster, const LiveObjects& live, HealingInput* input);
 
 // Ensures that a wipe is recorded before it happens. If `plan` is about to delete a claim that the history in
 // `live` does not list yet, adds a step that updates the history to `steps`, and makes the replacement wait.

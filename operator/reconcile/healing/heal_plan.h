@@ -7,7 +7,7 @@
 //
 // The planner reports these conditions:
 // - BrokerHung: The broker has been fenced for kHungMs, although its container is running and was ready
-//   before. Such brokers are restarted one at a time, with back-off (see heal_watch.h).
+//   before. Such brokers are restarted one at a time, with back-off (see healing_tracker.h).
 // - DiskFailed: The broker exited with kDiskFailureExitCode, and all its claims are replaced. Or one log
 //   directory is offline after an I/O error, and that claim is replaced.
 // - DataDamaged: The broker exited with kDamagedDataExitCode. This is only reported.
@@ -37,7 +37,7 @@
 #include <string>
 #include <vector>
 
-#include "operator/reconcile/healing/heal_sight.h"
+#include "operator/reconcile/healing/healing_input.h"
 
 namespace dohle::reconcile {
 
@@ -61,41 +61,42 @@ struct HealStep {
   Kind kind = Kind::kRestartPod;
   NodeId broker = kNoNode;
   std::string object, uid;  // The name and the UID of the Pod or claim to delete.
-  bool serves = false;      // For kReplacePod, true if the broker still serves from its remaining volumes.
-  std::string reason;       // A sentence that explains why the step is needed.
-  std::string cause;        // DiskTrouble::cause if the step belongs to the replacement of a volume.
-  std::string blocked_by;   // The reason why the step cannot be taken now, or "" if it can.
-  bool awaited = false;     // True if the obstacle is temporary, and false if the user has to act.
+  bool broker_serving =
+      false;               // For kReplacePod, true if the broker still serves from its remaining volumes.
+  std::string reason;      // A sentence that explains why the step is needed.
+  std::string cause;       // DiskFailure::cause if the step belongs to the replacement of a volume.
+  std::string blocked_by;  // The reason why the step cannot be taken now, or "" if it can.
+  bool waiting = false;    // True if the obstacle is temporary, and false if the user has to act.
 
   bool blocked() const { return !blocked_by.empty(); }
 };
 
 // The reason and the message for a status condition.
-struct Ailment {
+struct NodeProblem {
   std::string reason;  // A CamelCase word.
   std::string message;
 };
 
 struct HealPlan {
-  std::vector<HealStep> steps;    // Ordered by broker.
-  std::vector<Ailment> ailments;  // Ordered by broker.
+  std::vector<HealStep> steps;             // Ordered by broker.
+  std::vector<NodeProblem> node_problems;  // Ordered by broker.
 };
 
 // Returns the repair steps and the conditions to report. Durations in the messages are rounded down to a few
 // fixed values, so that the status is not rewritten every second.
-HealPlan PlanHealing(const HealSight& sight);
+HealPlan PlanHealing(const HealingInput& input);
 
 // The claims of one broker that need to be replaced, and the reason.
-struct DiskTrouble {
-  std::string ailment;   // The CamelCase reason of the condition.
-  std::string sentence;  // A description of the observed failure.
-  std::string cause;     // The ailment, followed by the name of the Node for NodeLost. It has no spaces.
+struct DiskFailure {
+  std::string problem;      // The CamelCase reason of the condition.
+  std::string description;  // A description of the observed failure.
+  std::string cause;        // The problem, followed by the name of the Node for NodeLost. It has no spaces.
   // Pointers into HealBroker::claims.
   std::vector<const HealClaim*> claims;
-  bool everything = false;  // True if all claims of the broker are replaced.
+  bool all_claims = false;  // True if all claims of the broker are replaced.
 };
 // Returns the claims of `broker` that need to be replaced. The list is empty if its disks are healthy.
 // `broker` must outlive the result.
-DiskTrouble DiskTroubleOf(const HealBroker& broker);
+DiskFailure FindDiskFailure(const HealBroker& broker);
 
 }  // namespace dohle::reconcile

@@ -1,4 +1,4 @@
-// Runs the golden cases in testdata/heal_plan.txt. See test_plan_cases.h for the file format and test_sight.h
+// Runs the golden cases in testdata/heal_plan.txt. See test_plan_cases.h for the file format and test_input.h
 // for the syntax of the input.
 #include "operator/reconcile/healing/heal_plan.h"
 
@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "operator/reconcile/healing/test_sight.h"
+#include "operator/reconcile/healing/test_input.h"
 #include "operator/reconcile/test_plan_cases.h"
 
 namespace dohle::reconcile {
@@ -14,8 +14,8 @@ namespace {
 
 TEST(HealPlanTest, MatchesGoldenFile) {
   CheckPlanCases(DOHLE_TESTDATA "/heal_plan.txt", [](const PlanCase& one) {
-    const SightText text(one.scene);
-    const HealPlan plan = PlanHealing(text.sight());
+    const HealingInputText text(one.scenario);
+    const HealPlan plan = PlanHealing(text.input());
     const auto taken = std::count_if(plan.steps.begin(), plan.steps.end(), [](const HealStep& step) {
       return step.kind == HealStep::Kind::kRestartPod && !step.blocked();
     });

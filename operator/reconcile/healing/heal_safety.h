@@ -11,10 +11,10 @@ namespace dohle::reconcile {
 // partitions, because they either have another leader already or have no other in-sync replica. However, if
 // the broker is a voter, the other caught-up voters must form a majority, because the quorum may still depend
 // on its vote.
-std::string WhyNoRestart(const Topology& topology, NodeId broker);
+std::string RestartBlocker(const Topology& topology, NodeId broker);
 
 // The data that a replacement discards.
-enum class Emptied {
+enum class WipeScope {
   kDirectory,  // One log directory, which is already offline.
   kBroker,     // All data of the broker, including its metadata log and its quorum state.
 };
@@ -23,12 +23,12 @@ enum class Emptied {
 //
 // Each partition that loses a replica must keep at least one in-sync replica on an unfenced broker. It must
 // also keep min.insync.replicas of them, or all remaining replicas if there are fewer. For
-// Emptied::kDirectory, replicas of the broker that are still in sync are assumed to be in its other
+// WipeScope::kDirectory, replicas of the broker that are still in sync are assumed to be in its other
 // directories.
 //
 // The data of a voter may be discarded only if the other caught-up voters form a majority and the quorum is
 // dynamic (KIP-853). The node then returns as a new voter, and never as an old one that has forgotten its
 // votes.
-std::string WhyNotEmptied(const Topology& topology, NodeId broker, Emptied emptied);
+std::string WipeBlocker(const Topology& topology, NodeId broker, WipeScope scope);
 
 }  // namespace dohle::reconcile

@@ -21,7 +21,7 @@ namespace dohle::reconcile {
 inline constexpr std::string_view kCanaryTopic = "__dohle_canary";
 
 // The result of one canary probe.
-struct CanarySong {
+struct CanaryResult {
   Status status;           // The error of the first partition that failed, or OK.
   absl::Duration longest;  // The longest round-trip time among the partitions that succeeded.
 };
@@ -30,12 +30,13 @@ struct CanarySong {
 // `brokers[i]`. Each replica list is copied from an existing partition in `topics`, so that the canary never
 // prevents brokers from restarting together when the other topics allow it. Returns an empty vector if some
 // broker is not the preferred leader of any partition with exactly `replicas` replicas.
-std::vector<std::vector<NodeId>> PlaceCanary(const std::vector<kafka::client::TopicDescription>& topics,
-                                             const std::vector<NodeId>& brokers, size_t replicas);
+std::vector<std::vector<NodeId>> AssignCanaryReplicas(
+    const std::vector<kafka::client::TopicDescription>& topics, const std::vector<NodeId>& brokers,
+    size_t replicas);
 
 // Runs one probe. If the canary topic does not exist, this function only creates it for `brokers` brokers,
 // and the next call sends the first records. `kafka` and `clock` must outlive the returned task and must be
 // used on the same executor.
-env::Task<CanarySong> Sing(KafkaClient& kafka, const env::Clock& clock, int32_t brokers);
+env::Task<CanaryResult> RunCanaryProbe(KafkaClient& kafka, const env::Clock& clock, int32_t brokers);
 
 }  // namespace dohle::reconcile

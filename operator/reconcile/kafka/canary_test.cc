@@ -13,9 +13,9 @@ using Assignment = std::vector<std::vector<NodeId>>;
 
 TopicDescription TopicOn(Assignment replicas) {
   TopicDescription topic;
-  for (std::vector<NodeId>& of_partition : replicas) {
+  for (std::vector<NodeId>& partition_replicas : replicas) {
     const auto index = static_cast<int32_t>(topic.partitions.size());
-    topic.partitions.push_back({index, of_partition.front(), std::move(of_partition), {}});
+    topic.partitions.push_back({index, partition_replicas.front(), std::move(partition_replicas), {}});
   }
   return topic;
 }
@@ -28,18 +28,18 @@ std::vector<NodeId> Ids(std::initializer_list<int32_t> ids) {
 
 // Any set of brokers that the other topics allow to restart together is also safe for the canary, because it
 // copies their replica lists.
-TEST(PlaceCanaryTest, CopiesExistingAssignments) {
+TEST(AssignCanaryReplicasTest, CopiesExistingAssignments) {
   const std::vector<TopicDescription> topics = {TopicOn({Ids({5, 1})}),
                                                 TopicOn({Ids({0, 1, 2}), Ids({1, 2, 3}), Ids({2, 4, 1})}),
                                                 TopicOn({Ids({3, 1, 5}), Ids({0, 2, 5})})};
-  EXPECT_EQ(PlaceCanary(topics, Ids({0, 1, 2, 3}), 3),
+  EXPECT_EQ(AssignCanaryReplicas(topics, Ids({0, 1, 2, 3}), 3),
             Assignment({Ids({0, 1, 2}), Ids({1, 2, 3}), Ids({2, 4, 1}), Ids({3, 1, 5})}));
 }
 
-TEST(PlaceCanaryTest, ReturnsNoAssignmentIfABrokerLeadsNoMatchingPartition) {
+TEST(AssignCanaryReplicasTest, ReturnsNoAssignmentIfABrokerLeadsNoMatchingPartition) {
   const std::vector<TopicDescription> topics = {TopicOn({Ids({0, 1}), Ids({1, 0, 2})})};
-  EXPECT_EQ(PlaceCanary(topics, Ids({0, 1}), 3), Assignment());
-  EXPECT_EQ(PlaceCanary({}, Ids({0}), 1), Assignment());
+  EXPECT_EQ(AssignCanaryReplicas(topics, Ids({0, 1}), 3), Assignment());
+  EXPECT_EQ(AssignCanaryReplicas({}, Ids({0}), 1), Assignment());
 }
 
 }  // namespace

@@ -7,10 +7,10 @@
 
 namespace dohle::reconcile {
 
-struct FeaturePlace {
+struct FeatureInfo {
   int16_t level = 0;  // The finalized level, or 0 if the feature is disabled.
   int16_t max = 0;    // The highest level that the responding broker supports.
 };
-using Features = std::map<std::string, FeaturePlace>;  // Keyed by feature name, such as "metadata.version".
+using Features = std::map<std::string, FeatureInfo>;  // Keyed by feature name, such as "metadata.version".
 
 }  // namespace dohle::reconcile

@@ -1,5 +1,5 @@
 // The administrative operations that planners request from a Kafka cluster, represented as plain data.
-// KafkaControl::Take() executes them. Every action is idempotent.
+// KafkaControl::Execute() executes them. Every action is idempotent.
 #pragma once
 
 #include <cstdint>
@@ -45,7 +45,7 @@ struct AlterConfigs {
     // The new value. If it is nullopt, the key returns to its default.
     std::optional<std::string> value;
     // True if `name` is a dedicated controller. Clients cannot reach it, so any broker forwards the request.
-    bool handed_on = false;
+    bool forward_to_controller = false;
   };
   std::vector<Change> changes;
 };

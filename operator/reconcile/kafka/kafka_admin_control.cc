@@ -18,27 +18,27 @@ Replicas ToReplicas(const std::vector<NodeId>& nodes) { return {nodes.begin(), n
 
 // Maps a topic name to the position of its first partition in Topology::partitions. The keys are views of
 // strings that the map does not own.
-using Beginnings = std::map<std::string_view, size_t>;
+using TopicStartIndexes = std::map<std::string_view, size_t>;
 
-PartitionPlace* Find(Topology& topology, const Beginnings& beginnings, std::string_view topic,
-                     int32_t index) {
-  const auto beginning = beginnings.find(topic);
-  if (beginning == beginnings.end()) return nullptr;
-  const auto first = topology.partitions.begin() + static_cast<ptrdiff_t>(beginning->second);
-  const uint32_t of = first == topology.partitions.end() ? 0 : first->topic;
-  const auto it = std::lower_bound(first, topology.partitions.end(), std::pair(of, index),
-                                   [](const PartitionPlace& partition, const auto& wanted) {
+PartitionInfo* Find(Topology& topology, const TopicStartIndexes& start_indexes, std::string_view topic,
+                    int32_t index) {
+  const auto start_index = start_indexes.find(topic);
+  if (start_index == start_indexes.end()) return nullptr;
+  const auto first = topology.partitions.begin() + static_cast<ptrdiff_t>(start_index->second);
+  const uint32_t topic_index = first == topology.partitions.end() ? 0 : first->topic;
+  const auto it = std::lower_bound(first, topology.partitions.end(), std::pair(topic_index, index),
+                                   [](const PartitionInfo& partition, const auto& wanted) {
                                      return std::pair(partition.topic, partition.index) < wanted;
                                    });
-  if (it == topology.partitions.end() || it->topic != of || it->index != index) return nullptr;
+  if (it == topology.partitions.end() || it->topic != topic_index || it->index != index) return nullptr;
   return &*it;
 }
 
-void AddSizes(const client::LogDirs& dirs, const Beginnings& beginnings, Topology* topology) {
+void AddSizes(const client::LogDirs& dirs, const TopicStartIndexes& start_indexes, Topology* topology) {
   std::map<NodeId, bool> cordoned;
   for (const client::LogDirDescription& dir : dirs.dirs) {
     const auto broker = std::find_if(topology->brokers.begin(), topology->brokers.end(),
-                                     [&](const BrokerPlace& place) { return place.id == dir.broker; });
+                                     [&](const BrokerInfo& info) { return info.id == dir.broker; });
     if (broker == topology->brokers.end()) continue;
     if (dir.status.ok()) {
       bool& all = cordoned.emplace(dir.broker, true).first->second;
@@ -50,27 +50,27 @@ void AddSizes(const client::LogDirs& dirs, const Beginnings& beginnings, Topolog
       broker->disk_bytes = std::max<int64_t>(broker->disk_bytes, 0) + dir.total_bytes;
     if (dir.status.ok() && dir.usable_bytes >= 0)
       broker->disk_free_bytes = std::max<int64_t>(broker->disk_free_bytes, 0) + dir.usable_bytes;
-    LogDirPlace& log_dir = broker->log_dirs.emplace_back();
+    LogDirInfo& log_dir = broker->log_dirs.emplace_back();
     log_dir.path = dir.path;
-    log_dir.works = dir.status.ok();
+    log_dir.online = dir.status.ok();
     log_dir.total_bytes = dir.total_bytes;
     log_dir.free_bytes = dir.usable_bytes;
     for (const client::ReplicaSize& replica : dir.replicas) {
       broker->bytes += replica.bytes;
       log_dir.bytes += replica.bytes;
-      PartitionPlace* place = Find(*topology, beginnings, replica.topic, replica.partition);
-      if (place == nullptr) continue;
-      place->bytes = std::max(place->bytes, replica.bytes);
-      if (Has(place->adding, dir.broker)) place->copied_bytes += replica.bytes;
+      PartitionInfo* info = Find(*topology, start_indexes, replica.topic, replica.partition);
+      if (info == nullptr) continue;
+      info->bytes = std::max(info->bytes, replica.bytes);
+      if (Has(info->adding, dir.broker)) info->copied_bytes += replica.bytes;
     }
   }
 }
 
-QuorumPlace ToQuorum(const client::QuorumDescription& quorum) {
-  QuorumPlace place;
-  place.leader = quorum.leader;
-  place.leader_epoch = quorum.leader_epoch;
-  place.high_watermark = quorum.high_watermark;
+QuorumInfo ToQuorum(const client::QuorumDescription& quorum) {
+  QuorumInfo info;
+  info.leader = quorum.leader;
+  info.leader_epoch = quorum.leader_epoch;
+  info.high_watermark = quorum.high_watermark;
   // The leader is always caught up with itself, so its timestamp is the current time on its own clock.
   int64_t now_ms = -1;
   for (const client::QuorumReplica& voter : quorum.voters) {
@@ -83,9 +83,9 @@ QuorumPlace ToQuorum(const client::QuorumDescription& quorum) {
                      known ? std::max<int64_t>(now_ms - replica.last_caught_up_ms, 0) : -1});
     }
   };
-  add(quorum.voters, &place.voters);
-  add(quorum.observers, &place.observers);
-  return place;
+  add(quorum.voters, &info.voters);
+  add(quorum.observers, &info.observers);
+  return info;
 }
 
 }  // namespace
@@ -97,37 +97,37 @@ Topology TopologyOf(const client::ClusterDescription& cluster,
   Topology topology;
   topology.cluster_id = cluster.cluster_id;
   for (const client::BrokerDescription& broker : cluster.brokers) {
-    BrokerPlace& place = topology.brokers.emplace_back();
-    place.id = broker.id;
-    place.rack = broker.rack;
-    place.fenced = broker.fenced;
+    BrokerInfo& info = topology.brokers.emplace_back();
+    info.id = broker.id;
+    info.rack = broker.rack;
+    info.fenced = broker.fenced;
   }
-  Beginnings beginnings;
+  TopicStartIndexes start_indexes;
   for (const client::TopicDescription& topic : topics) {
-    beginnings[topic.name] = topology.partitions.size();
+    start_indexes[topic.name] = topology.partitions.size();
     for (const client::PartitionDescription& partition : topic.partitions) {
-      PartitionPlace& place = topology.partitions.emplace_back();
-      place.topic = static_cast<uint32_t>(topology.topics.size());
-      place.index = partition.index;
-      place.leader = partition.leader;
-      place.replicas = ToReplicas(partition.replicas);
-      place.in_sync = ToReplicas(partition.isr);
+      PartitionInfo& info = topology.partitions.emplace_back();
+      info.topic = static_cast<uint32_t>(topology.topics.size());
+      info.index = partition.index;
+      info.leader = partition.leader;
+      info.replicas = ToReplicas(partition.replicas);
+      info.in_sync = ToReplicas(partition.isr);
     }
-    TopicPlace& place = topology.topics.emplace_back();
-    place.name = topic.name;
-    place.id = topic.id;
+    TopicInfo& info = topology.topics.emplace_back();
+    info.name = topic.name;
+    info.id = topic.id;
   }
   for (const client::OngoingReassignment& reassignment : reassignments) {
-    PartitionPlace* place = Find(topology, beginnings, reassignment.topic, reassignment.partition);
-    if (place == nullptr) continue;
+    PartitionInfo* info = Find(topology, start_indexes, reassignment.topic, reassignment.partition);
+    if (info == nullptr) continue;
     const Replicas removing = ToReplicas(reassignment.removing);
     const bool ended =
-        std::any_of(removing.begin(), removing.end(), [&](NodeId id) { return !Has(place->replicas, id); });
+        std::any_of(removing.begin(), removing.end(), [&](NodeId id) { return !Has(info->replicas, id); });
     if (ended) continue;
-    place->adding = ToReplicas(reassignment.adding);
-    place->removing = removing;
+    info->adding = ToReplicas(reassignment.adding);
+    info->removing = removing;
   }
-  AddSizes(dirs, beginnings, &topology);
+  AddSizes(dirs, start_indexes, &topology);
   topology.quorum = ToQuorum(quorum);
   return topology;
 }
@@ -161,14 +161,16 @@ bool HasThrottle(const Topology& topology) {
 
 env::Task<void> AddThrottledTopics(client::ClusterAdmin& admin, Topology* topology) {
   std::vector<std::string> names;
-  for (const TopicPlace& topic : topology->topics) names.push_back(topic.name);
+  for (const TopicInfo& topic : topology->topics) names.push_back(topic.name);
   const auto values = co_await admin.DescribeTopicConfig(std::move(names), kThrottledReplicas);
   std::map<std::string, std::string> throttled;
   for (size_t i = 0; i < values.size(); ++i) {
     // A topic that was deleted in the meantime has no throttle. Neither has a topic that the operator is not
     // authorized to describe, because the operator cannot have set one.
-    const Status& told = values[i].status();
-    if (!told.ok() && !absl::IsNotFound(told) && !absl::IsPermissionDenied(told)) co_return;
+    const Status& describe_status = values[i].status();
+    if (!describe_status.ok() && !absl::IsNotFound(describe_status) &&
+        !absl::IsPermissionDenied(describe_status))
+      co_return;
     if (values[i].ok() && !values[i]->empty()) throttled[topology->topics[i].name] = *values[i];
   }
   topology->throttled_topics = std::move(throttled);
@@ -178,30 +180,30 @@ bool WantsTopicConfigs(const Topology& topology) { return topology.brokers.size(
 
 env::Task<void> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin, Topology* topology) {
   TopicConfigs& known = configs_[topology->cluster_id];
-  const bool fresh = clock_.Now() - known.asked < kTopicConfigAge;
+  const bool fresh = clock_.Now() - known.fetched_at < kTopicConfigCacheTtl;
   std::vector<std::string> unknown;
-  for (const TopicPlace& topic : topology->topics) {
+  for (const TopicInfo& topic : topology->topics) {
     if (!fresh || !known.min_in_sync_replicas.contains(topic.name)) unknown.push_back(topic.name);
   }
-  if (!fresh) known.asked = clock_.Now();
+  if (!fresh) known.fetched_at = clock_.Now();
   const std::vector<std::string> names = unknown;
   const auto values = co_await admin.DescribeTopicConfig(std::move(unknown), kMinInSyncReplicas);
   // Look up the cache entry again, because other tasks may have run during the request.
-  StringMap<int32_t>& of_topic = configs_[topology->cluster_id].min_in_sync_replicas;
+  StringMap<int32_t>& min_isr_by_topic = configs_[topology->cluster_id].min_in_sync_replicas;
   for (size_t i = 0; i < names.size(); ++i) {
     int32_t value = 0;
     if (!values[i].ok()) continue;
     const char* end = values[i]->data() + values[i]->size();
-    if (std::from_chars(values[i]->data(), end, value).ptr == end) of_topic[names[i]] = value;
+    if (std::from_chars(values[i]->data(), end, value).ptr == end) min_isr_by_topic[names[i]] = value;
   }
-  StringMap<int32_t> there;
-  for (TopicPlace& topic : topology->topics) {
-    const auto it = of_topic.find(std::string_view(topic.name));
-    if (it == of_topic.end()) continue;
+  StringMap<int32_t> current;
+  for (TopicInfo& topic : topology->topics) {
+    const auto it = min_isr_by_topic.find(std::string_view(topic.name));
+    if (it == min_isr_by_topic.end()) continue;
     topic.min_in_sync_replicas = it->second;
-    there.emplace(topic.name, it->second);
+    current.emplace(topic.name, it->second);
   }
-  of_topic = std::move(there);
+  min_isr_by_topic = std::move(current);
 }
 
 std::vector<client::ConfigChange> ToConfigChanges(const AlterConfigs& action) {
@@ -209,7 +211,7 @@ std::vector<client::ConfigChange> ToConfigChanges(const AlterConfigs& action) {
   for (const AlterConfigs::Change& change : action.changes) {
     const auto kind = change.kind == AlterConfigs::Kind::kTopic ? client::ConfigChange::Kind::kTopic
                                                                 : client::ConfigChange::Kind::kBroker;
-    changes.push_back({kind, change.name, change.key, change.value, change.handed_on});
+    changes.push_back({kind, change.name, change.key, change.value, change.forward_to_controller});
   }
   return changes;
 }
@@ -230,7 +232,7 @@ client::VoterEndpoint ToVoter(const AddVoter& action) {
 }
 
 // Executes a KafkaAction. `admin` must outlive the returned tasks.
-struct Taker {
+struct ActionExecutor {
   client::ClusterAdmin& admin;
   env::Task<Status> operator()(const ReassignPartitions& action) const {
     return admin.AlterReassignments(ToReassignments(action));
@@ -255,12 +257,12 @@ struct Taker {
 
 }  // namespace
 
-env::Task<Status> KafkaAdminControl::Take(std::string bootstrap, KafkaAction action) {
+env::Task<Status> KafkaAdminControl::Execute(std::string bootstrap, KafkaAction action) {
   const auto cluster = clusters_.Get(bootstrap);
   if (!cluster.ok()) co_return cluster.status();
   const std::shared_ptr<KafkaClient> kafka = *cluster;
-  const Taker taker{kafka->cluster_admin};
-  co_return co_await std::visit(taker, action);
+  const ActionExecutor action_executor{kafka->cluster_admin};
+  co_return co_await std::visit(action_executor, action);
 }
 
 env::Task<Features> KafkaAdminControl::DescribeFeatures(std::string bootstrap) {
@@ -275,11 +277,11 @@ env::Task<Features> KafkaAdminControl::DescribeFeatures(std::string bootstrap) {
   co_return features;
 }
 
-env::Task<CanarySong> KafkaAdminControl::Sing(std::string bootstrap, int32_t brokers) {
+env::Task<CanaryResult> KafkaAdminControl::RunCanaryProbe(std::string bootstrap, int32_t brokers) {
   const auto cluster = clusters_.Get(bootstrap);
-  if (!cluster.ok()) co_return CanarySong{cluster.status(), absl::ZeroDuration()};
+  if (!cluster.ok()) co_return CanaryResult{cluster.status(), absl::ZeroDuration()};
   const std::shared_ptr<KafkaClient> kafka = *cluster;
-  co_return co_await reconcile::Sing(*kafka, clock_, brokers);
+  co_return co_await reconcile::RunCanaryProbe(*kafka, clock_, brokers);
 }
 
 }  // namespace dohle::reconcile

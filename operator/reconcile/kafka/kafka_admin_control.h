@@ -18,20 +18,20 @@ namespace dohle::reconcile {
 // The time for which the min.insync.replicas of a topic is cached. Fetching it is expensive with many topics.
 // A stale value is acceptable, because the cluster checks a planner's assumption before any data could be
 // lost.
-inline constexpr absl::Duration kTopicConfigAge = absl::Seconds(30);
+inline constexpr absl::Duration kTopicConfigCacheTtl = absl::Seconds(30);
 
 class KafkaAdminControl : public KafkaControl {
  public:
   // `clusters` and `clock` must outlive this object.
   KafkaAdminControl(KafkaClients& clusters, const env::Clock& clock) : clusters_(clusters), clock_(clock) {}
   env::Task<StatusOr<Topology>> Observe(std::string bootstrap) override;
-  env::Task<Status> Take(std::string bootstrap, KafkaAction action) override;
+  env::Task<Status> Execute(std::string bootstrap, KafkaAction action) override;
   env::Task<Features> DescribeFeatures(std::string bootstrap) override;
-  env::Task<CanarySong> Sing(std::string bootstrap, int32_t brokers) override;
+  env::Task<CanaryResult> RunCanaryProbe(std::string bootstrap, int32_t brokers) override;
 
  private:
   struct TopicConfigs {
-    env::MonotonicTime asked;
+    env::MonotonicTime fetched_at;
     StringMap<int32_t> min_in_sync_replicas;
   };
   // Sets min_in_sync_replicas for each topic in `topology`. Only values that are missing from the cache or

@@ -41,9 +41,9 @@ TEST(TopologyOfTest, CombinesResponses) {
   client::LogDirDescription failed = Directory(k1, -1, -1, {});
   failed.path = "/var/lib/dohle/more/log";
   failed.status = client::StatusFromKafka(static_cast<int16_t>(kafka::ErrorCode::kKafkaStorageError));
-  client::LogDirDescription untold = Directory(k0, -1, -1, {});
-  untold.status = MakeStatus(StatusCode::kUnavailable, "no answer");
-  dirs.dirs.insert(dirs.dirs.end(), {failed, untold});
+  client::LogDirDescription unreported = Directory(k0, -1, -1, {});
+  unreported.status = MakeStatus(StatusCode::kUnavailable, "no answer");
+  dirs.dirs.insert(dirs.dirs.end(), {failed, unreported});
   client::QuorumDescription quorum;
   quorum.leader = k1;
   quorum.high_watermark = 50;
@@ -68,7 +68,7 @@ TEST(TopologyOfTest, CombinesResponses) {
   EXPECT_FALSE(topology.brokers[0].cordoned) << "only one of two directories is cordoned";
   EXPECT_TRUE(topology.brokers[1].cordoned);
   ASSERT_EQ(topology.partitions.size(), 4);
-  const PartitionPlace& moved = topology.partitions[1];
+  const PartitionInfo& moved = topology.partitions[1];
   EXPECT_EQ(topology.topics[moved.topic].name, "t");
   EXPECT_EQ(moved.index, 1);
   EXPECT_EQ(moved.bytes, 9) << "the size is that of the largest replica";

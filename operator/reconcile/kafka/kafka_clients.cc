@@ -9,7 +9,7 @@ namespace {
 // quickly.
 constexpr absl::Duration kConnectTimeout = absl::Seconds(3);
 constexpr absl::Duration kRequestTimeout = absl::Seconds(10);
-constexpr absl::Duration kLongestPause = absl::Seconds(1);
+constexpr absl::Duration kMaxRetryPause = absl::Seconds(1);
 constexpr absl::Duration kIdle = absl::Minutes(1);
 
 }  // namespace
@@ -18,7 +18,7 @@ StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const std::string& boot
   DropIdle();
   const env::MonotonicTime now = executor_.clock().Now();
   if (const auto it = clusters_.find(bootstrap); it != clusters_.end()) {
-    it->second.asked_for = now;
+    it->second.last_used = now;
     return it->second.client;
   }
   DOHLE_ASSIGN_OR_RETURN(std::vector<env::Endpoint> endpoints,
@@ -27,16 +27,16 @@ StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const std::string& boot
   options.connection.client_id = "dohle-operator";
   options.connection.connect_timeout = kConnectTimeout;
   options.connection.request_timeout = kRequestTimeout;
-  options.longest_pause = kLongestPause;
+  options.max_backoff = kMaxRetryPause;
   auto client = std::make_shared<KafkaClient>(transport_, executor_, std::move(endpoints), options);
-  clusters_.emplace(bootstrap, Kept{client, now});
+  clusters_.emplace(bootstrap, CacheEntry{client, now});
   return client;
 }
 
 // A caller that still holds a dropped client can continue to use it.
 void KafkaClients::DropIdle() {
   const env::MonotonicTime now = executor_.clock().Now();
-  std::erase_if(clusters_, [&](const auto& entry) { return now - entry.second.asked_for > kIdle; });
+  std::erase_if(clusters_, [&](const auto& entry) { return now - entry.second.last_used > kIdle; });
 }
 
 void KafkaClients::Close() {

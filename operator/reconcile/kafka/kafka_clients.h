@@ -44,13 +44,13 @@ class KafkaClients {
  private:
   env::Transport& transport_;
   env::Executor& executor_;
-  struct Kept {
+  struct CacheEntry {
     std::shared_ptr<KafkaClient> client;
-    env::MonotonicTime asked_for;
+    env::MonotonicTime last_used;
   };
   void DropIdle();
 
-  std::map<std::string, Kept> clusters_;
+  std::map<std::string, CacheEntry> clusters_;
 };
 
 }  // namespace dohle::reconcile

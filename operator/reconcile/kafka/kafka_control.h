@@ -24,13 +24,13 @@ class KafkaControl {
   virtual env::Task<StatusOr<Topology>> Observe(std::string bootstrap) = 0;
   // Executes `action` and returns the cluster's error if it fails. A partially applied action is not rolled
   // back.
-  virtual env::Task<Status> Take(std::string bootstrap, KafkaAction action) = 0;
+  virtual env::Task<Status> Execute(std::string bootstrap, KafkaAction action) = 0;
   // Returns the feature levels of the cluster, or an empty map if they cannot be fetched.
   virtual env::Task<Features> DescribeFeatures(std::string /*bootstrap*/) { co_return Features{}; }
   // Runs one canary probe (see canary.h) on a cluster of `brokers` brokers. The default implementation always
   // reports success.
-  virtual env::Task<CanarySong> Sing(std::string /*bootstrap*/, int32_t /*brokers*/) {
-    co_return CanarySong{};
+  virtual env::Task<CanaryResult> RunCanaryProbe(std::string /*bootstrap*/, int32_t /*brokers*/) {
+    co_return CanaryResult{};
   }
 };
 

@@ -25,28 +25,28 @@ inline bool Has(absl::Span<const NodeId> nodes, NodeId id) {
 }
 
 // One log directory of a broker.
-struct LogDirPlace {
+struct LogDirInfo {
   std::string path;
   // False if the broker reported an error for this directory.
-  bool works = true;
+  bool online = true;
   int64_t bytes = 0;  // The total size of the replicas in this directory.
   // The size and the free space of the directory's file system (KIP-827), or -1 if unknown.
   int64_t total_bytes = -1, free_bytes = -1;
 };
 
 // One registered broker.
-struct BrokerPlace {
+struct BrokerInfo {
   NodeId id = kNoNode;
   std::string rack;                               // The value of broker.rack, or "" if it is not set.
   bool fenced = false;                            // True if the broker is registered but does not serve.
   bool cordoned = false;                          // True if the broker accepts no new replicas (KIP-1066).
   int64_t bytes = 0;                              // The total size of the broker's replicas.
   int64_t disk_bytes = -1, disk_free_bytes = -1;  // The sums over all log directories, or -1 if unknown.
-  std::vector<LogDirPlace> log_dirs;              // The log directories that the broker reported.
+  std::vector<LogDirInfo> log_dirs;               // The log directories that the broker reported.
   std::vector<std::string> failed_directories;    // The paths of the offline log directories (KIP-112).
 };
 
-struct TopicPlace {
+struct TopicInfo {
   std::string name;
   TopicId id;
   int32_t min_in_sync_replicas = 1;  // The effective value, whether it is set on the topic or inherited.
@@ -58,7 +58,7 @@ struct ClientTraffic {
 };
 
 // One partition and its replicas.
-struct PartitionPlace {
+struct PartitionInfo {
   uint32_t topic = 0;  // An index into Topology::topics.
   int32_t index = 0;
   NodeId leader = kNoNode;
@@ -94,7 +94,7 @@ inline bool CaughtUpWithin(const QuorumVoter& voter, int64_t limit_ms) {
   return voter.ms_since_caught_up >= 0 && voter.ms_since_caught_up <= limit_ms;
 }
 
-struct QuorumPlace {
+struct QuorumInfo {
   NodeId leader = kNoNode;  // The active controller.
   int32_t leader_epoch = -1;
   int64_t high_watermark = -1;
@@ -108,12 +108,12 @@ inline constexpr const char* kThrottledReplicas = "follower.replication.throttle
 
 struct Topology {
   std::string cluster_id;
-  std::vector<BrokerPlace> brokers;  // All registered brokers, including fenced ones, sorted by ID.
-  std::vector<TopicPlace> topics;
-  std::vector<PartitionPlace> partitions;  // Sorted by topic and then by partition index.
+  std::vector<BrokerInfo> brokers;  // All registered brokers, including fenced ones, sorted by ID.
+  std::vector<TopicInfo> topics;
+  std::vector<PartitionInfo> partitions;  // Sorted by topic and then by partition index.
   // True while the steady traffic of some partition is still being measured. It is 0 until then.
   bool traffic_pending = false;
-  QuorumPlace quorum;
+  QuorumInfo quorum;
   // The cluster-wide dynamic broker configuration, or nullopt if unknown.
   std::optional<std::map<std::string, std::string>> broker_defaults;
   // The value of kThrottledReplicas for each topic that sets it, keyed by topic name, or nullopt if unknown.
@@ -122,7 +122,7 @@ struct Topology {
 };
 
 // Returns the name of a partition, such as "orders-7".
-inline std::string NameOf(const Topology& topology, const PartitionPlace& partition) {
+inline std::string NameOf(const Topology& topology, const PartitionInfo& partition) {
   return absl::StrCat(topology.topics[partition.topic].name, "-", partition.index);
 }
 

@@ -24,28 +24,28 @@ struct RollBroker {
   bool restart = false;   // True if the Pod differs from the desired state and needs a restart.
   bool changing = false;  // True if the operator has changed the Pod but has not observed the change yet.
   // The reason why the broker will not become ready without help, or "" if no reason is known.
-  std::string trouble;
+  std::string problem;
 };
 
 struct RollLimits {
   // The maximum number of brokers in one wave.
   int32_t max_unavailable = 1;
   // The rolling restart is reported as halted if a broker is not ready for this long.
-  int64_t ready_patience_ms = 600'000;
+  int64_t ready_timeout_ms = 600'000;
   // After the last wave, leadership is returned to the brokers that became ready within this time.
-  int64_t leaders_due_ms = 600'000;
+  int64_t leader_restore_window_ms = 600'000;
 };
 
 struct RollPlan {
   std::vector<NodeId> wave;  // The brokers to restart now, in this order.
   // True if the brokers of the wave are serving clients. Each of them then needs a restart permit from the
   // active controller.
-  bool serves = false;
+  bool needs_permit = false;
   std::string wave_reason;  // The reason why these brokers were chosen.
-  std::string waits;        // The reason why the remaining brokers may not restart yet.
+  std::string wait_reason;  // The reason why the remaining brokers may not restart yet.
   // The partitions (topic and index) whose preferred leader must be elected before the next wave starts. Such
   // elections also follow the last wave.
-  std::vector<std::pair<std::string, int32_t>> leaders_to_return;
+  std::vector<std::pair<std::string, int32_t>> preferred_elections;
   // A problem that must be resolved before the rolling restart can continue, or "" if there is none.
   std::string halted;
 };
@@ -55,13 +55,13 @@ struct RollPlan {
 //
 // `brokers` lists the desired brokers, sorted by ID. `topology` must have been observed before `brokers`, and
 // it is null if the cluster could not be observed. `now_ms` is the wall-clock time. A non-empty `hold` (see
-// roll_watch.h) is a reason not to restart ready brokers, regardless of the topology. The broker of a
+// roll_health.h) is a reason not to restart ready brokers, regardless of the topology. The broker of a
 // single-broker cluster is restarted without any of these checks.
 RollPlan PlanRoll(const std::vector<RollBroker>& brokers, const Topology* topology, const RollLimits& limits,
                   int64_t now_ms, const std::string& hold = "");
 
 // Returns the number of under-replicated partitions. Replicas that a reassignment is adding are ignored.
-int64_t PartitionsBehind(const Topology& topology);
+int64_t CountUnderReplicated(const Topology& topology);
 
 // Resolves a value such as "25%" or "3" for a cluster of `brokers` brokers. A percentage is rounded up, and
 // invalid text means 33%. The result is at least 1 and at most the number of brokers.

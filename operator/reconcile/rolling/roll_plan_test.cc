@@ -50,7 +50,7 @@ TEST_F(RollPlanTest, RestartsInWavesWithControllerLast) {
 }
 
 // Three racks need only three waves, even though the active controller has to be in the last one.
-TEST(RollOfRacksTest, TheControllerGoesWithItsRack) {
+TEST(RollOfRacksTest, RestartsControllerWithItsRack) {
   Topology topology = TestTopology(9, 5, 3);
   topology.quorum.leader = NodeId(0);
   std::vector<std::vector<int>> all;
@@ -81,7 +81,7 @@ TEST(RollOfRacksTest, TheControllerGoesWithItsRack) {
   EXPECT_EQ(next(), "");
 }
 
-TEST_F(RollPlanTest, WaitsUntilTheLastWaveIsBack) {
+TEST_F(RollPlanTest, WaitsUntilPreviousWaveHasRecovered) {
   Restarted({0});
   topology_.partitions[0].in_sync = Ids({1, 2});
   EXPECT_EQ(Plan(), "others: the cluster has 1 under-replicated partition, such as t-0\n");
@@ -97,13 +97,13 @@ TEST_F(RollPlanTest, WaitsUntilTheLastWaveIsBack) {
   EXPECT_EQ(Plan(), "others: broker 0 is being restarted\n");
 }
 
-TEST_F(RollPlanTest, AReplicaThatIsAddedIsNoReasonToWait) {
+TEST_F(RollPlanTest, DoesNotWaitForReplicasBeingAdded) {
   topology_.partitions[0].replicas = Ids({0, 1, 2, 4});
   topology_.partitions[0].adding = Ids({4});
   EXPECT_NE(Plan().find("restart 0 3"), std::string::npos) << Plan();
-  EXPECT_EQ(PartitionsBehind(topology_), 0);
+  EXPECT_EQ(CountUnderReplicated(topology_), 0);
   topology_.partitions[0].in_sync = Ids({0, 1});
-  EXPECT_EQ(PartitionsBehind(topology_), 1);
+  EXPECT_EQ(CountUnderReplicated(topology_), 1);
 }
 
 TEST_F(RollPlanTest, RestoresPreferredLeadersBeforeNextWave) {
@@ -122,7 +122,7 @@ TEST_F(RollPlanTest, RestoresPreferredLeadersBeforeNextWave) {
 TEST_F(RollPlanTest, RestartsFencedBrokersFirst) {
   broker(1).ready = broker(4).ready = false;
   topology_.brokers[1].fenced = topology_.brokers[4].fenced = true;
-  for (PartitionPlace& partition : topology_.partitions) {
+  for (PartitionInfo& partition : topology_.partitions) {
     for (const int id : {1, 4}) {
       auto& isr = partition.in_sync;
       isr.erase(std::remove(isr.begin(), isr.end(), NodeId(id)), isr.end());
@@ -170,17 +170,17 @@ TEST_F(RollPlanTest, ReportsWhyRollIsHalted) {
             "others: the cluster has 1 under-replicated partition, such as t-0\n"
             "halted: none catches up\n");
   broker(5).ready = broker(5).restart = false;
-  broker(5).since_ms = kNowMs - limits_.ready_patience_ms - 1'000;
+  broker(5).since_ms = kNowMs - limits_.ready_timeout_ms - 1'000;
   EXPECT_EQ(Plan(),
             "others: broker 5 is not ready\n"
             "halted: broker 5 has not been ready for 10 min\n");
-  broker(5).trouble = "the broker in Pod x crashes";
+  broker(5).problem = "the broker in Pod x crashes";
   EXPECT_EQ(Plan(),
             "others: broker 5 is not ready\n"
             "halted: the broker in Pod x crashes\n");
 }
 
-TEST(MaxUnavailableTest, PercentageOrNumber) {
+TEST(MaxUnavailableTest, AcceptsPercentageOrNumber) {
   EXPECT_EQ(MaxUnavailable("33%", 9), 3);
   EXPECT_EQ(MaxUnavailable("33%", 3), 1);
   EXPECT_EQ(MaxUnavailable("", 100), 33);

@@ -33,14 +33,14 @@ class RolledCluster {
   }
 
   // Applies `plan` and checks that the stopped brokers were not needed.
-  void Take(const RollPlan& plan) {
-    for (const auto& [topic, index] : plan.leaders_to_return) {
-      for (PartitionPlace& p : topology_.partitions) {
+  void Execute(const RollPlan& plan) {
+    for (const auto& [topic, index] : plan.preferred_elections) {
+      for (PartitionInfo& p : topology_.partitions) {
         if (topology_.topics[p.topic].name == topic && p.index == index) p.leader = p.replicas.front();
       }
     }
     for (const NodeId id : plan.wave) Stop(id, /*restart_done=*/true);
-    if (plan.serves) Check(plan);
+    if (plan.needs_permit) Check(plan);
   }
   void Crash(NodeId id) { Stop(id, /*restart_done=*/false); }
 
@@ -54,7 +54,7 @@ class RolledCluster {
       topology_.brokers[i].fenced = false;
     }
     for (size_t i = 0; i < topology_.partitions.size(); ++i) {
-      PartitionPlace& p = topology_.partitions[i];
+      PartitionInfo& p = topology_.partitions[i];
       for (const NodeId id : p.replicas) {
         if (topology_.brokers[static_cast<size_t>(id.value())].fenced || Has(p.in_sync, id)) continue;
         // A partition with an empty ISR can only be led by its last in-sync replica.
@@ -63,7 +63,7 @@ class RolledCluster {
       }
       if (p.leader == kNoNode && !p.in_sync.empty()) p.leader = p.in_sync.front();
     }
-    QuorumPlace& quorum = topology_.quorum;
+    QuorumInfo& quorum = topology_.quorum;
     for (QuorumVoter& voter : quorum.voters) {
       const bool up = !topology_.brokers[static_cast<size_t>(voter.id.value())].fenced;
       voter.ms_since_caught_up = up && Chance(3) > 0 ? 0 : voter.ms_since_caught_up + 4'000;
@@ -80,7 +80,7 @@ class RolledCluster {
     if (restart_done) broker.restart = false;
     topology_.brokers[static_cast<size_t>(id.value())].fenced = true;
     for (size_t i = 0; i < topology_.partitions.size(); ++i) {
-      PartitionPlace& p = topology_.partitions[i];
+      PartitionInfo& p = topology_.partitions[i];
       auto& isr = p.in_sync;
       const auto it = std::find(isr.begin(), isr.end(), id);
       if (it != isr.end()) {
@@ -104,12 +104,12 @@ class RolledCluster {
             << "a broker whose restart makes a partition unavailable restarts alone";
       }
     }
-    size_t there = 0;
-    const QuorumPlace& quorum = topology_.quorum;
+    size_t available = 0;
+    const QuorumInfo& quorum = topology_.quorum;
     for (const QuorumVoter& voter : quorum.voters)
-      there += topology_.brokers[static_cast<size_t>(voter.id.value())].fenced ? 0 : 1;
+      available += topology_.brokers[static_cast<size_t>(voter.id.value())].fenced ? 0 : 1;
     if (quorum.voters.size() > 2) {
-      ASSERT_GT(there, quorum.voters.size() / 2);
+      ASSERT_GT(available, quorum.voters.size() / 2);
     }
   }
 
@@ -144,8 +144,9 @@ void CheckControllerIsLast(const RolledCluster& cluster, const RollPlan& plan) {
   const NodeId controller = cluster.topology().quorum.leader;
   if (std::find(plan.wave.begin(), plan.wave.end(), controller) == plan.wave.end()) return;
   const auto& brokers = cluster.brokers();
-  const bool mends = std::any_of(brokers.begin(), brokers.end(), [](const auto& b) { return !b.ready; });
-  if (mends) return;
+  const bool repairs_unready_broker =
+      std::any_of(brokers.begin(), brokers.end(), [](const auto& b) { return !b.ready; });
+  if (repairs_unready_broker) return;
   const auto left = std::count_if(brokers.begin(), brokers.end(), [](const auto& b) { return b.restart; });
   ASSERT_EQ(static_cast<size_t>(left), plan.wave.size());
   ASSERT_EQ(plan.wave.back(), controller);
@@ -161,19 +162,19 @@ TEST(RollPropertyTest, PreservesAvailabilityAndFinishes) {
     RollLimits limits;
     limits.max_unavailable = 1 + cluster.Chance(8);
     int crashes = cluster.Chance(4);
-    int turn = 0;
-    for (; !cluster.done() && turn < 2'000; ++turn) {
+    int round = 0;
+    for (; !cluster.done() && round < 2'000; ++round) {
       if (crashes > 0 && cluster.Chance(5) == 0) {
         --crashes;
         cluster.Crash(NodeId(cluster.Chance(static_cast<int>(cluster.brokers().size()))));
       }
       const RollPlan plan = PlanRoll(cluster.brokers(), &cluster.topology(), limits, 1'000);
-      if (plan.serves) {
+      if (plan.needs_permit) {
         ASSERT_LE(plan.wave.size(), static_cast<size_t>(limits.max_unavailable));
         CheckControllerIsLast(cluster, plan);
         if (::testing::Test::HasFatalFailure()) return;
       }
-      cluster.Take(plan);
+      cluster.Execute(plan);
       if (::testing::Test::HasFatalFailure()) return;
       cluster.Step();
     }
@@ -182,7 +183,7 @@ TEST(RollPropertyTest, PreservesAvailabilityAndFinishes) {
 }
 
 // In a ring, each broker shares partitions only with its neighbours, so the minimum number of waves is known.
-TEST(RollPropertyTest, WidthIsNearTheBestInRings) {
+TEST(RollPropertyTest, WaveSizeIsNearOptimalForRingAssignment) {
   const uint64_t base = env::TestSeed();
   fmt::print("seed {}\n", base);
   for (uint64_t seed = base; seed < base + 30; ++seed) {

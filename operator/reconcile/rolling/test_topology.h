@@ -24,10 +24,10 @@ inline Topology TestTopology(int brokers, int voters, int racks = 0) {
   Topology topology;
   topology.cluster_id = "test";
   for (int id = 0; id < brokers; ++id) {
-    BrokerPlace place;
-    place.id = NodeId(id);
-    if (racks > 0) place.rack = std::string(1, static_cast<char>('a' + id % racks));
-    topology.brokers.push_back(std::move(place));
+    BrokerInfo info;
+    info.id = NodeId(id);
+    if (racks > 0) info.rack = std::string(1, static_cast<char>('a' + id % racks));
+    topology.brokers.push_back(std::move(info));
   }
   for (int id = 0; id < voters; ++id) {
     QuorumVoter voter;
@@ -42,12 +42,12 @@ inline Topology TestTopology(int brokers, int voters, int racks = 0) {
 
 inline void AddTopic(Topology& topology, std::string name, int min_isr,
                      const std::vector<std::vector<int>>& placement) {
-  TopicPlace place;
-  place.name = std::move(name);
-  place.min_in_sync_replicas = min_isr;
-  topology.topics.push_back(std::move(place));
+  TopicInfo info;
+  info.name = std::move(name);
+  info.min_in_sync_replicas = min_isr;
+  topology.topics.push_back(std::move(info));
   for (size_t i = 0; i < placement.size(); ++i) {
-    PartitionPlace partition;
+    PartitionInfo partition;
     partition.topic = static_cast<uint32_t>(topology.topics.size() - 1);
     partition.index = static_cast<int32_t>(i);
     partition.replicas = partition.in_sync = Ids(placement[i]);
@@ -77,12 +77,12 @@ inline std::string ToText(const std::vector<NodeId>& brokers) {
 inline std::string ToText(const RollPlan& plan) {
   std::string text;
   if (!plan.wave.empty()) {
-    text += fmt::format("restart {}{}: {}\n", ToText(plan.wave), plan.serves ? "" : " (no permit)",
+    text += fmt::format("restart {}{}: {}\n", ToText(plan.wave), plan.needs_permit ? "" : " (no permit)",
                         plan.wave_reason);
   }
-  for (const auto& [topic, index] : plan.leaders_to_return)
+  for (const auto& [topic, index] : plan.preferred_elections)
     text += fmt::format("elect {}-{}\n", topic, index);
-  if (!plan.waits.empty()) text += fmt::format("others: {}\n", plan.waits);
+  if (!plan.wait_reason.empty()) text += fmt::format("others: {}\n", plan.wait_reason);
   if (!plan.halted.empty()) text += fmt::format("halted: {}\n", plan.halted);
   return text;
 }

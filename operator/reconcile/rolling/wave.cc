@@ -19,9 +19,9 @@ constexpr int kRefinements = 6;
 
 using Waves = std::vector<std::vector<size_t>>;
 
-bool Serves(const Topology& topology, NodeId id) {
+bool IsServing(const Topology& topology, NodeId id) {
   return std::any_of(topology.brokers.begin(), topology.brokers.end(),
-                     [&](const BrokerPlace& broker) { return broker.id == id && !broker.fenced; });
+                     [&](const BrokerInfo& broker) { return broker.id == id && !broker.fenced; });
 }
 
 // Tracks which brokers may be down together. A broker is identified by its index in `candidates`.
@@ -30,12 +30,12 @@ class Conflicts {
   Conflicts(const Topology& topology, const std::vector<NodeId>& candidates)
       : words_((candidates.size() + 63) / 64),
         rows_(candidates.size() * words_),
-        loose_of_(candidates.size()),
+        counters_by_broker_(candidates.size()),
         voter_(candidates.size(), false),
         alone_(candidates.size()) {
-    for (size_t i = 0; i < candidates.size(); ++i) places_[candidates[i]] = i;
+    for (size_t i = 0; i < candidates.size(); ++i) indexes_[candidates[i]] = i;
     AddVoters(topology);
-    for (const PartitionPlace& partition : topology.partitions) AddPartition(topology, partition);
+    for (const PartitionInfo& partition : topology.partitions) AddPartition(topology, partition);
   }
 
   size_t size() const { return alone_.size(); }
@@ -52,38 +52,38 @@ class Conflicts {
   }
 
   // Starts a new, empty wave.
-  void Begin() {
-    for (const size_t slot : touched_) ++loose_left_[slot];
+  void StartWave() {
+    for (const size_t slot : touched_) ++spare_replicas_[slot];
     touched_.clear();
-    away_.assign(words_, 0);
+    down_.assign(words_, 0);
     members_ = 0;
-    voters_away_ = 0;
+    voters_down_ = 0;
     closed_ = false;
   }
   // Adds `broker` to the current wave and returns true, unless that would violate a constraint.
   bool Add(size_t broker) {
     if (closed_ || (members_ > 0 && !alone_[broker].empty())) return false;
-    if (voter_[broker] && voters_away_ >= spare_voters_) return false;
+    if (voter_[broker] && voters_down_ >= spare_voters_) return false;
     for (size_t word = 0; word < words_; ++word) {
-      if ((rows_[broker * words_ + word] & away_[word]) != 0) return false;
+      if ((rows_[broker * words_ + word] & down_[word]) != 0) return false;
     }
-    for (const uint32_t slot : loose_of_[broker]) {
-      if (loose_left_[slot] == 0) return false;
+    for (const uint32_t slot : counters_by_broker_[broker]) {
+      if (spare_replicas_[slot] == 0) return false;
     }
-    for (const uint32_t slot : loose_of_[broker]) {
-      --loose_left_[slot];
+    for (const uint32_t slot : counters_by_broker_[broker]) {
+      --spare_replicas_[slot];
       touched_.push_back(slot);
     }
-    away_[broker / 64] |= uint64_t{1} << (broker % 64);
+    down_[broker / 64] |= uint64_t{1} << (broker % 64);
     ++members_;
-    voters_away_ += voter_[broker] ? 1 : 0;
+    voters_down_ += voter_[broker] ? 1 : 0;
     closed_ = !alone_[broker].empty();
     return true;
   }
 
  private:
   void AddVoters(const Topology& topology) {
-    const QuorumPlace& quorum = topology.quorum;
+    const QuorumInfo& quorum = topology.quorum;
     const auto is_current = [&](const QuorumVoter& voter) {
       return voter.id == quorum.leader ||
              (voter.log_end_offset >= 0 && CaughtUpWithin(voter, kVoterLagLimitMs));
@@ -97,9 +97,9 @@ class Conflicts {
       if (!current && behind.empty())
         behind = fmt::format("voter {} has not caught up with the quorum leader", voter.id.value());
       // The quorum does not need a lagging voter, unless it can only reach a majority with lagging voters.
-      const bool missed = current || (caught_up < majority && Serves(topology, voter.id));
-      const auto it = places_.find(voter.id);
-      if (it != places_.end() && missed) voter_[it->second] = true;
+      const bool missed = current || (caught_up < majority && IsServing(topology, voter.id));
+      const auto it = indexes_.find(voter.id);
+      if (it != indexes_.end() && missed) voter_[it->second] = true;
     }
     spare_voters_ = caught_up > majority ? caught_up - majority : 0;
     if (spare_voters_ > 0 || quorum.voters.empty()) return;
@@ -117,12 +117,12 @@ class Conflicts {
 
   // Records the constraint of one partition. If it can spare no replica, its brokers restart alone. If it can
   // spare one, its brokers conflict pairwise. If it can spare more, it needs a counter.
-  void AddPartition(const Topology& topology, const PartitionPlace& partition) {
+  void AddPartition(const Topology& topology, const PartitionInfo& partition) {
     const auto min_isr = std::max(1, topology.topics[partition.topic].min_in_sync_replicas);
     const auto spare = static_cast<int64_t>(partition.in_sync.size()) - min_isr;
     absl::InlinedVector<size_t, 4> members;
     for (const NodeId id : partition.in_sync) {
-      if (const auto it = places_.find(id); it != places_.end()) members.push_back(it->second);
+      if (const auto it = indexes_.find(id); it != indexes_.end()) members.push_back(it->second);
     }
     if (static_cast<int64_t>(members.size()) <= spare) return;
     if (spare <= 0) {
@@ -141,26 +141,26 @@ class Conflicts {
       }
     } else {
       for (const size_t member : members)
-        loose_of_[member].push_back(static_cast<uint32_t>(loose_left_.size()));
-      loose_left_.push_back(static_cast<uint16_t>(std::min<int64_t>(spare, UINT16_MAX)));
+        counters_by_broker_[member].push_back(static_cast<uint32_t>(spare_replicas_.size()));
+      spare_replicas_.push_back(static_cast<uint16_t>(std::min<int64_t>(spare, UINT16_MAX)));
     }
   }
 
   const size_t words_;
-  absl::flat_hash_map<NodeId, size_t> places_;
+  absl::flat_hash_map<NodeId, size_t> indexes_;
   std::vector<uint64_t> rows_;  // The conflict graph as a bit matrix, with one row for each broker.
   // For partitions that can spare two or more replicas: the partitions of each broker, and the number of
   // replicas that each partition can still spare in the current wave.
-  std::vector<std::vector<uint32_t>> loose_of_;
-  std::vector<uint16_t> loose_left_;
+  std::vector<std::vector<uint32_t>> counters_by_broker_;
+  std::vector<uint16_t> spare_replicas_;
   std::vector<bool> voter_;
   std::vector<std::string> alone_;
   std::string voters_refusal_;
   size_t spare_voters_ = SIZE_MAX;
 
-  std::vector<uint64_t> away_;
+  std::vector<uint64_t> down_;
   std::vector<size_t> touched_;
-  size_t members_ = 0, voters_away_ = 0;
+  size_t members_ = 0, voters_down_ = 0;
   bool closed_ = false;
 };
 
@@ -168,7 +168,7 @@ class Conflicts {
 Waves Fill(Conflicts& conflicts, std::vector<size_t> order, size_t width) {
   Waves waves;
   while (!order.empty()) {
-    conflicts.Begin();
+    conflicts.StartWave();
     std::vector<size_t> wave, rest;
     for (const size_t broker : order) {
       (wave.size() < width && conflicts.Add(broker) ? wave : rest).push_back(broker);
@@ -179,7 +179,7 @@ Waves Fill(Conflicts& conflicts, std::vector<size_t> order, size_t width) {
   return waves;
 }
 
-std::vector<size_t> Flat(const Waves& waves) {
+std::vector<size_t> Flatten(const Waves& waves) {
   std::vector<size_t> order;
   for (const auto& wave : waves) order.insert(order.end(), wave.begin(), wave.end());
   return order;
@@ -188,20 +188,20 @@ std::vector<size_t> Flat(const Waves& waves) {
 // Reorders the waves and fills them again. This never needs more waves and sometimes needs fewer.
 Waves Refine(Conflicts& conflicts, Waves waves, size_t width) {
   for (int round = 0; round < kRefinements && waves.size() > 1; ++round) {
-    Waves turned = waves;
+    Waves reordered = waves;
     if (round % 2 == 0) {
-      std::reverse(turned.begin(), turned.end());
+      std::reverse(reordered.begin(), reordered.end());
     } else {
-      std::stable_sort(turned.begin(), turned.end(),
+      std::stable_sort(reordered.begin(), reordered.end(),
                        [](const auto& a, const auto& b) { return a.size() > b.size(); });
     }
-    Waves filled = Fill(conflicts, Flat(turned), width);
+    Waves filled = Fill(conflicts, Flatten(reordered), width);
     if (filled.size() <= waves.size()) waves = std::move(filled);
   }
   return waves;
 }
 
-std::vector<size_t> ByRack(const std::vector<std::string>& racks) {
+std::vector<size_t> OrderByRack(const std::vector<std::string>& racks) {
   std::map<std::string, size_t> sizes;
   for (const std::string& rack : racks) ++sizes[rack];
   std::vector<size_t> order(racks.size());
@@ -213,7 +213,7 @@ std::vector<size_t> ByRack(const std::vector<std::string>& racks) {
   return order;
 }
 
-std::vector<size_t> ByDegree(const Conflicts& conflicts) {
+std::vector<size_t> OrderByDegree(const Conflicts& conflicts) {
   std::vector<size_t> degrees, order(conflicts.size());
   for (size_t i = 0; i < order.size(); ++i) {
     order[i] = i;
@@ -224,12 +224,12 @@ std::vector<size_t> ByDegree(const Conflicts& conflicts) {
 }
 
 std::vector<std::string> RacksOf(const Topology& topology, const std::vector<NodeId>& candidates) {
-  absl::flat_hash_map<NodeId, const BrokerPlace*> places;
-  for (const BrokerPlace& broker : topology.brokers) places[broker.id] = &broker;
+  absl::flat_hash_map<NodeId, const BrokerInfo*> brokers_by_id;
+  for (const BrokerInfo& broker : topology.brokers) brokers_by_id[broker.id] = &broker;
   std::vector<std::string> racks;
   for (const NodeId id : candidates) {
-    const auto it = places.find(id);
-    racks.push_back(it == places.end() ? "" : it->second->rack);
+    const auto it = brokers_by_id.find(id);
+    racks.push_back(it == brokers_by_id.end() ? "" : it->second->rack);
   }
   return racks;
 }
@@ -248,23 +248,24 @@ std::string ReasonOf(const Conflicts& conflicts, const std::vector<size_t>& wave
 
 // Moves the largest wave to the front and fills it up with brokers from later waves. Places `last` in the
 // final wave.
-Waves Ordered(Conflicts& conflicts, Waves waves, size_t width, std::optional<size_t> last) {
+Waves OrderWaves(Conflicts& conflicts, Waves waves, size_t width, std::optional<size_t> last) {
   const auto has_last = [&](const auto& wave) {
     return last && std::find(wave.begin(), wave.end(), *last) != wave.end();
   };
   auto end = waves.end();
-  if (const auto of_last = std::find_if(waves.begin(), waves.end(), has_last); of_last != waves.end()) {
-    std::erase(*of_last, *last);
-    std::swap(*of_last, waves.back());
+  if (const auto wave_with_last = std::find_if(waves.begin(), waves.end(), has_last);
+      wave_with_last != waves.end()) {
+    std::erase(*wave_with_last, *last);
+    std::swap(*wave_with_last, waves.back());
     end = std::prev(end);
   }
   const auto largest = std::max_element(waves.begin(), end, [](const auto& a, const auto& b) {
     return a.size() != b.size() ? a.size() < b.size() : a.front() > b.front();
   });
   if (largest != end) std::swap(waves.front(), *largest);
-  waves = Fill(conflicts, Flat(waves), width);
+  waves = Fill(conflicts, Flatten(waves), width);
   if (!last) return waves;
-  conflicts.Begin();
+  conflicts.StartWave();
   bool fits = !waves.empty() && waves.back().size() < width;
   if (fits) {
     for (const size_t broker : waves.back()) (void)conflicts.Add(broker);
@@ -281,7 +282,7 @@ Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, s
   Wave result;
   Conflicts conflicts(topology, candidates);
   const std::vector<std::string> racks = RacksOf(topology, candidates);
-  std::vector<size_t> by_rack = ByRack(racks), by_degree = ByDegree(conflicts);
+  std::vector<size_t> by_rack = OrderByRack(racks), by_degree = OrderByDegree(conflicts);
   if (!conflicts.voters_refusal().empty()) {
     result.reason = conflicts.voters_refusal();
     const auto is_voter = [&](size_t broker) { return conflicts.voter(broker); };
@@ -289,15 +290,15 @@ Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, s
     std::erase_if(by_degree, is_voter);
   }
   if (by_rack.empty()) return result;
-  std::optional<size_t> last_place;
+  std::optional<size_t> last_index;
   for (const size_t broker : by_rack) {
-    if (candidates[broker] == last) last_place = broker;
+    if (candidates[broker] == last) last_index = broker;
   }
   // Prefer waves that follow the racks, unless ordering by degree needs fewer waves.
   Waves best = Refine(conflicts, Fill(conflicts, by_rack, width), width);
   if (Waves other = Refine(conflicts, Fill(conflicts, by_degree, width), width); other.size() < best.size())
     best = std::move(other);
-  best = Ordered(conflicts, std::move(best), width, last_place);
+  best = OrderWaves(conflicts, std::move(best), width, last_index);
   const std::vector<size_t>& wave = best.front();
   for (const size_t broker : wave) result.brokers.push_back(candidates[broker]);
   std::sort(result.brokers.begin(), result.brokers.end(),

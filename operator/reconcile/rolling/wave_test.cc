@@ -21,7 +21,7 @@ std::string Text(const Wave& wave) {
   return fmt::format("{}: {}; {} after", ToText(wave.brokers), wave.reason, wave.waves_after);
 }
 
-TEST(WaveTest, WithoutPartitionsTheWidthDecides) {
+TEST(WaveTest, FillsWaveToLimitWithoutPartitions) {
   EXPECT_EQ(Text(NextWave(TestTopology(6, 0), All(6), 2)),
             "0 1: the batch is as large as maxUnavailable allows; 2 after");
 }
@@ -57,7 +57,7 @@ TEST(WaveTest, UsesBothSpareReplicasOfPartition) {
             "0 1 4: the batch is as large as the partitions and the quorum can tolerate; 1 after");
 }
 
-TEST(WaveTest, WhatCantBeKeptUpGoesAlone) {
+TEST(WaveTest, RestartsBrokerAloneIfPartitionHasNoSpareReplica) {
   Topology topology = TestTopology(4, 0);
   AddTopic(topology, "single", 1, {{0}});
   AddTopic(topology, "strict", 2, {{1, 2}});

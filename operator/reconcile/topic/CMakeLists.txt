@@ -8,7 +8,7 @@ dohle_library(reconcile_topic
   DEPS operator_api reconcile_autoscaling reconcile_balancing reconcile_kafka k8s kafka_client kafka_lag nlohmann_json::nlohmann_json)
 
 dohle_test(reconcile_topic_test
-  SRCS ../look_interval_test.cc broker_bytes_test.cc consumer_lag_test.cc topic_plan_test.cc topic_replication_test.cc
+  SRCS ../resync_interval_test.cc broker_bytes_test.cc consumer_lag_test.cc topic_plan_test.cc topic_replication_test.cc
        topic_throughput_test.cc
        growth_plan_test.cc
        topic_config_test.cc topic_owners_test.cc topic_throttle_test.cc

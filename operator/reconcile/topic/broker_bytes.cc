@@ -13,10 +13,10 @@ namespace {
 constexpr std::string_view kIn = "kafka_server_brokertopicmetrics_bytesin_total{";
 constexpr std::string_view kOut = "kafka_server_brokertopicmetrics_bytesout_total{";
 
-constexpr size_t kMostBytesOfLine = size_t{64} << 10;
+constexpr size_t kMaxLineBytes = size_t{64} << 10;
 
 // The labels of a sample that the operator needs, and the text after the closing brace.
-struct Labelled {
+struct LabelledSample {
   std::string topic;
   std::string group;
   std::string partition;
@@ -40,8 +40,8 @@ std::optional<std::string> Unquote(std::string_view& text) {
   return std::nullopt;
 }
 
-std::optional<Labelled> ReadLabels(std::string_view text) {
-  Labelled found;
+std::optional<LabelledSample> ReadLabels(std::string_view text) {
+  LabelledSample found;
   for (;;) {
     while (!text.empty() && (text.front() == ',' || text.front() == ' ')) text.remove_prefix(1);
     if (text.empty() || text.front() == '}') break;
@@ -72,21 +72,22 @@ std::optional<double> ReadValue(std::string_view text) {
   return value;
 }
 
-void ReadPageFact(std::string_view line, BrokerPageFacts* facts) {
+void ReadPageInfoLine(std::string_view line, BrokerPageInfo* info) {
   const size_t name_end = std::min(line.find_first_of("{ "), line.size());
   const std::string_view name = line.substr(0, name_end);
   const std::string_view rest = line.substr(std::min(name_end + 1, line.size()));
   if (name == "process_start_time_seconds") {
-    constexpr double kLatestSeconds = 1e12;
-    facts->start_time_ms = static_cast<int64_t>(std::min(ReadValue(rest).value_or(0), kLatestSeconds) * 1000);
+    constexpr double kMaxStartTimeSeconds = 1e12;
+    info->start_time_ms =
+        static_cast<int64_t>(std::min(ReadValue(rest).value_or(0), kMaxStartTimeSeconds) * 1000);
   } else if (name == "dohle_group_coordinator_partitions") {
-    facts->has_complete_lag = true;
-    facts->partial_lag.clear();
-  } else if (!facts->has_complete_lag &&
+    info->has_complete_lag = true;
+    info->partial_lag.clear();
+  } else if (!info->has_complete_lag &&
              (name == "kafka_consumergroup_members" || name == "kafka_consumergroup_lag")) {
-    std::optional<Labelled> labelled = ReadLabels(rest);
+    std::optional<LabelledSample> labelled = ReadLabels(rest);
     if (!labelled) return;
-    auto& partitions = facts->partial_lag[labelled->group];
+    auto& partitions = info->partial_lag[labelled->group];
     int32_t partition = 0;
     if (absl::SimpleAtoi(labelled->partition, &partition))
       partitions.emplace(std::move(labelled->topic), partition);
@@ -95,40 +96,40 @@ void ReadPageFact(std::string_view line, BrokerPageFacts* facts) {
 
 }  // namespace
 
-void ReadTopicBytes(std::string_view page, StringMap<TopicBytes>* topics, BrokerPageFacts* facts) {
+void ReadTopicBytes(std::string_view page, StringMap<TopicBytes>* topics, BrokerPageInfo* info) {
   while (!page.empty()) {
     const size_t end = std::min(page.find('\n'), page.size());
     std::string_view line = page.substr(0, end);
     page.remove_prefix(std::min(end + 1, page.size()));
-    if (facts != nullptr) ReadPageFact(line, facts);
+    if (info != nullptr) ReadPageInfoLine(line, info);
     const bool in = line.starts_with(kIn);
     if (!in && !line.starts_with(kOut)) continue;
     line.remove_prefix(in ? kIn.size() : kOut.size());
-    std::optional<Labelled> labelled = ReadLabels(line);
+    std::optional<LabelledSample> labelled = ReadLabels(line);
     if (!labelled || labelled->topic.empty()) continue;
     const std::optional<double> value = ReadValue(labelled->rest);
     if (!value) continue;
-    if (topics->size() >= kMostTopicsOfPage && !topics->contains(std::string_view(labelled->topic))) continue;
+    if (topics->size() >= kMaxTopicsPerPage && !topics->contains(std::string_view(labelled->topic))) continue;
     TopicBytes& bytes = (*topics)[std::move(labelled->topic)];
     (in ? bytes.in : bytes.out) += *value;
   }
 }
 
-void TopicBytesReader::Take(std::string_view piece) {
+void TopicBytesReader::Feed(std::string_view piece) {
   const size_t end = piece.rfind('\n');
   if (end == std::string_view::npos) {
-    if (line_.size() < kMostBytesOfLine) line_ += piece;
+    if (line_.size() < kMaxLineBytes) line_ += piece;
     return;
   }
   const size_t first = piece.find('\n') + 1;
   line_ += piece.substr(0, first);
-  ReadTopicBytes(line_, topics_, facts_);
-  ReadTopicBytes(piece.substr(first, end + 1 - first), topics_, facts_);
+  ReadTopicBytes(line_, topics_, info_);
+  ReadTopicBytes(piece.substr(first, end + 1 - first), topics_, info_);
   line_ = piece.substr(end + 1);
 }
 
-void TopicBytesReader::End() {
-  ReadTopicBytes(line_, topics_, facts_);
+void TopicBytesReader::Finish() {
+  ReadTopicBytes(line_, topics_, info_);
   line_.clear();
 }
 

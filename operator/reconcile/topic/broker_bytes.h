@@ -21,36 +21,36 @@ struct TopicBytes {
 };
 
 // Further topics on a page are ignored, which bounds the memory use.
-inline constexpr size_t kMostTopicsOfPage = 100'000;
+inline constexpr size_t kMaxTopicsPerPage = 100'000;
 
 // Maps each group that an older broker coordinates to the topics and partitions whose lag that broker
 // publishes. Such a broker publishes only the partitions that it leads and that have a committed offset.
 using PartialLag = StringMap<std::set<std::pair<std::string, int32_t>>>;
 
 // The other information that the operator takes from a broker's page.
-struct BrokerPageFacts {
+struct BrokerPageInfo {
   // The time when the process started, in milliseconds since the epoch, or 0 if unknown.
   int64_t start_time_ms = 0;
   bool has_complete_lag = false;
   PartialLag partial_lag;  // Stays empty if the broker publishes complete lag.
 };
 
-// Adds the counters in `page` to `topics`, and updates `facts` unless it is null. Ignores malformed lines.
-void ReadTopicBytes(std::string_view page, StringMap<TopicBytes>* topics, BrokerPageFacts* facts = nullptr);
+// Adds the counters in `page` to `topics`, and updates `info` unless it is null. Ignores malformed lines.
+void ReadTopicBytes(std::string_view page, StringMap<TopicBytes>* topics, BrokerPageInfo* info = nullptr);
 
 // An incremental version of ReadTopicBytes() for a page that arrives in pieces.
 class TopicBytesReader {
  public:
-  // `topics` and `facts` must outlive the reader. `facts` may be null.
-  explicit TopicBytesReader(StringMap<TopicBytes>* topics, BrokerPageFacts* facts = nullptr)
-      : topics_(topics), facts_(facts) {}
-  void Take(std::string_view piece);
+  // `topics` and `info` must outlive the reader. `info` may be null.
+  explicit TopicBytesReader(StringMap<TopicBytes>* topics, BrokerPageInfo* info = nullptr)
+      : topics_(topics), info_(info) {}
+  void Feed(std::string_view piece);
   // Parses the last line. Call it after the final piece.
-  void End();
+  void Finish();
 
  private:
   StringMap<TopicBytes>* const topics_;
-  BrokerPageFacts* const facts_;
+  BrokerPageInfo* const info_;
   std::string line_;  // The incomplete last line.
 };
 

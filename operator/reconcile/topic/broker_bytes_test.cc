@@ -45,8 +45,8 @@ TEST(BrokerBytesTest, ReadsAPageThatComesInPieces) {
   for (size_t size = 1; size <= page.size(); ++size) {
     Totals totals;
     TopicBytesReader reader(&totals);
-    for (size_t at = 0; at < page.size(); at += size) reader.Take(std::string_view(page).substr(at, size));
-    reader.End();
+    for (size_t at = 0; at < page.size(); at += size) reader.Feed(std::string_view(page).substr(at, size));
+    reader.Finish();
     ASSERT_EQ(totals.size(), 3u) << size;
     EXPECT_EQ(totals.at("a").in, 1);
     EXPECT_EQ(totals.at("b").in, 2);
@@ -61,11 +61,11 @@ TEST(BrokerBytesTest, ReadsThePartialLagOfAnOlderBroker) {
       "kafka_consumergroup_lag{consumergroup=\"b\",topic=\"t\",partition=\"3\"} 5\n"
       "process_start_time_seconds 1700000000.5\n";
   Totals totals;
-  BrokerPageFacts older;
+  BrokerPageInfo older;
   ReadTopicBytes(page, &totals, &older);
   EXPECT_EQ(older.start_time_ms, 1'700'000'000'500);
   EXPECT_EQ(older.partial_lag, (PartialLag{{"a", {}}, {"b", {{"t", 3}}}}));
-  BrokerPageFacts current;
+  BrokerPageInfo current;
   ReadTopicBytes("dohle_group_coordinator_partitions 50\n" + page, &totals, &current);
   EXPECT_TRUE(current.partial_lag.empty());
 }

@@ -88,11 +88,11 @@ env::Task<Status> GrowthFallback::CommitForGroup(std::string group_id, Partition
   }
   if (topic.partitions.empty()) co_return OkStatus();
   kafka::client::Route route = kafka::client::Route::Coordinator(group_id);
-  const auto answer = co_await kafka_.client.Call<kafka::OffsetCommitResponse>(
+  const auto response = co_await kafka_.client.Call<kafka::OffsetCommitResponse>(
       std::move(route), std::move(request), kStartOffsetCommitVersions);
-  if (!answer.ok()) co_return answer.status();
+  if (!response.ok()) co_return response.status();
   Status status;
-  for (const auto& result : answer->message.topics) {
+  for (const auto& result : response->message.topics) {
     for (const auto& partition : result.partitions) {
       status.Update(kafka::client::StatusFromKafka(partition.error_code));
     }

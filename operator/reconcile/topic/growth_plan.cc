@@ -27,7 +27,7 @@ std::string ListGroupNames(const std::set<std::string>& groups) {
 bool WasGrowthInterrupted(const TopicInput& input) {
   const api::TopicSpec& spec = input.resource->spec;
   const int32_t allowed =
-      spec.autoscaling ? spec.autoscaling->max_partitions : PartitionsAskedFor(spec, std::nullopt);
+      spec.autoscaling ? spec.autoscaling->max_partitions : DesiredPartitions(spec, std::nullopt);
   const int32_t recorded = input.status->partitions;
   return input.status->topic_id == ToString(input.topic->id) && recorded > 0 &&
          recorded < input.topic->partitions && input.topic->partitions <= allowed;

@@ -114,11 +114,11 @@ env::Task<StatusOr<bool>> GrowthAnnouncer::Send(Route route, std::string group_i
     topic.topic_id = growth.topic_id;
     topic.partitions.push_back({kafka::kGrowthPartitionIndex, growth.wanted});
   }
-  const auto answer = co_await kafka_.client.Call<kafka::OffsetCommitResponse>(
+  const auto response = co_await kafka_.client.Call<kafka::OffsetCommitResponse>(
       std::move(route), std::move(request), kAnnouncementVersions);
-  if (answer.ok()) co_return Interpret(answer->message);
-  if (MeansNoAnnouncementSupport(answer.status())) co_return false;
-  co_return answer.status();
+  if (response.ok()) co_return Interpret(response->message);
+  if (MeansNoAnnouncementSupport(response.status())) co_return false;
+  co_return response.status();
 }
 
 StatusOr<bool> GrowthAnnouncer::Interpret(const kafka::OffsetCommitResponse& response) {
@@ -177,7 +177,7 @@ env::Task<void> AddAnnouncedPartitions(KafkaClient* kafka, const std::vector<Par
 }  // namespace
 
 env::Task<std::vector<GrowthOutcome>> GrowTopics(KafkaClient* kafka, std::vector<PartitionGrowth> growths,
-                                                 std::function<bool()> may_act) {
+                                                 std::function<bool()> is_leader) {
   std::vector<GrowthOutcome> outcomes(growths.size());
   GrowthAnnouncer announcer(*kafka, growths);
   const StatusOr<CoordinatorShards> unsupported = co_await announcer.Run();
@@ -191,7 +191,7 @@ env::Task<std::vector<GrowthOutcome>> GrowTopics(KafkaClient* kafka, std::vector
   GrowthFallback fallback(*kafka);
   if (!unsupported->selected.empty()) co_await fallback.FindConsumers(*unsupported);
   const Status acting =
-      may_act() ? OkStatus() : absl::CancelledError("this operator is no longer the leader");
+      is_leader() ? OkStatus() : absl::CancelledError("this operator is no longer the leader");
   for (size_t i = 0; i < growths.size(); ++i) {
     const Status& refusal = announcer.refusal(i);
     // An unknown topic means that the coordinator has not received the topic's creation yet.

@@ -24,10 +24,10 @@ struct GrowthOutcome {
   std::optional<TopicEvent> warning;
 };
 
-// Grows the topics and returns one outcome for each, in the same order. `may_act` is called before the
+// Grows the topics and returns one outcome for each, in the same order. `is_leader` is called before the
 // partitions are added, and the outcome is kCancelled if it returns false. The task must run on the executor
 // of `kafka`, which must outlive it.
 env::Task<std::vector<GrowthOutcome>> GrowTopics(KafkaClient* kafka, std::vector<PartitionGrowth> growths,
-                                                 std::function<bool()> may_act);
+                                                 std::function<bool()> is_leader);
 
 }  // namespace dohle::reconcile

@@ -20,16 +20,16 @@ env::Task<void> TopicBrokers::RefreshConfig(kafka::client::ClusterAdmin* admin,
 }
 
 void TopicBrokers::Describe(const kafka::client::ClusterDescription& cluster, env::MonotonicTime now,
-                            TopicWorld& world) {
-  world.cluster_id = cluster.cluster_id;
-  world.brokers = static_cast<int32_t>(cluster.brokers.size());
-  if (world.brokers != registered_ || world.cluster.brokers != desired_) changed_at_ = now;
-  registered_ = world.brokers;
-  desired_ = world.cluster.brokers;
-  world.brokers_arriving = registered_ < desired_ && now - changed_at_ < kArrivalTimeout;
-  world.default_replicas =
-      world.cluster.foreign ? DefaultReplicationFactor(config_) : world.cluster.default_replicas;
-  world.inherited_config = InheritedRetention(config_);
+                            ObservedCluster& observed) {
+  observed.cluster_id = cluster.cluster_id;
+  observed.brokers = static_cast<int32_t>(cluster.brokers.size());
+  if (observed.brokers != registered_ || observed.cluster.brokers != desired_) changed_at_ = now;
+  registered_ = observed.brokers;
+  desired_ = observed.cluster.brokers;
+  observed.brokers_arriving = registered_ < desired_ && now - changed_at_ < kArrivalTimeout;
+  observed.default_replicas =
+      observed.cluster.external ? DefaultReplicationFactor(config_) : observed.cluster.default_replicas;
+  observed.inherited_config = InheritedRetention(config_);
 }
 
 }  // namespace dohle::reconcile

@@ -24,8 +24,9 @@ class TopicBrokers {
   // Returns true once RefreshConfig() has succeeded.
   bool has_config() const { return !config_.empty(); }
 
-  // Fills in the cluster id, the number of brokers and the defaults in `world`, whose `cluster` must be set.
-  void Describe(const kafka::client::ClusterDescription& cluster, env::MonotonicTime now, TopicWorld& world);
+  // Fills in the cluster id, the number of brokers and the defaults in `observed`, whose `cluster` must be set.
+  void Describe(const kafka::client::ClusterDescription& cluster, env::MonotonicTime now,
+                ObservedCluster& observed);
 
  private:
   BrokerConfig config_;

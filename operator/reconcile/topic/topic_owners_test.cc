@@ -67,7 +67,7 @@ TEST_F(TopicOwnersTest, AnOwnerKeepsItsTopicWhenTheClusterIsReplaced) {
   EXPECT_EQ(Owner(waiting, "new"), "owner");
 }
 
-TEST_F(TopicOwnersTest, ADeletedOwnerHandsOverWhenItIsGone) {
+TEST_F(TopicOwnersTest, TransfersOwnershipOnceDeletedOwnerIsGone) {
   const auto owner = Add("owner", "one", "T"), waiting = Add("waiting", "one");
   Add("elsewhere", "two");
   owner->meta.deletion_time_ms = 1;

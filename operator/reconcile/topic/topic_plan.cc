@@ -22,20 +22,20 @@ constexpr const char* kProgressingCondition = "Progressing";
 constexpr const char* kMatchesSpec = "The topic matches its spec.";
 
 // Sets the Ready condition. The Progressing condition exists only while replicas are being changed.
-void SetReady(TopicDecision& decision, const TopicInput& input, const TopicWorld& world, bool ready,
-              std::string_view why, std::string message) {
+void SetReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed, bool ready,
+              std::string_view cause, std::string message) {
   decision.status.topic_name = input.resource->KafkaName();
   std::vector<api::Condition>& conditions = decision.status.conditions;
   api::Condition condition;
   condition.type = "Ready";
   condition.status = ready ? "True" : "False";
-  condition.reason = std::string(why);
+  condition.reason = std::string(cause);
   condition.message = std::move(message);
   condition.observed_generation = input.resource->meta.generation;
-  api::SetCondition(conditions, condition, world.now_ms);
-  if (why == reason::kReplicasChanging) {
+  api::SetCondition(conditions, condition, observed.now_ms);
+  if (cause == reason::kReplicasChanging) {
     condition.type = kProgressingCondition;
-    api::SetCondition(conditions, std::move(condition), world.now_ms);
+    api::SetCondition(conditions, std::move(condition), observed.now_ms);
   } else {
     std::erase_if(conditions, [](const api::Condition& c) { return c.type == kProgressingCondition; });
   }
@@ -58,10 +58,10 @@ bool WasSettled(const TopicInput& input) {
 }
 
 // Sets Ready to False, and emits a warning if the reason is new.
-void Refuse(TopicDecision& decision, const TopicInput& input, const TopicWorld& world, std::string_view why,
-            std::string message) {
-  if (ReadyReason(*input.status) != why) decision.events.push_back({true, std::string(why), message});
-  SetReady(decision, input, world, false, why, std::move(message));
+void ReportNotReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
+                    std::string_view cause, std::string message) {
+  if (ReadyReason(*input.status) != cause) decision.events.push_back({true, std::string(cause), message});
+  SetReady(decision, input, observed, false, cause, std::move(message));
 }
 
 void DropFinalizer(TopicDecision& decision, const TopicInput& input) {
@@ -93,36 +93,37 @@ DeletionPolicy PolicyAsCreator(const TopicInput& input) {
 }
 
 void Measure(TopicDecision& decision, const TopicInput& input) {
-  if (!input.measures) return;
-  decision.status.bytes = input.measures->bytes;
-  decision.status.bytes_in_per_second = input.measures->bytes_in_per_second;
-  decision.status.bytes_out_per_second = input.measures->bytes_out_per_second;
-  decision.status.records_in_per_second = input.measures->records_in_per_second;
-  decision.status.largest_lag = input.measures->largest_lag;
+  if (!input.metrics) return;
+  decision.status.bytes = input.metrics->bytes;
+  decision.status.bytes_in_per_second = input.metrics->bytes_in_per_second;
+  decision.status.bytes_out_per_second = input.metrics->bytes_out_per_second;
+  decision.status.records_in_per_second = input.metrics->records_in_per_second;
+  decision.status.largest_lag = input.metrics->largest_lag;
 }
 
 // Lets a deleted Topic go without deleting its topic, and explains why in a warning.
-void LeaveTopic(TopicDecision& decision, const TopicInput& input, std::string_view event, std::string why) {
+void LeaveTopic(TopicDecision& decision, const TopicInput& input, std::string_view event, std::string cause) {
   DropFinalizer(decision, input);
   decision.events.push_back({true, std::string(event),
-                             fmt::format("Did not delete topic {}: {}", input.resource->KafkaName(), why)});
+                             fmt::format("Did not delete topic {}: {}", input.resource->KafkaName(), cause)});
 }
 
-void DecideDeletion(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
+void DecideDeletion(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   if (!input.finalizer) return;
   using State = KafkaCluster::State;
-  const DeletionPolicy policy = input.creation_unclear && input.status->topic_id.empty()
+  const DeletionPolicy policy = input.creation_unconfirmed && input.status->topic_id.empty()
                                     ? PolicyAsCreator(input)
                                     : EffectiveDeletionPolicy(input.resource->spec, *input.status);
   const bool cluster_gone =
-      world.cluster.state == State::kNotFound || world.cluster.state == State::kDeleting;
-  const int64_t seen_for_ms = world.now_ms - input.deletion_seen_ms;
+      observed.cluster.state == State::kNotFound || observed.cluster.state == State::kDeleting;
+  const int64_t seen_for_ms = observed.now_ms - input.deletion_seen_ms;
   if (policy == DeletionPolicy::kRetain || cluster_gone) {
     DropFinalizer(decision, input);
-  } else if (world.cluster.state == State::kNotReady) {
-    Fail(decision, input, world, MakeStatus(StatusCode::kUnavailable, "{} is not ready", world.cluster.name));
-  } else if (!world.reached.ok()) {
-    Fail(decision, input, world, world.reached);
+  } else if (observed.cluster.state == State::kNotReady) {
+    Fail(decision, input, observed,
+         MakeStatus(StatusCode::kUnavailable, "{} is not ready", observed.cluster.name));
+  } else if (!observed.observe_status.ok()) {
+    Fail(decision, input, observed, observed.observe_status);
   } else if (const auto& owner = input.ownership.other_owner) {
     LeaveTopic(decision, input, "TopicLeftBehind", fmt::format("the Topic {} manages it.", ToString(*owner)));
   } else if (const auto& successor = input.ownership.successor; successor && input.topic != nullptr) {
@@ -133,9 +134,9 @@ void DecideDeletion(TopicDecision& decision, const TopicInput& input, const Topi
   } else if (input.topic != nullptr && !input.status->topic_id.empty() &&
              input.status->topic_id != ToString(input.topic->id)) {
     LeaveTopic(decision, input, "TopicLeftBehind", "it is not the topic that this Topic managed.");
-  } else if (input.topic != nullptr && !world.cluster.foreign && seen_for_ms >= 0 &&
-             seen_for_ms < kClusterMayFollowMs) {
-    decision.again = absl::Milliseconds(kClusterMayFollowMs - seen_for_ms);
+  } else if (input.topic != nullptr && !observed.cluster.external && seen_for_ms >= 0 &&
+             seen_for_ms < kDeletionDelayMs) {
+    decision.requeue_after = absl::Milliseconds(kDeletionDelayMs - seen_for_ms);
   } else {
     if (input.topic != nullptr) decision.remove = input.topic->id;
     DropFinalizer(decision, input);
@@ -144,49 +145,51 @@ void DecideDeletion(TopicDecision& decision, const TopicInput& input, const Topi
   }
 }
 
-void DecideConflict(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
+void DecideConflict(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   // An earlier operator version may have let this Topic manage the topic too. Clearing the id ends that.
   decision.status = {};
   decision.status.conditions = input.status->conditions;
   decision.status.deletion_policy = input.status->deletion_policy;
   decision.status.observed_generation = input.resource->meta.generation;
-  decision.status.cluster_id = world.cluster_id;
-  decision.again = kConflictPoll;
+  decision.status.cluster_id = observed.cluster_id;
+  decision.requeue_after = kConflictPoll;
   DropFinalizer(decision, input);
-  Refuse(decision, input, world, reason::kResourceConflict,
-         fmt::format("The Topic {} already manages topic {} in this Kafka cluster, so this Topic has no "
-                     "effect. Delete this Topic, or create it again with another spec.topicName.",
-                     ToString(*input.ownership.other_owner), input.resource->KafkaName()));
+  ReportNotReady(
+      decision, input, observed, reason::kResourceConflict,
+      fmt::format("The Topic {} already manages topic {} in this Kafka cluster, so this Topic has no "
+                  "effect. Delete this Topic, or create it again with another spec.topicName.",
+                  ToString(*input.ownership.other_owner), input.resource->KafkaName()));
 }
 
-void DecideCreation(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
+void DecideCreation(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   const api::TopicSpec& spec = input.resource->spec;
   const api::TopicStatus& status = *input.status;
-  const bool had_one = !status.topic_id.empty();
+  const bool had_topic = !status.topic_id.empty();
   decision.status.observed_generation = input.resource->meta.generation;
   // A topic that is created again gets the values of its predecessor for the fields that the spec omits.
-  int32_t replicas = spec.replicas.value_or(std::max(world.default_replicas, status.replicas));
-  if (world.brokers_arriving && world.brokers < replicas && replicas <= world.cluster.brokers) {
-    SetReady(decision, input, world, false, reason::kWaitingForBrokers,
+  int32_t replicas = spec.replicas.value_or(std::max(observed.default_replicas, status.replicas));
+  if (observed.brokers_arriving && observed.brokers < replicas && replicas <= observed.cluster.brokers) {
+    SetReady(decision, input, observed, false, reason::kWaitingForBrokers,
              fmt::format("The topic will be created when {} brokers are available.", replicas));
-    decision.again = kReplicationPoll;
+    decision.requeue_after = kReplicationPoll;
     return;
   }
-  if (!spec.replicas) replicas = std::min(replicas, world.brokers);
-  if (world.brokers > 0 && replicas > world.brokers) {
-    return Refuse(decision, input, world, reason::kTooFewBrokers,
-                  fmt::format("Topic {} cannot have {} replicas, because the cluster has {}. Add brokers, or "
-                              "set spec.replicas to at most {}.",
-                              input.resource->KafkaName(), replicas, CountText(world.brokers, "broker"),
-                              world.brokers));
+  if (!spec.replicas) replicas = std::min(replicas, observed.brokers);
+  if (observed.brokers > 0 && replicas > observed.brokers) {
+    return ReportNotReady(
+        decision, input, observed, reason::kTooFewBrokers,
+        fmt::format("Topic {} cannot have {} replicas, because the cluster has {}. Add brokers, or "
+                    "set spec.replicas to at most {}.",
+                    input.resource->KafkaName(), replicas, CountText(observed.brokers, "broker"),
+                    observed.brokers));
   }
   // KafkaError counts as announced, because alternating between two reasons would write at every attempt.
   const bool announced =
       ReadyReason(status) == reason::kCreating || ReadyReason(status) == reason::kKafkaError;
-  if (spec.adoption_policy == api::AdoptionPolicy::kRefuse && !had_one && !announced) {
+  if (spec.adoption_policy == api::AdoptionPolicy::kRefuse && !had_topic && !announced) {
     // This status lets a restarted operator accept the topic instead of refusing to adopt it.
-    SetReady(decision, input, world, false, reason::kCreating, "The topic is about to be created.");
-    decision.again = absl::ZeroDuration();
+    SetReady(decision, input, observed, false, reason::kCreating, "The topic is about to be created.");
+    decision.requeue_after = absl::ZeroDuration();
     return;
   }
   UpdateFinalizer(decision, input, PolicyAsCreator(input));
@@ -198,7 +201,7 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Topi
   topic.configs = spec.config;
   const kafka::client::TopicConfigs kept(status.kept_config.begin(), status.kept_config.end());
   for (auto& pair : PlanTopicConfig(spec.config, kept, {}).kept) topic.configs.push_back(std::move(pair));
-  if (had_one) {
+  if (had_topic) {
     decision.events.push_back(
         {true, "TopicRecreated",
          fmt::format("Topic {} was deleted outside the operator. Created it again, empty.", topic.name)});
@@ -210,18 +213,18 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Topi
 }
 
 // Starts to manage an existing topic. Returns false if the adoption policy forbids that.
-bool TakeOver(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
+bool Adopt(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   const TopicResource& resource = *input.resource;
   if (input.status->topic_id == ToString(input.topic->id)) return true;
   const std::string& name = resource.KafkaName();
-  const bool had_one = !input.status->topic_id.empty();
-  const bool created = !had_one && input.creation_unclear;
-  const bool announced = !had_one && ReadyReason(*input.status) == reason::kCreating;
+  const bool had_topic = !input.status->topic_id.empty();
+  const bool created = !had_topic && input.creation_unconfirmed;
+  const bool announced = !had_topic && ReadyReason(*input.status) == reason::kCreating;
   if (!created && !announced && resource.spec.adoption_policy == api::AdoptionPolicy::kRefuse) {
     DropFinalizer(decision, input);
     decision.release_claim = true;
-    Refuse(
-        decision, input, world, reason::kAdoptionRefused,
+    ReportNotReady(
+        decision, input, observed, reason::kAdoptionRefused,
         fmt::format("Topic {} already exists, and spec.adoptionPolicy is Refuse. Set it to Adopt to manage "
                     "the existing topic, or use another spec.topicName.",
                     name));
@@ -232,17 +235,18 @@ bool TakeOver(TopicDecision& decision, const TopicInput& input, const TopicWorld
   if (resource.spec.bootstrap_servers && ReadyReason(*input.status) == reason::kResourceConflict &&
       input.status->observed_generation == resource.meta.generation) {
     decision.release_claim = true;
-    Refuse(decision, input, world, reason::kResourceConflict,
-           fmt::format("Topic {} was managed by another Topic, which has been deleted. To adopt the topic, "
-                       "change the spec of this Topic, or delete this Topic and create it again.",
-                       name));
+    ReportNotReady(
+        decision, input, observed, reason::kResourceConflict,
+        fmt::format("Topic {} was managed by another Topic, which has been deleted. To adopt the topic, "
+                    "change the spec of this Topic, or delete this Topic and create it again.",
+                    name));
     return false;
   }
   // An announcement does not prove who created the topic. In doubt it counts as adopted, which retains it.
   decision.status.origin = created ? api::TopicOrigin::kCreated : api::TopicOrigin::kAdopted;
   if (created) {
     decision.events.push_back({false, "TopicCreated", fmt::format("Created topic {}.", name)});
-  } else if (had_one) {
+  } else if (had_topic) {
     decision.events.push_back(
         {true, "TopicReplaced",
          fmt::format("Topic {} was deleted and created again outside the operator. Adopted the new topic.",
@@ -264,10 +268,11 @@ std::string DescribeKeptConfig(const std::string& topic, const api::StringPairs&
       topic, absl::StrJoin(kept, " and ", absl::PairFormatter("=")));
 }
 
-void DecideConfigs(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
+void DecideConfigs(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   if (input.configs == nullptr) return;
   const std::string& name = input.resource->KafkaName();
-  TopicConfigPlan plan = PlanTopicConfig(input.resource->spec.config, *input.configs, world.inherited_config);
+  TopicConfigPlan plan =
+      PlanTopicConfig(input.resource->spec.config, *input.configs, observed.inherited_config);
   const api::StringPairs& known = input.status->kept_config;
   if (!std::includes(known.begin(), known.end(), plan.kept.begin(), plan.kept.end()))
     decision.events.push_back(
@@ -290,22 +295,22 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Topic
   decision.alter = {name, std::move(plan.changes)};
 }
 
-void Grow(TopicDecision& decision, const TopicInput& input, int32_t asked) {
+void Grow(TopicDecision& decision, const TopicInput& input, int32_t desired) {
   const TopicResource& resource = *input.resource;
-  const int32_t there = input.topic->partitions;
-  decision.grow = {resource.KafkaName(), asked, asked - there};
-  decision.status.partitions = asked;
+  const int32_t current = input.topic->partitions;
+  decision.grow = {resource.KafkaName(), desired, desired - current};
+  decision.status.partitions = desired;
   std::string note =
-      fmt::format("Grew topic {} from {} to {} partitions.", resource.KafkaName(), there, asked);
-  if (asked > resource.spec.MinPartitions() && decision.status.autoscaling)
+      fmt::format("Grew topic {} from {} to {} partitions.", resource.KafkaName(), current, desired);
+  if (desired > resource.spec.MinPartitions() && decision.status.autoscaling)
     note += " " + decision.status.autoscaling->message;
   decision.events.push_back({false, "PartitionsGrown", std::move(note)});
 }
 
-void TellScaling(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
+void ReportScaling(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   std::optional<api::AutoscalingStatus>& status = decision.status.autoscaling;
-  status = ScalingStatus(input.resource->spec, input.status->autoscaling, input.scaling, world.now_ms);
-  if (!status || !IsHeldUp(*status)) return;
+  status = ScalingStatus(input.resource->spec, input.status->autoscaling, input.scaling, observed.now_ms);
+  if (!status || !IsGrowthBlocked(*status)) return;
   if (input.status->autoscaling && input.status->autoscaling->reason == status->reason) return;
   decision.events.push_back(
       {true, "PartitionsNotGrown",
@@ -324,167 +329,176 @@ bool ReductionIsRequested(const TopicInput& input) {
 }
 
 // Returns true if it has set the Ready condition.
-bool DecideReplicas(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
+bool DecideReplicas(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   if (input.replication == nullptr) return false;
   const std::optional<int32_t>& replicas = input.resource->spec.replicas;
   const api::Condition* progress = api::FindCondition(input.status->conditions, kProgressingCondition);
   const ReplicationRequest request = {
-      .target = {.replicas = replicas.value_or(world.default_replicas), .is_minimum = !replicas},
+      .target = {.replicas = replicas.value_or(observed.default_replicas), .is_minimum = !replicas},
       .reduction_requested = ReductionIsRequested(input),
-      .desired_brokers = world.cluster.brokers,
-      .brokers_arriving = world.brokers_arriving,
-      .elapsed_ms = progress == nullptr ? 0 : world.now_ms - progress->last_transition_time_ms};
-  ReplicationVerdict verdict = JudgeReplication(input.resource->KafkaName(), request, *input.replication);
+      .desired_brokers = observed.cluster.brokers,
+      .brokers_arriving = observed.brokers_arriving,
+      .elapsed_ms = progress == nullptr ? 0 : observed.now_ms - progress->last_transition_time_ms};
+  ReplicationDecision replication_decision =
+      DecideReplication(input.resource->KafkaName(), request, *input.replication);
   const bool was_changing = IsChangingReplicas(*input.status);
-  if (verdict.reason.empty()) {
-    if (was_changing) decision.events.push_back({false, "ReplicasChanged", std::move(verdict.message)});
+  if (replication_decision.reason.empty()) {
+    if (was_changing)
+      decision.events.push_back({false, "ReplicasChanged", std::move(replication_decision.message)});
     return false;
   }
-  if (verdict.reason == reason::kTooFewBrokers) {
-    Refuse(decision, input, world, verdict.reason, std::move(verdict.message));
+  if (replication_decision.reason == reason::kTooFewBrokers) {
+    ReportNotReady(decision, input, observed, replication_decision.reason,
+                   std::move(replication_decision.message));
     return true;
   }
-  decision.replicas = verdict.change;
-  if (verdict.change || world.brokers_arriving) decision.again = kReplicationPoll;
-  if (verdict.change && !was_changing)
-    decision.events.push_back({false, std::string(verdict.reason), verdict.message});
-  SetReady(decision, input, world, true, verdict.reason, std::move(verdict.message));
+  decision.replicas = replication_decision.change;
+  if (replication_decision.change || observed.brokers_arriving) decision.requeue_after = kReplicationPoll;
+  if (replication_decision.change && !was_changing)
+    decision.events.push_back(
+        {false, std::string(replication_decision.reason), replication_decision.message});
+  SetReady(decision, input, observed, true, replication_decision.reason,
+           std::move(replication_decision.message));
   return true;
 }
 
-void DecideExisting(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
+void DecideExisting(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   const api::TopicSpec& spec = input.resource->spec;
   const std::string& name = input.resource->KafkaName();
   const ObservedTopic& topic = *input.topic;
   api::TopicStatus& status = decision.status;
   status.observed_generation = input.resource->meta.generation;
-  if (!TakeOver(decision, input, world)) return;
+  if (!Adopt(decision, input, observed)) return;
   UpdateFinalizer(decision, input, EffectiveDeletionPolicy(spec, status));
-  DecideConfigs(decision, input, world);
-  status.cluster_id = world.cluster_id;
+  DecideConfigs(decision, input, observed);
+  status.cluster_id = observed.cluster_id;
   status.topic_id = ToString(topic.id);
   status.partitions = topic.partitions;
-  status.replicas = input.replication == nullptr ? topic.replicas : input.replication->fewest;
+  status.replicas = input.replication == nullptr ? topic.replicas : input.replication->min_replicas;
   Measure(decision, input);
-  TellScaling(decision, input, world);
-  const int32_t asked = PartitionsAskedFor(spec, input.scaling);
-  if (topic.partitions < asked) Grow(decision, input, asked);
-  if (DecideReplicas(decision, input, world)) return;
-  const int32_t most =
+  ReportScaling(decision, input, observed);
+  const int32_t desired = DesiredPartitions(spec, input.scaling);
+  if (topic.partitions < desired) Grow(decision, input, desired);
+  if (DecideReplicas(decision, input, observed)) return;
+  const int32_t max_partitions =
       spec.autoscaling ? spec.autoscaling->max_partitions : spec.partitions.value_or(topic.partitions);
-  if (topic.partitions > most) {
+  if (topic.partitions > max_partitions) {
     SetReady(
-        decision, input, world, true, reason::kMorePartitions,
+        decision, input, observed, true, reason::kMorePartitions,
         fmt::format("Topic {0} has {1} partitions, and the spec allows {2}. Kafka cannot remove partitions. "
                     "Set spec.{3} to {1}.",
-                    name, topic.partitions, most,
+                    name, topic.partitions, max_partitions,
                     spec.autoscaling ? "autoscaling.maxPartitions" : "partitions"));
   } else if (!status.kept_config.empty()) {
-    SetReady(decision, input, world, true, reason::kRetentionKept,
+    SetReady(decision, input, observed, true, reason::kRetentionKept,
              DescribeKeptConfig(name, status.kept_config));
   } else {
-    SetReady(decision, input, world, true, reason::kReady, kMatchesSpec);
+    SetReady(decision, input, observed, true, reason::kReady, kMatchesSpec);
   }
 }
 
-void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
-  const KafkaCluster& cluster = world.cluster;
-  // The reason is the only record of the conflict, and TakeOver() depends on it.
-  if (cluster.foreign && ReadyReason(*input.status) == reason::kResourceConflict) return;
+void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
+  const KafkaCluster& cluster = observed.cluster;
+  // The reason is the only record of the conflict, and Adopt() depends on it.
+  if (cluster.external && ReadyReason(*input.status) == reason::kResourceConflict) return;
   switch (cluster.state) {
     case KafkaCluster::State::kNotFound:
       DropFinalizer(decision, input);
-      return Refuse(decision, input, world, reason::kClusterNotFound,
-                    fmt::format("{} does not exist in this namespace. Create it, or create this Topic again "
-                                "with the correct spec.cluster.",
-                                cluster.name));
+      return ReportNotReady(
+          decision, input, observed, reason::kClusterNotFound,
+          fmt::format("{} does not exist in this namespace. Create it, or create this Topic again "
+                      "with the correct spec.cluster.",
+                      cluster.name));
     case KafkaCluster::State::kDeleting:
       DropFinalizer(decision, input);
-      return Refuse(decision, input, world, reason::kClusterNotFound,
-                    fmt::format("{} is being deleted.", cluster.name));
+      return ReportNotReady(decision, input, observed, reason::kClusterNotFound,
+                            fmt::format("{} is being deleted.", cluster.name));
     case KafkaCluster::State::kNotReady:
       // The Cluster reports its own state, so its Topics emit no event and a settled Topic stays Ready.
       if (WasSettled(input)) return;
-      return SetReady(decision, input, world, false, reason::kClusterNotReady,
+      return SetReady(decision, input, observed, false, reason::kClusterNotReady,
                       cluster.message.empty()
                           ? fmt::format("{} is not ready yet.", cluster.name)
                           : fmt::format("{} is not ready yet: {}", cluster.name, cluster.message));
     case KafkaCluster::State::kReady:
-      if (world.unreachable_for_ms < (WasSettled(input) ? kReadyPatienceMs : kUnreadyPatienceMs)) return;
-      return Refuse(decision, input, world, reason::kBrokerUnreachable,
-                    fmt::format("Cannot reach {}: {}", cluster.name, Message(world.reached)));
+      if (observed.unreachable_for_ms < (WasSettled(input) ? kReadyUnreachableGraceMs : kUnreachableGraceMs))
+        return;
+      return ReportNotReady(
+          decision, input, observed, reason::kBrokerUnreachable,
+          fmt::format("Cannot reach {}: {}", cluster.name, Message(observed.observe_status)));
   }
 }
 
 }  // namespace
 
-TopicDecision DecideTopic(const TopicInput& input, const TopicWorld& world) {
+TopicDecision DecideTopic(const TopicInput& input, const ObservedCluster& observed) {
   TopicDecision decision;
   decision.status = *input.status;
   if (input.resource->meta.deleting()) {
-    DecideDeletion(decision, input, world);
+    DecideDeletion(decision, input, observed);
     return decision;
   }
-  if (!input.resource->faults.empty()) {
+  if (!input.resource->errors.empty()) {
     decision.status.observed_generation = input.resource->meta.generation;
-    Refuse(decision, input, world, reason::kInvalidSpec, input.resource->faults);
-  } else if (world.cluster.state != KafkaCluster::State::kReady || !world.reached.ok()) {
-    DecideWithoutCluster(decision, input, world);
+    ReportNotReady(decision, input, observed, reason::kInvalidSpec, input.resource->errors);
+  } else if (observed.cluster.state != KafkaCluster::State::kReady || !observed.observe_status.ok()) {
+    DecideWithoutCluster(decision, input, observed);
   } else if (input.ownership.other_owner) {
-    DecideConflict(decision, input, world);
+    DecideConflict(decision, input, observed);
   } else if (input.topic == nullptr) {
-    DecideCreation(decision, input, world);
+    DecideCreation(decision, input, observed);
   } else {
-    DecideExisting(decision, input, world);
+    DecideExisting(decision, input, observed);
   }
   RecordDeletionPolicy(input.resource->spec, decision.status);
   return decision;
 }
 
-void Complete(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,
+void Complete(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
               const TopicId& created) {
   if (!decision.create) return;
-  decision.status.cluster_id = world.cluster_id;
+  decision.status.cluster_id = observed.cluster_id;
   decision.status.topic_id = ToString(created);
   decision.status.origin = api::TopicOrigin::kCreated;
   decision.status.partitions = decision.create->partitions;
   decision.status.replicas = std::max<int32_t>(decision.create->replication_factor, 0);
-  if (decision.status.replicas == 0) decision.again = kReplicationPoll;
+  if (decision.status.replicas == 0) decision.requeue_after = kReplicationPoll;
   RecordDeletionPolicy(input.resource->spec, decision.status);
-  SetReady(decision, input, world, true, reason::kReady, kMatchesSpec);
+  SetReady(decision, input, observed, true, reason::kReady, kMatchesSpec);
 }
 
-void Fail(TopicDecision& decision, const TopicInput& input, const TopicWorld& world, const Status& why) {
+void Fail(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
+          const Status& cause) {
   const TopicResource& resource = *input.resource;
-  const bool answered = kafka::client::KafkaError(why).has_value();
+  const bool responded = kafka::client::KafkaError(cause).has_value();
   decision.events.clear();
   decision.status = *input.status;
   if (resource.meta.deleting()) {
     const int64_t since_ms = std::max(*resource.meta.deletion_time_ms, input.deletion_seen_ms);
-    const bool patient = world.now_ms - since_ms < kDeletionPatienceMs;
-    if (patient) {
+    const bool within_timeout = observed.now_ms - since_ms < kDeletionTimeoutMs;
+    if (within_timeout) {
       decision.finalizer = TopicDecision::Finalizer::kKeep;
-      decision.again = absl::Seconds(1);
-      SetReady(decision, input, world, false, reason::kDeleting,
-               fmt::format("Cannot delete the topic yet: {}", Message(why)));
+      decision.requeue_after = absl::Seconds(1);
+      SetReady(decision, input, observed, false, reason::kDeleting,
+               fmt::format("Cannot delete the topic yet: {}", Message(cause)));
       return;
     }
-    return LeaveTopic(decision, input, "TopicLeftBehind", std::string(Message(why)));
+    return LeaveTopic(decision, input, "TopicLeftBehind", std::string(Message(cause)));
   }
-  if (answered) decision.status.observed_generation = resource.meta.generation;
+  if (responded) decision.status.observed_generation = resource.meta.generation;
   RecordDeletionPolicy(resource.spec, decision.status);
-  Refuse(decision, input, world, answered ? reason::kKafkaError : reason::kBrokerUnreachable,
-         api::ExplainTopicConfigError(Message(why)));
+  ReportNotReady(decision, input, observed, responded ? reason::kKafkaError : reason::kBrokerUnreachable,
+                 api::ExplainTopicConfigError(Message(cause)));
 }
 
-void TellBlocked(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,
-                 const std::string& why) {
+void ReportBlocked(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
+                   const std::string& cause) {
   const std::string message =
-      fmt::format("Cannot change the replicas of topic {} yet: {}.", input.resource->KafkaName(), why);
+      fmt::format("Cannot change the replicas of topic {} yet: {}.", input.resource->KafkaName(), cause);
   // Following the default is briefly blocked whenever a new broker starts, which does not deserve a warning.
   if (input.resource->spec.replicas && ReadyReason(*input.status) != reason::kReplicasBlocked)
     decision.events.push_back({true, std::string(reason::kReplicasBlocked), message});
-  SetReady(decision, input, world, true, reason::kReplicasBlocked, message);
+  SetReady(decision, input, observed, true, reason::kReplicasBlocked, message);
 }
 
 bool NeedsConfigs(const TopicResource& resource, const api::TopicStatus& status, const ObservedTopic* topic) {
@@ -494,18 +508,18 @@ bool NeedsConfigs(const TopicResource& resource, const api::TopicStatus& status,
 }
 
 bool NeedsReplication(const TopicResource& resource, const api::TopicStatus& status,
-                      const ObservedTopic& topic, const TopicWorld& world) {
-  if (resource.meta.deleting() || !resource.faults.empty()) return false;
+                      const ObservedTopic& topic, const ObservedCluster& observed) {
+  if (resource.meta.deleting() || !resource.errors.empty()) return false;
   const bool off_target = resource.spec.replicas ? topic.replicas != *resource.spec.replicas
-                                                 : topic.replicas < world.default_replicas;
+                                                 : topic.replicas < observed.default_replicas;
   return off_target || topic.uneven || IsChangingReplicas(status) ||
          (status.topic_id == ToString(topic.id) && status.replicas != topic.replicas);
 }
 
-bool HasScalingNews(const TopicResource& resource, const api::TopicStatus& status,
-                    const std::optional<TopicScaling>& scaling) {
+bool HasPendingScalingDecision(const TopicResource& resource, const api::TopicStatus& status,
+                               const std::optional<TopicScaling>& scaling) {
   if (!scaling || !resource.spec.autoscaling || resource.meta.deleting()) return false;
-  return PartitionsAskedFor(resource.spec, scaling) > status.partitions ||
+  return DesiredPartitions(resource.spec, scaling) > status.partitions ||
          !SameScaling(ScalingStatus(resource.spec, status.autoscaling, scaling, 0), status.autoscaling);
 }
 

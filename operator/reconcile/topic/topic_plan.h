@@ -40,13 +40,13 @@ inline constexpr std::string_view kKafkaError = "KafkaError";
 }  // namespace topic_reason
 
 // The operator tries this long to delete a topic before it lets the Topic go and leaves the topic behind.
-inline constexpr int64_t kDeletionPatienceMs = 30'000;
+inline constexpr int64_t kDeletionTimeoutMs = 30'000;
 // A topic is deleted this long after its Topic. If the Cluster is deleted meanwhile, the topic is not
 // deleted, so that its records follow the deletion policy of the Cluster's volumes.
-inline constexpr int64_t kClusterMayFollowMs = 2'000;
+inline constexpr int64_t kDeletionDelayMs = 2'000;
 // A cluster must be unreachable for this long before a Ready Topic, or any other Topic, reports it.
-inline constexpr int64_t kReadyPatienceMs = 30'000;
-inline constexpr int64_t kUnreadyPatienceMs = 3'000;
+inline constexpr int64_t kReadyUnreachableGraceMs = 30'000;
+inline constexpr int64_t kUnreachableGraceMs = 3'000;
 
 // The Kafka cluster that a group of Topics refers to.
 struct KafkaCluster {
@@ -55,13 +55,13 @@ struct KafkaCluster {
   std::string name;       // The name in messages: "Cluster demo", or the bootstrap servers.
   std::string bootstrap;  // "host:port,host:port". Set in the state kReady.
   std::string message;    // In the state kNotReady, explains why the Cluster is not ready.
-  bool foreign = false;   // True for spec.bootstrapServers. The reconciler then throttles copies itself.
-  // The Cluster's desired and ready brokers and its default replication factor. All are 0 if `foreign`.
+  bool external = false;  // True for spec.bootstrapServers. The reconciler then throttles copies itself.
+  // The Cluster's desired and ready brokers and its default replication factor. All are 0 if `external`.
   int32_t brokers = 0;
   int32_t ready_brokers = 0;
   int32_t default_replicas = 0;
   std::optional<int32_t>
-      max_moves_in_flight;  // The Cluster's spec.balance.maxMovesInFlight. Unset if `foreign`.
+      max_moves_in_flight;  // The Cluster's spec.balance.maxMovesInFlight. Unset if `external`.
 };
 
 struct ObservedTopic {
@@ -73,9 +73,10 @@ struct ObservedTopic {
 };
 
 // The state of the cluster that one reconcile pass observed.
-struct TopicWorld {
+struct ObservedCluster {
   KafkaCluster cluster;
-  Status reached;  // If this is an error, the cluster did not respond and nothing is known about its topics.
+  Status
+      observe_status;  // If this is an error, the cluster did not respond and nothing is known about its topics.
   int64_t unreachable_for_ms = 0;
   int64_t now_ms = 0;
   std::string cluster_id;
@@ -86,7 +87,7 @@ struct TopicWorld {
 };
 
 // The measurements of a topic that appear in its status.
-struct TopicMeasures {
+struct TopicMetrics {
   int64_t bytes = 0;
   double bytes_in_per_second = 0, bytes_out_per_second = 0, records_in_per_second = 0;
   std::optional<api::TopicLag> largest_lag;
@@ -102,9 +103,9 @@ struct TopicInput {
   TopicOwnership ownership;
   const ObservedTopic* topic = nullptr;                  // Null if the topic does not exist.
   const kafka::client::TopicConfigs* configs = nullptr;  // Null if they were not read this time.
-  const ReplicationSight* replication = nullptr;         // Null if it was not read this time.
-  bool creation_unclear = false;                         // A request to create the topic got no response.
-  std::optional<TopicMeasures> measures;                 // Unset if nothing has been measured yet.
+  const ObservedReplication* replication = nullptr;      // Null if it was not read this time.
+  bool creation_unconfirmed = false;                     // A request to create the topic got no response.
+  std::optional<TopicMetrics> metrics;                   // Unset if nothing has been measured yet.
   std::optional<TopicScaling> scaling;                   // Unset if autoscaling is off or has no data yet.
 };
 
@@ -132,24 +133,25 @@ struct TopicDecision {
   std::vector<TopicEvent> events;
   api::TopicStatus status;
   // If set, the Topic is reconciled again after this time even if nothing changes.
-  std::optional<absl::Duration> again;
+  std::optional<absl::Duration> requeue_after;
 
-  bool acts() const { return create || grow || alter || remove; }
+  bool has_actions() const { return create || grow || alter || remove; }
 };
 
 // Returns the actions and the status for one Topic. After executing the actions, the caller must pass the
 // decision to Complete() or Fail().
-TopicDecision DecideTopic(const TopicInput& input, const TopicWorld& world);
+TopicDecision DecideTopic(const TopicInput& input, const ObservedCluster& observed);
 
 // Completes the status after the actions of `decision` have succeeded. `created` is the id of a new topic.
-void Complete(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,
+void Complete(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
               const TopicId& created);
-// Replaces the status and the events of `decision` with a report of the failure `why`. Gives up a deletion
-// that has failed for kDeletionPatienceMs.
-void Fail(TopicDecision& decision, const TopicInput& input, const TopicWorld& world, const Status& why);
-// Reports in `decision` that no replica can be moved at the moment, for the reason `why`.
-void TellBlocked(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,
-                 const std::string& why);
+// Replaces the status and the events of `decision` with a report of the failure `cause`. Gives up a deletion
+// that has failed for kDeletionTimeoutMs.
+void Fail(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
+          const Status& cause);
+// Reports in `decision` that no replica can be moved at the moment, for the reason `cause`.
+void ReportBlocked(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
+                   const std::string& cause);
 
 // Returns the policy that applies if the Topic is deleted now. Without spec.deletionPolicy, it is kDelete
 // only if the Topic is known to have created the topic and kRetain has not been in effect.
@@ -159,11 +161,11 @@ api::DeletionPolicy EffectiveDeletionPolicy(const api::TopicSpec& spec, const ap
 bool NeedsConfigs(const TopicResource& resource, const api::TopicStatus& status, const ObservedTopic* topic);
 // Returns true if the decision needs TopicInput::replication, which is expensive to read.
 bool NeedsReplication(const TopicResource& resource, const api::TopicStatus& status,
-                      const ObservedTopic& topic, const TopicWorld& world);
+                      const ObservedTopic& topic, const ObservedCluster& observed);
 
 // Returns true if the autoscaler's latest decision has not been carried out or reported yet.
-bool HasScalingNews(const TopicResource& resource, const api::TopicStatus& status,
-                    const std::optional<TopicScaling>& scaling);
+bool HasPendingScalingDecision(const TopicResource& resource, const api::TopicStatus& status,
+                               const std::optional<TopicScaling>& scaling);
 
 // Returns true if the difference is not worth a write. Measurements may differ by up to 10 percent, except
 // for the lag in records, which must be equal.

@@ -58,22 +58,22 @@ api::DeletionPolicy Policy(const std::string& word) {
 }
 
 // The parsed input of one case.
-struct Scene {
+struct Scenario {
   TopicResource resource;
   TopicOwnership ownership;
   ObservedTopic topic;
   kafka::client::TopicConfigs configs;
   int64_t deletion_seen_ms = 0;
-  bool seen = false, looked = false, unclear = false;
-  TopicWorld world;
+  bool seen = false, configs_observed = false, unconfirmed = false;
+  ObservedCluster observed;
   std::optional<Status> failure;
   std::optional<TopicScaling> scaling;
-  std::optional<ReplicationSight> replication;
+  std::optional<ObservedReplication> replication;
 
-  Scene() {
-    world.now_ms = kNowMs;
-    world.cluster.name = "Cluster demo";
-    world.inherited_config = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}};
+  Scenario() {
+    observed.now_ms = kNowMs;
+    observed.cluster.name = "Cluster demo";
+    observed.inherited_config = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}};
     resource.meta.name = {"default", "orders"};
     resource.meta.generation = 1;
   }
@@ -89,7 +89,7 @@ struct Scene {
     if (Word(words, "policy") != "omitted") resource.spec.deletion_policy = Policy(Word(words, "policy"));
     if (Word(words, "adoption") == "Refuse") resource.spec.adoption_policy = api::AdoptionPolicy::kRefuse;
     if (words.contains("finalizer")) resource.meta.finalizers.emplace_back(kTopicFinalizer);
-    if (words.contains("fault")) resource.faults = "spec." + Word(words, "fault") + " is wrong";
+    if (words.contains("fault")) resource.errors = "spec." + Word(words, "fault") + " is wrong";
     if (words.contains("deleted_ago_ms")) {
       resource.meta.deletion_time_ms = kNowMs - Number(words, "deleted_ago_ms", 0);
     }
@@ -118,22 +118,23 @@ struct Scene {
     ready.reason = Word(words, "reason").empty() ? "Ready" : Word(words, "reason");
     status.conditions.push_back(ready);
   }
-  void ReadSeen(std::istringstream& in) {
+  void ReadObserved(std::istringstream& in) {
     const Words words = Split(in);
     seen = true;
     topic.id = Id(Number(words, "id", 100));
     topic.partitions = static_cast<int32_t>(Number(words, "partitions", 1));
     topic.replicas = static_cast<int32_t>(Number(words, "replicas", 1));
     topic.internal = words.contains("internal");
-    looked = !words.contains("unlooked");
+    configs_observed = !words.contains("unlooked");
     for (const auto& [key, value] : words) {
       if (key.starts_with("cfg.")) configs[key.substr(4)] = value;
     }
   }
   void ReadReplication(std::istringstream& in) {
     replication.emplace();
-    in >> replication->brokers >> replication->fewest >> replication->most >> replication->partitions;
-    for (int32_t replicas = 0; in >> replicas;) replication->ends_with.push_back(replicas);
+    in >> replication->brokers >> replication->min_replicas >> replication->max_replicas >>
+        replication->partitions;
+    for (int32_t replicas = 0; in >> replicas;) replication->final_replica_counts.push_back(replicas);
   }
   void ReadAutoscaling(std::istringstream& in) {
     api::TopicAutoscaling autoscaling;
@@ -142,7 +143,7 @@ struct Scene {
     api::AutoscalingStatus status;
     if (in >> status.wanted >> status.reason) resource.status.autoscaling = status;
   }
-  void ReadWish(std::istringstream& in, bool grow) {
+  void ReadScalingDecision(std::istringstream& in, bool grow) {
     scaling.emplace();
     scaling->decision.grow = grow;
     in >> scaling->decision.wanted >> scaling->decision.reason;
@@ -155,27 +156,27 @@ struct Scene {
     in >> verb;
     if (verb == "topic") return ReadTopic(in);
     if (verb == "status") return ReadStatus(in);
-    if (verb == "seen") return ReadSeen(in);
+    if (verb == "seen") return ReadObserved(in);
     if (verb == "autoscaling") return ReadAutoscaling(in);
-    if (verb == "wants" || verb == "holds") return ReadWish(in, verb == "wants");
-    if (verb == "unclear") unclear = true;
+    if (verb == "wants" || verb == "holds") return ReadScalingDecision(in, verb == "wants");
+    if (verb == "unclear") unconfirmed = true;
     if (verb == "replication") ReadReplication(in);
     if (verb == "lost") failure = MakeStatus(StatusCode::kUnavailable, "connection to a:1 is gone");
     if (verb == "owner" || verb == "successor") {
       in >> word;
       (verb == "owner" ? ownership.other_owner : ownership.successor) = k8s::ObjectName{"default", word};
     } else if (verb == "brokers") {
-      in >> world.brokers >> world.cluster.brokers >> world.default_replicas >> word;
-      world.brokers_arriving = word == "arriving";
+      in >> observed.brokers >> observed.cluster.brokers >> observed.default_replicas >> word;
+      observed.brokers_arriving = word == "arriving";
     } else if (verb == "cluster") {
       in >> word;
       using State = KafkaCluster::State;
-      world.cluster.state = word == "NotFound"   ? State::kNotFound
-                            : word == "Deleting" ? State::kDeleting
-                                                 : State::kNotReady;
+      observed.cluster.state = word == "NotFound"   ? State::kNotFound
+                               : word == "Deleting" ? State::kDeleting
+                                                    : State::kNotReady;
     } else if (verb == "unreachable") {
-      in >> world.unreachable_for_ms;
-      world.reached = MakeStatus(StatusCode::kUnavailable, "connection to a:1 is gone");
+      in >> observed.unreachable_for_ms;
+      observed.observe_status = MakeStatus(StatusCode::kUnavailable, "connection to a:1 is gone");
     } else if (verb == "fails") {
       int code = 0;
       in >> code;
@@ -192,15 +193,15 @@ struct Scene {
     input.deletion_seen_ms = deletion_seen_ms;
     input.ownership = ownership;
     input.topic = seen ? &topic : nullptr;
-    input.configs = looked ? &configs : nullptr;
-    input.creation_unclear = unclear;
+    input.configs = configs_observed ? &configs : nullptr;
+    input.creation_unconfirmed = unconfirmed;
     input.scaling = scaling;
     input.replication = replication ? &*replication : nullptr;
     return input;
   }
 };
 
-std::string Show(const TopicDecision& decision, const api::TopicStatus& before) {
+std::string ToText(const TopicDecision& decision, const api::TopicStatus& before) {
   std::string text;
   const auto line = [&text](std::string added) { text += added + "\n"; };
   if (decision.finalizer == TopicDecision::Finalizer::kAdd) line("finalizer added");
@@ -225,7 +226,8 @@ std::string Show(const TopicDecision& decision, const api::TopicStatus& before) 
   for (const TopicEvent& event : decision.events) {
     line(fmt::format("{} {}: {}", event.warning ? "warning" : "event", event.reason, event.note));
   }
-  if (decision.again) line(fmt::format("again in {} ms", absl::ToInt64Milliseconds(*decision.again)));
+  if (decision.requeue_after)
+    line(fmt::format("again in {} ms", absl::ToInt64Milliseconds(*decision.requeue_after)));
   if (SameStatus(decision.status, before)) {
     line("status unchanged");
     return text;
@@ -244,21 +246,21 @@ std::string Show(const TopicDecision& decision, const api::TopicStatus& before) 
   return text;
 }
 
-std::string Play(const PlanCase& one) {
-  Scene scene;
-  std::istringstream in(one.scene);
-  for (std::string line; std::getline(in, line);) scene.ReadLine(line);
-  const TopicInput input = scene.Input();
-  TopicDecision decision = DecideTopic(input, scene.world);
-  if (scene.failure) {
-    Fail(decision, input, scene.world, *scene.failure);
+std::string RunScenario(const PlanCase& one) {
+  Scenario scenario;
+  std::istringstream in(one.scenario);
+  for (std::string line; std::getline(in, line);) scenario.ReadLine(line);
+  const TopicInput input = scenario.Input();
+  TopicDecision decision = DecideTopic(input, scenario.observed);
+  if (scenario.failure) {
+    Fail(decision, input, scenario.observed, *scenario.failure);
   } else {
-    Complete(decision, input, scene.world, Id(7));
+    Complete(decision, input, scenario.observed, Id(7));
   }
-  return Show(decision, scene.resource.status);
+  return ToText(decision, scenario.resource.status);
 }
 
-TEST(TopicPlanTest, MatchesGoldenFile) { CheckPlanCases(DOHLE_TESTDATA "/topic_plan.txt", &Play); }
+TEST(TopicPlanTest, MatchesGoldenFile) { CheckPlanCases(DOHLE_TESTDATA "/topic_plan.txt", &RunScenario); }
 
 TEST(TopicPlanTest, IgnoresSmallChangesOfMeasurements) {
   api::TopicStatus a, b;

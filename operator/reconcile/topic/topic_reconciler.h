@@ -37,7 +37,7 @@ struct TopicReconcilerOptions {
   std::string client_id = "dohle-operator";
   std::string field_manager = "dohle-operator";
   absl::Duration request_timeout = absl::Seconds(30);
-  // The minimum interval between full resyncs. It grows with the number of Topics (see look_interval.h).
+  // The minimum interval between full resyncs. It grows with the number of Topics (see resync_interval.h).
   absl::Duration resync_interval = absl::Seconds(10);
   // The number of Topics whose configuration and measurements are refreshed per `resync_interval`, in
   // rotation.
@@ -46,16 +46,16 @@ struct TopicReconcilerOptions {
   size_t writes_in_flight = 16;
   // Called before each change in Kafka, so that an operator that has lost its leadership stops acting. If it
   // is not set, acting is always allowed.
-  std::function<bool()> may_act;
+  std::function<bool()> is_leader;
 };
 
 // The input of one reconcile pass. All callbacks are optional.
 struct TopicInputs {
   KafkaCluster cluster;
   std::vector<TopicRef> topics;  // All Topics that refer to the cluster, in any order.
-  size_t of_all = 0;             // The number of Topics in all clusters together.
+  size_t total_topics = 0;       // The number of Topics in all clusters together.
   // Returns the measurements of a topic, if there are any.
-  std::function<std::optional<TopicMeasures>(const std::string& topic)> measures;
+  std::function<std::optional<TopicMetrics>(const std::string& topic)> metrics;
   // Returns the autoscaler's decision for a topic, if there is one.
   std::function<std::optional<TopicScaling>(const std::string& topic)> scaling;
   // Returns true if the replicas of all these topics may be copied now. It is called in each pass until it
@@ -82,7 +82,7 @@ class TopicReconciler {
     return kafka_ == nullptr ? nullptr : std::shared_ptr<kafka::client::Admin>(kafka_, &kafka_->admin);
   }
   // Returns true if the reconciler has no state left, so that it can be destroyed and recreated later.
-  bool idle() const { return records_.empty() && doomed_.empty() && !throttled_; }
+  bool idle() const { return records_.empty() && deleted_uids_.empty() && !throttled_; }
   // Returns all Kafka topics as of the last full resync. The map is empty before the first one.
   const StringMap<ObservedTopic>& topics() const { return topics_; }
 
@@ -92,12 +92,12 @@ class TopicReconciler {
     std::string uid;
     bool settled = false;  // True if there is nothing to do until the Topic changes.
     int64_t generation = 0;
-    bool creation_unclear = false;
-    bool doomed = false;  // True once the Topic was seen being deleted, even if a stale copy disagrees.
+    bool creation_unconfirmed = false;
+    bool deleted = false;  // True once the Topic was seen being deleted, even if a stale copy disagrees.
     int64_t deletion_seen_ms = 0;
     bool finished = false;  // True once the finalizer of the deleted Topic has been removed.
     // True once the events about its deletion have been recorded.
-    bool end_told = false;
+    bool deletion_reported = false;
     // Whether the finalizer is present, as last written. It is kept until the cache shows the write.
     std::optional<bool> finalizer;
     // The status as last decided. It is kept until the cache shows it.
@@ -109,8 +109,8 @@ class TopicReconciler {
     std::optional<env::MonotonicTime> acted_at;  // The time when the topic was last changed in Kafka.
     bool retained = false;                       // True if deleting the Topic would retain the Kafka topic.
     // The time when the status last had a topic ID. A copy without one that appears soon afterwards is stale.
-    std::optional<env::MonotonicTime> named_at;
-    uint64_t seen_in_turn = 0;
+    std::optional<env::MonotonicTime> topic_id_seen_at;
+    uint64_t seen_in_pass = 0;
     std::optional<env::MonotonicTime> vanished_at;
   };
   // A Topic that this pass examines.
@@ -134,75 +134,75 @@ class TopicReconciler {
   };
   using Items = std::vector<Item>;
   // The state of the Kafka cluster that this pass observed.
-  struct Sight {
+  struct KafkaSnapshot {
     kafka::client::ClusterDescription cluster;
     StringMap<ObservedTopic> topics;
     StringSet unknown;  // The topics that could not be described.
     StringMap<kafka::client::TopicConfigs> configs;
     Topology topology;  // It is only fetched if replication factors or throttles need attention.
-    StringMap<ReplicationSight> replication;
+    StringMap<ObservedReplication> replication;
   };
   // The state of one reconcile pass.
-  struct Turn {
+  struct Pass {
     TopicInputs inputs;
-    bool whole = false;  // True for a full resync of all Topics.
+    bool full_resync = false;  // True for a full resync of all Topics.
     absl::Duration resync_interval;
     size_t slice = 0;   // options_.slice, scaled to `resync_interval`.
     bool more = false;  // True if some work was left for the next pass.
     bool listed = false;
     Candidates candidates;
-    Sight sight;
-    TopicWorld world;
+    KafkaSnapshot snapshot;
+    ObservedCluster observed;
     Items items;
   };
 
-  void Begin(Turn& turn);
-  void DropDoomed(std::vector<TopicRef>& topics) const;
+  void BeginPass(Pass& pass);
+  void DropDeleted(std::vector<TopicRef>& topics) const;
   Record& RecordOf(const TopicResource& resource);
   void CatchUp(Record& record, const TopicResource& resource) const;
   bool IsOutdated(const Record& record, const TopicResource& resource) const;
   static bool IsRetained(const Record& record, const TopicResource& resource);
-  void ForgetVanished(const Turn& turn);
-  void TellRetained(const k8s::ObjectName& name, Record& record);
+  void ForgetVanished(const Pass& pass);
+  void ReportRetained(const k8s::ObjectName& name, Record& record);
   void UseCluster(const KafkaCluster& cluster);
 
-  env::Task<Status> Look(Turn* turn);
-  env::Task<Status> LookAtAll(Turn* turn);
-  env::Task<Status> LookAtNamed(Turn* turn);
-  env::Task<Status> LookAtConfigs(Turn* turn);
-  // Returns true if a decision of this turn depends on the brokers' defaults.
-  bool NeedsBrokerConfig(const Turn& turn) const;
+  env::Task<Status> ObserveCluster(Pass* pass);
+  env::Task<Status> ListAllTopics(Pass* pass);
+  env::Task<Status> DescribeCandidates(Pass* pass);
+  env::Task<Status> FetchConfigs(Pass* pass);
+  // Returns true if a decision of this pass depends on the brokers' defaults.
+  bool NeedsBrokerConfig(const Pass& pass) const;
   // Determines which candidates manage their topics.
-  void ResolveOwners(Turn& turn);
+  void ResolveOwners(Pass& pass);
   // Fetches the placement of all replicas if some topic differs from its desired replication factor, or if a
   // throttle may need to be removed.
-  env::Task<Status> LookAtReplication(Turn* turn);
-  void Decide(Turn& turn);
+  env::Task<Status> FetchReplication(Pass* pass);
+  void Decide(Pass& pass);
   // Returns false if some input is missing, in which case the Topic must wait for a later pass.
-  bool FillInput(const Turn& turn, const Candidate& candidate, TopicInput& input) const;
+  bool FillInput(const Pass& pass, const Candidate& candidate, TopicInput& input) const;
 
-  env::Task<void> Act(Turn* turn);
-  env::Task<void> Delete(Turn* turn);
-  env::Task<void> Create(Turn* turn);
-  env::Task<void> Grow(Turn* turn);
-  env::Task<void> Alter(Turn* turn);
-  env::Task<void> Reassign(Turn* turn);
+  env::Task<void> ExecuteActions(Pass* pass);
+  env::Task<void> Delete(Pass* pass);
+  env::Task<void> Create(Pass* pass);
+  env::Task<void> Grow(Pass* pass);
+  env::Task<void> Alter(Pass* pass);
+  env::Task<void> Reassign(Pass* pass);
   // Updates the throttle of an external cluster. Returns true if the topics in `copied` may be copied now.
   // `topology` must outlive the returned task.
   env::Task<bool> Throttle(const Topology& topology, std::set<std::string> copied);
-  void Failed(Item& item, const TopicWorld& world, const Status& why);
-  void Tell(const Item& item);
+  void RecordFailure(Item& item, const ObservedCluster& observed, const Status& error);
+  void EmitEvents(const Item& item);
 
-  env::Task<void> AddFinalizers(Turn* turn);
-  env::Task<void> WriteAll(Turn* turn);
+  env::Task<void> AddFinalizers(Pass* pass);
+  env::Task<void> WriteAll(Pass* pass);
   env::Task<void> AddFinalizer(Item* item);
   env::Task<void> WriteOne(Item* item);
   env::Task<Status> SetFinalizer(Item* item, bool present);
   env::Task<Status> WriteStatus(Item* item);
 
-  void Settle(Item& item);
-  absl::Duration End(Turn& turn);
-  bool MayAct() const { return !closed_ && (!options_.may_act || options_.may_act()); }
+  void RecordOutcome(Item& item);
+  absl::Duration EndPass(Pass& pass);
+  bool CanAct() const { return !closed_ && (!options_.is_leader || options_.is_leader()); }
   env::MonotonicTime Now() const { return executor_.clock().Now(); }
 
   env::Env& env_;
@@ -215,7 +215,7 @@ class TopicReconciler {
   std::shared_ptr<KafkaClient> kafka_;
   absl::flat_hash_map<k8s::ObjectName, std::unique_ptr<Record>> records_;
   // The UIDs of deleted Topics, each with the time at which its entry expires.
-  absl::flat_hash_map<std::string, env::MonotonicTime> doomed_;
+  absl::flat_hash_map<std::string, env::MonotonicTime> deleted_uids_;
   // The Kafka topics that this reconciler has deleted, each with the time at which its entry expires.
   absl::flat_hash_map<TopicId, env::MonotonicTime> removed_;
   StringMap<ObservedTopic> topics_;
@@ -226,7 +226,7 @@ class TopicReconciler {
   bool throttled_ = false;  // True if the cluster may have a throttle that the operator has set.
   CopyPermits copies_;      // The topics that are about to be copied on an external cluster.
   size_t slice_begin_ = 0;
-  uint64_t turn_ = 0;
+  uint64_t pass_number_ = 0;
   bool closed_ = false;
 };
 

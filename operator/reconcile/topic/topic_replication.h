@@ -30,22 +30,25 @@ inline constexpr std::string_view kWaitingForBrokers = "WaitingForBrokers";
 }  // namespace topic_reason
 
 // The observed replication of one topic.
-struct ReplicationSight {
-  int32_t brokers = 0;           // The brokers of the cluster that accept new replicas.
-  int32_t fewest = 0, most = 0;  // Replicas of a partition, not counting those that are still being copied.
+struct ObservedReplication {
+  int32_t brokers = 0;  // The brokers of the cluster that accept new replicas.
+  int32_t min_replicas = 0,
+          max_replicas = 0;  // Replicas of a partition, not counting those that are still being copied.
   // For each partition that is not gaining replicas, the number that it has after its reassignment.
-  std::vector<int32_t> ends_with;
+  std::vector<int32_t> final_replica_counts;
   int32_t partitions = 0;
   int64_t copy_bytes = 0;    // The size of one complete copy of the topic.
   int64_t stored_bytes = 0;  // The size of all replicas, including incomplete ones.
 
-  int32_t Having(int32_t replicas) const {
-    return static_cast<int32_t>(std::count(ends_with.begin(), ends_with.end(), replicas));
+  int32_t CountPartitionsWith(int32_t replicas) const {
+    return static_cast<int32_t>(
+        std::count(final_replica_counts.begin(), final_replica_counts.end(), replicas));
   }
 };
 
 // Returns the replication of every topic by name. `dirs` supplies stored_bytes.
-StringMap<ReplicationSight> SeeReplication(const Topology& topology, const kafka::client::LogDirs& dirs = {});
+StringMap<ObservedReplication> ObserveReplication(const Topology& topology,
+                                                  const kafka::client::LogDirs& dirs = {});
 
 struct ReplicaTarget {
   int32_t replicas = 1;
@@ -60,7 +63,7 @@ struct ReplicationRequest {
   int64_t elapsed_ms = 0;            // The time for which the current change has been running.
 };
 
-struct ReplicationVerdict {
+struct ReplicationDecision {
   std::string_view reason;  // The reason of the Ready condition. Empty if the target is met.
   std::string message;
   std::optional<ReplicaTarget> change;  // Set if replicas are to be added or dropped now.
@@ -68,8 +71,8 @@ struct ReplicationVerdict {
 
 // Decides whether the replicas of `topic` must change, and describes the state for the user. A minimum that
 // exceeds the number of brokers is met as far as possible, unless more brokers are arriving.
-ReplicationVerdict JudgeReplication(const std::string& topic, const ReplicationRequest& request,
-                                    const ReplicationSight& sight);
+ReplicationDecision DecideReplication(const std::string& topic, const ReplicationRequest& request,
+                                      const ObservedReplication& replication);
 
 struct ReplicationStep {
   std::vector<kafka::client::Reassignment> moves;  // The reassignments to start now.

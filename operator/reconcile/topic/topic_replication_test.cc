@@ -8,10 +8,10 @@
 namespace dohle::reconcile {
 namespace {
 
-std::string Plan(const std::string& scene, const StringMap<int32_t>& factors, bool is_minimum = false) {
+std::string Plan(const std::string& scenario, const StringMap<int32_t>& factors, bool is_minimum = false) {
   StringMap<ReplicaTarget> wanted;
   for (const auto& [topic, replicas] : factors) wanted[topic] = {replicas, is_minimum};
-  const ReplicationStep step = PlanReplication(TopologyText(scene).topology, wanted);
+  const ReplicationStep step = PlanReplication(TopologyText(scenario).topology, wanted);
   std::string text;
   for (const auto& move : step.moves) {
     text += fmt::format("{}-{} ->", move.topic, move.partition);
@@ -56,19 +56,19 @@ TEST(TopicReplicationTest, ContinuesOrCancelsReassignmentsInProgress) {
   constexpr char kMoving[] =
       "broker 0\nbroker 1\nbroker 2\ntopic t\nt-0 0,1 adding=1 isr=0\nt-1 1,2 isr=1,2\nt-2 2\n";
   EXPECT_EQ(Plan(kMoving, {{"t", 2}}), "t-2 -> 2 0\n");
-  const StringMap<ReplicationSight> seen = SeeReplication(TopologyText(kMoving).topology);
-  const ReplicationSight& t = seen.at("t");
+  const StringMap<ObservedReplication> seen = ObserveReplication(TopologyText(kMoving).topology);
+  const ObservedReplication& t = seen.at("t");
   EXPECT_EQ(t.brokers, 3);
-  EXPECT_EQ(t.fewest, 1);
-  EXPECT_EQ(t.most, 2);
-  EXPECT_EQ(t.Having(2), 1);
+  EXPECT_EQ(t.min_replicas, 1);
+  EXPECT_EQ(t.max_replicas, 2);
+  EXPECT_EQ(t.CountPartitionsWith(2), 1);
   // A replica that is moving to another broker does not count twice.
-  const ReplicationSight moved =
-      SeeReplication(
+  const ObservedReplication moved =
+      ObserveReplication(
           TopologyText("broker 0\nbroker 1\nbroker 2\ntopic t\nt-0 0,2,1 adding=2 removing=1\n").topology)
           .at("t");
-  EXPECT_EQ(moved.fewest, 2);
-  EXPECT_EQ(JudgeReplication("t", {.target = {2}}, moved).reason, "");
+  EXPECT_EQ(moved.min_replicas, 2);
+  EXPECT_EQ(DecideReplication("t", {.target = {2}}, moved).reason, "");
   // A copy that is no longer wanted is cancelled.
   EXPECT_EQ(Plan("broker 0\nbroker 1\ntopic t\nt-0 0,1 adding=1 isr=0\n", {{"t", 1}}), "t-0 ->\n");
 }
@@ -81,14 +81,14 @@ TEST(TopicReplicationTest, AMinimumNeitherDropsReplicasNorCancelsCopies) {
 
 TEST(TopicReplicationTest, ProgressShowsTheRemainingBytesAndAnEstimate) {
   constexpr int64_t kGiB = int64_t{1} << 30;
-  const ReplicationSight sight = {.brokers = 3,
-                                  .fewest = 1,
-                                  .most = 3,
-                                  .ends_with = {3, 1},
-                                  .partitions = 4,
-                                  .copy_bytes = 2 * kGiB,
-                                  .stored_bytes = 3 * kGiB};
-  EXPECT_EQ(JudgeReplication("t", {.target = {3}, .elapsed_ms = 10'000}, sight).message,
+  const ObservedReplication replication = {.brokers = 3,
+                                           .min_replicas = 1,
+                                           .max_replicas = 3,
+                                           .final_replica_counts = {3, 1},
+                                           .partitions = 4,
+                                           .copy_bytes = 2 * kGiB,
+                                           .stored_bytes = 3 * kGiB};
+  EXPECT_EQ(DecideReplication("t", {.target = {3}, .elapsed_ms = 10'000}, replication).message,
             "Changing topic t to 3 replicas: 3 of 4 partitions and 3.0 GiB left, about 30 s.");
 }
 

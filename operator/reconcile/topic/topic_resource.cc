@@ -14,7 +14,7 @@ StatusOr<TopicResource> ReadTopicResource(const k8s::Json& object) {
   resource.meta.owners = {};
   api::Decoded<api::TopicSpec> spec = api::DecodeTopicSpec(object);
   resource.spec = std::move(spec.value);
-  resource.faults = api::ToString(spec.faults);
+  resource.errors = api::ToString(spec.errors);
   resource.status = api::DecodeTopicStatus(object);
   return resource;
 }

@@ -16,7 +16,7 @@ struct TopicResource {
   k8s::ObjectMeta meta;  // Labels, annotations and owner references are omitted.
   api::TopicSpec spec;
   api::TopicStatus status;
-  std::string faults;  // The validation errors of the spec, with paths and remedies, or "" if it is valid.
+  std::string errors;  // The validation errors of the spec, with paths and remedies, or "" if it is valid.
 
   // Returns the name of the topic in Kafka.
   const std::string& KafkaName() const { return spec.topic_name ? *spec.topic_name : meta.name.name; }
@@ -24,7 +24,7 @@ struct TopicResource {
 using TopicRef = std::shared_ptr<const TopicResource>;
 
 // Parses a Topic. Returns kInvalidArgument if `object` is not a Kubernetes object at all. An invalid spec is
-// not an error and is reported in `faults` instead.
+// not an error and is reported in `errors` instead.
 StatusOr<TopicResource> ReadTopicResource(const k8s::Json& object);
 
 }  // namespace dohle::reconcile

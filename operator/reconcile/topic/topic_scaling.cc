@@ -7,14 +7,16 @@ namespace {
 
 namespace scaling_reason = autoscaling::partition_reason;
 
-bool IsGrowth(const std::string& why) { return why == scaling_reason::kBytes || why == scaling_reason::kLag; }
-bool IsCalm(const std::string& why) {
-  return why == scaling_reason::kWithin || why == scaling_reason::kNoData;
+bool IsGrowth(const std::string& cause) {
+  return cause == scaling_reason::kBytes || cause == scaling_reason::kLag;
+}
+bool NeedsNoGrowth(const std::string& cause) {
+  return cause == scaling_reason::kWithinTargets || cause == scaling_reason::kNoData;
 }
 
 }  // namespace
 
-int32_t PartitionsAskedFor(const api::TopicSpec& spec, const std::optional<TopicScaling>& scaling) {
+int32_t DesiredPartitions(const api::TopicSpec& spec, const std::optional<TopicScaling>& scaling) {
   if (!spec.autoscaling || !scaling) return spec.MinPartitions();
   return std::max(spec.MinPartitions(), std::min(scaling->partitions, spec.autoscaling->max_partitions));
 }
@@ -30,9 +32,9 @@ std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
   if (stored) {
     const bool same = stored->reason == decision.reason && stored->wanted == decision.wanted;
     // After a growth, its reason is more informative than WithinTargets.
-    const bool says_less = decision.reason == scaling_reason::kWithin && IsGrowth(stored->reason) &&
-                           stored->wanted == decision.wanted;
-    if (same || says_less) return stored;
+    const bool less_informative = decision.reason == scaling_reason::kWithinTargets &&
+                                  IsGrowth(stored->reason) && stored->wanted == decision.wanted;
+    if (same || less_informative) return stored;
   }
   api::AutoscalingStatus status;
   status.wanted = decision.wanted;
@@ -44,8 +46,8 @@ std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
   return status;
 }
 
-bool IsHeldUp(const api::AutoscalingStatus& status) {
-  return !IsGrowth(status.reason) && !IsCalm(status.reason);
+bool IsGrowthBlocked(const api::AutoscalingStatus& status) {
+  return !IsGrowth(status.reason) && !NeedsNoGrowth(status.reason);
 }
 
 bool SameScaling(const std::optional<api::AutoscalingStatus>& a,

@@ -18,7 +18,7 @@ struct TopicScaling {
 
 // Returns the desired number of partitions. It is the number in the spec, or the autoscaler's request if that
 // is larger, limited to maxPartitions.
-int32_t PartitionsAskedFor(const api::TopicSpec& spec, const std::optional<TopicScaling>& scaling);
+int32_t DesiredPartitions(const api::TopicSpec& spec, const std::optional<TopicScaling>& scaling);
 
 // Returns the updated status.autoscaling, or nullopt if `spec` has no autoscaling. The reason for a growth
 // stays in the status until a different decision replaces it. The figures in the message are not refreshed
@@ -29,7 +29,7 @@ std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
                                                     int64_t now_ms);
 
 // Returns true if the load or the lag is too high, but the topic cannot or should not grow.
-bool IsHeldUp(const api::AutoscalingStatus& status);
+bool IsGrowthBlocked(const api::AutoscalingStatus& status);
 
 // Returns true if both statuses describe the same decision. Messages and times are ignored.
 bool SameScaling(const std::optional<api::AutoscalingStatus>& a,

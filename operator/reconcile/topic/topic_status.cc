@@ -7,7 +7,7 @@
 namespace dohle::reconcile {
 namespace {
 
-bool BeyondATenth(double a, double b) {
+bool DiffersByOverTenPercent(double a, double b) {
   if ((a == 0) != (b == 0)) return true;  // An idle topic must not keep a small rate forever.
   return std::abs(a - b) > 0.1 * std::max(std::abs(a), std::abs(b)) && std::abs(a - b) > 1;
 }
@@ -36,17 +36,17 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
       a.kept_config != b.kept_config) {
     return false;
   }
-  if (BeyondATenth(static_cast<double>(a.bytes), static_cast<double>(b.bytes)) ||
-      BeyondATenth(a.bytes_in_per_second, b.bytes_in_per_second) ||
-      BeyondATenth(a.bytes_out_per_second, b.bytes_out_per_second) ||
-      BeyondATenth(a.records_in_per_second, b.records_in_per_second)) {
+  if (DiffersByOverTenPercent(static_cast<double>(a.bytes), static_cast<double>(b.bytes)) ||
+      DiffersByOverTenPercent(a.bytes_in_per_second, b.bytes_in_per_second) ||
+      DiffersByOverTenPercent(a.bytes_out_per_second, b.bytes_out_per_second) ||
+      DiffersByOverTenPercent(a.records_in_per_second, b.records_in_per_second)) {
     return false;
   }
   if (!SameScaling(a.autoscaling, b.autoscaling)) return false;
   if (a.largest_lag.has_value() != b.largest_lag.has_value()) return false;
   return !a.largest_lag ||
          (a.largest_lag->group == b.largest_lag->group && a.largest_lag->records == b.largest_lag->records &&
-          !BeyondATenth(a.largest_lag->seconds, b.largest_lag->seconds));
+          !DiffersByOverTenPercent(a.largest_lag->seconds, b.largest_lag->seconds));
 }
 
 }  // namespace dohle::reconcile

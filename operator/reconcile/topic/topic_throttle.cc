@@ -41,15 +41,16 @@ bool IsTopicThrottle(const std::map<std::string, std::string>& defaults) {
 
 TopicThrottle PlanTopicThrottle(const Topology& topology, const std::set<std::string>& copied) {
   TopicThrottle plan;
-  const bool ours = topology.broker_defaults && IsTopicThrottle(*topology.broker_defaults);
-  const bool others = topology.broker_defaults && !ours && ThrottleOf(*topology.broker_defaults) > 0;
+  const bool set_by_operator = topology.broker_defaults && IsTopicThrottle(*topology.broker_defaults);
+  const bool set_externally =
+      topology.broker_defaults && !set_by_operator && ThrottleOf(*topology.broker_defaults) > 0;
   const std::set<std::string> throttled = Throttled(topology, copied);
-  if (!topology.broker_defaults || others || (!ours && throttled.empty())) {
+  if (!topology.broker_defaults || set_externally || (!set_by_operator && throttled.empty())) {
     plan.may_copy = true;
     return plan;
   }
-  plan.holds = true;
-  if (!ours) {
+  plan.throttle_active = true;
+  if (!set_by_operator) {
     plan.changes.changes = {Default(kLeaderThrottle, kTopicThrottle),
                             Default(kFollowerThrottle, kTopicThrottle + 1)};
     return plan;
@@ -58,7 +59,7 @@ TopicThrottle PlanTopicThrottle(const Topology& topology, const std::set<std::st
   plan.may_copy = topology.throttled_topics.has_value();
   if (throttled.empty() && plan.may_copy && plan.changes.changes.empty()) {
     plan.changes.changes = {Default(kLeaderThrottle, std::nullopt), Default(kFollowerThrottle, std::nullopt)};
-    plan.holds = false;
+    plan.throttle_active = false;
   }
   return plan;
 }

@@ -8,9 +8,9 @@
 
 namespace dohle::reconcile {
 
-env::Task<void> TopicReconciler::AddFinalizers(Turn* turn) {
+env::Task<void> TopicReconciler::AddFinalizers(Pass* pass) {
   std::vector<Item*> items;
-  for (Item& item : turn->items) {
+  for (Item& item : pass->items) {
     if (item.decision.finalizer == TopicDecision::Finalizer::kAdd) items.push_back(&item);
   }
   co_await env::ForEachBounded(items.size(), options_.writes_in_flight,
@@ -35,7 +35,7 @@ env::Task<Status> TopicReconciler::SetFinalizer(Item* item, bool present) {
       co_await api_.MergePatch(k8s::kTopics, std::move(name), std::move(patch), k8s::Subresource::kNone);
   const bool gone = absl::IsNotFound(patched.status());
   // Any cached copy that still shows the Topic is stale.
-  if (gone) item->record->doomed = true;
+  if (gone) item->record->deleted = true;
   if (!patched.ok() && !(gone && !present)) co_return patched.status();
   item->record->finalizer = present;
   item->record->written_at = Now();
@@ -43,8 +43,8 @@ env::Task<Status> TopicReconciler::SetFinalizer(Item* item, bool present) {
   co_return OkStatus();
 }
 
-env::Task<void> TopicReconciler::WriteAll(Turn* turn) {
-  std::vector<Item>& items = turn->items;
+env::Task<void> TopicReconciler::WriteAll(Pass* pass) {
+  std::vector<Item>& items = pass->items;
   co_await env::ForEachBounded(items.size(), options_.writes_in_flight,
                                [this, &items](size_t i) { return WriteOne(&items[i]); });
 }
@@ -69,14 +69,14 @@ env::Task<void> TopicReconciler::WriteOne(Item* item) {
   }
   Status written = co_await WriteStatus(item);
   const bool gone = absl::IsNotFound(written);
-  if (gone) record.doomed = true;
+  if (gone) record.deleted = true;
   if (!written.ok() && !gone) item->failure = written;
   // Remember the status even if the write failed, so that its events are not recorded again.
   record.unwritten = !written.ok() && !gone;
   record.written_at = Now();
   record.status = std::make_unique<api::TopicStatus>(std::move(item->decision.status));
-  record.named_at.reset();
-  if (!record.status->topic_id.empty()) record.named_at = Now();
+  record.topic_id_seen_at.reset();
+  if (!record.status->topic_id.empty()) record.topic_id_seen_at = Now();
 }
 
 env::Task<Status> TopicReconciler::WriteStatus(Item* item) {

@@ -4,15 +4,15 @@
 
 namespace dohle::reconcile {
 
-std::string ImageToRun(const ImageWishes& wishes, const std::vector<RunningBroker>& brokers) {
-  if (!wishes.asked.empty()) return wishes.asked;
-  if (wishes.follows) return wishes.operators;
-  if (!wishes.proven.empty()) return wishes.proven;
+std::string ImageToRun(const ImageSources& sources, const std::vector<RunningBroker>& brokers) {
+  if (!sources.from_spec.empty()) return sources.from_spec;
+  if (sources.follow_operator) return sources.operator_default;
+  if (!sources.proven.empty()) return sources.proven;
   // The Cluster may have been created by an older operator that did not record the image.
-  const auto serves = std::find_if(brokers.begin(), brokers.end(), [](const RunningBroker& broker) {
+  const auto first_ready = std::find_if(brokers.begin(), brokers.end(), [](const RunningBroker& broker) {
     return broker.ready && !broker.image.empty();
   });
-  return serves == brokers.end() ? wishes.operators : serves->image;
+  return first_ready == brokers.end() ? sources.operator_default : first_ready->image;
 }
 
 std::string ProvenImage(const std::vector<RunningBroker>& brokers) {

@@ -18,17 +18,17 @@ struct RunningBroker {
 };
 
 // The possible sources of the image.
-struct ImageWishes {
-  std::string asked;      // spec.image, or "" if it is not set.
-  bool follows = false;   // True if spec.upgrade.defaultImage is Follow.
-  std::string proven;     // status.upgrade.image, or "" if no image has been recorded.
-  std::string operators;  // The operator's default image. It is never empty.
+struct ImageSources {
+  std::string from_spec;         // spec.image, or "" if it is not set.
+  bool follow_operator = false;  // True if spec.upgrade.defaultImage is Follow.
+  std::string proven;            // status.upgrade.image, or "" if no image has been recorded.
+  std::string operator_default;  // The operator's default image. It is never empty.
 };
 
 // Returns the image for new Pods. Brokers that run a different image are restarted. The order of precedence
 // is spec.image, the operator's default if the Cluster follows it, the proven image, the image of any ready
 // broker, and finally the operator's default.
-std::string ImageToRun(const ImageWishes& wishes, const std::vector<RunningBroker>& brokers);
+std::string ImageToRun(const ImageSources& sources, const std::vector<RunningBroker>& brokers);
 
 // Returns the common image if all brokers are ready and run the same one. Otherwise returns "".
 std::string ProvenImage(const std::vector<RunningBroker>& brokers);

@@ -27,7 +27,7 @@ TEST(BrokerImageTest, KeepsImageOfReadyBrokerIfNoneIsRecorded) {
   EXPECT_EQ(ImageToRun({"", false, "", "operators"}, {Broker("", false), Broker("running")}), "running");
 }
 
-TEST(BrokerImageTest, AnImageIsProvenOnceAllRunIt) {
+TEST(BrokerImageTest, ImageIsProvenOnceAllBrokersRunIt) {
   EXPECT_EQ(ProvenImage({}), "");
   EXPECT_EQ(ProvenImage({Broker("a"), Broker("a")}), "a");
   EXPECT_EQ(ProvenImage({Broker("a"), Broker("b")}), "");

@@ -26,7 +26,7 @@ int16_t LevelIn(const api::StringPairs& levels, std::string_view feature) {
 }
 
 // Returns one of the brokers if all are ready and run the same image and version. Otherwise returns null.
-const RunningBroker* Common(const std::vector<RunningBroker>& brokers) {
+const RunningBroker* CommonBroker(const std::vector<RunningBroker>& brokers) {
   if (brokers.empty()) return nullptr;
   const RunningBroker& first = brokers.front();
   const bool same = std::all_of(brokers.begin(), brokers.end(), [&](const RunningBroker& broker) {
@@ -49,12 +49,12 @@ void Record(const Features& features, api::UpgradeStatus* status) {
     if (features.empty() && known->version == record.version) record.levels = known->levels;
     images.erase(known);
   }
-  for (const auto& [name, place] : features) record.levels.emplace_back(name, fmt::format("{}", place.max));
+  for (const auto& [name, info] : features) record.levels.emplace_back(name, fmt::format("{}", info.max));
   images.push_back(std::move(record));
   if (images.size() > api::kMaxImageRecords) images.erase(images.begin());
 }
 
-FeatureLevels ToRaise(const Features& features) {
+FeatureLevels LevelsToRaise(const Features& features) {
   FeatureLevels levels;
   for (const auto& [name, level] : LevelsOfNewClusters(features)) {
     if (features.at(name).level < level) levels[name] = level;
@@ -71,36 +71,36 @@ std::string PlanId(const api::UpgradeStatus& status, const FeatureLevels& levels
   return fmt::format("{:08x}", static_cast<uint32_t>(hash ^ (hash >> 32)));
 }
 
-std::string Reason(const UpgradeSight& sight, const UpgradePlan& plan) {
+std::string Reason(const UpgradeInput& input, const UpgradePlan& plan) {
   std::string levels;
   for (const auto& [name, level] : plan.raise) {
     levels += fmt::format("{}{} from {} to {}", levels.empty() ? "" : ", ", name,
-                          sight.features.at(name).level, level);
+                          input.features.at(name).level, level);
   }
   return fmt::format(
       "the operator raises {}, because {} has been running on {} since {}; this rules out a downgrade to "
       "versions without these levels",
-      levels, VersionName(plan.status), CountText(sight.brokers.size(), "broker"),
-      api::TimeText(plan.status.since_ms));
+      levels, VersionName(plan.status), CountText(input.brokers.size(), "broker"),
+      api::FormatTimestamp(plan.status.since_ms));
 }
 
-std::string WhatItWaitsFor(const UpgradeSight& sight, const UpgradePlan& plan) {
-  if (sight.restarting) return "the rolling restart must finish first";
-  const bool approved = sight.approved == plan.status.plan;
-  if (sight.well_since_ms < 0) {
+std::string UpgradeBlocker(const UpgradeInput& input, const UpgradePlan& plan) {
+  if (input.restarting) return "the rolling restart must finish first";
+  const bool approved = input.approved == plan.status.plan;
+  if (input.healthy_since_ms < 0) {
     return approved ? "the cluster is not healthy; see the condition Degraded"
                     : "the cluster is not healthy, and the soak period starts again when it has recovered";
   }
   if (approved) return "";
-  if (sight.spec.features == api::FeatureMode::kManual)
+  if (input.spec.features == api::FeatureMode::kManual)
     return fmt::format("the upgrade waits for approval; run `kubectl dohle approve CLUSTER {}`",
                        plan.status.plan);
-  const int64_t since_ms = std::max(plan.status.since_ms, sight.well_since_ms);
-  const int64_t until_ms = since_ms + sight.spec.soak_seconds * int64_t{1000};
-  if (sight.now_ms >= until_ms) return "";
+  const int64_t since_ms = std::max(plan.status.since_ms, input.healthy_since_ms);
+  const int64_t until_ms = since_ms + input.spec.soak_seconds * int64_t{1000};
+  if (input.now_ms >= until_ms) return "";
   return fmt::format(
       "the soak period lasts until {}; to end it early, run `kubectl dohle approve CLUSTER {}`",
-      api::TimeText(until_ms), plan.status.plan);
+      api::FormatTimestamp(until_ms), plan.status.plan);
 }
 
 }  // namespace
@@ -118,46 +118,46 @@ FeatureLevels LevelsOfNewClusters(const Features& features) {
   return levels;
 }
 
-UpgradePlan PlanUpgrade(const UpgradeSight& sight, const api::UpgradeStatus& before) {
+UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& before) {
   UpgradePlan plan{.status = before};
   api::UpgradeStatus& status = plan.status;
   status.plan.clear();
-  if (!sight.features.empty()) {
+  if (!input.features.empty()) {
     status.levels.clear();
-    for (const auto& [name, place] : sight.features) {
-      if (place.level > 0) status.levels.emplace_back(name, fmt::format("{}", place.level));
+    for (const auto& [name, info] : input.features) {
+      if (info.level > 0) status.levels.emplace_back(name, fmt::format("{}", info.level));
     }
   }
-  const RunningBroker* common = Common(sight.brokers);
+  const RunningBroker* common = CommonBroker(input.brokers);
   if (common == nullptr) return plan;
   if (status.since_ms == 0 || common->image != status.image || common->version != status.version)
-    status.since_ms = sight.now_ms;
+    status.since_ms = input.now_ms;
   status.image = common->image;
   status.version = common->version;
-  Record(sight.features, &status);
-  if (sight.features.empty() || status.levels_of == VersionName(status)) return plan;
-  plan.raise = ToRaise(sight.features);
+  Record(input.features, &status);
+  if (input.features.empty() || status.levels_of == VersionName(status)) return plan;
+  plan.raise = LevelsToRaise(input.features);
   if (plan.raise.empty()) {
     status.levels_of = VersionName(status);
     return plan;
   }
   status.plan = PlanId(status, plan.raise);
-  plan.reason = Reason(sight, plan);
-  plan.blocked_by = WhatItWaitsFor(sight, plan);
+  plan.reason = Reason(input, plan);
+  plan.blocked_by = UpgradeBlocker(input, plan);
   return plan;
 }
 
-std::string WhyNotImage(const std::string& image, const api::UpgradeStatus& status) {
+std::string ImageIncompatibility(const std::string& image, const api::UpgradeStatus& status) {
   const auto known = std::find_if(status.images.begin(), status.images.end(),
                                   [&](const auto& record) { return record.image == image; });
   if (known == status.images.end() || known->levels.empty()) return "";
   for (const auto& [feature, text] : status.levels) {
-    const int16_t level = LevelIn(status.levels, feature), most = LevelIn(known->levels, feature);
-    if (level <= most) continue;
+    const int16_t level = LevelIn(status.levels, feature), max_level = LevelIn(known->levels, feature);
+    if (level <= max_level) continue;
     return fmt::format(
         "image {} contains {}, which supports {} only up to {}, but the cluster is at level {}{}; use image "
         "{} or a newer one",
-        image, known->version.empty() ? "an unknown version" : known->version, feature, most, level,
+        image, known->version.empty() ? "an unknown version" : known->version, feature, max_level, level,
         status.levels_of.empty() ? "" : fmt::format(" (from {})", status.levels_of), status.image);
   }
   return "";

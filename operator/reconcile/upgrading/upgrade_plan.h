@@ -25,12 +25,12 @@
 namespace dohle::reconcile {
 
 // The observed state that PlanUpgrade() works on.
-struct UpgradeSight {
+struct UpgradeInput {
   int64_t now_ms = 0;  // The wall-clock time.
   std::vector<RunningBroker> brokers;
-  bool restarting = false;     // True if some brokers still need a restart.
-  int64_t well_since_ms = -1;  // The time since which the Cluster has been healthy, or -1 if it is not.
-  Features features;           // Empty if unknown.
+  bool restarting = false;        // True if some brokers still need a restart.
+  int64_t healthy_since_ms = -1;  // The time since which the Cluster has been healthy, or -1 if it is not.
+  Features features;              // Empty if unknown.
   api::Upgrade spec;
   std::string approved;  // The ID of the plan that the user has approved.
 };
@@ -48,7 +48,7 @@ struct UpgradePlan {
 };
 
 // Returns the new upgrade status and the levels to raise. `before` is the current status.upgrade.
-UpgradePlan PlanUpgrade(const UpgradeSight& sight, const api::UpgradeStatus& before);
+UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& before);
 
 // Returns the levels that a new cluster would get from the broker version that reported `features`. Only
 // metadata.version and eligible.leader.replicas.version are covered.
@@ -56,6 +56,6 @@ FeatureLevels LevelsOfNewClusters(const Features& features);
 
 // Checks whether `image` is known not to support the finalized feature levels. Returns a sentence that
 // explains the problem and its remedy, or "" if no problem is known.
-std::string WhyNotImage(const std::string& image, const api::UpgradeStatus& status);
+std::string ImageIncompatibility(const std::string& image, const api::UpgradeStatus& status);
 
 }  // namespace dohle::reconcile

@@ -20,16 +20,16 @@ void ReadCondition(const Json& condition, Claim* claim) {
   const std::string type = FindString(condition, "type");
   const std::string message = FindString(condition, "message");
   if (type == "ModifyVolumeError")
-    claim->modify_trouble = message.empty() ? "the driver gives no reason" : message;
+    claim->modify_error = message.empty() ? "the driver gives no reason" : message;
   Claim::Resize resize = Claim::Resize::kNone;
-  if (type == "Resizing") resize = Claim::Resize::kUnderWay;
+  if (type == "Resizing") resize = Claim::Resize::kInProgress;
   if (type == "FileSystemResizePending") resize = Claim::Resize::kFileSystem;
   if (type == "ControllerResizeError" || type == "NodeResizeError") resize = Claim::Resize::kFailed;
   // Several conditions can be true at once. The later stage wins, and an error wins over all others.
   if (resize <= claim->resize) return;
   claim->resize = resize;
   claim->resize_message = message;
-  claim->resize_since_ms = api::ParseTimeText(FindString(condition, "lastTransitionTime")).value_or(0);
+  claim->resize_since_ms = api::ParseTimestamp(FindString(condition, "lastTransitionTime")).value_or(0);
 }
 
 }  // namespace
@@ -41,7 +41,7 @@ Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
   claim.storage_class = FindString(body, "spec.storageClassName");
   claim.requested = Bytes(FindString(body, "spec.resources.requests.storage"));
   claim.capacity = Bytes(FindString(body, "status.capacity.storage"));
-  claim.asked = Bytes(meta.Annotation(resources::kSizeAnnotation));
+  claim.specified = Bytes(meta.Annotation(resources::kSizeAnnotation));
   claim.grown = Bytes(meta.Annotation(resources::kGrownAnnotation));
   if (const Json* conditions = k8s::Find(body, "status.conditions");
       conditions != nullptr && conditions->is_array()) {
@@ -51,7 +51,7 @@ Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
   if (allocated.ends_with("Infeasible") || allocated.ends_with("Failed"))
     claim.resize = Claim::Resize::kFailed;
   // Ignore conditions that remain from a completed resize.
-  if (!claim.grows()) claim.resize = Claim::Resize::kNone;
+  if (!claim.resize_pending()) claim.resize = Claim::Resize::kNone;
   return claim;
 }
 

@@ -18,14 +18,14 @@ struct Claim {
   int64_t requested = -1;     // The size that the claim requests.
   int64_t capacity = -1;      // The capacity of the bound volume, or -1 while the claim is unbound.
   // The size in the Cluster's spec when the operator last updated the claim (kSizeAnnotation).
-  int64_t asked = -1;
+  int64_t specified = -1;
   int64_t grown = -1;  // The size to which the volume was grown because it was full (kGrownAnnotation).
 
   // The state of a resize, as the storage driver and the kubelet report it in status.conditions and
   // status.allocatedResourceStatuses (KEP-284, KEP-1790).
   enum class Resize {
     kNone,
-    kUnderWay,    // The storage is being expanded.
+    kInProgress,  // The storage is being expanded.
     kFileSystem,  // The storage has been expanded. The file system follows online or at the next mount.
     kFailed,      // The resize has failed and needs manual intervention.
   };
@@ -33,10 +33,10 @@ struct Claim {
   int64_t resize_since_ms = 0;  // The wall-clock time at which this state began, or 0 if unknown.
   std::string resize_message;   // The message of the resize condition, or "" if it has none.
   // The reason why a change of the VolumeAttributesClass failed, or "" if none did.
-  std::string modify_trouble;
+  std::string modify_error;
 
   // Returns true if the claim is bound and requests more than its capacity.
-  bool grows() const { return capacity >= 0 && requested > capacity; }
+  bool resize_pending() const { return capacity >= 0 && requested > capacity; }
 };
 
 // Parses a v1 PersistentVolumeClaim. It never fails, and missing fields are treated as unknown.

@@ -8,15 +8,15 @@ namespace dohle::reconcile {
 namespace {
 
 void WaitForFileSystem(const Claim& claim, int64_t mounted_ms, int64_t now_ms, ResizeProgress* progress) {
-  progress->waits = "the volume has grown, and its file system has not been resized yet";
-  const bool patient = now_ms - claim.resize_since_ms < kFileSystemPatienceMs;
-  if (claim.resize_since_ms == 0 || mounted_ms == 0 || patient) return;
+  progress->waiting_for = "the volume has grown, and its file system has not been resized yet";
+  const bool within_timeout = now_ms - claim.resize_since_ms < kFileSystemResizeTimeoutMs;
+  if (claim.resize_since_ms == 0 || mounted_ms == 0 || within_timeout) return;
   if (mounted_ms < claim.resize_since_ms) {
     progress->remount = true;
-    progress->waits = "the file system grows only when it is remounted, so the broker must restart";
-  } else if (now_ms - mounted_ms >= kFileSystemPatienceMs) {
+    progress->waiting_for = "the file system grows only when it is remounted, so the broker must restart";
+  } else if (now_ms - mounted_ms >= kFileSystemResizeTimeoutMs) {
     progress->failed = true;
-    progress->waits =
+    progress->waiting_for =
         "the file system has not grown, although it was remounted; see the events of the claim and the log "
         "of the storage driver";
   }
@@ -26,10 +26,10 @@ void WaitForFileSystem(const Claim& claim, int64_t mounted_ms, int64_t now_ms, R
 
 ResizeProgress ProgressOf(const Claim& claim, int64_t mounted_ms, int64_t now_ms) {
   ResizeProgress progress;
-  if (!claim.grows()) {
-    if (claim.modify_trouble.empty()) return progress;
+  if (!claim.resize_pending()) {
+    if (claim.modify_error.empty()) return progress;
     progress.reason = "the claim's VolumeAttributesClass has changed";
-    progress.waits = fmt::format("the storage driver rejects the change: {}", claim.modify_trouble);
+    progress.waiting_for = fmt::format("the storage driver rejects the change: {}", claim.modify_error);
     progress.failed = true;
     return progress;
   }
@@ -37,17 +37,17 @@ ResizeProgress ProgressOf(const Claim& claim, int64_t mounted_ms, int64_t now_ms
                                 api::FormatQuantity(claim.requested));
   switch (claim.resize) {
     case Claim::Resize::kNone:
-      progress.waits = "the storage driver has not started the resize yet";
+      progress.waiting_for = "the storage driver has not started the resize yet";
       break;
-    case Claim::Resize::kUnderWay:
-      progress.waits = "the storage driver is resizing the volume";
+    case Claim::Resize::kInProgress:
+      progress.waiting_for = "the storage driver is resizing the volume";
       break;
     case Claim::Resize::kFileSystem:
       WaitForFileSystem(claim, mounted_ms, now_ms, &progress);
       break;
     case Claim::Resize::kFailed:
       progress.failed = true;
-      progress.waits =
+      progress.waiting_for =
           fmt::format("the storage driver cannot resize the volume: {}",
                       claim.resize_message.empty() ? "see the claim's events" : claim.resize_message);
       break;

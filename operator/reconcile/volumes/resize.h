@@ -11,13 +11,13 @@
 namespace dohle::reconcile {
 
 // The time to wait for an online file system resize. A kubelet checks its volumes every minute or two.
-inline constexpr int64_t kFileSystemPatienceMs = 5 * 60'000;
+inline constexpr int64_t kFileSystemResizeTimeoutMs = 5 * 60'000;
 
 struct ResizeProgress {
-  std::string reason;    // A description of the change in progress, or "" if there is none.
-  std::string waits;     // The step that the change is waiting for, or the reason why it failed.
-  bool failed = false;   // True if the change needs manual intervention.
-  bool remount = false;  // True if the broker must be restarted to remount the volume.
+  std::string reason;       // A description of the change in progress, or "" if there is none.
+  std::string waiting_for;  // The step that the change is waiting for, or the reason why it failed.
+  bool failed = false;      // True if the change needs manual intervention.
+  bool remount = false;     // True if the broker must be restarted to remount the volume.
 };
 
 // Returns the progress of a resize of `claim`, or the failure of a VolumeAttributesClass change. `mounted_ms`

@@ -15,27 +15,27 @@
 
 namespace dohle::reconcile {
 
-// The usage of a volume: `used_bytes` out of a total of `of_bytes`. Both are -1 if unknown.
-struct VolumeUse {
+// The usage of a volume: `used_bytes` out of a total of `total_bytes`. Both are -1 if unknown.
+struct VolumeUsage {
   int64_t used_bytes = -1;
-  int64_t of_bytes = -1;
+  int64_t total_bytes = -1;
 };
 
 // Returns the usage of the volume of `claim`, which holds `log_dir`. It normally uses the figures of the file
 // system. If the file system is shared, as with a directory on the Node, it compares the size of the replicas
 // with the capacity of the claim instead.
-VolumeUse UseOf(const LogDirPlace& log_dir, const Claim& claim);
+VolumeUsage VolumeUsageOf(const LogDirInfo& log_dir, const Claim& claim);
 
 // Returns the log directory of `broker` on the volume named `volume`, whose claim is named `claim`. Returns
 // null if the broker did not report that directory.
-const LogDirPlace* FindLogDir(const BrokerPlace& broker, const std::string& volume, const std::string& claim);
+const LogDirInfo* FindLogDir(const BrokerInfo& broker, const std::string& volume, const std::string& claim);
 
 struct VolumeSize {
-  int64_t bytes = 0;   // The size that the claim should request.
-  int64_t asked = 0;   // The new value of kSizeAnnotation.
-  int64_t grown = -1;  // The new value of kGrownAnnotation, or -1 for none.
-  std::string reason;  // The reason why the claim must grow, or "" if it need not.
-  std::string limit;   // The reason why the volume cannot grow although it is too full, or "".
+  int64_t bytes = 0;      // The size that the claim should request.
+  int64_t specified = 0;  // The new value of kSizeAnnotation.
+  int64_t grown = -1;     // The new value of kGrownAnnotation, or -1 for none.
+  std::string reason;     // The reason why the claim must grow, or "" if it need not.
+  std::string limit;      // The reason why the volume cannot grow although it is too full, or "".
   // True if the spec asks for less than the claim has. A claim cannot shrink, so `bytes` is its current
   // request.
   bool shrinks = false;
@@ -46,8 +46,8 @@ struct VolumeSize {
 int64_t NewSize(const api::StorageVolume& volume, const std::optional<api::AutoGrow>& grow, int64_t grown);
 
 // Returns the desired size of an existing claim. `grow` is the effective autoGrow setting of the volume, and
-// `use` is its current usage. `volume.size` must be a valid quantity.
-VolumeSize SizeOf(const api::StorageVolume& volume, const std::optional<api::AutoGrow>& grow,
-                  const Claim& claim, const VolumeUse& use);
+// `usage` is its current usage. `volume.size` must be a valid quantity.
+VolumeSize DesiredVolumeSize(const api::StorageVolume& volume, const std::optional<api::AutoGrow>& grow,
+                             const Claim& claim, const VolumeUsage& usage);
 
 }  // namespace dohle::reconcile

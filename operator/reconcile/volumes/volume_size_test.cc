@@ -12,17 +12,18 @@ namespace {
 constexpr int64_t kGibibyte = int64_t{1} << 30;
 
 std::string Size(const std::string& spec_size, const Claim& claim, const std::string& max_size = "",
-                 double used_gibibytes = -1, double of_gibibytes = 10) {
+                 double used_gibibytes = -1, double total_gibibytes = 10) {
   api::StorageVolume volume;
   volume.size = spec_size;
   std::optional<api::AutoGrow> grow;
   if (!max_size.empty()) grow = api::AutoGrow{max_size, 80, 25};
-  VolumeUse use;
+  VolumeUsage usage;
   if (used_gibibytes >= 0)
-    use = {static_cast<int64_t>(used_gibibytes * kGibibyte), static_cast<int64_t>(of_gibibytes * kGibibyte)};
-  const VolumeSize size = SizeOf(volume, grow, claim, use);
+    usage = {static_cast<int64_t>(used_gibibytes * kGibibyte),
+             static_cast<int64_t>(total_gibibytes * kGibibyte)};
+  const VolumeSize size = DesiredVolumeSize(volume, grow, claim, usage);
   std::string text =
-      fmt::format("{} (spec {}", api::FormatQuantity(size.bytes), api::FormatQuantity(size.asked));
+      fmt::format("{} (spec {}", api::FormatQuantity(size.bytes), api::FormatQuantity(size.specified));
   if (size.grown >= 0) text += fmt::format(", grown {}", api::FormatQuantity(size.grown));
   text += ")";
   if (size.shrinks) text += " shrinks";
@@ -49,7 +50,7 @@ TEST(VolumeSizeTest, KeepsManuallyEnlargedClaim) {
   EXPECT_EQ(Size("10Gi", TestClaim("30Gi", no_annotation)), "30Gi (spec 10Gi)");
 }
 
-TEST(VolumeSizeTest, GrowsWhenItGetsFull) {
+TEST(VolumeSizeTest, GrowsWhenVolumeFills) {
   EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "40Gi", 7.9), "10Gi (spec 10Gi)");
   EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "40Gi", 8),
             "12800Mi (spec 10Gi, grown 12800Mi): the volume is 80 % full (8589934592 of 10737418240 bytes), "
@@ -59,7 +60,7 @@ TEST(VolumeSizeTest, GrowsWhenItGetsFull) {
   EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "", 10), "10Gi (spec 10Gi)") << "autoGrow is not set";
 }
 
-TEST(VolumeSizeTest, TakesAsManyStepsAsAreNeededAtOnce) {
+TEST(VolumeSizeTest, CombinesSeveralGrowthSteps) {
   EXPECT_EQ(Size("1Gi", TestClaim("1Gi"), "40Gi", 1, 1),
             "1600Mi (spec 1Gi, grown 1600Mi): the volume is 100 % full (1073741824 of 1073741824 bytes), "
             "above the threshold of 80 %, so it grows from 1Gi to 1600Mi (the limit is 40Gi)");
@@ -97,18 +98,18 @@ TEST(VolumeSizeTest, DoesNotGrowWhileResizeIsInProgress) {
 
 TEST(VolumeSizeTest, IgnoresFiguresOfSharedFileSystem) {
   const Claim claim = TestClaim("10Gi");
-  LogDirPlace dir{"/var/lib/dohle/data/log", true, 3 * kGibibyte, 9 * kGibibyte, 2 * kGibibyte};
-  EXPECT_EQ(UseOf(dir, claim).used_bytes, 7 * kGibibyte);
-  EXPECT_EQ(UseOf(dir, claim).of_bytes, 9 * kGibibyte);
+  LogDirInfo dir{"/var/lib/dohle/data/log", true, 3 * kGibibyte, 9 * kGibibyte, 2 * kGibibyte};
+  EXPECT_EQ(VolumeUsageOf(dir, claim).used_bytes, 7 * kGibibyte);
+  EXPECT_EQ(VolumeUsageOf(dir, claim).total_bytes, 9 * kGibibyte);
   dir.total_bytes = 500 * kGibibyte;
-  EXPECT_EQ(UseOf(dir, claim).used_bytes, 3 * kGibibyte);
-  EXPECT_EQ(UseOf(dir, claim).of_bytes, 10 * kGibibyte);
-  dir.works = false;
-  EXPECT_EQ(UseOf(dir, claim).of_bytes, -1);
+  EXPECT_EQ(VolumeUsageOf(dir, claim).used_bytes, 3 * kGibibyte);
+  EXPECT_EQ(VolumeUsageOf(dir, claim).total_bytes, 10 * kGibibyte);
+  dir.online = false;
+  EXPECT_EQ(VolumeUsageOf(dir, claim).total_bytes, -1);
 }
 
 TEST(VolumeSizeTest, FindsTheDirectoryOfAVolume) {
-  BrokerPlace broker;
+  BrokerInfo broker;
   broker.log_dirs = {{.path = "/var/lib/dohle/data/log"},
                      {.path = "/var/lib/dohle/more-data/log"},
                      {.path = "/home/me/volumes/ns/more-quickstart-0/log"}};

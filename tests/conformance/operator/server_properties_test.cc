@@ -34,14 +34,14 @@ std::string Expanded(std::string text) {
 
 StatusOr<server::LoadedConfig> Load(const char* spec, resources::Addressing addressing,
                                     const resources::Quorum& quorum = {}, int32_t id = 0) {
-  const auto decoded = api::DecodeClusterSpec({{"spec", json::parse(spec)}}, api::UnknownFields::kFaults);
-  EXPECT_EQ(api::ToString(decoded.faults), "");
+  const auto decoded = api::DecodeClusterSpec({{"spec", json::parse(spec)}}, api::UnknownFields::kRejected);
+  EXPECT_EQ(api::ToString(decoded.errors), "");
   const k8s::ObjectMeta meta{.name = {"kafka", "demo"}};
   const resources::Options options{.addressing = addressing};
-  const resources::Subject subject{meta, decoded.value, options, quorum};
+  const resources::ClusterContext subject{meta, decoded.value, options, quorum};
   DOHLE_ASSIGN_OR_RETURN(server::ConfigMap properties,
                          server::ParseProperties(resources::ServerProperties(subject)));
-  const resources::Member member{.id = id, .founder = quorum.IsFounder(id)};
+  const resources::Member member{.id = id, .initial_voter = quorum.IsInitialVoter(id)};
   const auto pod = resources::BuildPod(subject, member, {{"demo-outside-0", {.node_port = 31000}}});
   EXPECT_EQ(pod.blocked_by, "");
   const json& arguments = pod.body["spec"]["containers"][0]["args"];

@@ -1,0 +1,59 @@
+// Remembers the idempotent producers whose last batch was rejected for a temporary reason, such as a full
+// disk, too few in-sync replicas or a leader change.
+//
+// The producer's later batches may already be in flight, and they are now out of order. An
+// OUT_OF_ORDER_SEQUENCE_NUMBER error would make librdkafka start a new producer epoch and resend its
+// unacknowledged batches for other partitions, which duplicates them (confluentinc/librdkafka#4953). The
+// later batches therefore receive the same error as the first one, so that the client retries all of them in
+// order.
+//
+// The same applies if the log does not know the producer and would accept a later batch. The retry of the
+// first batch would then be out of order permanently.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "lib/base/ids.h"
+#include "lib/base/status.h"
+
+namespace dohle::replica {
+
+struct ProducerSequence {
+  ProducerId producer = kNoProducerId;
+  ProducerEpoch epoch;
+  int32_t base_sequence = 0;
+};
+
+// This class is not thread-safe. It belongs to the lane of its partition.
+class RejectedProducers {
+ public:
+  // Records that `batch` was rejected with the error `cause`. If too many producers are tracked, the oldest one
+  // is forgotten.
+  void RecordRejection(const ProducerSequence& batch, Status cause);
+  // Forgets the producer, because one of its batches was accepted.
+  void Forget(ProducerId producer);
+  // Returns the error to use for an out-of-order batch of `producer`. Returns OK if no earlier batch was
+  // rejected. Each recorded error is returned at most four times, because a producer has at most five
+  // requests in flight (max.in.flight.requests.per.connection).
+  Status TakeError(ProducerId producer);
+  // Does the same as TakeError() for a batch from a producer that the log does not know. It also returns OK
+  // unless a rejected batch precedes `batch` in the same producer epoch.
+  Status TakeErrorBefore(const ProducerSequence& batch);
+
+  bool empty() const { return refused_.empty(); }
+  size_t size() const { return refused_.size(); }
+
+ private:
+  struct Refused {
+    ProducerSequence first;  // The earliest rejected batch of the producer's current epoch.
+    Status cause;
+    int left = 0;  // The number of later batches that may still receive `cause`.
+  };
+  std::vector<Refused>::iterator Find(ProducerId producer);
+
+  std::vector<Refused> refused_;  // The oldest entry comes first.
+};
+
+}  // namespace dohle::replica

@@ -1,0 +1,49 @@
+// Remembers the replicas that the current balance operation has copied. The planner runs again and again
+// while loads change and replicas lag, and this history keeps it from moving a replica twice just to even out
+// load. The history is cleared when nothing has been copied for an hour.
+//
+// The state is only in memory, so a replica may move once more after a restart of the operator. BalanceHistory
+// is not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "operator/reconcile/balancing/balance_goals.h"
+#include "operator/reconcile/kafka/kafka_action.h"
+#include "operator/reconcile/kafka/topology.h"
+
+namespace dohle::reconcile {
+
+inline constexpr int64_t kBalanceHistoryRetentionMs = 3'600'000;
+// A balance has settled when nothing has been copied for this long. The gaps between its waves are much
+// shorter.
+inline constexpr int64_t kBalanceSettledMs = 30'000;
+
+class BalanceHistory {
+ public:
+  // Records the copies in progress. A change of the desired or drained brokers starts a new balance
+  // operation. `now_ms` may come from any monotonic clock.
+  void Observe(const Topology& topology, const BalanceGoals& goals, int64_t now_ms);
+  // Records the copies that are about to start, because they may finish before the next observation.
+  void RecordStarted(const Topology& topology, const ReassignPartitions& moves);
+  // Keeps the moves of the latest plan for BalanceGoals::pending, until the set of brokers changes.
+  void set_pending(PendingMoves pending) { pending_ = std::move(pending); }
+  const PendingMoves& pending() const { return pending_; }
+  const MovedReplicas& moved() const { return moved_; }
+  // Returns the value for BalanceGoals::moves_settled as of the last call to Observe().
+  bool settled() const { return seen_ms_ - active_ms_ >= kBalanceSettledMs; }
+
+ private:
+  void Add(const Topology& topology, const PartitionInfo& info, const Replicas& added);
+
+  std::vector<NodeId> brokers_, drained_;
+  MovedReplicas moved_;
+  PendingMoves pending_;
+  int64_t seen_ms_ = 0;    // The time of the last call to Observe().
+  int64_t active_ms_ = 0;  // The time when a copy was last started or seen.
+  int64_t copied_ms_ = 0;  // The time when a copy was last observed in progress.
+};
+
+}  // namespace dohle::reconcile

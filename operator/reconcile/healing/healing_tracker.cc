@@ -1,0 +1,66 @@
+#include "operator/reconcile/healing/healing_tracker.h"
+
+#include <algorithm>
+
+namespace dohle::reconcile {
+namespace {
+
+bool IsFenced(const HealingInput& input, NodeId id) {
+  const auto& brokers = input.topology->brokers;
+  return std::any_of(brokers.begin(), brokers.end(),
+                     [&](const BrokerInfo& broker) { return broker.id == id && broker.fenced; });
+}
+
+}  // namespace
+
+void HealingTracker::Observe(int64_t now_ms, HealingInput* input) {
+  std::map<NodeId, Broker> now;
+  for (HealBroker& observed : input->brokers) {
+    Broker broker = brokers_[observed.id];
+    const bool same_pod = broker.pod_uid == observed.pod_uid;
+    if (broker.restarting && (!same_pod || observed.deleting)) {
+      ++broker.hang_restarts;
+      broker.last_hang_restart_ms = now_ms;
+      broker.restarting = false;
+    }
+    if (!same_pod || broker.restarts != observed.restarts) broker.fenced_since_ms = -1;
+    broker.pod_uid = observed.pod_uid;
+    broker.restarts = observed.restarts;
+    // Without a topology, the fencing state is unknown, so the timer is left as it is.
+    if (input->topology != nullptr) {
+      const bool fenced = observed.running && observed.started && IsFenced(*input, observed.id);
+      if (!fenced) {
+        broker.fenced_since_ms = -1;
+      } else if (broker.fenced_since_ms < 0 || now_ms - broker.fenced_seen_ms > kGapMs) {
+        broker.fenced_since_ms = now_ms;
+      }
+      broker.fenced_seen_ms = now_ms;
+    }
+    std::string unusable;
+    for (const HealClaim* claim : FindDiskFailure(observed).claims) unusable += claim->uid + " ";
+    if (unusable != broker.unusable) broker.unusable_since_ms = now_ms;
+    broker.unusable = std::move(unusable);
+    observed.unusable_ms = broker.unusable.empty() ? 0 : now_ms - broker.unusable_since_ms;
+    if (now_ms - broker.last_hang_restart_ms >= kBackOffResetMs) broker.hang_restarts = 0;
+    observed.fenced_ms = broker.fenced_since_ms < 0 ? 0 : now_ms - broker.fenced_since_ms;
+    observed.hang_restarts = broker.hang_restarts;
+    if (broker.hang_restarts > 0) {
+      const int doublings = std::min(broker.hang_restarts - 1, 10);
+      const int64_t back_off_ms = std::min(kFirstBackOffMs << doublings, kMaxBackOffMs);
+      observed.back_off_ms = now_ms - broker.last_hang_restart_ms < back_off_ms ? back_off_ms : 0;
+    }
+    now[observed.id] = std::move(broker);
+  }
+  brokers_ = std::move(now);
+}
+
+void HealingTracker::RecordPlan(const HealPlan& plan) {
+  for (auto& [id, broker] : brokers_) {
+    broker.restarting =
+        std::any_of(plan.steps.begin(), plan.steps.end(), [broker_id = id](const HealStep& step) {
+          return step.broker == broker_id && step.kind == HealStep::Kind::kRestartPod && !step.blocked();
+        });
+  }
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,114 @@
+#include "operator/reconcile/healing/healing_tracker.h"
+
+#include <gtest/gtest.h>
+
+namespace dohle::reconcile {
+namespace {
+
+class HealingTrackerTest : public ::testing::Test {
+ protected:
+  HealingTrackerTest() {
+    topology_.brokers.push_back({.id = NodeId(0), .fenced = true});
+    input_.topology = &topology_;
+    HealBroker& broker = input_.brokers.emplace_back();
+    broker.id = NodeId(0);
+    broker.pod = "demo-broker-0";
+    broker.pod_uid = "a";
+    broker.running = broker.started = true;
+    topology_.quorum.leader = NodeId(1);
+  }
+  HealBroker& broker() { return input_.brokers.front(); }
+  // Advances the clock, runs the planner, and returns how many seconds the broker has been fenced.
+  int64_t After(int64_t seconds) {
+    now_ms_ += seconds * 1000;
+    watch_.Observe(now_ms_, &input_);
+    plan_ = PlanHealing(input_);
+    watch_.RecordPlan(plan_);
+    return broker().fenced_ms / 1000;
+  }
+  bool Restarts() { return !plan_.steps.empty() && !plan_.steps.front().blocked(); }
+  void Restart(const std::string& uid) {
+    broker().pod_uid = uid;
+    broker().started = false;
+    After(1);
+    broker().started = true;
+  }
+
+  HealingTracker watch_;
+  HealingInput input_;
+  Topology topology_;
+  HealPlan plan_;
+  int64_t now_ms_ = 0;
+};
+
+TEST_F(HealingTrackerTest, MeasuresTimeWhileBrokerIsFenced) {
+  EXPECT_EQ(After(1), 0);
+  EXPECT_EQ(After(14), 14);
+  EXPECT_FALSE(Restarts());
+  EXPECT_EQ(After(1), 15);
+  EXPECT_TRUE(Restarts());
+  topology_.brokers.front().fenced = false;
+  EXPECT_EQ(After(1), 0);
+  EXPECT_FALSE(Restarts());
+  topology_.brokers.front().fenced = true;
+  EXPECT_EQ(After(1), 0);
+}
+
+TEST_F(HealingTrackerTest, ResetsTimerForNewProcess) {
+  After(1);
+  EXPECT_EQ(After(10), 10);
+  broker().restarts = 1;
+  EXPECT_EQ(After(1), 0);
+  EXPECT_EQ(After(10), 10);
+  broker().pod_uid = "b";
+  EXPECT_EQ(After(1), 0);
+  broker().started = false;
+  EXPECT_EQ(After(10), 0) << "a starting broker is not expected to send heartbeats";
+}
+
+TEST_F(HealingTrackerTest, ResetsTimerAfterGapInObservations) {
+  After(1);
+  EXPECT_EQ(After(10), 10);
+  input_.topology = nullptr;
+  After(20);
+  input_.topology = &topology_;
+  EXPECT_EQ(After(10), 40);
+  input_.topology = nullptr;
+  After(20);
+  After(30);
+  input_.topology = &topology_;
+  EXPECT_EQ(After(1), 0);
+}
+
+TEST_F(HealingTrackerTest, EachRestartWaitsLonger) {
+  After(1);
+  After(15);
+  ASSERT_TRUE(Restarts());
+  Restart("b");
+  EXPECT_EQ(broker().hang_restarts, 1);
+  After(1);
+  After(20);
+  EXPECT_FALSE(Restarts()) << "the second restart comes 60 s after the first";
+  After(40);
+  EXPECT_TRUE(Restarts());
+  Restart("c");
+  EXPECT_EQ(broker().hang_restarts, 2);
+  After(1);
+  After(40);
+  After(40);
+  EXPECT_FALSE(Restarts());
+  After(40);
+  EXPECT_TRUE(Restarts());
+  // A restart that the operator did not plan is not counted.
+  topology_.brokers.front().fenced = false;
+  After(1);
+  EXPECT_FALSE(Restarts());
+  Restart("d");
+  EXPECT_EQ(broker().hang_restarts, 2);
+  now_ms_ += HealingTracker::kBackOffResetMs;
+  After(1);
+  EXPECT_EQ(broker().hang_restarts, 0);
+}
+
+}  // namespace
+}  // namespace dohle::reconcile

@@ -1,0 +1,44 @@
+// Detects that a rolling restart is harming its cluster. The timers are only in memory, so they start again
+// when the operator restarts.
+//
+// Use one RollHealthMonitor for each Cluster. It is not thread-safe and must be used on one executor.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace dohle::reconcile {
+
+// One observation of the cluster's health.
+struct RollHealth {
+  int64_t now_ms = 0;  // The current time on any monotonic clock.
+  // True if a rolling restart is in progress.
+  bool in_progress = false;
+  bool all_ready = false;         // True if every broker is ready.
+  int64_t leaderless = 0;         // The number of partitions without a leader.
+  int64_t under_replicated = 0;   // The result of CountUnderReplicated() in roll_plan.h.
+  int64_t canary_failing_ms = 0;  // The time for which the canary has been failing, or 0 if it succeeds.
+  std::string canary_error;       // The canary's last error message.
+};
+
+class RollHealthMonitor {
+ public:
+  // The rolling restart is held if partitions have no leader for kLeaderlessMs, if the number of
+  // under-replicated partitions does not fall for kNoProgressMs, or if the canary fails for kCanaryMs. The
+  // first two timers only run while all brokers are ready.
+  static constexpr int64_t kLeaderlessMs = 30'000;
+  static constexpr int64_t kNoProgressMs = 120'000;
+  static constexpr int64_t kCanaryMs = 10'000;
+
+  // Records an observation. Returns why no further broker may restart, or "" if the cluster is healthy. The
+  // result returns to "" as soon as the problem disappears.
+  std::string Observe(const RollHealth& health);
+
+ private:
+  int64_t leaderless_since_ms_ = -1;
+  int64_t min_under_replicated_ =
+      0;  // The lowest value of `under_replicated` since `under_replicated_since_ms_`.
+  int64_t under_replicated_since_ms_ = -1;
+};
+
+}  // namespace dohle::reconcile

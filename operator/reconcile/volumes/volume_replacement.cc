@@ -1,0 +1,261 @@
+#include "operator/reconcile/volumes/volume_replacement.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "operator/api/quantity.h"
+#include "operator/reconcile/byte_size_text.h"
+#include "operator/reconcile/message_text.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// The highest acceptable disk usage. The balancer, which refills the broker after the replacement, has the
+// same limit (balancing/balance_goals.h).
+constexpr double kMaxDiskUsage = 0.85;
+constexpr int64_t kCaughtUpWithinMs = 10'000;
+
+const BrokerInfo* Find(const Topology& topology, NodeId id) {
+  const auto it = std::find_if(topology.brokers.begin(), topology.brokers.end(),
+                               [&](const BrokerInfo& broker) { return broker.id == id; });
+  return it == topology.brokers.end() ? nullptr : &*it;
+}
+
+bool CaughtUp(const QuorumVoter& voter) { return CaughtUpWithin(voter, kCaughtUpWithinMs); }
+
+// Returns true if another broker could take over the replica that broker `id` has of `partition`.
+bool HasOtherDestination(const Topology& topology, const PartitionInfo& partition, NodeId id) {
+  return std::any_of(topology.brokers.begin(), topology.brokers.end(), [&](const BrokerInfo& broker) {
+    return broker.id != id && !broker.fenced && !broker.cordoned && !Has(partition.replicas, broker.id);
+  });
+}
+
+// Returns the number of in-sync replicas on brokers other than `id`.
+int32_t OthersInSync(const PartitionInfo& partition, NodeId id) {
+  return static_cast<int32_t>(std::count_if(partition.in_sync.begin(), partition.in_sync.end(),
+                                            [&](NodeId replica) { return replica != id; }));
+}
+
+// Returns why `partition` cannot tolerate the temporary loss of its replica on broker `id`, or "" if it can.
+std::string PartitionBlocker(const Topology& topology, const PartitionInfo& partition, NodeId id) {
+  const int32_t others = OthersInSync(partition, id);
+  if (others == 0) {
+    return fmt::format("partition {} has no other in-sync replica, and no other broker can take its replica",
+                       NameOf(topology, partition));
+  }
+  const int32_t min_isr = topology.topics[partition.topic].min_in_sync_replicas;
+  // A partition that already rejects writes is not made worse.
+  if (others >= min_isr || static_cast<int32_t>(partition.in_sync.size()) < min_isr) return "";
+  return fmt::format(
+      "partition {} would have {} while the broker is down, fewer than its min.insync.replicas of {}, and no "
+      "other broker can take its replica",
+      NameOf(topology, partition), CountText(others, "in-sync replica"), min_isr);
+}
+
+// Returns true if another broker could replace broker `id` as a voter.
+bool HasSubstitute(const Topology& topology, NodeId id) {
+  const QuorumInfo& quorum = topology.quorum;
+  return std::any_of(quorum.observers.begin(), quorum.observers.end(), [&](const QuorumVoter& observer) {
+    const BrokerInfo* broker = Find(topology, observer.id);
+    const bool votes = std::any_of(quorum.voters.begin(), quorum.voters.end(),
+                                   [&](const QuorumVoter& voter) { return voter.id == observer.id; });
+    return observer.id != id && !votes && broker != nullptr && !broker->fenced;
+  });
+}
+
+std::string QuorumBlocker(const Topology& topology, NodeId id) {
+  const std::vector<QuorumVoter>& voters = topology.quorum.voters;
+  const bool votes =
+      std::any_of(voters.begin(), voters.end(), [&](const QuorumVoter& voter) { return voter.id == id; });
+  if (!votes) return "";
+  if (HasSubstitute(topology, id)) return "another broker must first replace this one as a voter";
+  const auto others =
+      static_cast<size_t>(std::count_if(voters.begin(), voters.end(), [&](const QuorumVoter& voter) {
+        return voter.id != id && CaughtUp(voter);
+      }));
+  if (others >= voters.size() / 2 + 1) return "";
+  return fmt::format(
+      "the quorum would lose its majority without this broker, with only {} of {} voters caught up", others,
+      voters.size());
+}
+
+// Returns a temporary reason not to start a replacement, or "" if there is none.
+std::string TemporaryBlocker(const Topology& topology, const std::vector<int32_t>& members) {
+  for (const int32_t id : members) {
+    const BrokerInfo* broker = Find(topology, NodeId(id));
+    if (broker == nullptr || broker->fenced) return fmt::format("broker {} is not serving", id);
+    if (broker->cordoned) return fmt::format("broker {} is still cordoned", id);
+  }
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (partition.reassigned())
+      return fmt::format("partitions are being reassigned, such as {}", NameOf(topology, partition));
+    if (partition.in_sync.size() < partition.replicas.size())
+      return fmt::format("partition {} has replicas that are not in sync", NameOf(topology, partition));
+  }
+  for (const QuorumVoter& voter : topology.quorum.voters) {
+    if (!CaughtUp(voter))
+      return fmt::format("voter {} has not caught up with the quorum leader", voter.id.value());
+  }
+  return "";
+}
+
+// Returns the number of bytes that the other brokers can still accept, or -1 if unknown.
+double FreeBytesOnOtherBrokers(const Topology& topology, NodeId id) {
+  double room = 0;
+  for (const BrokerInfo& broker : topology.brokers) {
+    if (broker.id == id || broker.fenced || broker.cordoned) continue;
+    if (broker.disk_bytes < 0 || broker.disk_free_bytes < 0) return -1;
+    const auto total = static_cast<double>(broker.disk_bytes);
+    room += std::max(static_cast<double>(broker.disk_free_bytes) - (1 - kMaxDiskUsage) * total, 0.0);
+  }
+  return room;
+}
+
+// Returns true if broker `id` is a voter of a static quorum. Without directory IDs, the quorum cannot detect
+// that a voter has lost its disk and forgotten its votes.
+bool IsStaticVoter(const Topology& topology, NodeId id) {
+  const std::vector<QuorumVoter>& voters = topology.quorum.voters;
+  return std::any_of(voters.begin(), voters.end(),
+                     [&](const QuorumVoter& voter) { return voter.id == id && voter.directory.is_zero(); });
+}
+
+// Returns an obstacle that the user must remove before the replacement can start, or "" if there is none.
+std::string PermanentBlocker(const Topology& topology, const VolumeReplacement& replacement, size_t members) {
+  const NodeId id(replacement.broker);
+  if (members < 2)
+    return "there is no other broker to hold the replicas during the replacement; add a broker, or revert "
+           "the storage change";
+  if (IsStaticVoter(topology, id))
+    return "the broker is a voter in a static quorum, which an older operator created, and cannot lose its "
+           "disk; revert the storage change";
+  int64_t moving = 0, held = 0;
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (!Has(partition.replicas, id)) continue;
+    held += partition.bytes;
+    if (HasOtherDestination(topology, partition, id)) {
+      moving += partition.bytes;
+    } else if (std::string blocker = PartitionBlocker(topology, partition, id); !blocker.empty()) {
+      return blocker + "; add a broker, or revert the storage change";
+    }
+  }
+  if (replacement.new_bytes >= 0 &&
+      static_cast<double>(held) > kMaxDiskUsage * static_cast<double>(replacement.new_bytes)) {
+    return fmt::format(
+        "the broker holds {}, more than {:.0f} % of the new size of {}; request a larger size, or reduce the "
+        "retention of topics",
+        BytesText(static_cast<double>(held)), kMaxDiskUsage * 100,
+        api::FormatQuantity(replacement.new_bytes));
+  }
+  const double room = FreeBytesOnOtherBrokers(topology, id);
+  if (room >= 0 && static_cast<double>(moving) > room) {
+    return fmt::format(
+        "{} must move to the other brokers, which have room for only {}; enlarge their volumes, or add a "
+        "broker",
+        BytesText(static_cast<double>(moving)), BytesText(room));
+  }
+  return "";
+}
+
+// Sorts the cases so that a replacement in progress comes first and the active controller comes last.
+std::vector<const VolumeReplacement*> InOrder(const std::vector<VolumeReplacement>& cases,
+                                              const Topology* topology) {
+  std::vector<const VolumeReplacement*> order;
+  for (const VolumeReplacement& replacement : cases) order.push_back(&replacement);
+  const int32_t controller = topology == nullptr ? -1 : topology->quorum.leader.value();
+  std::stable_sort(order.begin(), order.end(), [&](const VolumeReplacement* a, const VolumeReplacement* b) {
+    return std::make_pair(!a->in_progress, a->broker == controller) <
+           std::make_pair(!b->in_progress, b->broker == controller);
+  });
+  return order;
+}
+
+}  // namespace
+
+std::string ReplacementReason(const api::StorageVolume& volume, const Claim& claim, const VolumeSize& size) {
+  if (volume.storage_class_name && *volume.storage_class_name != claim.storage_class) {
+    return fmt::format("volume {} must change from storage class {} to {}", volume.name,
+                       claim.storage_class.empty() ? "none" : claim.storage_class,
+                       *volume.storage_class_name);
+  }
+  if (!size.shrinks) return "";
+  return fmt::format("volume {} must shrink from its size of {}", volume.name,
+                     api::FormatQuantity(claim.requested));
+}
+
+VolumeReplacementPlan PlanVolumeReplacements(const std::vector<VolumeReplacement>& cases,
+                                             const std::vector<int32_t>& members, const Topology* topology,
+                                             const std::string& hold) {
+  VolumeReplacementPlan plan;
+  std::string wait = hold;
+  for (const VolumeReplacement* replacement : InOrder(cases, topology)) {
+    if (wait.empty() && replacement->in_progress) {
+      plan.broker = replacement->broker;
+      plan.reason = replacement->reason;
+    } else {
+      std::string permanent_blocker =
+          topology == nullptr ? "" : PermanentBlocker(*topology, *replacement, members.size());
+      if (wait.empty() && topology == nullptr)
+        wait = "no broker answers, so the operator cannot check where the replicas are";
+      if (wait.empty() && permanent_blocker.empty()) wait = TemporaryBlocker(*topology, members);
+      if (wait.empty() && permanent_blocker.empty()) {
+        plan.broker = replacement->broker;
+        plan.reason = replacement->reason;
+      } else {
+        const bool transient = permanent_blocker.empty();
+        plan.waiting.push_back({replacement->broker, replacement->reason,
+                                transient ? wait : std::move(permanent_blocker), transient});
+      }
+    }
+    if (plan.broker && wait.empty())
+      wait = fmt::format("the volumes of broker {} are replaced first", *plan.broker);
+  }
+  return plan;
+}
+
+std::string StopBlocker(const Topology& topology, NodeId id) {
+  const BrokerInfo* broker = Find(topology, id);
+  if (broker != nullptr && !broker->cordoned && !broker->fenced)
+    return "the broker has not been cordoned yet";
+  int64_t left = 0, moving = 0;
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (!Has(partition.replicas, id)) continue;
+    if (partition.reassigned()) ++moving;
+    if (HasOtherDestination(topology, partition, id)) ++left;
+  }
+  if (moving > 0) return fmt::format("the brokers are still copying {}", CountText(moving, "replica"));
+  if (left > 0) return fmt::format("{} must still move to other brokers", CountText(left, "replica"));
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (!Has(partition.replicas, id)) continue;
+    if (std::string blocker = PartitionBlocker(topology, partition, id); !blocker.empty()) return blocker;
+  }
+  return QuorumBlocker(topology, id);
+}
+
+std::string DeletionBlocker(const Topology& topology, NodeId id) {
+  const BrokerInfo* broker = Find(topology, id);
+  if (broker != nullptr && !broker->fenced) return "the controller has not fenced the broker yet";
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (!Has(partition.replicas, id)) continue;
+    if (Has(partition.in_sync, id) || OthersInSync(partition, id) == 0)
+      return fmt::format("partition {} still depends on the broker's replica", NameOf(topology, partition));
+  }
+  // While the quorum leader lists the old disk as a caught-up observer, that disk could be added as a voter.
+  // After its deletion, such a voter would never respond.
+  const auto& observers = topology.quorum.observers;
+  const bool remembered = std::any_of(observers.begin(), observers.end(), [&](const QuorumVoter& observer) {
+    return observer.id == id && CaughtUp(observer);
+  });
+  return remembered ? "the quorum leader has not yet noticed that the node has stopped"
+                    : QuorumBlocker(topology, id);
+}
+
+bool HoldsLastInSyncReplica(const Topology& topology, NodeId id) {
+  return std::any_of(topology.partitions.begin(), topology.partitions.end(),
+                     [&](const PartitionInfo& partition) {
+                       return Has(partition.replicas, id) && OthersInSync(partition, id) == 0;
+                     });
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,67 @@
+// The input for building a Cluster's objects, and the labels and metadata that all of them share. The
+// functions are pure and may be called on any thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "operator/api/cluster.h"
+#include "operator/k8s/json.h"
+#include "operator/k8s/object.h"
+#include "operator/resources/member.h"
+#include "operator/resources/names.h"
+#include "operator/resources/options.h"
+#include "operator/resources/quorum.h"
+
+namespace dohle::resources {
+
+// The Cluster for which objects are built. The referenced objects must outlive this struct.
+struct ClusterContext {
+  const k8s::ObjectMeta& meta;
+  const api::ClusterSpec& spec;  // The spec must have been decoded without errors.
+  const Options& options;
+  Quorum quorum = {};
+  // The brokers, sorted by id. If empty, MembersOf() assumes a new Cluster with spec.brokers brokers.
+  std::vector<Member> members = {};
+  // The dedicated controllers. If this and `members` are empty, ControllersOf() derives them from the spec.
+  std::vector<Member> controllers = {};
+
+  // Returns true if brokers get a rack. Racks come from node labels, so local mode has none.
+  bool has_racks() const {
+    return spec.rack_topology_key.has_value() && options.addressing == Addressing::kDns;
+  }
+  const std::string& name() const { return meta.name.name; }
+  const std::string& ns() const { return meta.name.ns; }
+};
+
+// Return the brokers and the dedicated controllers of the Cluster.
+std::vector<Member> MembersOf(const ClusterContext& subject);
+std::vector<Member> ControllersOf(const ClusterContext& subject);
+
+// Counts the members that have not been removed, for a PodDisruptionBudget. Members that are temporarily
+// stopped count too, so that fewer others can be evicted meanwhile. The budgets need an absolute number,
+// because Kubernetes would compute a percentage from the Cluster's scale subresource, which counts other
+// Pods.
+int32_t CountNotRemoved(const std::vector<Member>& members);
+
+enum class Ownership {
+  kOwned,            // The object is deleted with the Cluster.
+  kOutlivesCluster,  // The object has no owner reference.
+};
+
+// Returns an object that has only apiVersion, kind and metadata, including the recommended labels.
+k8s::Json NewClusterObject(const ClusterContext& subject, const k8s::Resource& resource,
+                           const std::string& name, Ownership ownership = Ownership::kOwned,
+                           std::string_view component = kBrokerComponent);
+// Returns the labels that select exactly the Pods of one component of the Cluster.
+k8s::Json SelectorLabels(const ClusterContext& subject, std::string_view component = kBrokerComponent);
+// Returns the brokers' selector as "a=b,c=d", which is the form for queries and for the scale subresource.
+std::string SelectorText(const ClusterContext& subject);
+// Adds `pairs` to the JSON object `object`. Existing keys keep their values.
+void AddPairs(const api::StringPairs& pairs, k8s::Json& object);
+// Parses `raw`. Returns `fallback` if it is empty or is not valid JSON.
+k8s::Json ParsedOr(const api::RawJson& raw, k8s::Json fallback);
+
+}  // namespace dohle::resources

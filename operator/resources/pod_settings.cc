@@ -1,0 +1,212 @@
+#include "operator/resources/pod_settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <vector>
+
+#include "operator/api/config_keys.h"
+#include "operator/api/config_value.h"
+#include "operator/api/fields.h"
+#include "operator/resources/broker_config.h"
+#include "operator/resources/canonical_spec.h"
+#include "operator/resources/live_config.h"
+#include "operator/resources/names.h"
+#include "operator/resources/pod_parts.h"
+
+namespace dohle::resources {
+namespace {
+
+using k8s::Json;
+
+constexpr const char* kConfig = "config";
+// The digests of the canonical spellings of those values in kConfig that are spelled in another way.
+constexpr const char* kCanonicalConfig = "canonicalConfig";
+constexpr std::string_view kNodePort = "{nodePort}";
+
+Json ConfigPart(const api::ClusterSpec& spec) {
+  Json part = Json::object();
+  for (const auto& [key, value] : spec.config) {
+    if (!IsDynamicConfigKey(key)) part[key] = Digest(value);
+  }
+  return part;
+}
+
+Json CanonicalConfigPart(const api::ClusterSpec& spec) {
+  Json part = Json::object();
+  for (const auto& [key, value] : spec.config) {
+    const std::string canonical = api::CanonicalConfigValue(value);
+    if (!IsDynamicConfigKey(key) && !api::IsSecretConfigKey(key) && canonical != value)
+      part[key] = Digest(canonical);
+  }
+  return part;
+}
+
+Json ProbePart(const api::Probe& probe) {
+  return {{"period", probe.period_seconds},
+          {"timeout", probe.timeout_seconds},
+          {"failures", probe.failure_threshold}};
+}
+
+// Returns the record of one listener. It includes the node port or the load balancer's address if the broker
+// advertises them.
+Json ListenerPart(const ClusterContext& subject, const api::Listener& listener, int32_t id,
+                  const ServiceAddressesByName& services) {
+  Json part = {{"name", listener.name}, {"port", listener.port}, {"type", Name(listener.type)}};
+  if (listener.advertised_host) part["host"] = *listener.advertised_host;
+  if (listener.advertised_port) part["advertisedPort"] = *listener.advertised_port;
+  const auto found = services.find(ExternalBrokerName(subject.name(), listener.name, id));
+  if (found == services.end()) return part;
+  const bool default_port =
+      listener.type == api::ListenerType::kNodePort && !listener.advertised_port.has_value();
+  const bool asks_port =
+      listener.advertised_port && listener.advertised_port->find(kNodePort) != std::string::npos;
+  if (default_port || asks_port) part["nodePort"] = found->second.node_port;
+  if (listener.type == api::ListenerType::kLoadBalancer && !listener.advertised_host)
+    part["balancer"] = found->second.load_balancer;
+  return part;
+}
+
+Json QuorumPart(const Quorum& quorum, const Member& member) {
+  if (quorum.standalone()) return {{"kind", "alone"}};
+  Json part = {{"kind", quorum.dynamic() ? "dynamic" : "static"}, {"id", quorum.cluster_id}};
+  if (!quorum.dynamic()) part["voters"] = quorum.controllers;
+  if (member.initial_voter) part["founders"] = IdsText(quorum.initial_voters);
+  if (quorum.dedicated || IsDedicated(member.id))
+    part["roles"] = IsDedicated(member.id) ? kControllerComponent : kBrokerComponent;
+  return part;
+}
+
+Json SchedulingPart(const api::ClusterSpec& spec) {
+  Json selector = Json::object();
+  AddPairs(spec.node_selector, selector);
+  return {{"affinity", ParsedOr(spec.affinity, nullptr)},
+          {"tolerations", ParsedOr(spec.tolerations, nullptr)},
+          {"topologySpreadConstraints", ParsedOr(spec.topology_spread_constraints, nullptr)},
+          {"priorityClassName", spec.priority_class_name},
+          {"nodeSelector", std::move(selector)}};
+}
+
+// Returns the record of a default spec, which provides the values for keys that an older record lacks.
+const Json& DefaultRecord() {
+  static const Json* const kDefaultRecord = [] {
+    const k8s::ObjectMeta meta;
+    const api::ClusterSpec spec;
+    const Options options;
+    return new Json(BrokerPodSettings({meta, spec, options}, {}, {}));
+  }();
+  return *kDefaultRecord;
+}
+
+const Json& Part(const Json& record, const std::string& key) {
+  static const Json* const kNone = new Json(nullptr);
+  if (const auto it = record.find(key); it != record.end()) return *it;
+  const auto default_record = DefaultRecord().find(key);
+  return default_record == DefaultRecord().end() ? *kNone : *default_record;
+}
+
+// Returns the digest of `key` in the given part of a record, or an empty string if there is none.
+std::string DigestIn(const Json& record, const char* part, const std::string& key) {
+  const Json& digests = Part(record, part);
+  const auto found = digests.find(key);
+  return found != digests.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+std::string CanonicalDigestIn(const Json& record, const std::string& key) {
+  const std::string canonical = DigestIn(record, kCanonicalConfig, key);
+  return canonical.empty() ? DigestIn(record, kConfig, key) : canonical;
+}
+
+std::vector<std::string> ListenerNamesIn(const Json& record) {
+  const Json& listeners = Part(record, "listeners");
+  if (listeners.is_string()) return {listeners.get<std::string>()};  // This is a dedicated controller.
+  std::vector<std::string> names;
+  for (const Json& listener : listeners) names.push_back(k8s::FindString(listener, "name"));
+  return names;
+}
+
+// Compares the properties of two records. A record contains unknown keys, and an older record may contain
+// keys that are now changed without a restart. Neither kind is a reason to restart.
+void CompareConfig(const Json& before, const Json& wanted, std::vector<std::string>* changes) {
+  std::set<std::string> keys;
+  for (const Json* part : {&Part(before, kConfig), &Part(wanted, kConfig)}) {
+    if (!part->is_object()) continue;
+    for (const auto& [key, value] : part->items()) keys.insert(key);
+  }
+  const std::vector<std::string> listeners = ListenerNamesIn(wanted);
+  for (const std::string& key : keys) {
+    if (IsDynamicConfigKey(key) || !api::IsKnownBrokerKey(key, listeners)) continue;
+    // The record of an older operator has no canonical digests, so the plain ones are compared as well.
+    const bool same = DigestIn(before, kConfig, key) == DigestIn(wanted, kConfig, key) ||
+                      CanonicalDigestIn(before, key) == CanonicalDigestIn(wanted, key);
+    if (!same) changes->push_back(fmt::format("{} {}", kConfig, key));
+  }
+}
+
+}  // namespace
+
+Json BrokerPodSettings(const ClusterContext& subject, const Member& member,
+                       const ServiceAddressesByName& services) {
+  const api::ClusterSpec& spec = subject.spec;
+  Json listeners = Json::array();
+  for (const api::Listener& listener : spec.listeners)
+    listeners.push_back(ListenerPart(subject, listener, member.id, services));
+  Json volumes = Json::array();
+  for (const api::StorageVolume& volume : spec.storage.volumes) volumes.push_back(volume.name);
+  Json made = {{"image", spec.image.empty() ? subject.options.broker_image : spec.image},
+               {"imagePullPolicy", spec.image_pull_policy},
+               {"imagePullSecrets", ParsedOr(spec.image_pull_secrets, nullptr)},
+               {"defaultReplicas", DefaultReplicas(spec)},
+               {kConfig, ConfigPart(spec)},
+               {"listeners", std::move(listeners)},
+               {"volumes", std::move(volumes)},
+               {"resources", ParsedOr(spec.resources, nullptr)},
+               {"livenessProbe", ProbePart(spec.liveness)},
+               {"readinessProbe", ProbePart(spec.readiness)},
+               {"rack", spec.rack_topology_key.value_or("")},
+               {"terminationGracePeriodSeconds", spec.termination_grace_period_seconds},
+               {"quorum", QuorumPart(subject.quorum, member)},
+               {"roll", subject.meta.Annotation(kRollAnnotation)}};
+  made.update(SchedulingPart(spec));
+  if (Json canonical = CanonicalConfigPart(spec); !canonical.empty())
+    made[kCanonicalConfig] = std::move(canonical);
+  return made;
+}
+
+Json ControllerPodSettings(const ClusterContext& subject, const Member& member) {
+  Json made = BrokerPodSettings(subject, member, {});
+  const auto controller_spec = subject.spec.dedicated_controllers.value_or(api::DedicatedControllers{});
+  made["resources"] = ParsedOr(controller_spec.resources, nullptr);
+  made["listeners"] =
+      InterBrokerListener(subject.spec).name;  // The controller reaches the brokers through it.
+  made.erase("volumes");
+  made.erase("rack");
+  return made;
+}
+
+std::optional<std::string> ChangesSince(std::string_view recorded, const Json& wanted) {
+  const Json before = k8s::ReadJson(recorded);
+  if (!before.is_object()) return std::nullopt;
+  std::vector<std::string> changes;
+  for (const auto& [key, value] : wanted.items()) {
+    if (key == kCanonicalConfig) continue;
+    const Json& was = Part(before, key);
+    if (key == kConfig) {
+      CompareConfig(before, wanted, &changes);
+    } else if (key == "image" && was != value && was.is_string()) {
+      changes.push_back(fmt::format("image {} to {}", was.get<std::string>(), value.get<std::string>()));
+    } else if (was != value && CanonicalSpecField(key, was) != CanonicalSpecField(key, value)) {
+      changes.push_back(key == "defaultReplicas" ? "the default replication factor" : key);
+    }
+  }
+  return fmt::format("{}", fmt::join(changes, ", "));
+}
+
+std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded) {
+  const int64_t replicas = k8s::FindInt(k8s::ReadJson(recorded), "defaultReplicas", 0);
+  return replicas > 0 ? std::optional(static_cast<int32_t>(replicas)) : std::nullopt;
+}
+
+}  // namespace dohle::resources

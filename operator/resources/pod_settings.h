@@ -1,0 +1,45 @@
+// Records the settings that a Pod was created with, and detects changes that require a restart. The functions
+// are pure and may be called on any thread.
+//
+// The record is a JSON object in the Pod's kPodSettingsAnnotation. It contains the relevant fields of the
+// Cluster's spec and the addresses that Kubernetes assigned. It deliberately omits what the operator
+// generates from the spec, such as the Pod template and the operator's own lines in server.properties. Those
+// differ between operator versions, and upgrading the operator must not restart any broker. Such changes take
+// effect when the Pod is next recreated. Until then, its containers start with the Pod's original
+// server.properties.
+//
+// Both older and newer operators read a record. A key that is missing from a record is treated as having its
+// default value, and a key that the operator does not know is ignored. Therefore, never rename a key or
+// change the format of its value. Write a new field within an existing value only if that field is set.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "operator/k8s/json.h"
+#include "operator/resources/cluster_context.h"
+#include "operator/resources/member.h"
+#include "operator/resources/services.h"
+
+namespace dohle::resources {
+
+// Returns the record for a broker's Pod, keyed by the fields of the spec. It contains only digests of the
+// values in `config`, because they may be secret.
+k8s::Json BrokerPodSettings(const ClusterContext& subject, const Member& member,
+                            const ServiceAddressesByName& services);
+
+// Returns the record for the Pod of a dedicated controller. It omits the settings that affect only brokers,
+// such as client listeners, volumes and racks.
+k8s::Json ControllerPodSettings(const ClusterContext& subject, const Member& member);
+
+// Compares `recorded`, the annotation of a Pod, with the record `wanted`. Returns the changes that require a
+// restart as a text such as "image, config num.partitions", or an empty string if there are none. Returns
+// nothing if `recorded` is not a JSON object.
+std::optional<std::string> ChangesSince(std::string_view recorded, const k8s::Json& wanted);
+
+// Returns the default replication factor in `recorded`, which is the made-of annotation of a Pod. Returns
+// nothing if the annotation does not contain one.
+std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded);
+
+}  // namespace dohle::resources
