@@ -491,8 +491,8 @@ spec:
                     default: Auto
                     description: With `Auto`, the operator restarts brokers that hang,
                       force-deletes Pods whose Node is gone or out of service, and
-                      replaces claims whose volume is unusable if no data is lost
-                      by that. With `Report`, it only describes these steps in `status.plan`
+                      replaces claims whose volume is unusable if that loses no data.
+                      With `Report`, it only describes these steps in `status.plan`
                       and in the condition `Degraded`.
                     enum:
                     - Auto
@@ -1127,30 +1127,30 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               controllers:
-                description: Every dedicated controller.
+                description: Describes each dedicated controller.
                 items:
                   properties:
                     active:
-                      description: Whether it is the active controller.
+                      description: True if this is the active controller.
                       type: boolean
                     id:
-                      description: Its number (`node.id`).
+                      description: The controller's id (`node.id`).
                       format: int32
                       type: integer
                     node:
-                      description: The Node that it runs on.
+                      description: The Node on which the controller runs.
                       type: string
                     pod:
-                      description: Its Pod.
+                      description: The name of the controller's Pod.
                       type: string
                     ready:
-                      description: Whether it runs.
+                      description: True if the controller is ready.
                       type: boolean
                     version:
-                      description: The version that it runs.
+                      description: The version of the controller.
                       type: string
                     votes:
-                      description: Whether it votes in the metadata quorum.
+                      description: True if the controller votes in the metadata quorum.
                       type: boolean
                   required:
                   - id
@@ -1182,7 +1182,8 @@ spec:
                     x-kubernetes-list-type: atomic
                   topicsAtRisk:
                     description: The number of topics that the failure of one broker
-                      would take offline or close to producers that use `acks=all`.
+                      would take offline or make unavailable to producers that use
+                      `acks=all`.
                     format: int64
                     type: integer
                 type: object
@@ -1258,8 +1259,8 @@ spec:
                 description: Describes the image and the feature levels of the brokers.
                 properties:
                   availableImage:
-                    description: The image that the operator came with, if the brokers
-                      run another one and `spec.image` isn't set.
+                    description: The operator's default image. It is present if the
+                      brokers run another image and `spec.image` is not set.
                     type: string
                   image:
                     description: The most recent image with which all brokers were
@@ -1290,7 +1291,7 @@ spec:
                   levels:
                     additionalProperties:
                       type: string
-                    description: The feature levels that are in force.
+                    description: The feature levels that are in effect.
                     type: object
                   levelsOf:
                     description: The version to which the feature levels were last
@@ -1448,8 +1449,8 @@ spec:
                 - maxPartitions
                 type: object
                 x-kubernetes-validations:
-                - message: 'set targetBytesPerSecondPerPartition, targetLagSeconds,
-                    or both: without a target nothing grows'
+                - message: Autoscaling needs a target. Set targetBytesPerSecondPerPartition,
+                    targetLagSeconds, or both.
                   rule: has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)
               bootstrapServers:
                 description: The addresses of any Kafka cluster, as `host:port,host:port`.
@@ -1457,7 +1458,8 @@ spec:
                 maxLength: 1024
                 type: string
                 x-kubernetes-validations:
-                - message: must be addresses as host:port,host:port
+                - message: must be a comma-separated list of addresses of the form
+                    host:port
                   rule: self.matches('^([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5}(,([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5})*$')
               cluster:
                 description: The name of the Cluster in the same namespace that holds
@@ -1497,8 +1499,8 @@ spec:
                 minimum: 1
                 type: integer
                 x-kubernetes-validations:
-                - message: 'partitions can''t become fewer, because Kafka cannot remove
-                    partitions: restore the previous number, or create a new topic'
+                - message: partitions cannot be decreased, because Kafka cannot remove
+                    partitions. Restore the previous number, or create a new topic.
                   rule: self >= oldSelf
               replicas:
                 description: 'The number of brokers that hold each partition. If omitted,
@@ -1518,32 +1520,34 @@ spec:
                 maxLength: 249
                 type: string
                 x-kubernetes-validations:
-                - message: must be letters, digits, dots, underscores and dashes
+                - message: must consist of letters, digits, dots, underscores and
+                    dashes
                   rule: self.matches('^[-._a-zA-Z0-9]+$')
-                - message: 'a topic can''t be called . or ..: choose another topicName'
+                - message: The topic names '.' and '..' are not allowed. Choose another
+                    topicName.
                   rule: self != '.' && self != '..'
-                - message: 'names that begin with __ are reserved for Kafka''s internal
-                    topics: choose another topicName'
+                - message: Names that begin with __ are reserved for Kafka's internal
+                    topics. Choose another topicName.
                   rule: '!self.startsWith(''__'')'
             type: object
             x-kubernetes-validations:
-            - message: set either cluster (the name of a Cluster in this namespace)
+            - message: Set either cluster (the name of a Cluster in this namespace)
                 or bootstrapServers (the addresses of any Kafka cluster), but not
-                both
+                both.
               rule: has(self.cluster) != has(self.bootstrapServers)
-            - message: 'cluster can''t be changed: restore the previous value, or
-                create another Topic'
+            - message: cluster cannot be changed. Restore the previous value, or create
+                another Topic.
               rule: has(self.cluster) == has(oldSelf.cluster) && (!has(self.cluster)
                 || self.cluster == oldSelf.cluster)
-            - message: 'bootstrapServers can''t be changed: restore the previous value,
-                or create another Topic'
+            - message: bootstrapServers cannot be changed. Restore the previous value,
+                or create another Topic.
               rule: has(self.bootstrapServers) == has(oldSelf.bootstrapServers) &&
                 (!has(self.bootstrapServers) || self.bootstrapServers == oldSelf.bootstrapServers)
-            - message: 'topicName can''t be changed, because Kafka cannot rename topics:
-                restore the previous value, or create another Topic'
+            - message: topicName cannot be changed, because Kafka cannot rename topics.
+                Restore the previous value, or create another Topic.
               rule: has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName)
                 || self.topicName == oldSelf.topicName)
-            - message: 'autoscaling.maxPartitions is less than partitions: raise maxPartitions'
+            - message: autoscaling.maxPartitions is less than partitions. Raise maxPartitions.
               rule: '!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions
                 >= self.partitions'
           status:
@@ -1660,7 +1664,7 @@ spec:
                 description: The records per second that producers write.
                 type: number
               replicas:
-                description: The number of replicas that every partition has at least.
+                description: The lowest number of replicas that any partition has.
                 format: int32
                 type: integer
               topicId:
@@ -1674,8 +1678,8 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: 'a topic''s name has at most 249 characters: choose a shorter name
-            or set spec.topicName'
+        - message: A topic's name must have at most 249 characters. Choose a shorter
+            name, or set spec.topicName.
           rule: has(self.spec.topicName) || size(self.metadata.name) <= 249
     served: true
     storage: true

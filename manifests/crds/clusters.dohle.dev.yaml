@@ -383,7 +383,7 @@ spec:
                   properties:
                     mode:
                       default: Auto
-                      description: With `Auto`, the operator restarts brokers that hang, force-deletes Pods whose Node is gone or out of service, and replaces claims whose volume is unusable if no data is lost by that. With `Report`, it only describes these steps in `status.plan` and in the condition `Degraded`.
+                      description: With `Auto`, the operator restarts brokers that hang, force-deletes Pods whose Node is gone or out of service, and replaces claims whose volume is unusable if that loses no data. With `Report`, it only describes these steps in `status.plan` and in the condition `Degraded`.
                       enum:
                         - Auto
                         - Report
@@ -912,30 +912,30 @@ spec:
                     - type
                   x-kubernetes-list-type: map
                 controllers:
-                  description: Every dedicated controller.
+                  description: Describes each dedicated controller.
                   items:
                     properties:
                       active:
-                        description: Whether it is the active controller.
+                        description: True if this is the active controller.
                         type: boolean
                       id:
-                        description: Its number (`node.id`).
+                        description: The controller's id (`node.id`).
                         format: int32
                         type: integer
                       node:
-                        description: The Node that it runs on.
+                        description: The Node on which the controller runs.
                         type: string
                       pod:
-                        description: Its Pod.
+                        description: The name of the controller's Pod.
                         type: string
                       ready:
-                        description: Whether it runs.
+                        description: True if the controller is ready.
                         type: boolean
                       version:
-                        description: The version that it runs.
+                        description: The version of the controller.
                         type: string
                       votes:
-                        description: Whether it votes in the metadata quorum.
+                        description: True if the controller votes in the metadata quorum.
                         type: boolean
                     required:
                       - id
@@ -965,7 +965,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     topicsAtRisk:
-                      description: The number of topics that the failure of one broker would take offline or close to producers that use `acks=all`.
+                      description: The number of topics that the failure of one broker would take offline or make unavailable to producers that use `acks=all`.
                       format: int64
                       type: integer
                   type: object
@@ -1038,7 +1038,7 @@ spec:
                   description: Describes the image and the feature levels of the brokers.
                   properties:
                     availableImage:
-                      description: The image that the operator came with, if the brokers run another one and `spec.image` isn't set.
+                      description: The operator's default image. It is present if the brokers run another image and `spec.image` is not set.
                       type: string
                     image:
                       description: The most recent image with which all brokers were ready.
@@ -1066,7 +1066,7 @@ spec:
                     levels:
                       additionalProperties:
                         type: string
-                      description: The feature levels that are in force.
+                      description: The feature levels that are in effect.
                       type: object
                     levelsOf:
                       description: The version to which the feature levels were last raised. Brokers cannot return to an older version.

@@ -105,14 +105,14 @@ spec:
                     - maxPartitions
                   type: object
                   x-kubernetes-validations:
-                    - message: "set targetBytesPerSecondPerPartition, targetLagSeconds, or both: without a target nothing grows"
+                    - message: Autoscaling needs a target. Set targetBytesPerSecondPerPartition, targetLagSeconds, or both.
                       rule: has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)
                 bootstrapServers:
                   description: The addresses of any Kafka cluster, as `host:port,host:port`. Omit it if you set `cluster`. It cannot be changed or removed.
                   maxLength: 1024
                   type: string
                   x-kubernetes-validations:
-                    - message: must be addresses as host:port,host:port
+                    - message: must be a comma-separated list of addresses of the form host:port
                       rule: self.matches('^([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5}(,([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5})*$')
                 cluster:
                   description: The name of the Cluster in the same namespace that holds the topic. Omit it only if you set `bootstrapServers`. It cannot be changed or removed.
@@ -139,7 +139,7 @@ spec:
                   minimum: 1
                   type: integer
                   x-kubernetes-validations:
-                    - message: "partitions can't become fewer, because Kafka cannot remove partitions: restore the previous number, or create a new topic"
+                    - message: partitions cannot be decreased, because Kafka cannot remove partitions. Restore the previous number, or create a new topic.
                       rule: self >= oldSelf
                 replicas:
                   description: "The number of brokers that hold each partition. If omitted, the topic gets the cluster's default: `default.replication.factor` in the Cluster's `config`, or otherwise 3, but no more than there are brokers. With `bootstrapServers`, the default is the brokers' `default.replication.factor`. The topic gains replicas when that default rises, and keeps them when the default falls or this field is removed. Only an explicit lower number removes replicas."
@@ -152,23 +152,23 @@ spec:
                   maxLength: 249
                   type: string
                   x-kubernetes-validations:
-                    - message: must be letters, digits, dots, underscores and dashes
+                    - message: must consist of letters, digits, dots, underscores and dashes
                       rule: self.matches('^[-._a-zA-Z0-9]+$')
-                    - message: "a topic can't be called . or ..: choose another topicName"
+                    - message: The topic names '.' and '..' are not allowed. Choose another topicName.
                       rule: "self != '.' && self != '..'"
-                    - message: "names that begin with __ are reserved for Kafka's internal topics: choose another topicName"
+                    - message: Names that begin with __ are reserved for Kafka's internal topics. Choose another topicName.
                       rule: "!self.startsWith('__')"
               type: object
               x-kubernetes-validations:
-                - message: set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of any Kafka cluster), but not both
+                - message: Set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of any Kafka cluster), but not both.
                   rule: has(self.cluster) != has(self.bootstrapServers)
-                - message: "cluster can't be changed: restore the previous value, or create another Topic"
+                - message: cluster cannot be changed. Restore the previous value, or create another Topic.
                   rule: "has(self.cluster) == has(oldSelf.cluster) && (!has(self.cluster) || self.cluster == oldSelf.cluster)"
-                - message: "bootstrapServers can't be changed: restore the previous value, or create another Topic"
+                - message: bootstrapServers cannot be changed. Restore the previous value, or create another Topic.
                   rule: "has(self.bootstrapServers) == has(oldSelf.bootstrapServers) && (!has(self.bootstrapServers) || self.bootstrapServers == oldSelf.bootstrapServers)"
-                - message: "topicName can't be changed, because Kafka cannot rename topics: restore the previous value, or create another Topic"
+                - message: topicName cannot be changed, because Kafka cannot rename topics. Restore the previous value, or create another Topic.
                   rule: "has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName) || self.topicName == oldSelf.topicName)"
-                - message: "autoscaling.maxPartitions is less than partitions: raise maxPartitions"
+                - message: autoscaling.maxPartitions is less than partitions. Raise maxPartitions.
                   rule: "!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions"
             status:
               description: The observed state of the topic. The operator writes it.
@@ -277,7 +277,7 @@ spec:
                   description: The records per second that producers write.
                   type: number
                 replicas:
-                  description: The number of replicas that every partition has at least.
+                  description: The lowest number of replicas that any partition has.
                   format: int32
                   type: integer
                 topicId:
@@ -291,7 +291,7 @@ spec:
             - spec
           type: object
           x-kubernetes-validations:
-            - message: "a topic's name has at most 249 characters: choose a shorter name or set spec.topicName"
+            - message: A topic's name must have at most 249 characters. Choose a shorter name, or set spec.topicName.
               rule: has(self.spec.topicName) || size(self.metadata.name) <= 249
       served: true
       storage: true

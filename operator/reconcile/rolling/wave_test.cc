@@ -95,7 +95,8 @@ TEST(WaveTest, TheQuorumKeepsAMajority) {
 TEST(WaveTest, AVoterThatHasNeverCaughtUpLagsBehind) {
   Topology topology = TestTopology(3, 3);
   topology.quorum.voters[1].ms_since_caught_up = -1;
-  EXPECT_EQ(Text(NextWave(topology, {NodeId(0)}, 3)), ": voter 1 of the quorum lags behind; 0 after");
+  EXPECT_EQ(Text(NextWave(topology, {NodeId(0)}, 3)),
+            ": voter 1 has not caught up with the quorum leader; 0 after");
 }
 
 TEST(WaveTest, PlacesGivenBrokerInLastWave) {
