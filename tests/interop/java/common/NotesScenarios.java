@@ -1,6 +1,5 @@
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -8,22 +7,17 @@ import java.util.concurrent.TimeUnit;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
-import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
-import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.TopicPartition;
 
-/** Tests the clients of an introductory Kafka tutorial: three ways to send and three ways to commit. */
+/** Tests three ways to commit offsets with auto.offset.reset=latest. test_examples.py covers the ways to send. */
 final class NotesScenarios {
   static final String TEXT = "Apache Kafka is a distributed streaming platform - ";
 
   private NotesScenarios() {}
 
   static void register(Interop interop) {
-    interop.add("notes/send_and_forget", NotesScenarios::sendAndForget);
-    interop.add("notes/send_and_get", NotesScenarios::sendAndGet);
-    interop.add("notes/send_with_callback", NotesScenarios::sendWithCallback);
     interop.add("notes/consume_auto_commit", NotesScenarios::consumeAutoCommit);
     interop.add("notes/consume_commit_sync", c -> consumeAndCommit(c, NotesScenarios::pollDuration, false));
     interop.add("notes/consume_commit_async", c -> consumeAndCommit(c, NotesScenarios::pollDuration, true));
@@ -37,87 +31,9 @@ final class NotesScenarios {
     return consumer.poll(Duration.ofSeconds(1));
   }
 
-  static String sent(RecordMetadata metadata, ProducerRecord<String, String> record) {
-    return String.format("Topic: %s, Partition: %d, Offset: %d, Key: %s, Received Message: %s", metadata.topic(),
-        metadata.partition(), metadata.offset(), record.key(), record.value());
-  }
-
   static String received(ConsumerRecord<String, String> record) {
     return String.format("Topic: %s, Partition: %s, Offset: %d, Key: %s, Value: %s", record.topic(), record.partition(),
         record.offset(), record.key(), record.value());
-  }
-
-  static List<String> texts(int count) {
-    List<String> texts = new ArrayList<>();
-    for (int i = 0; i < count; i++) texts.add(TEXT + i);
-    return texts;
-  }
-
-  /**
-   * Makes the broker create the topic (auto.create.topics.enable), and waits until its leader accepts records.
-   *
-   * <p>Metadata names the leader shortly before it has opened the partition. A producer with several batches in flight could
-   * have its first batch rejected and its second one appended. sendAndGet() has one batch in flight, so it does not wait.
-   */
-  private static void autoCreate(Context context, KafkaProducer<String, String> producer, String topic) throws Exception {
-    context.awaitLeaders(topic, producer.partitionsFor(topic).size());
-  }
-
-  private static void sendAndForget(Context context) throws Exception {
-    String topic = context.name("basic");
-    try (KafkaProducer<String, String> producer = context.producer()) {
-      autoCreate(context, producer, topic);
-      for (int i = 0; i < 10; i++) producer.send(new ProducerRecord<>(topic, TEXT + i));
-    }
-    List<ConsumerRecord<String, String>> records = context.readAll(topic);
-    Check.equal(texts(10), Context.valuesOf(records), "values");
-    for (int i = 0; i < 10; i++) Check.equal((long) i, records.get(i).offset(), "offset");
-  }
-
-  private static void sendAndGet(Context context) throws Exception {
-    String topic = context.name("basic");
-    for (int run = 0; run < 2; run++) {
-      List<String> lines = new ArrayList<>();
-      List<String> expected = new ArrayList<>();
-      try (KafkaProducer<String, String> producer = context.producer()) {
-        for (int i = 0; i < 3; i++) {
-          ProducerRecord<String, String> record = new ProducerRecord<>(topic, TEXT + i);
-          lines.add(sent(producer.send(record).get(), record));
-          expected.add("Topic: " + topic + ", Partition: 0, Offset: " + (3 * run + i) + ", Key: null, Received Message: " + TEXT + i);
-        }
-      }
-      Check.equal(expected, lines, "the producer's output");
-    }
-  }
-
-  private static final class Printer implements Callback {
-    private final ProducerRecord<String, String> record;
-    private final List<String> lines;
-
-    Printer(ProducerRecord<String, String> record, List<String> lines) {
-      this.record = record;
-      this.lines = lines;
-    }
-
-    @Override
-    public void onCompletion(RecordMetadata metadata, Exception exception) {
-      lines.add(exception == null ? sent(metadata, record) : exception.toString());
-    }
-  }
-
-  private static void sendWithCallback(Context context) throws Exception {
-    String topic = context.name("basic");
-    List<String> lines = Collections.synchronizedList(new ArrayList<>());
-    List<String> expected = new ArrayList<>();
-    try (KafkaProducer<String, String> producer = context.producer()) {
-      autoCreate(context, producer, topic);
-      for (int i = 0; i < 3; i++) {
-        ProducerRecord<String, String> record = new ProducerRecord<>(topic, TEXT + i);
-        producer.send(record, new Printer(record, lines));
-        expected.add("Topic: " + topic + ", Partition: 0, Offset: " + i + ", Key: null, Received Message: " + TEXT + i);
-      }
-    }
-    Check.equal(expected, lines, "the callbacks' output");
   }
 
   /**

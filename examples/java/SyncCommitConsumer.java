@@ -1,0 +1,56 @@
+import java.time.Duration;
+import java.util.List;
+import java.util.Properties;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.common.serialization.StringDeserializer;
+
+/**
+ * Prints records and commits their offsets before it reads more. After a crash, the group reads only the
+ * records of the last poll again.
+ */
+public class SyncCommitConsumer {
+  private static volatile boolean running = true;
+
+  public static void main(String[] args) {
+    String bootstrap = args.length > 0 ? args[0] : "localhost:9092";
+    String topic = args.length > 1 ? args[1] : "orders";
+
+    Properties config = new Properties();
+    config.put("bootstrap.servers", bootstrap);
+    config.put("key.deserializer", StringDeserializer.class);
+    config.put("value.deserializer", StringDeserializer.class);
+    config.put("group.id", "java-sync-commit");
+    config.put("auto.offset.reset", "earliest");
+    config.put("enable.auto.commit", "false");
+
+    stopOnCtrlC(Thread.currentThread());
+    try (KafkaConsumer<String, String> consumer = new KafkaConsumer<>(config)) {
+      consumer.subscribe(List.of(topic));
+      while (running) {
+        ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(500));
+        for (ConsumerRecord<String, String> record : records) {
+          System.out.printf("Received %s from partition %d at offset %d%n",
+              record.value(), record.partition(), record.offset());
+        }
+        if (!records.isEmpty()) {
+          // This call waits for the broker, and retries if the failure is temporary.
+          consumer.commitSync();
+        }
+      }
+    }
+  }
+
+  /** Ends the loop on Ctrl-C, and keeps the JVM alive until the consumer has left its group. */
+  private static void stopOnCtrlC(Thread mainThread) {
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+      running = false;
+      try {
+        mainThread.join();
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+    }));
+  }
+}

@@ -1,0 +1,19 @@
+<!-- `mvn dependency:copy-dependencies` downloads the Kafka client into target/dependency. -->
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>dev.dohle</groupId>
+  <artifactId>examples</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-clients</artifactId>
+      <version>4.3.1</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-simple</artifactId>
+      <version>1.7.36</version>
+    </dependency>
+  </dependencies>
+</project>
