@@ -1,4 +1,5 @@
-# kubectl apply --server-side -k manifests: the CRDs and the operator in namespace dohle-system. Samples are applied by themselves.
+# `kubectl apply --server-side -k manifests` installs the CRDs, and the operator in the namespace dohle-system.
+# It does not apply the samples.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

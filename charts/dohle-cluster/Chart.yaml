@@ -1,6 +1,6 @@
 apiVersion: v2
 name: dohle-cluster
-description: A Dohle cluster with its topics, for the operator of chart dohle
+description: A Dohle cluster and its topics. It requires the operator from the chart dohle.
 type: application
 version: 0.1.0
 appVersion: 0.1.0

@@ -1,4 +1,4 @@
-# The Cluster's name; the release's if empty.
+# The name of the Cluster. An empty value means the name of the release.
 name: ""
 labels: {}
 annotations: {}
@@ -17,8 +17,8 @@ spec:
   listeners:
     - {name: internal, port: 9092, type: internal}
 
-# Topics of the Cluster: name -> the Topic's spec without `cluster`. A name that isn't one of Kubernetes' (capitals,
-# underscores) needs another key here and topicName.
+# The Topics of the Cluster. Each key is the name of a Topic, and its value is the spec without `cluster`. If a
+# topic's name has capital letters or underscores, use another key and set topicName. For example:
 #   orders: {partitions: 3, config: {retention.ms: 86400000}}
 # A topic without `replicas` gets the Cluster's default, which is 3 once there are three brokers. Removing an entry deletes
 # the topic and its records, unless the topic was adopted or has `deletionPolicy: Retain`.

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: dohle
-description: The operator of Dohle, a broker that is interchangeable with Apache Kafka
+description: The operator for Dohle, a message broker that is interchangeable with Apache Kafka
 type: application
 version: 0.1.0
 appVersion: 0.1.0

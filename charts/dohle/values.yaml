@@ -1,45 +1,49 @@
-# What the operator runs as. Tags default to the chart's appVersion.
+# The image of the operator. An empty tag means the chart's appVersion.
 image:
   repository: localhost/dohle-operator
   tag: ""
   pullPolicy: IfNotPresent
-# What brokers run as whose Cluster names no image. Clusters that are there keep what they run (spec.upgrade.defaultImage).
+# The broker image for new Clusters without spec.image. Existing Clusters keep their image, unless they set
+# spec.upgrade.defaultImage to Follow.
 brokerImage:
   repository: localhost/dohle-broker
   tag: ""
+# The Secrets for pulling the operator's image. Each Cluster has its own spec.imagePullSecrets.
 imagePullSecrets: []
 
-# Two replicas: the second takes over within seconds if the first dies.
+# With two replicas, the standby takes over within seconds if the leader fails.
 replicas: 1
 
 watch:
-  # false: Clusters and Topics of all namespaces, by a ClusterRole. true: of one namespace, by a Role.
+  # If false, the operator watches all namespaces and needs a ClusterRole. If true, it watches one namespace and
+  # needs only a Role.
   namespaced: false
-  # Which one; the release's if empty.
+  # The namespace to watch if `namespaced` is true. An empty value means the release's namespace.
   namespace: ""
 
 crds:
-  # The chart brings the CRDs and upgrades them, unless another release or somebody else has. They stay when it is uninstalled, and
-  # Clusters and Topics with them.
+  # Installs and upgrades the CRDs, unless they were installed by another release or without Helm. Uninstalling
+  # the chart keeps the CRDs, and therefore all Clusters and Topics.
   install: true
-  # Upgrades those of somebody else, too: for `helm install` and `helm upgrade` with --take-ownership.
+  # Takes over CRDs that this release did not install. Pass --take-ownership to Helm as well.
   takeOwnership: false
 
 rbac:
   create: true
-  # Whether the operator may get a Node by its name, for the racks of brokers (spec.rack of a Cluster), and a PersistentVolume, to know
-  # whether a lost Node has taken it along (spec.healing): a ClusterRole, as they belong to no namespace. auto: unless watch.namespaced.
+  # Adds a ClusterRole that lets the operator get Nodes and PersistentVolumes. The operator needs it to find the
+  # racks of brokers (spec.rack) and to recover from lost Nodes (spec.healing). The value is true, false or auto.
+  # With auto, the chart adds the ClusterRole unless watch.namespaced is true.
   readNodes: auto
 serviceAccount:
   create: true
-  # Default: the Deployment's name.
+  # An empty name means the name of the Deployment.
   name: ""
   annotations: {}
 
 nameOverride: ""
 fullnameOverride: ""
 
-# Further arguments of the operator.
+# Additional arguments for the operator, such as --log-format=json.
 extraArgs: []
 
 resources:
@@ -49,20 +53,21 @@ podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
-# Default: replicas on different nodes where possible.
+# If this is empty, the replicas prefer different nodes.
 affinity: {}
 topologySpreadConstraints: []
 priorityClassName: ""
 
-# enabled: auto makes it where the Prometheus operator's API (monitoring.coreos.com/v1) is served, true always, false never.
+# Each `enabled` is true, false or auto. With auto, the chart creates the object if the API of the Prometheus
+# Operator (monitoring.coreos.com/v1) exists.
 monitoring:
   # Scrapes the operator.
   serviceMonitor: {enabled: auto, labels: {}, interval: 30s}
   # Scrapes the brokers of all Clusters.
   podMonitor: {enabled: auto, labels: {}, interval: 30s}
-  # Alerts and recording rules.
+  # Installs the alerts and the recording rules.
   rules: {enabled: auto, labels: {}}
-  # ConfigMaps that Grafana's sidecar finds by this label.
+  # Installs the dashboards as ConfigMaps, which Grafana's sidecar finds by this label.
   dashboards:
     enabled: auto
     label: grafana_dashboard

@@ -3,7 +3,7 @@ kind: Kustomization
 resources:
   - namespace.yaml
   - operator.yaml
-# What `helm template` wrote isn't Helm's.
+# `helm template` labels the objects as managed by Helm, which is wrong for these manifests.
 labels:
   - pairs: {app.kubernetes.io/managed-by: kustomize}
     includeTemplates: true

@@ -1,4 +1,5 @@
-# A topic of a Kafka cluster that the operator doesn't run. One that exists already is left alone.
+# This Topic creates a topic in a Kafka cluster that the operator does not run. If the topic already exists,
+# `adoptionPolicy: Refuse` leaves it unchanged.
 apiVersion: dohle.dev/v1alpha1
 kind: Topic
 metadata:

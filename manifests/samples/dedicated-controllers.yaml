@@ -1,6 +1,6 @@
-# Three brokers, and three controllers of their own that vote in the metadata quorum: no load on the brokers gets in its way, and brokers come and go
-# without it. Nothing but the brokers talks to the controllers.
-# Clients: dedicated-bootstrap:9092 in the namespace; localhost:9092 with `make run`.
+# This cluster has three brokers and three dedicated controllers. The controllers run the metadata quorum, so
+# neither the load on the brokers nor their scaling affects it.
+# Clients connect to dedicated-bootstrap:9092 in the same namespace, or to localhost:9092 in local mode.
 apiVersion: dohle.dev/v1alpha1
 kind: Cluster
 metadata:

@@ -1,6 +1,6 @@
-# Kubernetes' own autoscaler over the number of brokers of three-brokers.yaml, by the CPU that they use; it needs metrics-server.
-# Leave spec.autoscaling of the Cluster unset, and remove `brokers` from its manifest, because every apply would reset
-# the number. A Cluster without that field keeps its brokers.
+# This HorizontalPodAutoscaler scales the Cluster in three-brokers.yaml by the CPU use of its brokers. It needs
+# metrics-server. Leave spec.autoscaling of the Cluster unset, and remove `brokers` from its manifest, because
+# every apply would reset the number. A Cluster without that field keeps its brokers.
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
@@ -14,7 +14,7 @@ spec:
       resource:
         name: cpu
         target: {type: AverageValue, averageValue: 700m}
-  # Every broker that comes or goes means replicas that are copied: out with care, in with more.
+  # Adding or removing a broker copies replicas, so scale out slowly and scale in even more slowly.
   behavior:
     scaleUp:
       stabilizationWindowSeconds: 120

@@ -1,4 +1,5 @@
-# Clients from outside through load balancers: one for the bootstrap, one for each broker.
+# This cluster serves clients outside Kubernetes through one bootstrap load balancer and one load balancer for
+# each broker. Dohle does not authenticate clients, so expose it only to a trusted network.
 apiVersion: dohle.dev/v1alpha1
 kind: Cluster
 metadata:

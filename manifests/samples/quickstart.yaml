@@ -1,5 +1,5 @@
-# One broker and two topics. Clients: quickstart-bootstrap:9092 in the namespace; port 9094 of the listener "external" through a
-# node port; localhost:9092 with `make run`.
+# This file describes one broker and two topics. Clients connect to quickstart-bootstrap:9092 in the same
+# namespace, to the node port of the listener "external" from outside, or to localhost:9092 with `make run`.
 apiVersion: dohle.dev/v1alpha1
 kind: Cluster
 metadata:

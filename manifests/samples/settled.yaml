@@ -1,4 +1,5 @@
-# What one sets once people rely on a cluster: sizes, limits, placement, broker properties, a topic that outlives its resource.
+# This file shows common settings for a long-lived cluster: volume sizes, resource limits, scheduling, broker
+# properties, and a topic that outlives its Topic resource. For high availability, see three-brokers.yaml.
 apiVersion: dohle.dev/v1alpha1
 kind: Cluster
 metadata:
@@ -37,7 +38,7 @@ spec:
     retention.ms: "-1"
   deletionPolicy: Retain
 ---
-# A name that Kubernetes doesn't allow.
+# topicName holds a topic name that is not a valid Kubernetes name.
 apiVersion: dohle.dev/v1alpha1
 kind: Topic
 metadata:

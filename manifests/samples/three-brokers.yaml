@@ -1,5 +1,6 @@
-# Three brokers, of which each keeps a copy of everything: one may be away, and nobody notices. All three are controllers, too.
-# Clients: three-brokers-bootstrap:9092 in the namespace; localhost:9092 with `make run`.
+# This cluster survives the failure of any one broker. Each of its three brokers has a replica of every
+# partition and votes in the metadata quorum.
+# Clients connect to three-brokers-bootstrap:9092 in the same namespace, or to localhost:9092 in local mode.
 apiVersion: dohle.dev/v1alpha1
 kind: Cluster
 metadata:

@@ -25,24 +25,24 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
-{{/* The namespace that is watched; "" is all of them. */}}
+{{/* Returns the namespace that the operator watches, or "" for all namespaces. */}}
 {{- define "dohle.watched" -}}
 {{- if .Values.watch.namespaced -}}{{ .Values.watch.namespace | default .Release.Namespace }}{{- end -}}
 {{- end -}}
 
-{{/* The Lease that the operator leads by: operator/command_line.h. */}}
+{{/* Returns the name of the operator's Lease. It must match LeaseName() in operator/command_line.h. */}}
 {{- define "dohle.lease" -}}
 {{- $watched := include "dohle.watched" . -}}
 dohle-operator{{ if and $watched (ne $watched .Release.Namespace) }}-{{ $watched }}{{ end }}
 {{- end -}}
 
-{{/* "yes" if the operator may get Nodes. Values of an older chart that are reused don't say. */}}
+{{/* Returns "yes" if the operator may get Nodes. Values that are reused from an older chart lack this key. */}}
 {{- define "dohle.readNodes" -}}
 {{- $wanted := ternary "auto" (toString .Values.rbac.readNodes) (kindIs "invalid" .Values.rbac.readNodes) -}}
 {{- if or (eq $wanted "true") (and (eq $wanted "auto") (not .Values.watch.namespaced)) -}}yes{{- end -}}
 {{- end -}}
 
-{{/* "yes" if a part of monitoring is wanted here: (list . "serviceMonitor") */}}
+{{/* Returns "yes" if a monitoring object is enabled. The argument has the form (list . "serviceMonitor"). */}}
 {{- define "dohle.monitors" -}}
 {{- $root := index . 0 -}}
 {{- $enabled := toString (index $root.Values.monitoring (index . 1)).enabled -}}

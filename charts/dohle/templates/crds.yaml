@@ -1,5 +1,6 @@
-{{- /* Whoever has brought them keeps them up to date; Helm would refuse what isn't this release's. An upgrade deletes what the release had and
-doesn't have any more, and with a CRD every Cluster or Topic, unless it is marked to be kept, as ours are (operator/api/crd.cc). */}}
+{{- /* Only the release that installed the CRDs upgrades them, because Helm rejects objects of another release. An upgrade
+deletes the objects that a release no longer renders, and deleting a CRD deletes every Cluster or Topic. The CRDs therefore
+have the resource policy `keep` (operator/api/crd.cc). */}}
 {{- if .Values.crds.install }}
 {{- range $path, $_ := .Files.Glob "files/crds/*.yaml" }}
 {{- $crd := $.Files.Get $path | fromYaml }}

@@ -1,5 +1,5 @@
-{{- /* The operator makes its Lease when there is none. It is made here so that it goes with the release; Helm would refuse one that the
-operator has made already. */}}
+{{- /* The chart creates the Lease so that uninstalling the release deletes it. The operator also creates the Lease if it is
+missing. Helm would reject such a Lease, so the chart leaves it out in that case. */}}
 {{- $name := include "dohle.lease" . }}
 {{- $there := lookup "coordination.k8s.io/v1" "Lease" .Release.Namespace $name }}
 {{- if or (not $there) (eq .Release.Name (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $there)) }}

@@ -15,7 +15,7 @@ spec:
   selector:
     matchLabels: {{- include "dohle.selector" . | nindent 6 }}
   endpoints:
-    # Its series name the namespace of what they are about.
+    # honorLabels keeps the label `namespace`, which names the namespace of the measured resource.
     - {port: metrics, interval: {{ .Values.monitoring.serviceMonitor.interval }}, honorLabels: true}
 {{- end }}
 {{- if include "dohle.monitors" (list . "podMonitor") }}
@@ -47,7 +47,7 @@ spec:
       interval: {{ .Values.monitoring.podMonitor.interval }}
       relabelings:
         - {sourceLabels: [__meta_kubernetes_pod_label_dohle_dev_cluster], targetLabel: dohle_cluster}
-        # Of a dedicated controller its own id.
+        # For a dedicated controller, dohle_broker holds the controller's id.
         - {sourceLabels: [__meta_kubernetes_pod_label_dohle_dev_broker_id, __meta_kubernetes_pod_label_dohle_dev_controller_id], separator: "", targetLabel: dohle_broker}
 {{- end }}
 {{- if include "dohle.monitors" (list . "rules") }}

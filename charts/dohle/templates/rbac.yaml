@@ -1,7 +1,7 @@
 {{- if .Values.rbac.create }}
 {{- $watched := include "dohle.watched" . }}
 {{- $name := include "dohle.fullname" . }}
-{{- /* A ClusterRole belongs to no namespace: its name holds the release's. */}}
+{{- /* A ClusterRole has no namespace, so its name includes the namespace of the release. */}}
 {{- $roleName := ternary $name (printf "%s-%s" .Release.Namespace $name) (ne $watched "") }}
 {{- $prefix := ternary "" "Cluster" (ne $watched "") }}
 apiVersion: rbac.authorization.k8s.io/v1
@@ -55,7 +55,7 @@ subjects:
     namespace: {{ .Release.Namespace }}
 {{- if include "dohle.readNodes" . }}
 ---
-{{- /* The racks of brokers (spec.rack), and whether a Node that is lost has taken a volume along. They belong to no namespace. */}}
+{{- /* The operator reads Nodes and PersistentVolumes to find racks and lost volumes. They are not namespaced. */}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,5 @@
-# `helm test`: the cluster answers through its bootstrap Service, and every partition of the topics has a leader.
+# `helm test` runs this Pod. It checks that the cluster responds through its bootstrap Service, and that every
+# partition of the topics has a leader.
 {{- $topics := list }}
 {{- range $name, $spec := .Values.topics }}
 {{- $topics = append $topics (get ($spec | default dict) "topicName" | default $name) }}

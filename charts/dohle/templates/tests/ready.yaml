@@ -1,4 +1,4 @@
-# `helm test`: the operator, through its Service, says that it watches what it was told to.
+# `helm test` runs this Pod. It checks through the operator's Service that the operator is ready.
 apiVersion: v1
 kind: Pod
 metadata:
