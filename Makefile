@@ -6,6 +6,7 @@ SHELL := /bin/bash
 .PHONY: run run-broker programs build configure image package push manifests clean help
 .PHONY: test test-all unit unit-all conformance robustness local interop chaos soak e2e install-tests sanitizers fuzz sim bench
 .PHONY: format format-check tidy
+.PHONY: docs
 
 JOBS ?= $(shell nproc)
 export JOBS
@@ -59,6 +60,9 @@ push: $(if $(REGISTRY),$(if $(ENGINE),,deps-package image))  ## Publishes the im
 
 manifests: deps-e2e  ## Regenerates the derived files in charts/ and manifests/
 	@PATH="$$(tests/e2e/kube/lab programs | tail -1):$$PATH" charts/generate
+
+docs: deps-docs  ## Builds the documentation site into build/site, and fails on broken links
+	@PYTHONDONTWRITEBYTECODE=1 mkdocs build --strict
 
 clean:  ## Removes the build directories, but no data
 	@rm -rf build build-*

@@ -1,4 +1,5 @@
-# Alerts on brokers (dohle-brokers) and on what the operator says of Clusters and Topics (dohle-operator).
+# The group dohle-brokers watches the brokers. The group dohle-operator watches the operator and the status of
+# Clusters and Topics. Every alert needs a runbook in docs/runbooks and a test in alerts_test.yaml.
 groups:
   - name: dohle-brokers
     rules:
@@ -7,56 +8,65 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} doesn't answer.
-          description: Its metrics could not be read for a minute. `kubectl describe pod -n {{ $labels.namespace }}` and its log say why.
+          summary: Prometheus cannot scrape broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }}.
+          description: The broker's metrics have been unavailable for one minute. Check the events and the log of its Pod.
+          runbook: docs/runbooks/DohleBrokerDown.md
       - alert: DohleBrokersMissing
         expr: dohle_cluster_brokers_ready < dohle_cluster_brokers
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: Only {{ $value }} brokers of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} are ready.
-          description: The Cluster asks for more. Its status says what the operator waits for.
+          description: The Cluster specifies more brokers. Its conditions and status.plan show what the operator is waiting for.
+          runbook: docs/runbooks/DohleBrokersMissing.md
       - alert: DohleNoActiveController
         expr: sum by (namespace, dohle_cluster) (kafka_controller_kafkacontroller_activecontrollercount) != 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} active controllers."
-          description: Without one no topic can be made and no leader elected. See the log of the brokers' quorum.
+          summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} active controllers instead of one.
+          description: Without an active controller, the cluster cannot elect leaders or create topics. Check that a majority of the voters is running.
+          runbook: docs/runbooks/DohleNoActiveController.md
       - alert: DohleOfflinePartitions
         expr: max by (namespace, dohle_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} have no leader."
-          description: They can be neither written nor read. Bring back the brokers, or the log directories, that hold their replicas.
+          description: Clients can neither write to these partitions nor read from them. Restore the brokers or log directories that hold their replicas.
+          runbook: docs/runbooks/DohleOfflinePartitions.md
       - alert: DohleUnderReplicatedPartitions
         expr: sum by (namespace, dohle_cluster) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} lack a replica in sync."
-          description: A broker is down or slow. Another failure may cost availability.
+          summary: "{{ $value }} partitions of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} have a replica that is out of sync."
+          description: A broker is down or cannot keep up. Another failure could make these partitions unavailable.
+          runbook: docs/runbooks/DohleUnderReplicatedPartitions.md
       - alert: DohleBelowMinInSyncReplicas
         expr: sum by (namespace, dohle_cluster) (kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} have fewer replicas in sync than min.insync.replicas."
-          description: Producers with acks=all are refused.
+          summary: "{{ $value }} partitions of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} have fewer in-sync replicas than min.insync.replicas."
+          description: These partitions reject writes with acks=all. Restore the brokers that hold their other replicas.
+          runbook: docs/runbooks/DohleBelowMinInSyncReplicas.md
       - alert: DohleLogDirOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} log directories of broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} have failed."
-          description: Its log names the error. When the volume is whole again, the broker has to be started anew.
+          summary: "{{ $value }} log directories of broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} are offline."
+          description: The broker's log names the error. Repair or replace the volume, and then restart the broker.
+          runbook: docs/runbooks/DohleLogDirOffline.md
       - alert: DohleStorageRefuses
         expr: sum by (namespace, dohle_cluster, dohle_broker, instance) (increase(dohle_storage_errors_total[5m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: The storage of broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} refuses requests.
-          description: The disk is full, read-only or failed, or records are corrupt. The broker's log says which.
-      # The kubelet's metrics; claims are called VOLUME-CLUSTER-BROKER, or data-CLUSTER-controller-ID. A volume with a dash in its name is not found.
+          summary: The storage of broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is failing requests.
+          description: The disk is full, read-only or faulty, or stored records are corrupt. The broker's log names the cause.
+          runbook: docs/runbooks/DohleStorageRefuses.md
+      # The next two alerts use the kubelet's metrics and take the cluster from the name of the claim, which is
+      # VOLUME-CLUSTER-BROKER or data-CLUSTER-controller-ID. They miss volumes whose name contains a dash.
       - alert: DohleVolumeFilling
         expr: >-
           (label_replace(kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes,
@@ -65,8 +75,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Volume {{ $labels.persistentvolumeclaim }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is filling.
-          description: "{{ $value | humanizePercentage }} are free. Enlarge spec.storage, or let topics retain less."
+          summary: Volume {{ $labels.persistentvolumeclaim }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is almost full.
+          description: Only {{ $value | humanizePercentage }} of the volume is free. Enlarge it in spec.storage, or shorten the retention of topics.
+          runbook: docs/runbooks/DohleVolumeFilling.md
       - alert: DohleVolumeFullSoon
         expr: >-
           (label_replace(predict_linear(kubelet_volume_stats_available_bytes[1h], 4 * 3600),
@@ -76,14 +87,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Volume {{ $labels.persistentvolumeclaim }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} will be full within 4 hours.
-          description: It fills as in the last hour. Enlarge spec.storage, or let topics retain less.
+          description: The prediction is based on the last hour. Enlarge the volume in spec.storage, or shorten the retention of topics.
+          runbook: docs/runbooks/DohleVolumeFullSoon.md
       - alert: DohleConsumerLag
         expr: max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 300
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}.
-          description: Its members are too slow, stuck, or not there ({{ $labels.namespace }}/{{ $labels.dohle_cluster }}).
+          summary: Consumer group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in topic {{ $labels.topic }}.
+          description: The group's consumers in cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} are too slow, stuck or not running.
+          runbook: docs/runbooks/DohleConsumerLag.md
   - name: dohle-operator
     rules:
       - alert: DohleOperatorAbsent
@@ -91,24 +104,27 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No operator of Dohle is there.
-          description: Brokers go on without it, but nothing mends or changes them. See the operator's Deployment.
+          summary: Prometheus finds no Dohle operator.
+          description: Brokers keep serving, but changes are not applied and deleted Pods are not recreated. Check the operator's Deployment and its ServiceMonitor.
+          runbook: docs/runbooks/DohleOperatorAbsent.md
       - alert: DohleOperatorNotLeading
         expr: sum(dohle_operator_leader) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: No operator of Dohle leads.
-          description: Operators run, but none holds the Lease dohle-operator. Their logs say why.
+          summary: No Dohle operator is the leader.
+          description: Operators are running, but none holds the Lease, so none acts. Check their logs and the Kubernetes API server.
+          runbook: docs/runbooks/DohleOperatorNotLeading.md
       - alert: DohleReconciliationsFail
         expr: sum by (controller) (rate(dohle_operator_reconciliations_total{result!="ok"}[10m])) > 0.05
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Reconciliations of {{ $labels.controller }} fail.
-          description: The operator's log names what failed. See the API server's health too.
+          summary: The Dohle operator's {{ $labels.controller }} reconciliations are failing.
+          description: More than three reconciliations fail each minute. Check the operator's log and the health of the Kubernetes API server.
+          runbook: docs/runbooks/DohleReconciliationsFail.md
       - alert: DohleClusterNotReady
-        # Not while it is hibernated, which is asked for.
+        # A hibernated Cluster is stopped on purpose, so it is excluded.
         expr: >-
           max by (namespace, dohle_cluster) (dohle_cluster_condition{condition="Ready"}) < 1
           unless on (namespace, dohle_cluster) max by (namespace, dohle_cluster) (dohle_cluster_brokers) == 0
@@ -116,7 +132,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is not Ready.
-          description: "`kubectl describe cluster.dohle.dev -n {{ $labels.namespace }} {{ $labels.dohle_cluster }}` says why."
+          description: Run `kubectl describe clusters.dohle.dev -n {{ $labels.namespace }} {{ $labels.dohle_cluster }}` to see the reason.
+          runbook: docs/runbooks/DohleClusterNotReady.md
       - alert: DohleTopicsAtRisk
         # A Cluster with a single broker cannot be fault tolerant, so it reports the risk only in its status.
         expr: >-
@@ -127,6 +144,7 @@ groups:
         annotations:
           summary: The failure of one broker would make {{ $value }} topics of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} unavailable.
           description: The Cluster's status.faultTolerance names the topics and the reason. Give them three replicas on three or more brokers.
+          runbook: docs/runbooks/DohleTopicsAtRisk.md
       - alert: DohleTopicNotReady
         expr: >-
           max by (namespace, dohle_cluster, topic) (dohle_topic_condition{condition="Ready"}) < 1
@@ -135,11 +153,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Topic {{ $labels.namespace }}/{{ $labels.topic }} is not Ready.
-          description: "`kubectl describe topic.dohle.dev -n {{ $labels.namespace }} {{ $labels.topic }}` says why."
+          description: Run `kubectl describe topics.dohle.dev -n {{ $labels.namespace }} {{ $labels.topic }}` to see the reason.
+          runbook: docs/runbooks/DohleTopicNotReady.md
       - alert: DohlePlanStuck
         expr: min_over_time(dohle_cluster_plan_steps[15m]) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The operator has had steps to take for {{ $labels.namespace }}/{{ $labels.dohle_cluster }} for half an hour.
-          description: status.plan names them, and what blocks them.
+          summary: The operator has had unfinished steps for cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} for 30 minutes.
+          description: The Cluster's status.plan lists the steps and what blocks them. A long move of replicas also causes this alert.
+          runbook: docs/runbooks/DohlePlanStuck.md

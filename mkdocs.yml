@@ -1,0 +1,93 @@
+# `make docs` builds this site. The site loads nothing from the network.
+site_name: Dohle
+site_description: A message broker that is interchangeable with Apache Kafka
+site_dir: build/site
+# Links point to files, so the site also works when it is opened from the disk.
+use_directory_urls: false
+hooks: [docs/mkdocs_hooks.py]
+
+theme:
+  name: material
+  font: false
+  features: [navigation.tabs, navigation.top]
+
+markdown_extensions:
+  - admonition
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc: {permalink: true}
+
+nav:
+  - Home: index.md
+  - Get started:
+      - getting-started.md
+      - getting-started-kubernetes.md
+      - installation.md
+      - repository/examples/README.md
+  - Concepts:
+      - concepts/topics.md
+      - concepts/replication.md
+      - concepts/consumer-groups.md
+      - concepts/operator.md
+  - How-to guides:
+      - Build applications:
+          - how-to/write-clients.md
+          - how-to/connect-clients.md
+          - how-to/manage-topics.md
+      - Prepare for production:
+          - how-to/configure-cluster.md
+          - how-to/high-availability.md
+          - how-to/dedicated-controllers.md
+          - how-to/deploy-operator.md
+          - how-to/migrate-from-kafka.md
+      - Handle more load:
+          - how-to/scale.md
+          - how-to/autoscale.md
+          - how-to/rebalance.md
+          - how-to/add-partitions.md
+          - how-to/volumes.md
+      - Maintain a cluster:
+          - how-to/monitor.md
+          - how-to/restart.md
+          - how-to/upgrade.md
+          - how-to/recover.md
+          - how-to/uninstall.md
+      - Work without Kubernetes:
+          - how-to/local-mode.md
+          - how-to/run-brokers.md
+  - Runbooks:
+      - runbooks/index.md
+      - runbooks/DohleBelowMinInSyncReplicas.md
+      - runbooks/DohleBrokerDown.md
+      - runbooks/DohleBrokersMissing.md
+      - runbooks/DohleClusterNotReady.md
+      - runbooks/DohleConsumerLag.md
+      - runbooks/DohleLogDirOffline.md
+      - runbooks/DohleNoActiveController.md
+      - runbooks/DohleOfflinePartitions.md
+      - runbooks/DohleOperatorAbsent.md
+      - runbooks/DohleOperatorNotLeading.md
+      - runbooks/DohlePlanStuck.md
+      - runbooks/DohleReconciliationsFail.md
+      - runbooks/DohleStorageRefuses.md
+      - runbooks/DohleTopicNotReady.md
+      - runbooks/DohleTopicsAtRisk.md
+      - runbooks/DohleUnderReplicatedPartitions.md
+      - runbooks/DohleVolumeFilling.md
+      - runbooks/DohleVolumeFullSoon.md
+  - Reference:
+      - reference/compatibility.md
+      - crd-reference.md
+      - reference/conditions.md
+      - reference/kubernetes-objects.md
+      - reference/broker-configuration.md
+      - reference/commands.md
+      - metrics.md
+      - robustness.md
+      - repository/CHANGELOG.md
+  - Design:
+      - architecture.md
+      - performance.md
+      - repository/CONTRIBUTING.md
+      - building.md
+      - testing.md

@@ -1,0 +1,1 @@
+"""Tests that check the documentation against the product. `make docs` checks the links."""
