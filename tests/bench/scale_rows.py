@@ -165,7 +165,7 @@ def burst(base):
 
     `detected_s` is the time until the operator reports that it adds partitions. `used_s` is the time from
     then until the producer has written to each of them. The producer refreshes its metadata every 2 s, as
-    docs/operator.md advises, instead of every 5 minutes.
+    docs/how-to/add-partitions.md advises, instead of every 5 minutes.
     """
     port = free_port()
     folder = base / f"operator-{time.monotonic_ns()}"

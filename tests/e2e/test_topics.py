@@ -25,7 +25,7 @@ def test_topic_partitions_grow(world):
 def test_topic_grows_under_load(world):
     """A burst adds partitions, the producer uses them, and every record is stored once."""
     world.topic("bursting", partitions=2, autoscaling={"maxPartitions": 8, "targetBytesPerSecondPerPartition": "200k", "keyOrder": "Relaxed"})
-    # These settings make the producer find new partitions within seconds. See docs/operator.md.
+    # These settings make the producer find new partitions within seconds. See docs/how-to/add-partitions.md.
     load = NumberedProducer([packages.command("kcat", "kcat")], world.bootstrap("external"), "bursting", world.directory / "bursting-producer.err",
                             "-X", "topic.metadata.refresh.interval.ms=1000", "-X", "sticky.partitioning.linger.ms=0",
                             rate=1600, record=lambda number: f"{number:08}".ljust(1000, "x"))

@@ -104,7 +104,7 @@ def test_chart_uninstalled_in_one_namespace(world):
 
 
 def test_chart_uninstalled_and_manifests_too(world):
-    """The commands of docs/operator.md remove an operator that was installed without Helm."""
+    """The commands of docs/how-to/uninstall.md remove an operator that was installed without Helm."""
     operator, uninstall = ROOT / "manifests/operator", ROOT / "manifests/uninstall.yaml"
     world.kubectl("apply", "--server-side", "-k", operator)
     eventually(lambda: "orders" in _finalized_topics(world), "the new operator adds the finalizer again", deadlines.POD_BACK)

@@ -11,7 +11,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// A Dohle-specific broker configuration (README.md). The active controller grants or refuses the change.
+// This key exists only in Dohle. The active controller grants or refuses the change.
 constexpr const char* kRestartPermit = "dohle.restart.permit.until.ms";
 // The duration of a permit in addition to the termination grace period.
 constexpr int64_t kPermitMs = 60'000;

@@ -36,7 +36,7 @@ void DropMovesDuringRoll(const std::vector<PlannedStep>& steps, bool leaving,
                          std::vector<PlannedStep>* moves);
 
 // Returns the request for a restart permit, with which the active controller confirms that a broker or
-// dedicated controller may stop (see dohle.restart.permit.until.ms in README.md). `now_ms` is the wall-clock
+// dedicated controller may stop (see dohle.restart.permit.until.ms). `now_ms` is the wall-clock
 // time.
 std::shared_ptr<const KafkaAction> RestartPermit(NodeId broker, const api::ClusterSpec& spec, int64_t now_ms);
 

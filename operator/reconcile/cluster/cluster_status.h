@@ -91,7 +91,7 @@ bool IsStarting(const api::ClusterStatus& status);
 bool HasTransientProblem(const ClusterObservation& observation, int64_t now_ms);
 inline constexpr int64_t kTransientProblemGraceMs = 10'000;
 
-// Returns the status for the wall clock time `now_ms`. docs/operator.md explains the conditions.
+// Returns the status for the wall clock time `now_ms`. docs/reference/conditions.md explains the conditions.
 api::ClusterStatus StatusOf(const ClusterObservation& observation, int64_t now_ms);
 
 }  // namespace dohle::reconcile

@@ -23,7 +23,8 @@
 
 namespace dohle::reconcile {
 
-// Reasons of the Ready condition. topic_replication.h has more, and docs/operator.md explains them all.
+// Reasons of the Ready condition. topic_replication.h has more, and docs/reference/conditions.md explains
+// them all.
 namespace topic_reason {
 inline constexpr std::string_view kReady = "Ready";
 inline constexpr std::string_view kMorePartitions = "MorePartitionsThanAsked";
