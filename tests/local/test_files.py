@@ -75,7 +75,7 @@ def test_commands_get_and_describe(world):
     out = world.command("describe", "topic", "orders")
     contains(out, "TopicCreated", "the output of `describe topic orders`")
     contains(out, '"partitions": 3', "the output of `describe topic orders`")
-    contains(world.command("describe", "topic", "nothing", ok=False), "no Topic called nothing",
+    contains(world.command("describe", "topic", "nothing", ok=False), "the Topic nothing does not exist",
              "the output of `describe` for a missing Topic")
     contains(world.command("get", "widgets", ok=False), "widgets", "the output of `get` for an unknown kind")
 

@@ -26,7 +26,7 @@ def test_operator_stopped_and_started(world):
     world.stop()
     eventually(lambda: world.broker_pid() is None, "no broker is left", 1)
     log = (world.state / "logs/default_main-broker-0_broker.log").read_text()
-    contains(log.lower(), "stopped", "the broker's log")
+    contains(log, "Shutdown is complete", "the broker's log")
     world.start_again()
     equal(cluster, world.ready("Cluster", "main")["status"]["clusterId"], "the cluster id")
     world.ready("Topic", "books")
