@@ -5,7 +5,6 @@
 
 #include "broker/server/large_requests.h"
 #include "lib/env/one_shot.h"
-#include "lib/env/yield.h"
 #include "lib/kafka/reader.h"
 
 namespace dohle::server {
@@ -19,7 +18,7 @@ struct BackgroundResult {
 };
 
 // The posted functions may refer to `outer` and its connection. They run before the connection receives the
-// result, because an executor runs its work in the order in which it was posted.
+// result, because the result is posted too, and an executor keeps the order of the work from one thread.
 env::Task<void> RunInBackground(const Dispatcher& dispatcher, RequestContext& outer, env::Executor& home,
                                 ConnectionInfo connection, std::span<char> frame,
                                 std::shared_ptr<env::OneShot<BackgroundResult>> done) {
@@ -30,7 +29,7 @@ env::Task<void> RunInBackground(const Dispatcher& dispatcher, RequestContext& ou
   result.close_reason = context.close_reason();
   result.metrics = context.metrics;
   context.ReleaseMemory();
-  done->Set(std::move(result));
+  home.Post([done, result = std::move(result)]() mutable { done->Set(std::move(result)); });
 }
 
 }  // namespace
@@ -59,8 +58,6 @@ env::Task<std::optional<kafka::EncodedMessage>> DispatchInBackground(env::Execut
   env::Spawn(background, RunInBackground(dispatcher, context, home, std::move(connection),
                                          context.Writable(context.frame()), done));
   std::optional<BackgroundResult> result = co_await done->WaitForever();
-  // If the result was ready at once, the work that the handler has posted may not have run yet.
-  co_await env::Yield();
   if (result->close_reason) context.CloseConnection(*result->close_reason);
   context.metrics = result->metrics;
   co_return std::move(result->response);

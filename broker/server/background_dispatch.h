@@ -2,7 +2,7 @@
 //
 // A handler can divide its loops into time slices, but not the growth of a hash table or the destruction of a
 // vector. With 100,000 entries, such a step takes tens of milliseconds. On the background executor it delays
-// only other large requests, and all large requests together use about one core.
+// only other large requests.
 #pragma once
 
 #include <optional>
@@ -24,7 +24,8 @@ bool BelongsInBackground(std::string_view frame);
 // Does the same as dispatcher.Dispatch(context, context.frame()), but runs the handler on `background`. The
 // task must be awaited on the executor of the connection, and the arguments must outlive it. The handler gets
 // a context of its own, which passes AllowNext() on to `context` and memory charges on to `memory`, the
-// account of the connection. The handler does not notice if the connection closes.
+// account of the connection. The handler sees a copy of the ConnectionInfo, so its changes to that are
+// lost, and it does not notice if the connection closes.
 env::Task<std::optional<kafka::EncodedMessage>> DispatchInBackground(env::Executor& background,
                                                                      const Dispatcher& dispatcher,
                                                                      RequestContext& context,
