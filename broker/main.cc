@@ -1,5 +1,7 @@
 // The entry point of dohle-broker. It creates the real environment and runs the requested command.
 
+#include <malloc.h>
+
 #include <cstdio>
 #include <string>
 #include <utility>
@@ -95,8 +97,22 @@ int RunAwaitFile(const std::string& file) {
   return 0;
 }
 
+// By default, glibc keeps up to 64 MiB of free memory at the end of each thread's heap, and all free memory in
+// between. A few large requests would therefore raise the resident memory for good.
+env::Task<void> ReturnFreeMemoryPeriodically() {
+  // The fetch responses that a follower receives have up to 10 MiB by default. Their memory must be reused.
+  constexpr int kMaxReusedBytes = 12 << 20;
+  mallopt(M_MMAP_THRESHOLD, kMaxReusedBytes);
+  mallopt(M_TRIM_THRESHOLD, kMaxReusedBytes);
+  for (;;) {
+    co_await env::Sleep(absl::Seconds(10));
+    malloc_trim(0);
+  }
+}
+
 int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
   posix.Start();
+  env::Spawn(*posix.env().background_executor, ReturnFreeMemoryPeriodically());
   const std::vector<std::string> log_dirs = StorageDirectories(config.config);
   Status failure;  // It is only read after all other threads have stopped.
   Broker broker(posix.env(), std::move(config), env::LocalHostName(), [&](const Status& status) {
