@@ -55,9 +55,8 @@ ApiError CheckQuota(const QuotaEntity& entity, std::string_view key, double valu
   }
   const bool of_address = entity.contains("ip");
   // Apache Kafka also accepts a host name, but its brokers report a fault if they cannot resolve it.
-  // AddressBytes() maps everything that is not an address to 0.0.0.0.
   if (const auto address = of_address ? entity.at("ip") : std::nullopt;
-      address && env::AddressBytes(*address) == env::AddressBytes("0.0.0.0"))
+      address && !env::IsPlainAddress(*address))
     return InvalidQuota(fmt::format("{} is not an IPv4 or IPv6 address.", *address));
   const QuotaType type = TypeOfQuota(entity, key);
   if (type == QuotaType::kUnknown) return InvalidQuota(fmt::format("Invalid configuration key {}", key));

@@ -45,12 +45,18 @@ TEST_F(ClientQuotasTest, StoresNothingForAnEntityThatIsOnlyValidatedOrHasAnError
   requests[1].entries[0].ops.push_back({"unknown", 1, false});
   requests[2].entries[0].ops.push_back(requests[0].entries[0].ops[0]);
   requests[3].entries.push_back(requests[0].entries[0]);
-  requests.push_back(SetQuota("no.such.host", "ip", "connection_creation_rate"));
+  for (const char* address : {"no.such.host", "::1%zone", "00001.2.3.4"})
+    requests.push_back(SetQuota(address, "ip", "connection_creation_rate"));
   requests.push_back(SetQuota(std::string(kMaxSecurityFieldBytes + 1, 'u')));
   for (const auto& request : requests) {
     EXPECT_EQ(Alter(request), request.validate_only ? ErrorCode::kNone : ErrorCode::kInvalidRequest);
     EXPECT_EQ(stored_count(), 0u);
   }
+}
+
+TEST_F(ClientQuotasTest, AcceptsPlainAddresses) {
+  for (const char* address : {"0.0.0.0", "10.0.0.1", "::1", "2001:db8::7"})
+    EXPECT_EQ(Alter(SetQuota(address, "ip", "connection_creation_rate")), ErrorCode::kNone) << address;
 }
 
 TEST_F(ClientQuotasTest, LimitsTheNumberOfQuotas) {

@@ -124,6 +124,8 @@ StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records) {
   encoded.reserve(records.size());
   size_t bytes = kBatchOverheadBytes;
   for (const VersionedRecord& record : records) {
+    if (!HasValidText(record))
+      return MakeStatus(StatusCode::kInvalidArgument, "A name or a value is not valid UTF-8.");
     DOHLE_ASSIGN_OR_RETURN(std::string framed, kafka::TryEncodeMetadataRecord(record.record, record.version));
     encoded.push_back(std::move(framed));
     bytes += encoded.back().size() + kRecordOverheadBytes;

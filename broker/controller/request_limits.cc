@@ -4,6 +4,7 @@
 
 #include "broker/controller/decision.h"
 #include "broker/metadata/endpoint_limits.h"
+#include "lib/base/java_text.h"
 #include "lib/kafka/messages/alter_client_quotas_request.h"
 #include "lib/kafka/messages/alter_configs_request.h"
 #include "lib/kafka/messages/alter_partition_reassignments_request.h"
@@ -73,7 +74,31 @@ size_t CountConfigs(const Request& request) {
   return count;
 }
 
+bool IsAbsentOrUtf8(const std::optional<kafka::Text>& text) { return !text || IsUtf8(text->view()); }
+
+template <typename Registration>
+bool HasValidNodeText(const Registration& node) {
+  return std::ranges::all_of(node.end_points,
+                             [](const auto& point) { return IsUtf8(point.name) && IsUtf8(point.host); }) &&
+         std::ranges::all_of(node.features, [](const auto& feature) { return IsUtf8(feature.name); });
+}
+
 }  // namespace
+
+bool HasValidText(const metadata::VersionedRecord& record) {
+  if (const auto* config = std::get_if<kafka::ConfigRecord>(&record.record))
+    return IsUtf8(config->resource_name) && IsUtf8(config->name) && IsAbsentOrUtf8(config->value);
+  if (const auto* quota = std::get_if<kafka::ClientQuotaRecord>(&record.record))
+    return std::ranges::all_of(quota->entity,
+                               [](const auto& part) { return IsAbsentOrUtf8(part.entity_name); });
+  if (const auto* credential = std::get_if<kafka::UserScramCredentialRecord>(&record.record))
+    return IsUtf8(credential->name);
+  if (const auto* broker = std::get_if<kafka::RegisterBrokerRecord>(&record.record))
+    return HasValidNodeText(*broker) && IsAbsentOrUtf8(broker->rack);
+  if (const auto* controller = std::get_if<kafka::RegisterControllerRecord>(&record.record))
+    return HasValidNodeText(*controller);
+  return true;
+}
 
 size_t CountElements(const kafka::AlterClientQuotasRequest& request) {
   size_t count = 0;

@@ -8,6 +8,7 @@
 
 #include "broker/controller/api_error.h"
 #include "broker/controller/controller.h"
+#include "broker/metadata/record.h"
 
 namespace dohle::controller {
 
@@ -49,6 +50,10 @@ size_t CountElements(const kafka::ListPartitionReassignmentsRequest& request);
 // INVALID_REGISTRATION if no real node would send it.
 ApiError CheckLimits(const kafka::BrokerRegistrationRequest& request);
 ApiError CheckLimits(const kafka::ControllerRegistrationRequest& request);
+
+// Returns whether the strings that a peer has chosen in `record` are valid UTF-8. Apache Kafka would read other
+// strings differently, and could then fail to replay the metadata log.
+bool HasValidText(const metadata::VersionedRecord& record);
 
 // Returns Apache Kafka's error for a request that would produce too many records.
 ApiError TooManyRecords();

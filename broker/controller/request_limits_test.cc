@@ -26,6 +26,21 @@ class RequestLimitsTest : public ::testing::Test {
   TopicId topic_id;
 };
 
+TEST_F(RequestLimitsTest, RefusesToEncodeTextThatJavaReadsDifferently) {
+  for (const char* name : {"\xc3\xa4", "u\xff"}) {
+    kafka::ConfigRecord config;
+    config.resource_name = name;
+    kafka::UserScramCredentialRecord credential;
+    credential.name = name;
+    kafka::ClientQuotaRecord quota;
+    quota.entity.push_back({"user", kafka::Text(name)});
+    kafka::RegisterBrokerRecord broker;
+    broker.end_points.emplace_back().host = name;
+    for (const VersionedRecord& record : RecordList{{config, 0}, {credential, 0}, {quota, 0}, {broker, 0}})
+      EXPECT_EQ(EncodeRecords({record}).ok(), name[0] != 'u');
+  }
+}
+
 TEST_F(RequestLimitsTest, RefusesRegistrationsThatNoNodeSends) {
   kafka::BrokerRegistrationRequest valid;
   valid.listeners.emplace_back().name = "PLAINTEXT";

@@ -2,11 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <map>
-#include <optional>
 #include <utility>
 
 #include "lib/kafka/messages/metadata_record.h"
+#include "lib/kafka/quota_entity.h"
 
 namespace dohle::metadata {
 namespace {
@@ -30,13 +29,8 @@ class Identity {
 }  // namespace
 
 std::string QuotaIdentity(const kafka::ClientQuotaRecord& record) {
-  std::map<std::string_view, std::optional<std::string_view>> entity;
-  for (const auto& part : record.entity) {
-    auto& name = entity[part.entity_type];
-    if (part.entity_name.has_value()) name = part.entity_name->view();
-  }
   Identity identity(kafka::ClientQuotaRecord::kMetadataRecordType);
-  for (const auto& [type, name] : entity) {
+  for (const auto& [type, name] : kafka::ToQuotaEntity(record.entity)) {
     identity.Add(type).Add(name.has_value() ? "=" : "default").Add(name.value_or(""));
   }
   return identity.Add(record.key).Take();

@@ -1,4 +1,5 @@
 // Reads the metadata records that Dohle keeps for Apache Kafka but does not act on, such as client quotas.
+// Records that cannot be decoded are skipped.
 #pragma once
 
 #include <utility>

@@ -1,6 +1,7 @@
 #include "lib/base/java_text.h"
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 #include <cmath>
 #include <cstdlib>
@@ -77,6 +78,25 @@ bool TakeDurationComponent(std::string_view& text, std::string_view unit, double
 }
 
 }  // namespace
+
+bool IsUtf8(std::string_view text) {
+  constexpr uint32_t kMinCodePoint[] = {0, 0, 0x80, 0x800, 0x10000};
+  while (!text.empty()) {
+    const auto first = static_cast<uint8_t>(text.front());
+    const auto ones = static_cast<size_t>(std::countl_one(first));
+    if (ones == 1 || ones > 4 || ones > text.size()) return false;
+    uint32_t code_point = first & (0x7fu >> ones);
+    for (size_t i = 1; i < ones; ++i) {
+      const auto next = static_cast<uint8_t>(text[i]);
+      if ((next & 0xc0) != 0x80) return false;
+      code_point = code_point << 6 | (next & 0x3fu);
+    }
+    const bool surrogate = code_point >= 0xd800 && code_point <= 0xdfff;
+    if (code_point < kMinCodePoint[ones] || code_point > 0x10ffff || surrogate) return false;
+    text.remove_prefix(std::max<size_t>(ones, 1));
+  }
+  return true;
+}
 
 std::string_view JavaTrim(std::string_view text) {
   while (!text.empty() && static_cast<unsigned char>(text.front()) <= ' ') text.remove_prefix(1);

@@ -10,6 +10,10 @@
 
 namespace dohle {
 
+// Returns whether `text` is valid UTF-8 (RFC 3629). Java replaces invalid bytes when it reads a string, so
+// different invalid strings can be equal in Java.
+bool IsUtf8(std::string_view text);
+
 // Removes spaces and ASCII control characters from both ends, like String.trim().
 std::string_view JavaTrim(std::string_view text);
 

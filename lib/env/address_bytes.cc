@@ -78,6 +78,16 @@ std::string AddressBytes(std::string_view host) {
   return std::string(kVersion4Bytes, '\0');
 }
 
+bool IsPlainAddress(std::string_view host) {
+  if (host.find(':') != std::string_view::npos) {
+    constexpr std::string_view kLongestAddress = "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff";
+    // An IPv4 address at the end is rare, and it is not worth checking its spelling.
+    return host.size() <= kLongestAddress.size() && host.find_first_of("%.") == std::string_view::npos &&
+           Version6(host).has_value();
+  }
+  return HostOfAddressBytes(AddressBytes(host)) == host;
+}
+
 std::string HostOfAddressBytes(std::string_view bytes) {
   const auto at = [&](size_t i) { return static_cast<unsigned>(static_cast<unsigned char>(bytes[i])); };
   if (bytes.size() == kVersion4Bytes) return fmt::format("{}.{}.{}.{}", at(0), at(1), at(2), at(3));

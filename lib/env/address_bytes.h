@@ -15,4 +15,8 @@ std::string AddressBytes(std::string_view host);
 // `bytes` has neither 4 nor 16 bytes.
 std::string HostOfAddressBytes(std::string_view bytes);
 
+// Returns whether `host` is an IPv4 address without leading zeros, or a hexadecimal IPv6 address without a
+// zone. Java understands such an address without a name lookup.
+bool IsPlainAddress(std::string_view host);
+
 }  // namespace dohle::env

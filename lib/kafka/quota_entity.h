@@ -17,7 +17,8 @@ inline bool IsQuotaEntityType(std::string_view type) {
   return type == "user" || type == "client-id" || type == "ip";
 }
 
-// Converts the `entity` array of a request or a record. The result borrows from `parts`.
+// Converts the `entity` array of a request or a record. If a type is repeated, its last name counts. The
+// result borrows from `parts`.
 template <typename Parts>
 QuotaEntity ToQuotaEntity(const Parts& parts) {
   QuotaEntity entity;

@@ -1,10 +1,11 @@
 #include "lib/kafka/lag/lag_series.h"
 
 #include <algorithm>
-#include <bit>
 #include <cstdint>
 #include <limits>
 #include <string>
+
+#include "lib/base/java_text.h"
 
 namespace dohle::kafka::lag {
 namespace {
@@ -32,32 +33,13 @@ constexpr size_t kMaxLabelBytesPerFamily = size_t{16} << 20;
 // This estimates the bytes of a sample besides the values of its labels.
 constexpr size_t kSampleOverheadBytes = 64;
 
-// Returns whether `text` is valid UTF-8 (RFC 3629). Prometheus rejects a whole page for one invalid label.
-bool IsUtf8(std::string_view text) {
-  constexpr uint32_t kMinCodePoint[] = {0, 0, 0x80, 0x800, 0x10000};
-  while (!text.empty()) {
-    const auto first = static_cast<uint8_t>(text.front());
-    const auto ones = static_cast<size_t>(std::countl_one(first));
-    if (ones == 1 || ones > 4 || ones > text.size()) return false;
-    uint32_t code_point = first & (0x7fu >> ones);
-    for (size_t i = 1; i < ones; ++i) {
-      const auto next = static_cast<uint8_t>(text[i]);
-      if ((next & 0xc0) != 0x80) return false;
-      code_point = code_point << 6 | (next & 0x3fu);
-    }
-    const bool surrogate = code_point >= 0xd800 && code_point <= 0xdfff;
-    if (code_point < kMinCodePoint[ones] || code_point > 0x10ffff || surrogate) return false;
-    text.remove_prefix(std::max<size_t>(ones, 1));
-  }
-  return true;
-}
-
 // Decides which samples of one family fit on the page.
 class LabelBudget {
  public:
   // Returns whether `samples` more samples with these labels fit, and counts them if they do.
   bool Take(std::string_view group, std::string_view topic, size_t samples) {
     const size_t bytes = samples * (kSampleOverheadBytes + group.size() + topic.size());
+    // Prometheus rejects a whole page if one label is not valid UTF-8.
     if (group.size() > kMaxGroupLabelBytes || bytes > room_bytes_ || !IsUtf8(group)) return false;
     room_bytes_ -= bytes;
     return true;
