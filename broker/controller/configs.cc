@@ -109,10 +109,7 @@ ApiError Validate(const DecisionContext& context, const ConfigResource& resource
     }
     all[std::string(record.name.view())] = std::string(record.value->view());
   }
-  if (std::optional<std::string> problem = context.validator.Validate(resource, all, existing);
-      problem.has_value()) {
-    return ApiError(ErrorCode::kInvalidConfig, std::move(*problem));
-  }
+  DOHLE_RETURN_IF_API_ERROR(context.validator.Validate(resource, all, existing));
   return newly_created ? ApiError() : CheckExists(context.image, resource);
 }
 

@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "broker/controller/api_error.h"
 #include "broker/metadata/metadata_log.h"
 #include "lib/env/env.h"
 
@@ -79,11 +80,10 @@ class ControllerState;  // Defined in controller_state.h.
 class ConfigValidator {
  public:
   virtual ~ConfigValidator() = default;
-  // Returns nullopt if `configs` is valid, or else the message to send with INVALID_CONFIG. `configs` holds
+  // Returns no error if `configs` is valid, or else the error for the client. `configs` holds
   // all overrides that the resource will have after the change, and `existing` holds the current ones.
-  virtual std::optional<std::string> Validate(const metadata::ConfigResource& resource,
-                                              const metadata::ConfigMap& configs,
-                                              const metadata::ConfigMap& existing) const = 0;
+  virtual ApiError Validate(const metadata::ConfigResource& resource, const metadata::ConfigMap& configs,
+                            const metadata::ConfigMap& existing) const = 0;
   // Returns whether the property `name` is a list, which the operations APPEND and SUBTRACT require.
   virtual bool IsList(metadata::ConfigResourceType type, std::string_view name) const = 0;
   // Returns the default value that APPEND and SUBTRACT modify if the property has no override. Returns an

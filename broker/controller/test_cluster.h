@@ -39,9 +39,9 @@ class SeededRandom : public env::Random {
 
 class AnyConfig : public ConfigValidator {
  public:
-  std::optional<std::string> Validate(const metadata::ConfigResource&, const metadata::ConfigMap&,
-                                      const metadata::ConfigMap&) const override {
-    return std::nullopt;
+  ApiError Validate(const metadata::ConfigResource&, const metadata::ConfigMap&,
+                    const metadata::ConfigMap&) const override {
+    return ApiError();
   }
   bool IsList(metadata::ConfigResourceType, std::string_view) const override { return false; }
   std::string Default(metadata::ConfigResourceType, std::string_view) const override { return ""; }

@@ -27,10 +27,11 @@ namespace dohle::controller::testing {
 
 class AcceptingValidator : public ConfigValidator {
  public:
-  std::optional<std::string> Validate(const metadata::ConfigResource&, const metadata::ConfigMap& configs,
-                                      const metadata::ConfigMap&) const override {
-    if (configs.contains("bogus")) return "Unknown topic config name: bogus";
-    return std::nullopt;
+  ApiError Validate(const metadata::ConfigResource&, const metadata::ConfigMap& configs,
+                    const metadata::ConfigMap&) const override {
+    if (configs.contains("bogus"))
+      return ApiError(ErrorCode::kInvalidConfig, "Unknown topic config name: bogus");
+    return ApiError();
   }
   bool IsList(metadata::ConfigResourceType, std::string_view name) const override {
     return name == "cleanup.policy";

@@ -34,14 +34,15 @@ bool GrowsBeyondLimits(const metadata::ConfigMap& configs, const metadata::Confi
 
 }  // namespace
 
-std::optional<std::string> ServerConfigValidator::Validate(const metadata::ConfigResource& resource,
-                                                           const metadata::ConfigMap& configs,
-                                                           const metadata::ConfigMap& existing) const {
+controller::ApiError ServerConfigValidator::Validate(const metadata::ConfigResource& resource,
+                                                     const metadata::ConfigMap& configs,
+                                                     const metadata::ConfigMap& existing) const {
   const ConfigResource type = ToResource(resource.type);
   if (type == ConfigResource::kBroker && GrowsBeyondLimits(configs, existing)) {
-    return fmt::format(
-        "A broker can have at most {} dynamic settings with {} bytes in total. Delete some of them first.",
-        kMaxBrokerSettings, kMaxBrokerSettingsBytes);
+    return controller::ApiError(kafka::ErrorCode::kInvalidConfig,
+                                fmt::format("A broker can have at most {} dynamic settings with {} bytes in "
+                                            "total. Delete some of them first.",
+                                            kMaxBrokerSettings, kMaxBrokerSettingsBytes));
   }
   // Like Apache Kafka, skip the stored keys of other versions, such as message.format.version. They would
   // otherwise prevent every change.
@@ -51,8 +52,8 @@ std::optional<std::string> ServerConfigValidator::Validate(const metadata::Confi
   });
   const auto current = live_.Current();
   const ConfigError error = ValidateOverrides(type, resource.name, checked, current->values);
-  if (error.ok()) return std::nullopt;
-  return Abbreviate(error.message);
+  if (error.ok()) return controller::ApiError();
+  return controller::ApiError(static_cast<kafka::ErrorCode>(error.code), Abbreviate(error.message));
 }
 
 bool ServerConfigValidator::IsList(metadata::ConfigResourceType type, std::string_view name) const {

@@ -4,7 +4,6 @@
 // This class is thread-safe.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,9 +17,8 @@ class ServerConfigValidator : public controller::ConfigValidator {
   // `live` must outlive this object.
   explicit ServerConfigValidator(const LiveConfig& live) : live_(live) {}
 
-  std::optional<std::string> Validate(const metadata::ConfigResource& resource,
-                                      const metadata::ConfigMap& configs,
-                                      const metadata::ConfigMap& existing) const override;
+  controller::ApiError Validate(const metadata::ConfigResource& resource, const metadata::ConfigMap& configs,
+                                const metadata::ConfigMap& existing) const override;
   bool IsList(metadata::ConfigResourceType type, std::string_view name) const override;
   std::string Default(metadata::ConfigResourceType type, std::string_view name) const override;
 

@@ -25,7 +25,7 @@ class Dispatcher;
 class Frame;
 struct Services;
 
-// The state that all requests of a connection share. It must be used on the connection's executor.
+// The state that all requests of a connection share. It must be used on the executor of the handler.
 struct ConnectionInfo {
   std::string client_host;  // The peer's IP address, without the port.
   // The same address in Java's format ("/127.0.0.1"), which descriptions of group members use.
@@ -85,7 +85,7 @@ class RequestContext {
     if (on_next_allowed_) on_next_allowed_();
   }
   bool next_allowed() const { return next_allowed_; }
-  // Sets a callback that the first call of AllowNext() runs on the connection's executor.
+  // Sets a callback that the first call of AllowNext() runs.
   void OnNextAllowed(std::function<void()> tell) { on_next_allowed_ = std::move(tell); }
 
   // Suppresses the response, for example for a Produce request with acks=0.

@@ -1,7 +1,7 @@
 // Limits the number of partitions, topics or keys that one request may name.
 //
 // An entry of four bytes can take several hundred bytes while it is served, so the size of a request alone
-// does not bound the memory that the request needs. All functions run on the thread of the connection.
+// does not bound the memory that the request needs. All functions run on the executor of the handler.
 #pragma once
 
 #include <algorithm>

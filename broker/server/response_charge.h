@@ -8,7 +8,7 @@
 //     co_await env::Yield();
 //   }
 //
-// The charge ends when the handler returns. The class must be used on the thread of the connection.
+// The charge ends when the handler returns. The class must be used on the executor of the handler.
 #pragma once
 
 #include <cstddef>

@@ -48,3 +48,11 @@ def describe_dynamic_configs(t):
             t.lines.append(str({**config, "documentation": bool(config["documentation"])}))
     for kind, name, values in changes:
         _alter(t, kind, name, DELETE, values)
+
+
+@scenario
+def invalid_client_metrics_and_group_settings(t):
+    for kind, name, key, value in ((CLIENT_METRICS, "refused", "unknown", "1"), (CLIENT_METRICS, "refused", "interval.ms", "5"),
+                                   (CLIENT_METRICS, "", "interval.ms", "1000"), (GROUP, "", "consumer.session.timeout.ms", "50000")):
+        t.ask("IncrementalAlterConfigs", 1, resources=[
+            {"resourceType": kind, "resourceName": name, "configs": [{"name": key, "configOperation": 0, "value": value}]}])
