@@ -105,9 +105,10 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
   if (all ? given_id.empty() && !IsQuorumOfOne(config, host_name)
           : given_id.empty() || !MayBeAdded(found, config)) {
     return MakeStatus(StatusCode::kFailedPrecondition,
-                      "{} of {} log directories are not formatted. Run dohle-broker storage format -t "
-                      "CLUSTER_ID with the same configuration.",
-                      found.unformatted.size(), found.all.size());
+                      "These directories are not formatted: {}. Check log.dirs and metadata.log.dir for a "
+                      "wrong path. If the directories are new, run dohle-broker storage format -t "
+                      "CLUSTER_ID{} with the same configuration.",
+                      absl::StrJoin(found.unformatted, ", "), all ? "" : " --ignore-formatted");
   }
   metadata::FormatOptions options;
   options.cluster_id = given_id.empty() ? ToString(env.random.NextUuid()) : given_id;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/server/config/kafka_environment.h"
 #include "broker/storage/log_directory.h"
 #include "broker/storage/partition_directory.h"
 #include "lib/base/log.h"
@@ -81,7 +82,8 @@ StatusOr<MetadataDirectory> OpenMetadataDirectory(env::FileSystem& file_system,
     DOHLE_ASSIGN_OR_RETURN(directory.lock, file_system.Lock(env::JoinPath(path, storage::kLockFile)));
   }
   const std::string configured_id = loaded.values.String("dohle.cluster.id");
-  if (!configured_id.empty() && configured_id != directory.properties.cluster_id) {
+  if (!configured_id.empty() && configured_id != server::kDefaultImageClusterId &&
+      configured_id != directory.properties.cluster_id) {
     log::Warning(
         "config",
         "The configured cluster id {} is ignored, because {} is already formatted for the cluster {}.",

@@ -157,9 +157,20 @@ Status LogRepair::Finish() {
   return OkStatus();
 }
 
+Status LogRepair::CheckTruncation(Offset offset) const {
+  if (offset >= checkpoint_.committed_offset) return OkStatus();
+  return MakeStatus(
+      StatusCode::kDataLoss,
+      "The leader of the metadata quorum lacks the committed records from offset {} to offset {}, which this "
+      "node has. The controllers may have started with empty directories, so check their log.dirs and "
+      "metadata.log.dir. If the records are lost for good, remove {} to accept the leader's metadata. "
+      "Partitions "
+      "that the leader does not know are then renamed as stray logs",
+      offset.value(), checkpoint_.committed_offset.value(), directory_);
+}
+
 Status LogRepair::Record(const Checkpoint& checkpoint) {
-  if (!options_.is_controller || in_progress_ ||
-      checkpoint.committed_offset <= checkpoint_.committed_offset) {
+  if (in_progress_ || checkpoint.committed_offset <= checkpoint_.committed_offset) {
     return OkStatus();
   }
   DOHLE_RETURN_IF_ERROR(options_.file_system->WriteFileAtomically(

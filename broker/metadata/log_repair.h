@@ -2,7 +2,7 @@
 // for a repair from the other members of the quorum.
 //
 // A damaged batch looks like the incomplete write that a power cut leaves, and the storage layer cuts the log
-// there. To distinguish them, a controller records in the file `committed-offset` how much of its log is both
+// there. To distinguish them, a node records in the file `committed-offset` how much of its log is both
 // committed and synced. Any defect below that offset is damage.
 //
 // A repair moves the files to the subdirectory `damaged`, so that the node starts with an empty log and
@@ -10,7 +10,7 @@
 // a leader that lacks them. It must not take part in elections until it has caught up with a leader. The file
 // `repair-in-progress` preserves this state across restarts.
 //
-// The class is not thread-safe. All methods except in_progress() block on the disk.
+// The class is not thread-safe. All methods except in_progress() and CheckTruncation() block on the disk.
 #pragma once
 
 #include <cstdint>
@@ -46,8 +46,12 @@ class LogRepair {
   // Ends the repair. The node must have synced all records that the current leader reported as committed.
   Status Finish();
 
+  // Returns kDataLoss, with instructions for the administrator, if truncating the log to `offset` would remove
+  // records that are known to be committed. Only a quorum that has lost its log can ask for that.
+  Status CheckTruncation(Offset offset) const;
+
   // Replaces the file `committed-offset` durably with `checkpoint`, which the next start verifies the log
-  // against. It does nothing and returns OK if this node is not a controller, if a repair is in progress, or
+  // against. It does nothing and returns OK if a repair is in progress, or
   // if the offset is not above the stored one. After an error of the file system, the old file remains valid.
   Status Record(const Checkpoint& checkpoint);
 

@@ -130,6 +130,7 @@ Status QuorumMember::TrackControlRecords(const kafka::RecordBatchView& batch, ra
 }
 
 env::Task<Status> QuorumMember::Truncate(Offset offset, Fetched* fetched, raft::Effects* more) {
+  if (Status allowed = repair_.CheckTruncation(offset); !allowed.ok()) co_return allowed;
   const Offset before = store_.end_offset();
   absl::AnyInvocable<Status()> cut = [this, offset] { return store_.log().TruncateTo(offset); };
   Status status = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(cut));

@@ -9,6 +9,7 @@
 #include "broker/replica/closing_logs.h"
 #include "broker/storage/disk_diagnosis.h"
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 
 namespace dohle::replica {
@@ -150,7 +151,16 @@ env::Task<void> ReplicaSet::CreateMissingLogs(const MetadataUpdate& update,
     if (std::exchange(topic, each.topic) != each.topic) config = ConfigOf(*update.after, topic->name);
     const DirectoryId directory = each.registration->DirectoryOf(options_.node_id);
     std::optional<DirectoryId> where;
-    if (logs_.FindDirectory(directory) != nullptr) where = directory;
+    if (logs_.FindDirectory(directory) != nullptr) {
+      where = directory;
+    } else if (directory != kUnassignedDirectory && directory != kLostDirectory &&
+               directory != kMigratingDirectory) {
+      log::LimitedWarning(
+          "replica",
+          "Creating an empty replica of {}-{}, because its log directory (id {}) is not in log.dirs. If that "
+          "is a mistake, stop the broker and restore log.dirs before clients write to the partition.",
+          topic->name, each.partition.value(), ToString(directory));
+    }
     const TopicIdPartition key{each.topic->id, each.partition};
     const auto preferred = preferred_directories_.extract(key);
     if (!preferred.empty() && !logs_.FindDirectory(preferred.mapped())->offline()) where = preferred.mapped();

@@ -112,7 +112,7 @@ StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources) {
     errors.insert(errors.end(), warnings.begin(), warnings.end());
     if (errors.size() == 1) return MakeStatus(StatusCode::kInvalidArgument, "{}", errors.front().text);
     const std::vector<std::string> texts = InOrderOfPlaces(std::move(errors));
-    return MakeStatus(StatusCode::kInvalidArgument, "The configuration has {} errors:\n  {}", texts.size(),
+    return MakeStatus(StatusCode::kInvalidArgument, "The configuration has {} problems:\n  {}", texts.size(),
                       fmt::join(texts, "\n  "));
   }
   for (const auto& [key, value] : settings.values()) {

@@ -81,7 +81,7 @@ TEST(ConfigSources, ReportsAllMistakesWithTheirPlaces) {
   const std::vector<std::string> lines = absl::StrSplit(std::string(Message(loaded.status())), "\n  ");
   EXPECT_THAT(
       lines,
-      ElementsAre("The configuration has 7 errors:", StartsWith("f, line 2: Invalid value many"),
+      ElementsAre("The configuration has 7 problems:", StartsWith("f, line 2: Invalid value many"),
                   AllOf(StartsWith("f, line 4: "), HasSubstr("Did you mean log.retention.hours?")),
                   StartsWith("f, line 5: malformed"), StartsWith("f, line 6: requirement failed"),
                   StartsWith("f, line 7: Invalid value PLAINTEXT"), StartsWith("--override metrics.port: "),

@@ -12,9 +12,6 @@ namespace {
 
 constexpr std::string_view kVariablePrefix = "KAFKA_";
 
-// The official image uses this id if CLUSTER_ID is not set, and many Compose files rely on that.
-constexpr std::string_view kDefaultImageClusterId = "5L6g3nShT-eMCtK--X86sw";
-
 // The official image passes these variables to Java and does not treat them as settings.
 constexpr std::string_view kJavaVariables[] = {"KAFKA_GC_LOG_OPTS",
                                                "KAFKA_HEAP_OPTS",

@@ -6,11 +6,15 @@
 
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/server/config/config_def.h"
 
 namespace dohle::server {
+
+// The official image uses this id if CLUSTER_ID is not set, and many Compose files rely on that.
+inline constexpr std::string_view kDefaultImageClusterId = "5L6g3nShT-eMCtK--X86sw";
 
 // Maps the name of each environment variable to its value.
 using Environment = std::map<std::string, std::string, std::less<>>;

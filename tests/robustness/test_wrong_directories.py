@@ -1,0 +1,50 @@
+"""Starts nodes with a wrong value of log.dirs, and checks that the mistake is reported and can be undone."""
+
+import base64
+
+from harness.cluster import BROKER, CONTROLLER, DOHLE, Cluster
+from harness.scenario import check, contains, equal, eventually
+
+
+def test_controller_with_an_empty_directory(tmp_path):
+    """A broker stops instead of following a controller that has forgotten the cluster, and recovers with it."""
+    with Cluster(tmp_path / "cluster", {1: (DOHLE, CONTROLLER), 2: (DOHLE, BROKER)}).start() as cluster:
+        controller, broker = cluster.nodes[1], cluster.nodes[2]
+        cluster.state.create_topic("orders", 1, 1)
+        cluster.await_whole("orders")
+        eventually(broker.partition_directory("orders", 0).is_dir, "the replica has a directory")
+        broker.stop()
+        controller.stop()
+
+        controller.overrides["log.dirs"] = str(tmp_path / "typo")
+        controller.forget()
+        controller.start()
+        broker.launch()
+        eventually(lambda: not broker.alive(), "the broker stops")
+        contains(broker.log_path.read_text(), "lacks the committed records", "the broker's log")
+        check(broker.partition_directory("orders", 0).is_dir(), "The replica was renamed as a stray log.")
+
+        controller.stop()
+        del controller.overrides["log.dirs"]
+        controller.start()
+        broker.start()
+        cluster.await_whole("orders")
+        equal([0], list(cluster.state.partitions("orders")), "the partitions")
+
+
+def test_omitted_log_directory(new_cluster, tmp_path):
+    """A broker warns when it recreates a replica whose directory is no longer listed."""
+    cluster = new_cluster(size=1)
+    node = cluster.nodes[1]
+    node.overrides["log.dirs"] = f"{node.data},{tmp_path / 'second'}"
+    cluster.start().state.create_topic("orders", 2, 1)
+    eventually(lambda: list((tmp_path / "second").glob("orders-*")), "the second directory has a replica")
+    [metadata_log] = node.data.glob("__cluster_metadata-0/*.log")
+    second_id = next(line for line in (tmp_path / "second/meta.properties").read_text().splitlines() if line.startswith("directory.id="))
+    raw_id = base64.urlsafe_b64decode(second_id.partition("=")[2] + "==")
+    # The broker's registration names the directory once, and the assignment of the replica names it again.
+    eventually(lambda: metadata_log.read_bytes().count(raw_id) >= 2, "the controller knows the directory of the replica")
+    node.stop()
+    del node.overrides["log.dirs"]
+    node.start()
+    eventually(lambda: "is not in log.dirs" in node.log_path.read_text(), "the broker warns about the missing directory")
