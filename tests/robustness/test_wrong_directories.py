@@ -25,7 +25,7 @@ def test_controller_with_an_empty_directory(tmp_path):
         check(broker.partition_directory("orders", 0).is_dir(), "The replica was renamed as a stray log.")
 
         controller.stop()
-        del controller.overrides["log.dirs"]
+        controller.overrides["log.dirs"] = str(controller.data)
         controller.start()
         broker.start()
         cluster.await_whole("orders")
@@ -45,6 +45,6 @@ def test_omitted_log_directory(new_cluster, tmp_path):
     # The broker's registration names the directory once, and the assignment of the replica names it again.
     eventually(lambda: metadata_log.read_bytes().count(raw_id) >= 2, "the controller knows the directory of the replica")
     node.stop()
-    del node.overrides["log.dirs"]
+    node.overrides["log.dirs"] = str(node.data)
     node.start()
     eventually(lambda: "is not in log.dirs" in node.log_path.read_text(), "the broker warns about the missing directory")
