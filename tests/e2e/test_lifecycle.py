@@ -7,6 +7,7 @@ reads every record, the published lag agrees with the clients' own counts, and t
 
 import collections
 import json
+import math
 import threading
 import time
 
@@ -206,8 +207,10 @@ def lag_was_right_throughout(story):
     for started, ended, lag in samples:
         early = next((r for r in reversed(reports) if r["time"] <= started - LAG_AGE_S), reports[0])["topics"]
         late = next((r for r in reports if r["time"] >= ended), reports[-1])["topics"]
-        missing += len(lag) < 2 * len(TOPICS)
-        for (group, topic), published in lag.items():
+        # A new coordinator publishes NaN until it has measured the lag for the first time.
+        known = {key: value for key, value in lag.items() if not math.isnan(value)}
+        missing += len(known) < 2 * len(TOPICS)
+        for (group, topic), published in known.items():
             if group == STOPPED_GROUP:
                 least, most = early[topic]["acknowledged"], late[topic]["sent"]
             else:
