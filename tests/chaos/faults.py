@@ -168,14 +168,15 @@ class FullDisk(Fault):
 class WrongClock(Fault):
     """Shifts the node's clock, and later shifts it back.
 
-    The offsets are limited. More than a week forward would make retention delete the records. More than an
-    hour backward would make the producers' timestamps exceed message.timestamp.after.max.ms.
+    The offsets are limited. A day forward would make the broker forget its producers
+    (producer.id.expiration.ms) and accept a retried batch twice. More than an hour backward would make the
+    producers' timestamps exceed message.timestamp.after.max.ms.
     """
 
     def __init__(self, ground, node, chance):
         super().__init__(ground, node, chance)
         self.hurts = ("clock", node.node_id)
-        self._ms = chance.choice([-HOUR_MS * 9 // 10, -60_000, -1500, 1500, 60_000, HOUR_MS, 24 * HOUR_MS])
+        self._ms = chance.choice([-HOUR_MS * 9 // 10, -60_000, -1500, 1500, 60_000, HOUR_MS, 23 * HOUR_MS])
         self.what = f"its clock jumps by {self._ms} ms"
 
     def begin(self):
