@@ -13,20 +13,21 @@ LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)"(?:,|$)')
 class Admin:
     """Sends HTTP requests to a broker that was started with metrics.port=0."""
 
-    def __init__(self, broker):
+    def __init__(self, broker, host="localhost"):
         self.broker = broker
+        self.host = host
         # The broker logs the port shortly after its first response on the Kafka port.
         self.port = int(eventually(self._logged_port, "the metrics port appears in the log"))
 
     def _logged_port(self):
         """Returns the metrics port that the broker has logged since its last start, or None."""
         life = self.broker.log_path.read_text().rpartition("listening on")[2]
-        found = re.findall(r"metrics and health on http://localhost:(\d+)/metrics", life)
+        found = re.findall(r"metrics and health on http://[^/]+:(\d+)/metrics", life)
         return found[-1] if found else None
 
-    def ask(self, path, method="GET"):
+    def ask(self, path, method="GET", timeout_s=120 * PATIENCE):
         """Sends a request and returns (status, headers, body)."""
-        connection = http.client.HTTPConnection("localhost", self.port, timeout=120 * PATIENCE)
+        connection = http.client.HTTPConnection(self.host, self.port, timeout=timeout_s)
         try:
             connection.request(method, path)
             response = connection.getresponse()

@@ -1,6 +1,7 @@
 """Runs mixed load, a hostile client and random faults against three nodes, and checks that memory use stays flat."""
 
 import contextlib
+import http.client
 import json
 import statistics
 import threading
@@ -12,11 +13,14 @@ from harness.cluster import DOHLE
 from harness.process import Child
 from harness.scenario import check
 from interop import drivers
+from interop.admin_endpoint import Admin, Scrape
 
 MIB = 1 << 20
 SAMPLES = 360
-# Memory counts as flat if the last quarter of the run exceeds the second quarter by no more than this.
-ALLOWED_GROWTH_RATIO, ALLOWED_GROWTH_BYTES = 0.05, 4 * MIB
+# The largest allowed growth from the second quarter of the run to the last one, as a ratio and a number of bytes.
+# The allocated heap reveals leaks. The resident memory reveals fragmentation, but it also follows the number of
+# large requests that the hostile client has sent in the last seconds, so its limit is wider.
+ALLOWED_GROWTH = {"allocated": (0.05, 2 * MIB), "resident": (0.25, 8 * MIB)}
 # A restart would hide a leak, so only this node is ever killed.
 KILLED_NODE_ID = 3
 
@@ -28,16 +32,23 @@ def possible_faults(node):
 
 @contextlib.contextmanager
 def memory_samples(nodes, interval_s, path):
-    """Yields a dictionary from node ids to lists, and appends each node's resident bytes to them at every interval."""
-    samples = {node.node_id: [] for node in nodes}
+    """Yields a dictionary from (node id, kind of memory) to a list, and appends a sample to each list at every interval."""
+    samples = {(node.node_id, kind): [] for node in nodes for kind in ALLOWED_GROWTH}
+    endpoints = {node: Admin(node, node.host) for node in nodes}
     ending = threading.Event()
 
     def sample():
         with open(path, "w", buffering=1) as file:
             while not ending.wait(interval_s):
-                for node in nodes:
-                    samples[node.node_id].append(node.resident_bytes())
-                print(*(values[-1] for values in samples.values()), file=file)
+                for node, endpoint in endpoints.items():
+                    try:
+                        page = Scrape(endpoint.ask("/metrics", timeout_s=3)[2])
+                    except (OSError, http.client.HTTPException):
+                        continue  # A fault has frozen the node or cut it off.
+                    allocated, resident = int(page.get("dohle_heap_allocated_bytes")), node.resident_bytes()
+                    samples[node.node_id, "allocated"].append(allocated)
+                    samples[node.node_id, "resident"].append(resident)
+                    print(node.node_id, allocated, resident, file=file)
 
     thread = threading.Thread(target=sample)
     thread.start()
@@ -84,11 +95,14 @@ def test_soak(testbed, pytestconfig):
         print(f"{rounds} topics and groups were created and deleted, and {sum(json.loads(bulk.lines[-1])['in']) // MIB} MiB were written")
         check(rounds > 0, f"No round of the short-lived clients succeeded.\n{churn.output_tail()}")
         clients.close()
-        medians = {node_id: quarter_medians(values) for node_id, values in samples.items()}
-        for node_id, quarters in medians.items():
-            print(f"node {node_id}: median resident MiB by quarter:", *(f"{value / MIB:.1f}" for value in quarters), flush=True)
+        for (node_id, _), values in samples.items():
+            check(len(values) >= 8, f"Only {len(values)} samples of the memory of node {node_id} were taken.")
+        medians = {key: quarter_medians(values) for key, values in samples.items()}
+        for (node_id, kind), quarters in medians.items():
+            print(f"node {node_id}: median {kind} MiB by quarter:", *(f"{value / MIB:.1f}" for value in quarters), flush=True)
         ground.settle(checked)
 
-        for node_id, (_, second, _, last) in medians.items():
-            check(last <= second * (1 + ALLOWED_GROWTH_RATIO) + ALLOWED_GROWTH_BYTES,
-                  f"The memory of node {node_id} grew from {second / MIB:.1f} MiB to {last / MIB:.1f} MiB.")
+        for (node_id, kind), (_, second, _, last) in medians.items():
+            ratio, extra_bytes = ALLOWED_GROWTH[kind]
+            check(last <= second * (1 + ratio) + extra_bytes,
+                  f"The {kind} memory of node {node_id} grew from {second / MIB:.1f} MiB to {last / MIB:.1f} MiB.")

@@ -14,6 +14,7 @@
 {"dohle_group_coordinator_partition_loaded", kGauge, "partition", "1 for each partition of __consumer_offsets whose groups this broker publishes."},
 {"dohle_group_coordinator_partitions", kGauge, "", "The number of partitions of __consumer_offsets in the cluster."},
 {"dohle_group_coordinator_unreadable_records_total", kCounter, "", "The number of unreadable records that were skipped while __consumer_offsets was loaded."},
+{"dohle_heap_allocated_bytes", kGauge, "", "The heap memory that is in use. Unlike the resident memory, it excludes freed memory that the allocator keeps."},
 {"dohle_log_damage_found_total", kCounter, "", "Damaged ranges that the broker has found in its logs."},
 {"dohle_log_damaged_replicas", kGauge, "", "Replicas on this broker with damage that has not been repaired."},
 {"dohle_log_repairs_total", kCounter, "", "Segments that were repaired with batches from other replicas."},

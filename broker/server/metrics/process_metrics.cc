@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/server/metrics/catalogue.h"
+#include "lib/base/heap.h"
 
 namespace dohle::server {
 namespace {
@@ -80,6 +81,7 @@ void WriteStat(env::FileSystem& file_system, metrics::Exposition& out) {
           static_cast<double>(*boot) + static_cast<double>(field(kStart)) / kTicksPerSecond);
     }
   }
+  One(out, "dohle_heap_allocated_bytes", AllocatedHeapBytes());
   One(out, "process_threads", field(kThreads));
   One(out, "process_virtual_memory_bytes", field(kVirtual));
 }

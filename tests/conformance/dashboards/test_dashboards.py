@@ -132,7 +132,7 @@ def differences(text, described, without_series=WITHOUT_SERIES):
 
 def test_documented(page):
     """docs/metrics.md and the catalogue list exactly the families, types and labels that the broker serves."""
-    described = documented_families("All of them")
+    described = documented_families("Metrics of the broker")
     wrong = differences(page, described)
     known = set(re.findall(r'^\{"(\w+)"', (ROOT / "broker/server/metrics/catalogue.inc").read_text(), re.MULTILINE))
     wrong += [f"{name} is in the catalogue or in docs/metrics.md, but not in both" for name in sorted(known ^ described.keys())]
@@ -313,9 +313,9 @@ def test_rules():
 def test_operator(operator):
     """docs/metrics.md lists exactly the operator's families."""
     text = operator.get("/metrics")
-    described = documented_families("Of the operator")
+    described = documented_families("Metrics of the operator")
     # The brokers of a Cluster publish these families. tests/local checks them for a cluster that the operator does not run.
-    from_brokers = described.keys() & documented_families("All of them").keys()
+    from_brokers = described.keys() & documented_families("Metrics of the broker").keys()
     repeated = [name for name in from_brokers if re.search(rf"^{name}\{{", text, re.MULTILINE)]
     check(not repeated, f"the operator repeats series of the brokers: {repeated}")
     wrong = differences(text, described, WITHOUT_SERIES | from_brokers)
