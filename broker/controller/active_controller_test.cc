@@ -2,7 +2,7 @@
 #include "broker/controller/controller.h"
 #include "broker/controller/elections.h"
 #include "broker/controller/restart_permits.h"
-#include "broker/controller/test_cluster.h"
+#include "broker/controller/testing/test_cluster.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/messages/alter_configs_request.h"
 #include "lib/kafka/messages/alter_configs_response.h"

@@ -3,7 +3,7 @@
 #include "broker/controller/directories.h"
 #include "broker/controller/elections.h"
 #include "broker/controller/placement.h"
-#include "broker/controller/test_cluster.h"
+#include "broker/controller/testing/test_cluster.h"
 
 namespace dohle::controller {
 namespace {

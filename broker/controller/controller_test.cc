@@ -3,7 +3,7 @@
 #include <set>
 
 #include "broker/controller/api_error.h"
-#include "broker/controller/test_node.h"
+#include "broker/controller/testing/test_node.h"
 #include "lib/kafka/messages/allocate_producer_ids_request.h"
 #include "lib/kafka/messages/allocate_producer_ids_response.h"
 #include "lib/kafka/messages/create_partitions_request.h"

@@ -1,7 +1,7 @@
 #include "broker/controller/features.h"
 
-#include "broker/controller/test_cluster.h"
-#include "broker/controller/test_features.h"
+#include "broker/controller/testing/test_cluster.h"
+#include "broker/controller/testing/test_features.h"
 
 namespace dohle::controller {
 namespace {

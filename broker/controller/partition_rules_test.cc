@@ -9,7 +9,7 @@
 #include "broker/controller/elections.h"
 #include "broker/controller/partition_change.h"
 #include "broker/controller/reassignments.h"
-#include "broker/controller/test_cluster.h"
+#include "broker/controller/testing/test_cluster.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::controller {

@@ -5,7 +5,7 @@
 
 #include <set>
 
-#include "broker/controller/test_cluster.h"
+#include "broker/controller/testing/test_cluster.h"
 
 namespace dohle::controller {
 namespace {

@@ -1,6 +1,6 @@
 #include "broker/controller/reassignments.h"
 
-#include "broker/controller/test_cluster.h"
+#include "broker/controller/testing/test_cluster.h"
 
 namespace dohle::controller {
 namespace {

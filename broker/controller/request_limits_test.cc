@@ -9,7 +9,7 @@
 #include "broker/controller/elections.h"
 #include "broker/controller/features.h"
 #include "broker/controller/reassignments.h"
-#include "broker/controller/test_cluster.h"
+#include "broker/controller/testing/test_cluster.h"
 #include "broker/controller/topics.h"
 
 namespace dohle::controller {

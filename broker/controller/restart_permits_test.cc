@@ -5,7 +5,7 @@
 #include "broker/controller/brokers.h"
 #include "broker/controller/configs.h"
 #include "broker/controller/elections.h"
-#include "broker/controller/test_cluster.h"
+#include "broker/controller/testing/test_cluster.h"
 
 namespace dohle::controller {
 namespace {

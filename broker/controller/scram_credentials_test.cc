@@ -3,7 +3,7 @@
 #include "absl/strings/escaping.h"
 #include "broker/controller/api_error.h"
 #include "broker/controller/request_limits.h"
-#include "broker/controller/test_cluster.h"
+#include "broker/controller/testing/test_cluster.h"
 
 namespace dohle::controller {
 namespace {

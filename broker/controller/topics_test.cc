@@ -3,7 +3,7 @@
 #include <map>
 #include <set>
 
-#include "broker/controller/test_cluster.h"
+#include "broker/controller/testing/test_cluster.h"
 
 namespace dohle::controller {
 namespace {

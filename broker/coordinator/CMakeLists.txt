@@ -7,9 +7,9 @@ dohle_library(broker_coordinator
 
 dohle_test(broker_coordinator_test
   SRCS group_budget_test.cc group_coordinator_test.cc growth_announcements_test.cc replay_test.cc scenario_test.cc
-    shard_harness.cc shard_text.cc
+    testing/shard_harness.cc testing/shard_text.cc
   DEPS broker_coordinator env_posix env_sim)
 
 dohle_program(broker_coordinator_bench ON_REQUEST
-  SRCS coordinator_bench.cc shard_harness.cc shard_text.cc
+  SRCS coordinator_bench.cc testing/shard_harness.cc testing/shard_text.cc
   DEPS broker_coordinator benchmark benchmark_main)

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "broker/coordinator/shard_driver.h"
-#include "broker/coordinator/shard_harness.h"
+#include "broker/coordinator/testing/shard_harness.h"
 
 namespace dohle::coordinator {
 namespace {

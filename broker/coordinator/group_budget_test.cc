@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/coordinator/shard_harness.h"
-#include "broker/coordinator/shard_text.h"
+#include "broker/coordinator/testing/shard_harness.h"
+#include "broker/coordinator/testing/shard_text.h"
 
 namespace dohle::coordinator {
 namespace {

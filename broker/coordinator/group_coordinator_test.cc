@@ -12,7 +12,7 @@
 #include "broker/coordinator/responses.h"
 #include "broker/coordinator/shard_driver.h"
 #include "lib/base/string_map.h"
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/group_partition.h"

@@ -7,8 +7,8 @@
 #include <sstream>
 
 #include "broker/coordinator/shard_driver.h"
-#include "broker/coordinator/shard_harness.h"
-#include "lib/env/posix/test_seed.h"
+#include "broker/coordinator/testing/shard_harness.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/control_record.h"
 #include "lib/kafka/messages/consumer_group_metadata_key.h"

@@ -10,7 +10,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "broker/coordinator/shard_harness.h"
+#include "broker/coordinator/testing/shard_harness.h"
 
 namespace dohle::coordinator {
 namespace {

@@ -14,5 +14,5 @@ dohle_test(broker_metadata_crash_test
   DEPS broker_metadata env_sim)
 
 dohle_test(broker_metadata_cluster_test
-  SRCS batch_checks_test.cc kraft_log_cluster_test.cc kraft_log_disk_test.cc log_repair_test.cc test_quorum.cc
+  SRCS batch_checks_test.cc kraft_log_cluster_test.cc kraft_log_disk_test.cc log_repair_test.cc testing/test_quorum.cc
   DEPS broker_metadata env_sim)

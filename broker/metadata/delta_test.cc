@@ -5,7 +5,7 @@
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/log_replay.h"
 #include "broker/metadata/record.h"
-#include "lib/base/test_sanitized.h"
+#include "lib/base/testing/test_sanitized.h"
 #include "lib/kafka/messages/client_quota_record.h"
 #include "tests/support/processor_time.h"
 

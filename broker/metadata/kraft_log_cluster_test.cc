@@ -3,7 +3,7 @@
 
 #include <cstdlib>
 
-#include "broker/metadata/test_quorum.h"
+#include "broker/metadata/testing/test_quorum.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/messages/feature_level_record.h"
 #include "lib/kafka/messages/metadata_record.h"

@@ -1,7 +1,7 @@
 // Tests simulated quorums whose members have full or slow disks.
 #include <gtest/gtest.h>
 
-#include "broker/metadata/test_quorum.h"
+#include "broker/metadata/testing/test_quorum.h"
 
 namespace dohle::metadata {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "broker/metadata/snapshot.h"
-#include "broker/metadata/test_quorum.h"
+#include "broker/metadata/testing/test_quorum.h"
 
 namespace dohle::metadata {
 namespace {

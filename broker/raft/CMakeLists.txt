@@ -4,7 +4,7 @@ dohle_library(broker_raft
   DEPS base)
 
 dohle_library(broker_raft_sim
-  SRCS sim_checks.cc sim_cluster.cc sim_log.cc sim_network.cc
+  SRCS testing/sim_checks.cc testing/sim_cluster.cc testing/sim_log.cc testing/sim_network.cc
   DEPS broker_raft)
 
 dohle_test(broker_raft_test

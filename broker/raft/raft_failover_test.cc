@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "broker/raft/sim_cluster.h"
+#include "broker/raft/testing/sim_cluster.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::raft {

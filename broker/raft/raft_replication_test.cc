@@ -1,7 +1,7 @@
 // Tests replication on the leader and on followers, and changes of the voter set.
 #include <gtest/gtest.h>
 
-#include "broker/raft/test_raft_node.h"
+#include "broker/raft/testing/test_raft_node.h"
 
 namespace dohle::raft {
 namespace {

@@ -14,7 +14,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/raft/sim_cluster.h"
+#include "broker/raft/testing/sim_cluster.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::raft {

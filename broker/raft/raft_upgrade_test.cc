@@ -2,7 +2,7 @@
 // in the voter set (KIP-853).
 #include <gtest/gtest.h>
 
-#include "broker/raft/test_raft_node.h"
+#include "broker/raft/testing/test_raft_node.h"
 
 namespace dohle::raft {
 namespace {

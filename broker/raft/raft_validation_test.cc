@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/raft/epoch_limit.h"
-#include "broker/raft/test_raft_node.h"
+#include "broker/raft/testing/test_raft_node.h"
 
 namespace dohle::raft {
 namespace {

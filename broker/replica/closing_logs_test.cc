@@ -6,7 +6,7 @@
 #include <string>
 
 #include "broker/storage/meta_properties.h"
-#include "broker/storage/test_batches.h"
+#include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 
 namespace dohle::replica {

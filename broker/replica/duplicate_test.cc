@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "broker/replica/partition.h"
-#include "broker/storage/test_batches.h"
+#include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 
 namespace dohle::replica {

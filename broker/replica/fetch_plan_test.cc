@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/replica/test_ids.h"
+#include "broker/replica/testing/test_ids.h"
 
 namespace dohle::replica {
 namespace {

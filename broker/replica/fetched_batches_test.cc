@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/storage/test_batches.h"
+#include "broker/storage/testing/test_batches.h"
 
 namespace dohle::replica {
 namespace {

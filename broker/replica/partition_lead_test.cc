@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "broker/replica/io_throttle.h"
-#include "broker/replica/test_lead.h"
+#include "broker/replica/testing/test_lead.h"
 
 namespace dohle::replica {
 namespace {

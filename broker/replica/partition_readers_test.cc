@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "broker/replica/test_lead.h"
+#include "broker/replica/testing/test_lead.h"
 
 namespace dohle::replica {
 namespace {

@@ -14,10 +14,10 @@
 #include <thread>
 #include <utility>
 
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_directory.h"
 #include "lib/env/posix/posix_env.h"
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/sim_world.h"
 #include "tests/support/test_scale.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/replica/test_replica_set.h"
+#include "broker/replica/testing/test_replica_set.h"
 #include "broker/storage/checkpoint_file.h"
 #include "broker/storage/log_directory.h"
 

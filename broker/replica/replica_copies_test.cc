@@ -1,7 +1,7 @@
 // Tests that replicas that copy a whole log are fetched, throttled and counted separately from the others.
 #include "broker/replica/replica_fetchers.h"
 
-#include "broker/replica/test_replica_fetchers.h"
+#include "broker/replica/testing/test_replica_fetchers.h"
 
 namespace dohle::replica {
 namespace {

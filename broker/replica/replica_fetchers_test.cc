@@ -1,6 +1,6 @@
 #include "broker/replica/replica_fetchers.h"
 
-#include "broker/replica/test_replica_fetchers.h"
+#include "broker/replica/testing/test_replica_fetchers.h"
 #include "lib/base/log.h"
 
 namespace dohle::replica {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/replica/test_replica_set.h"
+#include "broker/replica/testing/test_replica_set.h"
 
 namespace dohle::replica {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "broker/replica/log_scrubber.h"
 #include "broker/replica/log_verification.h"
-#include "broker/replica/test_lead.h"
+#include "broker/replica/testing/test_lead.h"
 
 namespace dohle::replica {
 namespace {

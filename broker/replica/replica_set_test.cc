@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/replica/test_replica_set.h"
-#include "lib/base/test_sanitized.h"
+#include "broker/replica/testing/test_replica_set.h"
+#include "lib/base/testing/test_sanitized.h"
 #include "tests/support/processor_time.h"
 
 namespace dohle::replica {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "broker/replica/replication.h"
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 
 namespace dohle::replica {
 namespace {

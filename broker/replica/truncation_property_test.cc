@@ -7,11 +7,11 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/replica/fake_leader.h"
 #include "broker/replica/replica_fetchers.h"
-#include "broker/replica/test_ids.h"
-#include "broker/storage/test_batches.h"
-#include "lib/env/posix/test_seed.h"
+#include "broker/replica/testing/fake_leader.h"
+#include "broker/replica/testing/test_ids.h"
+#include "broker/storage/testing/test_batches.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/run_in_world.h"
 #include "tests/support/test_scale.h"
 

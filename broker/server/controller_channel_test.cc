@@ -13,7 +13,7 @@
 #include "broker/server/alter_partition_sender.h"
 #include "broker/server/own_broker_epoch.h"
 #include "lib/env/sim/sim_world.h"
-#include "lib/kafka/client/test_broker.h"
+#include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/alter_partition_request.h"
 #include "lib/kafka/messages/alter_partition_response.h"

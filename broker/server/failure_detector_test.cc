@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/controller/test_node.h"
+#include "broker/controller/testing/test_node.h"
 #include "broker/server/request_context.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/error_code.h"

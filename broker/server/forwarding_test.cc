@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "broker/server/controller_channel.h"
-#include "broker/server/test_services.h"
+#include "broker/server/testing/test_services.h"
 #include "lib/env/sim/run_in_world.h"
-#include "lib/kafka/client/test_broker.h"
+#include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/create_partitions_request.h"
 #include "lib/kafka/messages/create_partitions_response.h"

@@ -13,7 +13,7 @@
 #include "broker/replica/partition_registry.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/topic_metrics.h"
-#include "broker/storage/test_batches.h"
+#include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/group_partition.h"

@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include "broker/metadata/fake_metadata_log.h"
+#include "broker/metadata/testing/fake_metadata_log.h"
 #include "broker/server/controller_channel.h"
 #include "broker/server/own_broker_epoch.h"
 #include "lib/env/sim/sim_world.h"
-#include "lib/kafka/client/test_broker.h"
+#include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
 #include "lib/kafka/messages/broker_heartbeat_response.h"
 #include "lib/kafka/messages/broker_registration_request.h"

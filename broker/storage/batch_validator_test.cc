@@ -4,8 +4,8 @@
 
 #include <random>
 
-#include "broker/storage/test_batches.h"
-#include "lib/env/posix/test_seed.h"
+#include "broker/storage/testing/test_batches.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/kafka/compression.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_batch_builder.h"

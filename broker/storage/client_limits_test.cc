@@ -4,8 +4,8 @@
 #include "broker/storage/batch_validator.h"
 #include "broker/storage/deferred_record_search.h"
 #include "broker/storage/producer_state.h"
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_directory.h"
 #include "lib/kafka/record_batch_builder.h"
 
 namespace dohle::storage {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "broker/storage/log_registry.h"
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_directory.h"
 #include "lib/env/sim/sim_world.h"
 
 namespace dohle::storage {

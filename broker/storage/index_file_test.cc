@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "broker/storage/offset_index.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_directory.h"
 #include "lib/env/posix/posix_file_system.h"
 
 namespace dohle::storage {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "broker/storage/log_cleaner.h"
-#include "broker/storage/test_cleaner.h"
+#include "broker/storage/testing/test_cleaner.h"
 
 namespace dohle::storage {
 namespace {

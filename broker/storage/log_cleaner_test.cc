@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_cleaner.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_cleaner.h"
 #include "lib/kafka/record_batch.h"
 
 namespace dohle::storage {

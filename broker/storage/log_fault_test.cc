@@ -6,9 +6,9 @@
 #include "broker/storage/big_endian.h"
 #include "broker/storage/file_names.h"
 #include "broker/storage/log.h"
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_clock.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_clock.h"
+#include "broker/storage/testing/test_directory.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"
 

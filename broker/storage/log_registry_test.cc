@@ -5,9 +5,9 @@
 #include <future>
 
 #include "broker/storage/flush_schedule.h"
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_clock.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_clock.h"
+#include "broker/storage/testing/test_directory.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"

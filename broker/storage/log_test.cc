@@ -1,8 +1,8 @@
 #include "broker/storage/log.h"
 
 #include "broker/storage/producer_state.h"
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_directory.h"
 
 namespace dohle::storage {
 namespace {

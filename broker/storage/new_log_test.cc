@@ -6,8 +6,8 @@
 
 #include "broker/storage/log.h"
 #include "broker/storage/partition_directory.h"
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_clock.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_clock.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"
 

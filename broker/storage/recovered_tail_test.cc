@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/storage/test_batches.h"
+#include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/sim_world.h"
 
 namespace dohle::storage {

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "broker/storage/segment_verifier.h"
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_clock.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_clock.h"
+#include "broker/storage/testing/test_directory.h"
 #include "broker/storage/time_index.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"

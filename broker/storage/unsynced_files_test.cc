@@ -6,9 +6,9 @@
 #include <string>
 
 #include "broker/storage/producer_snapshot_files.h"
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_clock.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_clock.h"
+#include "broker/storage/testing/test_directory.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"
 

@@ -7,7 +7,7 @@
 #include <random>
 #include <utility>
 #include <vector>
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 
 namespace dohle::env {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/http/http_server.h"
 

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/sim_world.h"
 #include "operator/k8s/object.h"
 #include "operator/local/testing/store_fixture.h"

@@ -6,7 +6,7 @@
 #include <random>
 
 #include "lib/base/crc32c.h"
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "tests/bench/client.h"
 #include "tests/bench/histogram.h"
 #include "tests/bench/wire.h"

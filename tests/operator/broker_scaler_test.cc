@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "lib/http/http_server.h"
-#include "lib/kafka/client/test_broker.h"
+#include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/describe_log_dirs_request.h"
@@ -22,7 +22,7 @@
 #include "lib/kafka/messages/list_partition_reassignments_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
-#include "operator/reconcile/cluster/test_objects.h"
+#include "operator/reconcile/cluster/testing/test_objects.h"
 #include "operator/resources/names.h"
 #include "tests/operator/api_fixture.h"
 

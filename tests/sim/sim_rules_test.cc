@@ -13,7 +13,7 @@
 #include "broker/metadata/rules.h"
 #include "broker/replica/rules.h"
 #include "lib/base/log.h"
-#include "lib/base/test_sanitized.h"
+#include "lib/base/testing/test_sanitized.h"
 #include "tests/sim/scenario.h"
 #include "tests/support/processor_time.h"
 

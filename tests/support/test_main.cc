@@ -13,7 +13,7 @@
 #include <string_view>
 #include <utility>
 
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 
 namespace dohle {
 namespace {

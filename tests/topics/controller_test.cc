@@ -6,7 +6,7 @@
 
 #include <sstream>
 
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "operator/measurements.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/runtime/metrics.h"

@@ -6,7 +6,7 @@
 #include <cstdlib>
 
 #include "lib/base/log.h"
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "tests/support/test_scale.h"
 #include "tests/topics/topics_fixture.h"
 

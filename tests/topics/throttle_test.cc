@@ -4,7 +4,7 @@
 // throttled.
 #include <gtest/gtest.h>
 
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/kafka/client/cluster_admin.h"
 #include "lib/kafka/client/one_record.h"
 #include "tests/topics/topics_fixture.h"

@@ -9,12 +9,12 @@
 #include <string>
 #include <utility>
 
-#include "broker/metadata/fake_metadata_log.h"
+#include "broker/metadata/testing/fake_metadata_log.h"
 #include "broker/server/departed_brokers.h"
 #include "broker/server/live_config.h"
 #include "broker/server/request_context.h"
 #include "broker/server/suspected_brokers.h"
-#include "broker/server/test_services.h"
+#include "broker/server/testing/test_services.h"
 #include "lib/env/env.h"
 #include "lib/env/sim/sim_world.h"
 #include "lib/kafka/messages/metadata_request.h"

@@ -10,7 +10,7 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/handlers/delete_records.h"
 #include "broker/server/handlers/list_offsets.h"
-#include "broker/server/handlers/test_replication.h"
+#include "broker/server/handlers/testing/test_replication.h"
 #include "lib/kafka/messages/delete_records_request.h"
 #include "lib/kafka/messages/delete_records_response.h"
 #include "lib/kafka/messages/list_offsets_request.h"

@@ -7,7 +7,7 @@
 
 #include "broker/server/dispatcher.h"
 #include "broker/server/handlers/all.h"
-#include "broker/server/handlers/test_replication.h"
+#include "broker/server/handlers/testing/test_replication.h"
 #include "broker/server/kafka_server.h"
 #include "lib/kafka/client/connection.h"
 

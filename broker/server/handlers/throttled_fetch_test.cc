@@ -6,7 +6,7 @@
 
 #include "broker/metadata/publisher.h"
 #include "broker/replica/replication_quota.h"
-#include "broker/server/handlers/test_replication.h"
+#include "broker/server/handlers/testing/test_replication.h"
 
 namespace dohle::server {
 namespace {

@@ -12,8 +12,8 @@
 
 #include "broker/server/metrics/catalogue.h"
 #include "broker/server/metrics/server_metrics.h"
-#include "broker/server/metrics/test_counting.h"
-#include "lib/base/test_sanitized.h"
+#include "broker/server/metrics/testing/test_counting.h"
+#include "lib/base/testing/test_sanitized.h"
 #include "lib/env/posix/posix_env.h"
 #include "tests/support/processor_time.h"
 

@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/sim_world.h"
 
 namespace dohle::env {

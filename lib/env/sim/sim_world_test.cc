@@ -8,7 +8,7 @@
 
 #include "lib/env/lane.h"
 #include "lib/env/one_shot.h"
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sleep.h"
 
 namespace dohle::env {

@@ -5,7 +5,7 @@
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/client/cluster_admin.h"
 #include "lib/kafka/client/kafka_status.h"
-#include "lib/kafka/client/test_broker.h"
+#include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
 #include "lib/kafka/messages/describe_configs_request.h"

@@ -7,7 +7,7 @@
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/sim/sim_world.h"
 #include "lib/kafka/client/kafka_status.h"
-#include "lib/kafka/client/test_broker.h"
+#include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/messages/find_coordinator_request.h"
 #include "lib/kafka/messages/find_coordinator_response.h"
 #include "lib/kafka/messages/heartbeat_request.h"

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/run_in_world.h"
 #include "operator/local/api_store.h"
 

@@ -4,7 +4,7 @@ dohle_library(reconcile_autoscaling
   DEPS operator_api)
 
 dohle_test(reconcile_autoscaling_test
-  SRCS broker_decider_test.cc broker_page_test.cc test_loads.cc partition_decider_test.cc rate_history_test.cc
+  SRCS broker_decider_test.cc broker_page_test.cc testing/test_loads.cc partition_decider_test.cc rate_history_test.cc
        sliding_extremes_test.cc
   DEPS reconcile_autoscaling)
 

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "lib/env/posix/test_seed.h"
-#include "operator/reconcile/autoscaling/test_loads.h"
+#include "lib/env/posix/testing/test_seed.h"
+#include "operator/reconcile/autoscaling/testing/test_loads.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::reconcile::autoscaling {

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/balancing/test_topology.h"
-#include "operator/reconcile/cluster/test_objects.h"
+#include "operator/reconcile/balancing/testing/test_topology.h"
+#include "operator/reconcile/cluster/testing/test_objects.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {

@@ -6,7 +6,7 @@
 #include <random>
 #include <vector>
 
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/balancing/test_topology.h"
-#include "operator/reconcile/test_plan_cases.h"
+#include "operator/reconcile/balancing/testing/test_topology.h"
+#include "operator/reconcile/testing/test_plan_cases.h"
 
 namespace dohle::reconcile {
 namespace {

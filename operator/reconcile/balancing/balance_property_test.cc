@@ -8,7 +8,7 @@
 #include "operator/reconcile/balancing/balance_history.h"
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_wave.h"
-#include "operator/reconcile/balancing/test_topology.h"
+#include "operator/reconcile/balancing/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

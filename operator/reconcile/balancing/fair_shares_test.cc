@@ -8,7 +8,7 @@
 #include <random>
 
 #include "operator/reconcile/balancing/balance_plan.h"
-#include "operator/reconcile/balancing/test_topology.h"
+#include "operator/reconcile/balancing/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <numeric>
 
-#include "operator/reconcile/balancing/test_topology.h"
+#include "operator/reconcile/balancing/testing/test_topology.h"
 #include "operator/reconcile/balancing/traffic_history.h"
 
 namespace dohle::reconcile {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/balancing/test_topology.h"
+#include "operator/reconcile/balancing/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "operator/reconcile/cluster/test_objects.h"
-#include "operator/reconcile/cluster/test_topology.h"
+#include "operator/reconcile/cluster/testing/test_objects.h"
+#include "operator/reconcile/cluster/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -6,7 +6,7 @@
 #include <regex>
 
 #include "operator/reconcile/cluster/cluster_status.h"
-#include "operator/reconcile/cluster/test_objects.h"
+#include "operator/reconcile/cluster/testing/test_objects.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_parts.h"
 

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/cluster/test_objects.h"
+#include "operator/reconcile/cluster/testing/test_objects.h"
 
 namespace dohle::reconcile {
 namespace {

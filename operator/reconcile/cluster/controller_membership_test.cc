@@ -5,8 +5,8 @@
 
 #include "operator/reconcile/cluster/controller_volume_replacement.h"
 #include "operator/reconcile/cluster/scale_steps.h"
-#include "operator/reconcile/cluster/test_objects.h"
-#include "operator/reconcile/cluster/test_topology.h"
+#include "operator/reconcile/cluster/testing/test_objects.h"
+#include "operator/reconcile/cluster/testing/test_topology.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
 

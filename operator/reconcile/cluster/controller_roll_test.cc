@@ -5,8 +5,8 @@
 #include <map>
 
 #include "operator/reconcile/cluster/controller_membership.h"
-#include "operator/reconcile/cluster/test_objects.h"
-#include "operator/reconcile/cluster/test_topology.h"
+#include "operator/reconcile/cluster/testing/test_objects.h"
+#include "operator/reconcile/cluster/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/cluster/test_topology.h"
+#include "operator/reconcile/cluster/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

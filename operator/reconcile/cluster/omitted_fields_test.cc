@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/cluster/existing_settings.h"
-#include "operator/reconcile/cluster/test_objects.h"
+#include "operator/reconcile/cluster/testing/test_objects.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/cluster/test_topology.h"
+#include "operator/reconcile/cluster/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

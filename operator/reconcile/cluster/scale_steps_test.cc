@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/cluster/balance_steps.h"
-#include "operator/reconcile/cluster/test_objects.h"
-#include "operator/reconcile/cluster/test_topology.h"
+#include "operator/reconcile/cluster/testing/test_objects.h"
+#include "operator/reconcile/cluster/testing/test_topology.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/cluster/cluster_status.h"
-#include "operator/reconcile/cluster/test_objects.h"
-#include "operator/reconcile/cluster/test_topology.h"
+#include "operator/reconcile/cluster/testing/test_objects.h"
+#include "operator/reconcile/cluster/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

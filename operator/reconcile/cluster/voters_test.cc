@@ -5,8 +5,8 @@
 
 #include <random>
 
-#include "lib/env/posix/test_seed.h"
-#include "operator/reconcile/cluster/test_topology.h"
+#include "lib/env/posix/testing/test_seed.h"
+#include "operator/reconcile/cluster/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/sim_world.h"
 
 namespace dohle::reconcile {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/rolling/test_topology.h"
+#include "operator/reconcile/rolling/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -6,9 +6,9 @@
 #include <array>
 #include <random>
 
-#include "lib/env/posix/test_seed.h"
+#include "lib/env/posix/testing/test_seed.h"
 #include "operator/reconcile/rolling/roll_plan.h"
-#include "operator/reconcile/rolling/test_topology.h"
+#include "operator/reconcile/rolling/testing/test_topology.h"
 #include "operator/reconcile/rolling/wave.h"
 
 namespace dohle::reconcile {

@@ -4,8 +4,8 @@
 
 #include <random>
 
-#include "lib/base/test_sanitized.h"
-#include "operator/reconcile/rolling/test_topology.h"
+#include "lib/base/testing/test_sanitized.h"
+#include "operator/reconcile/rolling/testing/test_topology.h"
 #include "tests/support/processor_time.h"
 
 namespace dohle::reconcile {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/balancing/test_topology.h"
+#include "operator/reconcile/balancing/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {

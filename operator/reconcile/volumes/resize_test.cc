@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/volumes/test_claims.h"
+#include "operator/reconcile/volumes/testing/test_claims.h"
 
 namespace dohle::reconcile {
 namespace {

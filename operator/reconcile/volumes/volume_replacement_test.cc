@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/cluster/test_topology.h"
-#include "operator/reconcile/volumes/test_claims.h"
+#include "operator/reconcile/cluster/testing/test_topology.h"
+#include "operator/reconcile/volumes/testing/test_claims.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/api/quantity.h"
-#include "operator/reconcile/volumes/test_claims.h"
+#include "operator/reconcile/volumes/testing/test_claims.h"
 
 namespace dohle::reconcile {
 namespace {

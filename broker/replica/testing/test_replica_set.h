@@ -14,10 +14,10 @@
 
 #include "broker/replica/replica_fetchers.h"
 #include "broker/replica/replica_set.h"
-#include "broker/replica/test_ids.h"
+#include "broker/replica/testing/test_ids.h"
 #include "broker/storage/meta_properties.h"
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_directory.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/run_and_wait.h"
 

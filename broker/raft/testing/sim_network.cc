@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "broker/raft/sim_cluster.h"
+#include "broker/raft/testing/sim_cluster.h"
 
 namespace dohle::raft {
 namespace {

@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "lib/base/check.h"
-#include "lib/base/test_sanitized.h"
+#include "lib/base/testing/test_sanitized.h"
 #include "operator/reconcile/balancing/balance_goals.h"
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/kafka/topology.h"

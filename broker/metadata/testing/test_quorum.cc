@@ -1,4 +1,4 @@
-#include "broker/metadata/test_quorum.h"
+#include "broker/metadata/testing/test_quorum.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "broker/coordinator/shard_text.h"
+#include "broker/coordinator/testing/shard_text.h"
 
 #include <algorithm>
 #include <array>

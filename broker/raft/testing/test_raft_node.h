@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/raft/raft.h"
-#include "broker/raft/sim_log.h"
+#include "broker/raft/testing/sim_log.h"
 
 namespace dohle::raft {
 

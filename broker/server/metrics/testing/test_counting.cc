@@ -1,4 +1,4 @@
-#include "broker/server/metrics/test_counting.h"
+#include "broker/server/metrics/testing/test_counting.h"
 
 namespace dohle::server {
 

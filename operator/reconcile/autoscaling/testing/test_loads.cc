@@ -1,4 +1,4 @@
-#include "operator/reconcile/autoscaling/test_loads.h"
+#include "operator/reconcile/autoscaling/testing/test_loads.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
-#include "broker/coordinator/shard_harness.h"
+#include "broker/coordinator/testing/shard_harness.h"
 
 #include <algorithm>
 #include <regex>
 #include <utility>
 
-#include "broker/coordinator/shard_text.h"
+#include "broker/coordinator/testing/shard_text.h"
 #include "lib/base/check.h"
 
 namespace dohle::coordinator {

@@ -13,9 +13,9 @@
 
 #include "broker/controller/decision.h"
 #include "broker/metadata/delta.h"
-#include "broker/metadata/fake_metadata_log.h"
 #include "broker/metadata/format.h"
 #include "broker/metadata/image_writer.h"
+#include "broker/metadata/testing/fake_metadata_log.h"
 
 namespace dohle::controller::testing {
 

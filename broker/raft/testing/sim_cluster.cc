@@ -1,4 +1,4 @@
-#include "broker/raft/sim_cluster.h"
+#include "broker/raft/testing/sim_cluster.h"
 
 #include <fmt/format.h>
 

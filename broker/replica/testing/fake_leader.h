@@ -13,7 +13,7 @@
 #include "broker/replica/fetch_plan.h"
 #include "broker/storage/log.h"
 #include "lib/base/check.h"
-#include "lib/kafka/client/test_broker.h"
+#include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"
 #include "lib/kafka/messages/list_offsets_request.h"

@@ -1,4 +1,4 @@
-#include "broker/raft/sim_checks.h"
+#include "broker/raft/testing/sim_checks.h"
 
 #include <fmt/format.h>
 

@@ -15,8 +15,8 @@
 
 #include "broker/raft/chance.h"
 #include "broker/raft/raft.h"
-#include "broker/raft/sim_checks.h"
-#include "broker/raft/sim_log.h"
+#include "broker/raft/testing/sim_checks.h"
+#include "broker/raft/testing/sim_log.h"
 
 namespace dohle::raft {
 

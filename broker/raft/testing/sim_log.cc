@@ -1,4 +1,4 @@
-#include "broker/raft/sim_log.h"
+#include "broker/raft/testing/sim_log.h"
 
 #include <algorithm>
 

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/metadata/fake_metadata_log.h"
+#include "broker/metadata/testing/fake_metadata_log.h"
 #include "broker/replica/partition_registry.h"
 #include "broker/server/fetch_session.h"
 #include "broker/server/handlers/fetch.h"
@@ -18,9 +18,9 @@
 #include "broker/server/live_config.h"
 #include "broker/server/replication_context.h"
 #include "broker/server/request_context.h"
-#include "broker/server/test_services.h"
+#include "broker/server/testing/test_services.h"
 #include "broker/server/topic_metrics.h"
-#include "broker/storage/test_batches.h"
+#include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "broker/replica/fake_leader.h"
 #include "broker/replica/replica_fetchers.h"
-#include "broker/replica/test_ids.h"
-#include "broker/storage/test_batches.h"
+#include "broker/replica/testing/fake_leader.h"
+#include "broker/replica/testing/test_ids.h"
+#include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 
 namespace dohle::replica {

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "broker/storage/log_cleaner.h"
-#include "broker/storage/test_batches.h"
-#include "broker/storage/test_clock.h"
-#include "broker/storage/test_directory.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_clock.h"
+#include "broker/storage/testing/test_directory.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"
 #include "lib/kafka/record_batch_builder.h"
