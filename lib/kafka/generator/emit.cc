@@ -87,6 +87,22 @@ int MinElementSize(const Message& message, const Field& array) {
   return least;
 }
 
+Messages WithoutRemoved(Messages messages) {
+  std::erase_if(messages, [](const Message& message) { return message.versions.empty(); });
+  return messages;
+}
+
+std::string Fill(std::string_view text, const std::vector<std::pair<std::string, std::string>>& values) {
+  std::string filled(text);
+  for (const auto& [name, value] : values) {
+    const std::string placeholder = "@" + name + "@";
+    for (size_t at = 0; (at = filled.find(placeholder, at)) != std::string::npos; at += value.size()) {
+      filled.replace(at, placeholder.size(), value);
+    }
+  }
+  return filled;
+}
+
 void Lines::Add(const std::string& line) {
   const bool is_namespace =
       line.starts_with("namespace ") || line.starts_with("}  // namespace");  // Namespaces are not indented.

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "lib/kafka/generator/schema.h"
@@ -22,14 +24,20 @@ int MinElementSize(const Message& message, const Field& array);
 std::string MessageHeader(const Message& message);
 std::string MessageSource(const Message& message);
 
-// The functions below take all messages, sorted by name, and each returns the text of one file.
 using Messages = std::vector<Message>;
+// Returns the messages that still have a version. No code is generated for the others.
+Messages WithoutRemoved(Messages messages);
+
+// The functions below take all messages, sorted by name, and each returns the text of one file.
 std::string ApiKeysHeader(const Messages& messages);
 std::string ApiKeysSource(const Messages& messages);
 std::string MetadataRecordHeader(const Messages& messages);
 std::string MetadataRecordSource(const Messages& messages);
 std::string PrintersSource(const Messages& messages);
 std::string RegistrySource(const Messages& messages);
+
+// Returns `text` with each placeholder replaced by its value. The placeholder for the name "KEY" is "@KEY@".
+std::string Fill(std::string_view text, const std::vector<std::pair<std::string, std::string>>& values);
 
 // Accumulates lines of code and indents them according to the open braces.
 class Lines {

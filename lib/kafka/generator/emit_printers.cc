@@ -5,47 +5,48 @@
 namespace dohle::kafka::generator {
 namespace {
 
-void AddPrintFields(const std::string& type, const Struct& fields, Lines& out) {
-  out.Add("static void PrintFields([[maybe_unused]] Printer& out, [[maybe_unused]] const " + type + "& m) {");
+constexpr std::string_view kPrintersSource = R"(// Generated from lib/kafka/schema.
+#include "lib/kafka/messages/metadata_record.h"
+#include "lib/kafka/printer.h"
+@INCLUDES@
+namespace dohle::kafka {
+@FUNCTIONS@
+std::string ToString(const MetadataRecord& record) {
+  return std::visit([](const auto& message) { return ToString(message); }, record);
+}
+
+}  // namespace dohle::kafka
+)";
+
+constexpr std::string_view kToString = R"(
+std::string ToString(const @NAME@& message) {
+  Printer out(@NAME@::kName);
+  PrintFields(out, message);
+  return out.Finish();
+}
+)";
+
+std::string PrintFields(const std::string& type, const Struct& fields) {
+  std::string text =
+      "\nstatic void PrintFields([[maybe_unused]] Printer& out, [[maybe_unused]] const " + type + "& m) {\n";
   for (const Field& field : fields.fields) {
     const std::string method = field.base == Base::kBytes ? "BytesField" : "Field";
-    out.Add("out." + method + "(\"" + field.name + "\", m." + field.name + ");");
+    text += "  out." + method + "(\"" + field.name + "\", m." + field.name + ");\n";
   }
-  out.Add("}");
-  out.Add("");
+  return text + "}\n";
 }
 
 }  // namespace
 
 std::string PrintersSource(const Messages& messages) {
-  Lines out;
-  out.Add("// Generated from lib/kafka/schema.");
-  out.Add("#include \"lib/kafka/messages/metadata_record.h\"");
-  out.Add("#include \"lib/kafka/printer.h\"");
-  for (const Message& message : messages) {
-    if (!message.versions.empty()) out.Add(Include(message));
-  }
-  out.Add("");
-  out.Add("namespace dohle::kafka {");
-  out.Add("");
-  for (const Message& message : messages) {
-    if (message.versions.empty()) continue;
+  std::string includes, functions;
+  for (const Message& message : WithoutRemoved(messages)) {
+    includes += Include(message) + "\n";
     for (const Struct& nested : message.structs)
-      AddPrintFields(message.name + "::" + nested.name, nested, out);
-    AddPrintFields(message.name, message.body, out);
-    out.Add("std::string ToString(const " + message.name + "& message) {");
-    out.Add("Printer out(" + message.name + "::kName);");
-    out.Add("PrintFields(out, message);");
-    out.Add("return out.Finish();");
-    out.Add("}");
-    out.Add("");
+      functions += PrintFields(message.name + "::" + nested.name, nested);
+    functions += PrintFields(message.name, message.body) + Fill(kToString, {{"NAME", message.name}});
   }
-  out.Add("std::string ToString(const MetadataRecord& record) {");
-  out.Add("return std::visit([](const auto& message) { return ToString(message); }, record);");
-  out.Add("}");
-  out.Add("");
-  out.Add("}  // namespace dohle::kafka");
-  return out.Take();
+  return Fill(kPrintersSource, {{"INCLUDES", includes}, {"FUNCTIONS", functions}});
 }
 
 }  // namespace dohle::kafka::generator

@@ -7,6 +7,30 @@
 namespace dohle::kafka::generator {
 namespace {
 
+// The end of each generated source file.
+constexpr std::string_view kEntryPoints = R"(
+absl::Status Decode(Reader& reader, int16_t version, @NAME@* out) {
+  if (!@NAME@::kVersions.contains(version)) return UnsupportedVersion(@NAME@::kName, version);
+  Reset(out);
+  ReadFields(reader, *out, version);
+  return reader.status();
+}
+
+size_t EncodedSize(const @NAME@& message, int16_t version) {
+  DOHLE_CHECK(@NAME@::kVersions.contains(version));
+  SizeCounter sink;
+  WriteFields(sink, message, version);
+  return sink.size();
+}
+
+void Encode(const @NAME@& message, int16_t version, Writer& writer) {
+  DOHLE_CHECK(@NAME@::kVersions.contains(version));
+  WriteFields(writer, message, version);
+}
+
+}  // namespace dohle::kafka
+)";
+
 // Returns a condition such as "version >= 3 && version <= 7" that tests for `inner`, given that the version
 // is in `outer`. Returns an empty string if the condition is always true.
 std::string Condition(Range inner, Range outer) {
@@ -60,14 +84,11 @@ class SourceEmitter {
     out_.Add("namespace dohle::kafka {");
     for (const Struct& nested : message_.structs) AddStruct(message_.name + "::" + nested.name, nested);
     AddStruct(message_.name, message_.body);
-    AddEntryPoints();
-    out_.Add("}  // namespace dohle::kafka");
-    return out_.Take();
+    return out_.Take() + Fill(kEntryPoints, {{"NAME", message_.name}});
   }
 
  private:
   void AddStruct(const std::string& type, const Struct& fields) {
-    type_ = type;
     out_.Add("");
     out_.Add("template <typename Sink>");
     out_.Add("static void WriteFields([[maybe_unused]] Sink& sink, [[maybe_unused]] const " + type +
@@ -101,7 +122,6 @@ class SourceEmitter {
 
   // Emits the variable `flexible` if its value depends on the version.
   void AddFlexible(const Struct& fields) {
-    range_ = fields.versions;
     if (message_.flexible.empty() || fields.versions.max < message_.flexible.min) {
       flexible_ = "false";
     } else if (fields.versions.min >= message_.flexible.min) {
@@ -307,36 +327,9 @@ class SourceEmitter {
     });
   }
 
-  void AddEntryPoints() {
-    const std::string& name = message_.name;
-    out_.Add("");
-    out_.Add("absl::Status Decode(Reader& reader, int16_t version, " + name + "* out) {");
-    out_.Add("if (!" + name + "::kVersions.contains(version)) return UnsupportedVersion(" + name +
-             "::kName, version);");
-    out_.Add("Reset(out);");
-    out_.Add("ReadFields(reader, *out, version);");
-    out_.Add("return reader.status();");
-    out_.Add("}");
-    out_.Add("");
-    out_.Add("size_t EncodedSize(const " + name + "& message, int16_t version) {");
-    out_.Add("DOHLE_CHECK(" + name + "::kVersions.contains(version));");
-    out_.Add("SizeCounter sink;");
-    out_.Add("WriteFields(sink, message, version);");
-    out_.Add("return sink.size();");
-    out_.Add("}");
-    out_.Add("");
-    out_.Add("void Encode(const " + name + "& message, int16_t version, Writer& writer) {");
-    out_.Add("DOHLE_CHECK(" + name + "::kVersions.contains(version));");
-    out_.Add("WriteFields(writer, message, version);");
-    out_.Add("}");
-    out_.Add("");
-  }
-
   const Message& message_;
   Lines out_;
-  std::string type_;
   std::string flexible_;  // A C++ expression: "true", "false" or "flexible".
-  Range range_;
 };
 
 }  // namespace

@@ -7,7 +7,6 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
-#include <set>
 #include <sstream>
 
 #include "lib/kafka/generator/emit.h"
@@ -75,8 +74,7 @@ int Run(const fs::path& schemas, const fs::path& output) {
       {"printers.cc", PrintersSource(messages)},
       {"registry.cc", RegistrySource(messages)},
   };
-  for (const Message& message : messages) {
-    if (message.versions.empty()) continue;
+  for (const Message& message : WithoutRemoved(messages)) {
     files[SnakeCase(message.name) + ".h"] = MessageHeader(message);
     files[SnakeCase(message.name) + ".cc"] = MessageSource(message);
   }
