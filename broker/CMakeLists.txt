@@ -15,11 +15,9 @@ dohle_library(broker
   SRCS broker.cc auto_format.cc initial_controllers.cc listeners.cc metadata_directory.cc component_options.cc
   DEPS broker_server)
 
-dohle_library(broker_command_line
-  SRCS command_line.cc storage_command.cc
-  DEPS broker)
+dohle_library(broker_command_line SRCS command_line.cc DEPS base_command_line)
 
-dohle_program(dohle-broker SRCS main.cc DEPS broker broker_command_line env_posix)
+dohle_program(dohle-broker SRCS main.cc storage_command.cc DEPS broker broker_command_line env_posix)
 
 dohle_test(broker_command_line_test
   SRCS command_line_test.cc

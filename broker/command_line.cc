@@ -3,9 +3,14 @@
 #include <charconv>
 #include <utility>
 
+#include "lib/base/command_line.h"
+
 namespace dohle {
 namespace {
 
+using Command = CommandLine::Command;
+
+constexpr std::string_view kProgram = "dohle-broker";
 constexpr std::string_view kHelp =
     R"(dohle-broker: a message broker that speaks Apache Kafka's protocol
 
@@ -39,37 +44,7 @@ constexpr std::string_view kHelp =
   dohle-broker --help | --version
 )";
 
-Status Usage(std::string message) {
-  return Status(StatusCode::kInvalidArgument, message + ". Run dohle-broker --help for usage.");
-}
-
-// Iterates over the arguments. An option may have the form "--name value" or "--name=value".
-class Arguments {
- public:
-  explicit Arguments(std::span<const char* const> arguments) : left_(arguments) {}
-
-  bool empty() const { return left_.empty(); }
-  std::string_view Take() {
-    const std::string_view first = left_.front();
-    left_ = left_.subspan(1);
-    return first;
-  }
-  // Returns the option's value if `argument` is `name` or `short_name`, and nullopt otherwise.
-  StatusOr<std::optional<std::string>> Value(std::string_view argument, std::string_view name,
-                                             std::string_view short_name = "") {
-    if (argument == name || (!short_name.empty() && argument == short_name)) {
-      if (empty()) return Usage(fmt::format("{} requires a value", argument));
-      return std::optional<std::string>(Take());
-    }
-    if (argument.starts_with(name) && argument.size() > name.size() && argument[name.size()] == '=') {
-      return std::optional<std::string>(argument.substr(name.size() + 1));
-    }
-    return std::optional<std::string>();
-  }
-
- private:
-  std::span<const char* const> left_;
-};
+Status Usage(std::string_view problem) { return cli::UsageError(kProgram, problem); }
 
 StatusOr<std::pair<std::string, std::string>> KeyAndValue(std::string_view option, const std::string& text) {
   const size_t equals = text.find('=');
@@ -91,102 +66,80 @@ Status AddFeature(const std::string& text, CommandLine* line) {
   return OkStatus();
 }
 
-Status ParseStorage(Arguments& arguments, CommandLine* line) {
-  if (arguments.empty()) return Usage("storage requires a subcommand: format, info or random-uuid");
-  const std::string_view command = arguments.Take();
-  if (command == "random-uuid") {
-    if (!arguments.empty()) return Usage("storage random-uuid takes no arguments");
-    line->command = CommandLine::Command::kStorageRandomUuid;
-    return OkStatus();
+// Removes the words that name the command from the front of `arguments`, and returns the command.
+StatusOr<Command> TakeCommand(std::span<const char* const>& arguments) {
+  const std::string_view first = arguments.empty() ? "" : arguments[0];
+  if (first == "await-file") {
+    arguments = arguments.subspan(1);
+    return Command::kAwaitFile;
   }
-  if (command != "format" && command != "info")
-    return Usage(fmt::format("unknown storage subcommand {}", command));
-  const bool format = command == "format";
-  line->command = format ? CommandLine::Command::kStorageFormat : CommandLine::Command::kStorageInfo;
-  while (!arguments.empty()) {
-    const std::string_view argument = arguments.Take();
-    DOHLE_ASSIGN_OR_RETURN(auto config, arguments.Value(argument, "--config", "-c"));
-    DOHLE_ASSIGN_OR_RETURN(auto override_text, arguments.Value(argument, "--override"));
-    DOHLE_ASSIGN_OR_RETURN(auto cluster_id, arguments.Value(argument, "--cluster-id", "-t"));
-    DOHLE_ASSIGN_OR_RETURN(auto release, arguments.Value(argument, "--release-version", "-r"));
-    DOHLE_ASSIGN_OR_RETURN(auto feature, arguments.Value(argument, "--feature", "-f"));
-    DOHLE_ASSIGN_OR_RETURN(auto controllers, arguments.Value(argument, "--initial-controllers", "-I"));
-    if (config) {
-      line->properties_file = *config;
-    } else if (override_text) {
-      DOHLE_ASSIGN_OR_RETURN(auto pair, KeyAndValue("--override", *override_text));
-      line->overrides.push_back(std::move(pair));
-    } else if (format && cluster_id) {
-      line->cluster_id = *cluster_id;
-    } else if (format && release) {
-      line->release_version = *release;
-    } else if (format && controllers) {
-      line->initial_controllers = *controllers;
-    } else if (format && feature) {
-      DOHLE_RETURN_IF_ERROR(AddFeature(*feature, line));
-    } else if (format && (argument == "--ignore-formatted" || argument == "-g")) {
-      line->ignore_formatted = true;
-    } else if (format && (argument == "--standalone" || argument == "-s")) {
-      line->standalone = true;
-    } else if (format && (argument == "--no-initial-controllers" || argument == "-N")) {
-      line->no_initial_controllers = true;
-    } else {
-      return Usage(fmt::format("storage {} does not accept the argument {}", command, argument));
-    }
+  if (first != "storage") return Command::kServe;
+  if (arguments.size() < 2) return Usage("storage requires a subcommand: format, info or random-uuid");
+  const std::string_view second = arguments[1];
+  arguments = arguments.subspan(2);
+  if (second == "format") return Command::kStorageFormat;
+  if (second == "info") return Command::kStorageInfo;
+  if (second == "random-uuid") return Command::kStorageRandomUuid;
+  return Usage(fmt::format("unknown storage subcommand {}", second));
+}
+
+// Returns the options that `line.command` accepts. Those of `storage` have the names of kafka-storage.sh.
+std::vector<cli::Option> OptionsOf(CommandLine& line, std::vector<std::string>* overrides,
+                                   std::vector<std::string>* features) {
+  if (line.command == Command::kStorageRandomUuid) return {};
+  if (line.command == Command::kServe) return {{"--override", overrides}};
+  if (line.command == Command::kStorageInfo) {
+    return {{"--override", overrides}, {"-c,--config", &line.properties_file}};
   }
-  if (format && line->cluster_id.empty()) return Usage("storage format requires -t CLUSTER_ID");
-  const int voters = (line->standalone ? 1 : 0) + (line->no_initial_controllers ? 1 : 0) +
-                     (line->initial_controllers.empty() ? 0 : 1);
-  if (voters > 1) {
-    return Usage("only one of --standalone, --initial-controllers and --no-initial-controllers can be given");
-  }
-  return OkStatus();
+  return {{"--override", overrides},
+          {"-c,--config", &line.properties_file},
+          {"-t,--cluster-id", &line.cluster_id},
+          {"-r,--release-version", &line.release_version},
+          {"-f,--feature", features},
+          {"-g,--ignore-formatted", &line.ignore_formatted},
+          {"-s,--standalone", &line.standalone},
+          {"-I,--initial-controllers", &line.initial_controllers},
+          {"-N,--no-initial-controllers", &line.no_initial_controllers}};
+}
+
+Status CheckFormatOptions(const CommandLine& line) {
+  if (line.cluster_id.empty()) return Usage("storage format requires -t CLUSTER_ID");
+  const int choices =
+      int{line.standalone} + int{line.no_initial_controllers} + int{!line.initial_controllers.empty()};
+  if (choices <= 1) return OkStatus();
+  return Usage("only one of --standalone, --initial-controllers and --no-initial-controllers can be given");
 }
 
 }  // namespace
 
 std::string_view HelpText() { return kHelp; }
 
-StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments_list) {
+StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
   CommandLine line;
-  Arguments arguments(arguments_list);
-  bool first = true;
-  while (!arguments.empty()) {
-    const std::string_view argument = arguments.Take();
-    if (argument == "--help" || argument == "-h") {
-      line.command = CommandLine::Command::kHelp;
-      return line;
-    }
-    if (argument == "--version") {
-      line.command = CommandLine::Command::kVersion;
-      return line;
-    }
-    if (first && argument == "await-file") {
-      if (arguments.empty()) return Usage("await-file requires a file name");
-      line.command = CommandLine::Command::kAwaitFile;
-      line.awaited_file = arguments.Take();
-      if (!arguments.empty())
-        return Usage(fmt::format("await-file does not accept the argument {}", arguments.Take()));
-      return line;
-    }
-    if (first && argument == "storage") {
-      DOHLE_RETURN_IF_ERROR(ParseStorage(arguments, &line));
-      return line;
-    }
-    first = false;
-    DOHLE_ASSIGN_OR_RETURN(auto override_text, arguments.Value(argument, "--override"));
-    if (override_text) {
-      DOHLE_ASSIGN_OR_RETURN(auto pair, KeyAndValue("--override", *override_text));
-      line.overrides.push_back(std::move(pair));
-    } else if (argument.starts_with("-")) {
-      return Usage(fmt::format("unknown option {}", argument));
-    } else if (line.properties_file) {
-      return Usage(fmt::format("only one properties file can be given, but found {} and {}",
-                               *line.properties_file, argument));
-    } else {
-      line.properties_file = std::string(argument);
-    }
+  DOHLE_ASSIGN_OR_RETURN(line.command, TakeCommand(arguments));
+  if (line.command == Command::kAwaitFile) {
+    if (arguments.size() != 1) return Usage("await-file requires exactly one file name");
+    line.awaited_file = arguments[0];
+    return line;
   }
+  std::vector<std::string> overrides, features;
+  DOHLE_ASSIGN_OR_RETURN(const cli::Arguments parsed,
+                         cli::Parse(kProgram, arguments, OptionsOf(line, &overrides, &features)));
+  if (parsed.help) return CommandLine{.command = Command::kHelp};
+  if (parsed.version) return CommandLine{.command = Command::kVersion};
+  for (const std::string& word : parsed.words) {
+    if (line.command != Command::kServe) return Usage("storage does not accept the argument " + word);
+    if (line.properties_file) {
+      return Usage(fmt::format("only one properties file can be given, but found {} and {}",
+                               *line.properties_file, word));
+    }
+    line.properties_file = word;
+  }
+  for (const std::string& text : overrides) {
+    DOHLE_ASSIGN_OR_RETURN(line.overrides.emplace_back(), KeyAndValue("--override", text));
+  }
+  for (const std::string& text : features) DOHLE_RETURN_IF_ERROR(AddFeature(text, &line));
+  if (line.command == Command::kStorageFormat) DOHLE_RETURN_IF_ERROR(CheckFormatOptions(line));
   return line;
 }
 

@@ -46,7 +46,30 @@ TEST(CommandLineTest, StorageFormatTakesVoters) {
   EXPECT_FALSE(Parse({"storage", "format", "-t", "abc", "-N", "-s"}).ok());
 }
 
-TEST(CommandLineTest, SaysWhatIsWrong) {
+TEST(CommandLineTest, OverridesMayPrecedeTheFile) {
+  const auto line = Parse({"--override", "listeners=", "storage"});
+  ASSERT_TRUE(line.ok()) << line.status();
+  EXPECT_EQ(line->command, Command::kServe);
+  EXPECT_EQ(line->properties_file, "storage");
+  EXPECT_EQ(line->overrides.at(0).second, "");
+}
+
+TEST(CommandLineTest, StorageInfoAndRandomUuid) {
+  const auto info = Parse({"storage", "info", "--config=f", "--override", "log.dirs=/a"});
+  ASSERT_TRUE(info.ok()) << info.status();
+  EXPECT_EQ(info->command, Command::kStorageInfo);
+  EXPECT_EQ(info->properties_file, "f");
+  EXPECT_EQ(info->overrides.size(), 1U);
+  EXPECT_FALSE(Parse({"storage", "info", "f"}).ok());
+  EXPECT_EQ(Parse({"storage", "random-uuid"})->command, Command::kStorageRandomUuid);
+  EXPECT_FALSE(Parse({"storage", "random-uuid", "-c", "f"}).ok());
+}
+
+TEST(CommandLineTest, ClusterIdMayStartWithDash) {
+  EXPECT_EQ(Parse({"storage", "format", "-t", "-sNg"})->cluster_id, "-sNg");
+}
+
+TEST(CommandLineTest, MistakesReferToTheHelp) {
   const std::vector<std::vector<const char*>> bad = {{"--nonsense"},
                                                      {"a", "b"},
                                                      {"--override"},

@@ -62,7 +62,7 @@ void SetUpLog(const server::DohleConfig& config) {
 
 // Starts the broker on the first executor while the main thread waits for a termination signal. Startup may
 // wait for other nodes indefinitely, and must not prevent a shutdown.
-env::Task<void> StartOrEnd(Broker* broker, env::PosixEnv* posix, Status* outcome) {
+env::Task<void> StartOrTerminate(Broker* broker, env::PosixEnv* posix, Status* outcome) {
   const int64_t began_ms = posix->env().clock.WallTimeMs();
   *outcome = co_await broker->Start();
   if (!outcome->ok()) {
@@ -98,7 +98,7 @@ int RunAwaitFile(const std::string& file) {
 }
 
 // By default, glibc keeps up to 64 MiB of free memory at the end of each thread's heap, and all free memory in
-// between. A few large requests would therefore raise the resident memory for good.
+// between. A few large requests would therefore raise the resident memory permanently.
 env::Task<void> ReturnFreeMemoryPeriodically() {
   // The fetch responses that a follower receives have up to 10 MiB by default. Their memory must be reused.
   constexpr int kMaxReusedBytes = 12 << 20;
@@ -122,7 +122,7 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
     posix.RequestTermination();
   });
   Status started;
-  env::Spawn(*posix.env().executors.front(), StartOrEnd(&broker, &posix, &started));
+  env::Spawn(*posix.env().executors.front(), StartOrTerminate(&broker, &posix, &started));
   posix.WaitForTermination();
   log::Info("broker", "Shutting down.");
   broker.Stop();

@@ -3,10 +3,22 @@
 #include <charconv>
 #include <vector>
 
+#include "lib/base/command_line.h"
+
 namespace dohle {
 namespace {
 
 using Action = OperatorCommand::Action;
+
+constexpr std::string_view kProgram = "dohle-operator";
+constexpr cli::Command<Action> kCommands[] = {
+    {"get", Action::kGet, 1, 2, "KIND [NAME] --local DIR"},
+    {"describe", Action::kDescribe, 2, 2, "KIND NAME --local DIR"},
+    {"apply", Action::kApply, 1, 1, "FILE --local DIR"},
+    {"delete", Action::kDelete, 1, 2, "KIND NAME --local DIR, or delete FILE --local DIR"},
+    {"check", Action::kCheck, 0, 0, "--ready HOST:PORT, or check --bootstrap HOST:PORT [--topics A,B]"},
+    {"remove-finalizers", Action::kRemoveFinalizers, 0, 0, "[--watch-namespace NAME]"},
+};
 
 StatusOr<uint16_t> ParsePort(std::string_view text) {
   uint16_t port = 0;
@@ -24,119 +36,33 @@ StatusOr<bool> ParseSwitch(std::string_view flag, std::string_view text) {
   return MakeStatus(StatusCode::kInvalidArgument, "{} must be true or false, not \"{}\"", flag, text);
 }
 
-// Iterates over the arguments. The value of a flag is the text after '=', or else the next argument.
-class Flags {
- public:
-  explicit Flags(std::span<const char* const> arguments) : arguments_(arguments) {}
-
-  bool done() const { return next_ == arguments_.size(); }
-  std::string_view Take() { return arguments_[next_++]; }
-  StatusOr<std::string> Value(std::string_view flag, std::string_view name) {
-    if (flag.size() > name.size()) return std::string(flag.substr(name.size() + 1));
-    if (done()) return MakeStatus(StatusCode::kInvalidArgument, "{} needs a value; see --help", name);
-    return std::string(Take());
+// Stores the action that `words` name and its arguments in `command`, whose options must already be set.
+Status SetAction(const std::vector<std::string>& words, OperatorCommand& command) {
+  DOHLE_ASSIGN_OR_RETURN(command.action, cli::FindCommand(kProgram, kCommands, words));
+  if (command.action == Action::kCheck) {
+    if (command.check_ready.empty() != command.check_bootstrap.empty()) return OkStatus();
+    return cli::UsageError(kProgram, "check requires either --ready HOST:PORT or --bootstrap HOST:PORT");
   }
-
- private:
-  std::span<const char* const> arguments_;
-  size_t next_ = 0;
-};
-
-struct TextFlag {
-  std::string_view name;
-  std::string OperatorCommand::* field;
-};
-constexpr TextFlag kTextFlags[] = {
-    {"--data", &OperatorCommand::data_directory},
-    {"--kubeconfig", &OperatorCommand::kubeconfig},
-    {"--watch-namespace", &OperatorCommand::watch_namespace},
-    {"--lease-namespace", &OperatorCommand::lease_namespace},
-    {"--broker-image", &OperatorCommand::broker_image},
-    {"--metrics-host", &OperatorCommand::metrics_host},
-    {"--ready", &OperatorCommand::check_ready},
-    {"--bootstrap", &OperatorCommand::check_bootstrap},
-    {"--topics", &OperatorCommand::check_topics},
-    {"--log-level", &OperatorCommand::log_level},
-    {"--log-format", &OperatorCommand::log_format},
-};
-
-bool Names(std::string_view argument, std::string_view flag) {
-  return argument == flag ||
-         (argument.size() > flag.size() && argument.starts_with(flag) && argument[flag.size()] == '=');
-}
-
-Status TakeFlag(std::string_view argument, Flags& flags, OperatorCommand& command) {
-  for (const TextFlag& flag : kTextFlags) {
-    if (!Names(argument, flag.name)) continue;
-    DOHLE_ASSIGN_OR_RETURN(command.*flag.field, flags.Value(argument, flag.name));
-    return OkStatus();
-  }
-  if (Names(argument, "--local")) {
-    DOHLE_ASSIGN_OR_RETURN(command.local_directory, flags.Value(argument, "--local"));
-  } else if (Names(argument, "--metrics-port")) {
-    DOHLE_ASSIGN_OR_RETURN(const std::string text, flags.Value(argument, "--metrics-port"));
-    DOHLE_ASSIGN_OR_RETURN(command.metrics_port, ParsePort(text));
-  } else if (Names(argument, "--partition-metrics")) {
-    DOHLE_ASSIGN_OR_RETURN(const std::string text, flags.Value(argument, "--partition-metrics"));
-    DOHLE_ASSIGN_OR_RETURN(command.partition_metrics, ParseSwitch("--partition-metrics", text));
-  } else if (argument == "--no-leader-election") {
-    command.leader_election = false;
-  } else if (argument == "--plain") {
-    command.plain = true;
-  } else if (argument == "--help" || argument == "-h") {
-    command.action = Action::kHelp;
-  } else if (argument == "--version") {
-    command.action = Action::kVersion;
-  } else {
-    return MakeStatus(StatusCode::kInvalidArgument, "unknown flag {}; see --help", argument);
-  }
-  return OkStatus();
-}
-
-// Parses the positional arguments.
-Status TakeWords(const std::vector<std::string>& words, OperatorCommand& command) {
-  if (words.empty()) return OkStatus();
-  const std::string& verb = words[0];
-  const auto need = [&](size_t min_arguments, size_t max_arguments, std::string_view form) {
-    if (words.size() - 1 >= min_arguments && words.size() - 1 <= max_arguments) return OkStatus();
-    return MakeStatus(StatusCode::kInvalidArgument, "usage: dohle-operator {}", form);
-  };
-  if (verb == "get") {
-    DOHLE_RETURN_IF_ERROR(need(1, 2, "get KIND [NAME] --local DIR"));
-    command.action = Action::kGet;
-  } else if (verb == "describe") {
-    DOHLE_RETURN_IF_ERROR(need(2, 2, "describe KIND NAME --local DIR"));
-    command.action = Action::kDescribe;
-  } else if (verb == "delete") {
-    command.action = Action::kDelete;
-    // A file name has an extension, and a kind has none.
-    if (words.size() == 2 && words[1].find('.') != std::string::npos) {
-      command.file = words[1];
-      return OkStatus();
-    }
-    DOHLE_RETURN_IF_ERROR(need(2, 2, "delete KIND NAME --local DIR, or delete FILE --local DIR"));
-  } else if (verb == "check") {
-    command.action = Action::kCheck;
-    if (command.check_ready.empty() == command.check_bootstrap.empty()) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "usage: dohle-operator check --ready HOST:PORT, or check --bootstrap HOST:PORT "
-                        "[--topics A,B]");
-    }
-    return need(0, 0, "check --ready HOST:PORT | check --bootstrap HOST:PORT [--topics A,B]");
-  } else if (verb == "remove-finalizers") {
-    command.action = Action::kRemoveFinalizers;
-    if (!command.local_directory) return need(0, 0, "remove-finalizers [--watch-namespace NAME]");
+  if (command.action == Action::kRemoveFinalizers) {
+    if (!command.local_directory) return OkStatus();
     return MakeStatus(StatusCode::kInvalidArgument,
                       "remove-finalizers works only on Kubernetes, so it does not accept --local");
-  } else if (verb == "apply") {
-    DOHLE_RETURN_IF_ERROR(need(1, 1, "apply FILE --local DIR"));
-    command.action = Action::kApply;
-    command.file = words[1];
-    return OkStatus();
-  } else {
-    return MakeStatus(StatusCode::kInvalidArgument, "unknown command {}; see --help", verb);
   }
-  command.kind = words[1];
+  if (!command.local_directory) {
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "this command works only in local mode. Specify the directory with --local DIR, or use "
+                      "kubectl on Kubernetes");
+  }
+  const bool deletes_file = command.action == Action::kDelete && words.size() == 2;
+  // A file name has an extension, and a kind has none.
+  if (deletes_file && words[1].find('.') == std::string::npos) {
+    return cli::UsageError(kProgram, "delete requires either KIND NAME or the name of a manifest file");
+  }
+  if (command.action == Action::kApply || deletes_file) {
+    command.file = words[1];
+  } else {
+    command.kind = words[1];
+  }
   if (words.size() > 2) command.name = words[2];
   return OkStatus();
 }
@@ -145,24 +71,36 @@ Status TakeWords(const std::vector<std::string>& words, OperatorCommand& command
 
 StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> arguments) {
   OperatorCommand command;
-  std::vector<std::string> words;
-  Flags flags(arguments);
-  while (!flags.done()) {
-    const std::string_view argument = flags.Take();
-    if (!argument.starts_with("-")) {
-      words.emplace_back(argument);
-      continue;
-    }
-    DOHLE_RETURN_IF_ERROR(TakeFlag(argument, flags, command));
+  std::optional<std::string> port;
+  std::string partition_metrics = "true";
+  bool no_leader_election = false;
+  const std::vector<cli::Option> options = {
+      {"--local", &command.local_directory},
+      {"--data", &command.data_directory},
+      {"--plain", &command.plain},
+      {"--kubeconfig", &command.kubeconfig},
+      {"--watch-namespace", &command.watch_namespace},
+      {"--lease-namespace", &command.lease_namespace},
+      {"--no-leader-election", &no_leader_election},
+      {"--broker-image", &command.broker_image},
+      {"--metrics-host", &command.metrics_host},
+      {"--metrics-port", &port},
+      {"--partition-metrics", &partition_metrics},
+      {"--log-level", &command.log_level},
+      {"--log-format", &command.log_format},
+      {"--ready", &command.check_ready},
+      {"--bootstrap", &command.check_bootstrap},
+      {"--topics", &command.check_topics},
+  };
+  DOHLE_ASSIGN_OR_RETURN(const cli::Arguments parsed, cli::Parse(kProgram, arguments, options));
+  if (parsed.help) return OperatorCommand{.action = Action::kHelp};
+  if (parsed.version) return OperatorCommand{.action = Action::kVersion};
+  command.leader_election = !no_leader_election;
+  if (port) {
+    DOHLE_ASSIGN_OR_RETURN(command.metrics_port, ParsePort(*port));
   }
-  if (command.action == Action::kHelp || command.action == Action::kVersion) return command;
-  DOHLE_RETURN_IF_ERROR(TakeWords(words, command));
-  if (command.action == Action::kRemoveFinalizers) return command;
-  if (command.action != Action::kServe && command.action != Action::kCheck && !command.local_directory) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "this command works only in local mode. Specify the directory with --local DIR, or use "
-                      "kubectl on Kubernetes");
-  }
+  DOHLE_ASSIGN_OR_RETURN(command.partition_metrics, ParseSwitch("--partition-metrics", partition_metrics));
+  if (!parsed.words.empty()) DOHLE_RETURN_IF_ERROR(SetAction(parsed.words, command));
   return command;
 }
 

@@ -39,8 +39,8 @@ struct OperatorCommand {
   std::string check_bootstrap;  // The bootstrap servers of a Kafka cluster that must respond.
   std::string check_topics;     // Comma-separated topics whose partitions must all have a leader.
 
-  // The arguments of `get KIND [NAME]`, `describe KIND NAME`, `delete KIND NAME`, `delete FILE` and `apply
-  // FILE`.
+  // The arguments of `get KIND [NAME]`, `describe KIND NAME`, `delete KIND NAME`, `delete FILE` and
+  // `apply FILE`.
   std::string kind, name, file;
 };
 

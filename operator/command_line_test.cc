@@ -55,6 +55,22 @@ TEST(OperatorCommandTest, ParsesPositionalArguments) {
   EXPECT_EQ(check->check_topics, "a,b");
 }
 
+TEST(OperatorCommandTest, DeletesResourceOrFile) {
+  const auto resource = Parse({"delete", "topic", "a.b", "--local", "d"});
+  ASSERT_TRUE(resource.ok());
+  EXPECT_EQ(resource->kind + " " + resource->name + " " + resource->file, "topic a.b ");
+  const auto file = Parse({"delete", "a.yaml", "--local", "d"});
+  ASSERT_TRUE(file.ok());
+  EXPECT_EQ(file->kind + " " + file->name + " " + file->file, "  a.yaml");
+}
+
+TEST(OperatorCommandTest, AcceptsEmptyValues) {
+  const auto command = Parse({"--watch-namespace=", "--no-leader-election"});
+  ASSERT_TRUE(command.ok());
+  EXPECT_EQ(command->watch_namespace, "");
+  EXPECT_FALSE(command->leader_election);
+}
+
 TEST(OperatorCommandTest, FinalizersAreRemovedOnKubernetesOnly) {
   const auto command = Parse({"remove-finalizers", "--watch-namespace=team"});
   ASSERT_TRUE(command.ok());

@@ -5,11 +5,13 @@
 
 #include <cstdio>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "lib/base/command_line.h"
 #include "lib/env/posix/posix_env.h"
 #include "operator/api/crd.h"
 #include "operator/api/reference.h"
@@ -38,23 +40,26 @@ Status Write(env::FileSystem& file_system, const std::string& path, const std::s
 }
 
 Status Check(env::FileSystem& file_system, const std::string& path, const std::string& content) {
-  DOHLE_ASSIGN_OR_RETURN(const std::string there, file_system.ReadFileToString(path));
-  if (there == content) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(const std::string existing, file_system.ReadFileToString(path));
+  if (existing == content) return OkStatus();
   return MakeStatus(StatusCode::kFailedPrecondition, "{} is out of date. Run dohle-crd --write", path);
 }
 
 int Main(int argc, char** argv) {
-  const std::string_view mode = argc == 3 ? argv[1] : "";
-  if (mode != "--write" && mode != "--check") {
+  std::optional<std::string> write_root, check_root;
+  const auto parsed = cli::Parse("dohle-crd", {argv + 1, static_cast<size_t>(argc - 1)},
+                                 {{"--write", &write_root}, {"--check", &check_root}});
+  if (!parsed.ok() || parsed->help || parsed->version || !parsed->words.empty() ||
+      write_root.has_value() == check_root.has_value()) {
     std::fprintf(stderr, "usage: dohle-crd --write ROOT | --check ROOT\n");
     return kUsageError;
   }
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
   int code = 0;
   for (const Generated& file : Generate()) {
-    const std::string path = env::JoinPath(argv[2], file.path);
-    const Status done = mode == "--write" ? Write(posix.env().file_system, path, file.content)
-                                          : Check(posix.env().file_system, path, file.content);
+    const std::string path = env::JoinPath(write_root ? *write_root : *check_root, file.path);
+    const Status done = write_root ? Write(posix.env().file_system, path, file.content)
+                                   : Check(posix.env().file_system, path, file.content);
     if (done.ok()) continue;
     std::fprintf(stderr, "dohle-crd: %s\n", std::string(Message(done)).c_str());
     code = 1;

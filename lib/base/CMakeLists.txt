@@ -8,6 +8,11 @@ dohle_library(base
   DEPS absl::status absl::statusor absl::strings absl::flat_hash_map absl::flat_hash_set absl::any_invocable
        absl::time base_log PkgConfig::ISAL)
 
+# CLI11 also throws exceptions. Only the programs link its adapter.
+dohle_library(base_command_line PROFILE plain
+  SRCS command_line.cc
+  DEPS base CLI11::CLI11)
+
 dohle_test(base_test
-  SRCS aligned_text_test.cc crc32c_test.cc metrics_test.cc strong_int_test.cc text_list_test.cc uuid_test.cc
-  DEPS base prometheus-cpp::core)
+  SRCS aligned_text_test.cc command_line_test.cc crc32c_test.cc metrics_test.cc strong_int_test.cc text_list_test.cc uuid_test.cc
+  DEPS base base_command_line prometheus-cpp::core)

@@ -2,32 +2,27 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cstdint>
+
+#include "lib/base/command_line.h"
 
 namespace dohle::plugin {
 namespace {
 
 using Action = PluginCommand::Action;
 
-// The arguments that follow the Cluster's name.
-enum class Rest { kNothing, kBrokers, kOneBrokerOrNone, kPlanId };
-
-struct Verb {
-  std::string_view word;
-  Action action;
-  Rest rest;
-  std::string_view form;
-};
-constexpr Verb kVerbs[] = {
-    {"status", Action::kStatus, Rest::kNothing, "status CLUSTER"},
-    {"plan", Action::kPlan, Rest::kNothing, "plan CLUSTER"},
-    {"approve", Action::kApprove, Rest::kPlanId, "approve CLUSTER PLAN-ID"},
-    {"roll", Action::kRoll, Rest::kNothing, "roll CLUSTER"},
-    {"fence", Action::kFence, Rest::kBrokers, "fence CLUSTER BROKER... (or all)"},
-    {"unfence", Action::kUnfence, Rest::kBrokers, "unfence CLUSTER BROKER... (or all)"},
-    {"hibernate", Action::kHibernate, Rest::kNothing, "hibernate CLUSTER"},
-    {"wake", Action::kWake, Rest::kNothing, "wake CLUSTER"},
-    {"logs", Action::kLogs, Rest::kOneBrokerOrNone, "logs CLUSTER [BROKER] [--follow]"},
-    {"report", Action::kReport, Rest::kNothing, "report CLUSTER"},
+constexpr std::string_view kProgram = "kubectl dohle";
+constexpr cli::Command<Action> kCommands[] = {
+    {"status", Action::kStatus, 1, 1, "CLUSTER"},
+    {"plan", Action::kPlan, 1, 1, "CLUSTER"},
+    {"approve", Action::kApprove, 2, 2, "CLUSTER PLAN-ID"},
+    {"roll", Action::kRoll, 1, 1, "CLUSTER"},
+    {"fence", Action::kFence, 2, SIZE_MAX, "CLUSTER BROKER... (or all)"},
+    {"unfence", Action::kUnfence, 2, SIZE_MAX, "CLUSTER BROKER... (or all)"},
+    {"hibernate", Action::kHibernate, 1, 1, "CLUSTER"},
+    {"wake", Action::kWake, 1, 1, "CLUSTER"},
+    {"logs", Action::kLogs, 1, 2, "CLUSTER [BROKER] [--follow]"},
+    {"report", Action::kReport, 1, 1, "CLUSTER"},
 };
 
 bool IsBrokerId(std::string_view text) {
@@ -36,98 +31,34 @@ bool IsBrokerId(std::string_view text) {
          std::all_of(text.begin(), text.end(), [](unsigned char c) { return std::isdigit(c) != 0; });
 }
 
-Status UsageError(const Verb& verb) {
-  return MakeStatus(StatusCode::kInvalidArgument, "usage: kubectl dohle {}", verb.form);
-}
-
-Status TakeBrokers(const Verb& verb, std::span<const std::string> words, PluginCommand& command) {
-  if (words.size() == 1 && words[0] == "all" && verb.rest == Rest::kBrokers) {
-    command.brokers = {"*"};
-    return OkStatus();
-  }
+StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::string> words) {
+  if (action != Action::kLogs && words.size() == 1 && words[0] == "all") return std::vector<std::string>{"*"};
   for (const std::string& word : words) {
-    if (!IsBrokerId(word)) {
-      return MakeStatus(StatusCode::kInvalidArgument, "expected a broker id such as 0 or 1, not \"{}\"",
-                        word);
-    }
-    command.brokers.push_back(word);
+    if (IsBrokerId(word)) continue;
+    return MakeStatus(StatusCode::kInvalidArgument, "expected a broker id such as 0 or 1, not \"{}\"", word);
   }
-  return OkStatus();
+  return words;
 }
-
-Status TakeWords(const std::vector<std::string>& words, PluginCommand& command) {
-  const auto verb = std::find_if(std::begin(kVerbs), std::end(kVerbs),
-                                 [&](const Verb& known) { return known.word == words[0]; });
-  if (verb == std::end(kVerbs)) {
-    return MakeStatus(StatusCode::kInvalidArgument, "unknown command {}; see kubectl dohle --help", words[0]);
-  }
-  if (words.size() < 2) return UsageError(*verb);
-  command.action = verb->action;
-  command.cluster = words[1];
-  const std::span<const std::string> rest = std::span(words).subspan(2);
-  switch (verb->rest) {
-    case Rest::kNothing:
-      return rest.empty() ? OkStatus() : UsageError(*verb);
-    case Rest::kPlanId:
-      if (rest.size() != 1) return UsageError(*verb);
-      command.plan_id = rest[0];
-      return OkStatus();
-    case Rest::kBrokers:
-      return rest.empty() ? UsageError(*verb) : TakeBrokers(*verb, rest, command);
-    case Rest::kOneBrokerOrNone:
-      return rest.size() > 1 ? UsageError(*verb) : TakeBrokers(*verb, rest, command);
-  }
-  return UsageError(*verb);
-}
-
-struct TextFlag {
-  std::string_view name, abbreviation;
-  std::string PluginCommand::* field;
-};
-constexpr TextFlag kTextFlags[] = {
-    {"--namespace", "-n", &PluginCommand::ns},
-    {"--kubeconfig", "--kubeconfig", &PluginCommand::kubeconfig},
-    {"--context", "--context", &PluginCommand::context},
-};
 
 }  // namespace
 
 StatusOr<PluginCommand> ParsePluginCommand(std::span<const char* const> arguments) {
   PluginCommand command;
-  std::vector<std::string> words;
-  for (size_t i = 0; i < arguments.size(); ++i) {
-    const std::string_view argument = arguments[i];
-    if (!argument.starts_with("-")) {
-      words.emplace_back(argument);
-      continue;
-    }
-    if (argument == "--help" || argument == "-h") return PluginCommand();
-    if (argument == "--version") {
-      command.action = Action::kVersion;
-      return command;
-    }
-    if (argument == "--follow" || argument == "-f") {
-      command.follow = true;
-      continue;
-    }
-    const size_t equals = argument.find('=');
-    const std::string_view name = argument.substr(0, equals);
-    const auto flag = std::find_if(std::begin(kTextFlags), std::end(kTextFlags), [&](const TextFlag& known) {
-      return known.name == name || known.abbreviation == name;
-    });
-    if (flag == std::end(kTextFlags)) {
-      return MakeStatus(StatusCode::kInvalidArgument, "unknown flag {}; see kubectl dohle --help", name);
-    }
-    if (equals != std::string_view::npos) {
-      command.*flag->field = argument.substr(equals + 1);
-    } else if (++i < arguments.size()) {
-      command.*flag->field = arguments[i];
-    } else {
-      return MakeStatus(StatusCode::kInvalidArgument, "{} needs a value", name);
-    }
+  const std::vector<cli::Option> options = {{"-n,--namespace", &command.ns},
+                                            {"--kubeconfig", &command.kubeconfig},
+                                            {"--context", &command.context},
+                                            {"-f,--follow", &command.follow}};
+  DOHLE_ASSIGN_OR_RETURN(const cli::Arguments parsed, cli::Parse(kProgram, arguments, options));
+  const std::vector<std::string>& words = parsed.words;
+  if (parsed.version) return PluginCommand{.action = Action::kVersion};
+  if (parsed.help || words.empty()) return PluginCommand{.action = Action::kHelp};
+  DOHLE_ASSIGN_OR_RETURN(command.action, cli::FindCommand(kProgram, kCommands, words));
+  command.cluster = words[1];
+  if (command.action == Action::kApprove) {
+    command.plan_id = words[2];
+  } else {
+    DOHLE_ASSIGN_OR_RETURN(command.brokers, ParseBrokers(command.action, {words.begin() + 2, words.end()}));
   }
-  if (words.empty()) return command;
-  DOHLE_RETURN_IF_ERROR(TakeWords(words, command));
   return command;
 }
 

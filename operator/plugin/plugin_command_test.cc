@@ -12,9 +12,9 @@ using Action = PluginCommand::Action;
 
 StatusOr<PluginCommand> Parse(std::vector<const char*> arguments) { return ParsePluginCommand(arguments); }
 
-std::string Refusal(std::vector<const char*> arguments) {
+std::string ErrorOf(std::vector<const char*> arguments) {
   const auto command = Parse(std::move(arguments));
-  return command.ok() ? "taken" : std::string(Message(command.status()));
+  return command.ok() ? "no error" : std::string(Message(command.status()));
 }
 
 TEST(PluginCommandTest, AcceptsFlagsInAnyPosition) {
@@ -32,21 +32,22 @@ TEST(PluginCommandTest, ParsesArgumentsOfEachCommand) {
   EXPECT_THAT(Parse({"fence", "main", "all"})->brokers, ElementsAre("*"));
   EXPECT_EQ(Parse({"approve", "main", "3f"})->plan_id, "3f");
   EXPECT_TRUE(Parse({"logs", "main", "1", "-f"})->follow);
+  EXPECT_EQ(Parse({"status", "status", "-n=kafka"})->ns, "kafka");
   EXPECT_EQ(Parse({})->action, Action::kHelp);
   EXPECT_EQ(Parse({"status", "main", "-h"})->action, Action::kHelp);
   EXPECT_EQ(Parse({"--version"})->action, Action::kVersion);
 }
 
 TEST(PluginCommandTest, ExplainsUsageErrors) {
-  EXPECT_EQ(Refusal({"stat", "main"}), "unknown command stat; see kubectl dohle --help");
-  EXPECT_EQ(Refusal({"status"}), "usage: kubectl dohle status CLUSTER");
-  EXPECT_EQ(Refusal({"status", "main", "0"}), "usage: kubectl dohle status CLUSTER");
-  EXPECT_EQ(Refusal({"fence", "main"}), "usage: kubectl dohle fence CLUSTER BROKER... (or all)");
-  EXPECT_EQ(Refusal({"fence", "main", "main-broker-0"}),
+  EXPECT_EQ(ErrorOf({"stat", "main"}), "unknown command stat; see kubectl dohle --help");
+  EXPECT_EQ(ErrorOf({"status"}), "usage: kubectl dohle status CLUSTER");
+  EXPECT_EQ(ErrorOf({"status", "main", "0"}), "usage: kubectl dohle status CLUSTER");
+  EXPECT_EQ(ErrorOf({"fence", "main"}), "usage: kubectl dohle fence CLUSTER BROKER... (or all)");
+  EXPECT_EQ(ErrorOf({"fence", "main", "main-broker-0"}),
             "expected a broker id such as 0 or 1, not \"main-broker-0\"");
-  EXPECT_EQ(Refusal({"logs", "main", "0", "1"}), "usage: kubectl dohle logs CLUSTER [BROKER] [--follow]");
-  EXPECT_EQ(Refusal({"status", "main", "-n"}), "-n needs a value");
-  EXPECT_EQ(Refusal({"status", "main", "--nope"}), "unknown flag --nope; see kubectl dohle --help");
+  EXPECT_EQ(ErrorOf({"logs", "main", "0", "1"}), "usage: kubectl dohle logs CLUSTER [BROKER] [--follow]");
+  EXPECT_EQ(ErrorOf({"status", "main", "-n"}), "-n needs a value; see kubectl dohle --help");
+  EXPECT_EQ(ErrorOf({"status", "main", "--nope"}), "unknown flag --nope; see kubectl dohle --help");
   for (const char* verb :
        {"status", "plan", "approve", "roll", "fence", "unfence", "hibernate", "wake", "logs", "report"}) {
     EXPECT_THAT(PluginHelpText(), HasSubstr(std::string("kubectl dohle ") + verb + " CLUSTER"));
