@@ -1,8 +1,10 @@
 """Implements the rules in tests/tidy/rules. It uses only the standard library."""
 
+import collections
 import configparser
 import functools
 import pathlib
+import posixpath
 import re
 import subprocess
 
@@ -86,16 +88,16 @@ def load_layers(lines):
     """Returns a dictionary from each directory to all directories that it may include, including itself."""
     direct = {}
     for line in lines:
-        folder, _, allowed = line.partition("->")
-        direct[folder.strip()] = allowed.split()
+        directory, _, allowed = line.partition("->")
+        direct[directory.strip()] = allowed.split()
 
-    def closure(folder, seen):
-        if folder not in seen:
-            seen.add(folder)
-            for other in direct.get(folder, []):
+    def closure(directory, seen):
+        if directory not in seen:
+            seen.add(directory)
+            for other in direct.get(directory, []):
                 closure(other, seen)
         return seen
-    return {folder: closure(folder, set()) for folder in direct}
+    return {directory: closure(directory, set()) for directory in direct}
 
 
 def layer_of(path, layers):
@@ -108,6 +110,7 @@ def layer_of(path, layers):
 
 
 def is_test(path):
+    """Returns whether the file is test code. All other code is production code."""
     return bool(re.search(r"(_test|_fuzz|_bench|_harness)\.(cc|h)$|/(test|fake)_[^/]*$|/testing/|^tests/", path))
 
 
@@ -129,16 +132,16 @@ def check_layers(texts, lines=None):
             continue
         here = layer_of(path, layers)
         if here is None:
-            yield Finding("layers", path, 1, "stands in no folder that rules/layers.txt knows")
+            yield Finding("layers", path, 1, "The file belongs to no layer. Add its directory to rules/layers.txt.")
             continue
         allowed = layers[here] | (layers.get("TESTS", set()) if is_test(path) else set())
         for line, header, _ in includes(text):
             there = layer_of(header, layers)
             if there is None or there in allowed:
                 if header.endswith(".cc") or header.endswith("/main.h"):
-                    yield Finding("layers", path, line, f"includes {header}")
+                    yield Finding("layers", path, line, f"The file includes {header}. Include a library's header instead.")
                 continue
-            yield Finding("layers", path, line, f"{here} may not include {there} ({header})")
+            yield Finding("layers", path, line, f"{here} may not include {there} ({header}). See rules/layers.txt.")
 
 
 def check_cycles(texts):
@@ -151,13 +154,65 @@ def check_cycles(texts):
         for other in graph.get(node, []):
             if state.get(other) == 1:
                 cycle = (trail + [node])[(trail + [node]).index(other):] + [other]
-                yield Finding("cycles", node, 1, "includes itself: " + " -> ".join(cycle))
+                yield Finding("cycles", node, 1, "The file includes itself: " + " -> ".join(cycle))
             elif other not in state:
                 yield from visit(other, trail + [node])
         state[node] = 2
     for path in graph:
         if path not in state:
             yield from visit(path, [])
+
+
+def production_includes(texts):
+    """Yields (path, line number, header) for each tracked file that production code includes."""
+    for path, text in texts.items():
+        if path.endswith(CODE + (".inc",)) and not is_test(path) and not path.startswith("cmake/"):
+            yield from ((path, line, header) for line, header, _ in includes(text) if header in texts)
+
+
+def shortest_cycle(graph, start):
+    """Returns the nodes of a shortest cycle, beginning and ending with `start`, or None if there is no cycle."""
+    trails, seen = collections.deque([[start]]), set()
+    while trails:
+        trail = trails.popleft()
+        for node in sorted(graph.get(trail[-1], ())):
+            if node == start:
+                return trail + [start]
+            if node not in seen:
+                seen.add(node)
+                trails.append(trail + [node])
+    return None
+
+
+def check_directory_cycles(texts):
+    """Reports directories that include each other. A directory and its subdirectory count as two directories."""
+    graph = collections.defaultdict(dict)  # graph[a][b] is one #include through which directory a uses directory b.
+    for path, line, header in production_includes(texts):
+        here, there = posixpath.dirname(path), posixpath.dirname(header)
+        if here != there:
+            graph[here].setdefault(there, (path, line, header))
+    reported = set()
+    for directory in sorted(graph):
+        cycle = shortest_cycle(graph, directory)
+        if cycle is None or frozenset(cycle) in reported:
+            continue
+        reported.add(frozenset(cycle))
+        steps = [graph[here][there] for here, there in zip(cycle, cycle[1:])]
+        yield Finding("directory cycles", *steps[0][:2],
+                      f"These directories include each other: {' -> '.join(cycle)}. For example, "
+                      + ", and ".join(f"{path} includes {header}" for path, _, header in steps) + ".")
+
+
+def check_test_support(texts):
+    """Reports fakes and harnesses outside a directory named `testing`, and production code that includes them."""
+    for path in texts:
+        is_support = re.search(r"(^|/)(test_|fake_)[^/]*$|_harness\.\w+$", path) and path.endswith(CODE)
+        # The top-level directory `tests` has no production code from which they would have to be separated.
+        if is_support and "/testing/" not in path and not path.startswith("tests/"):
+            yield Finding("test support", path, 1, "Move this fake or harness into a subdirectory named `testing`.")
+    for path, line, header in production_includes(texts):
+        if is_test(header):
+            yield Finding("test support", path, line, f"Production code must not include the test code {header}.")
 
 
 def check_third_party(texts, lines=None):
@@ -168,11 +223,61 @@ def check_third_party(texts, lines=None):
         for line, header, ours in includes(text):
             if re.fullmatch(r"[a-z_0-9]+", header) or re.match(r"(lib|broker|operator|tests)/", header):
                 continue
-            homes = [globs for prefix, globs in known if header.startswith(prefix)]
-            if not homes:
-                yield Finding("third party", path, line, f"{header}: no line in rules/third_party.txt knows it")
-            elif not any(matches(path, globs) for globs in homes):
-                yield Finding("third party", path, line, f"{header} belongs to {' '.join(homes[0])}")
+            users = [globs for prefix, globs in known if header.startswith(prefix)]
+            if not users:
+                yield Finding("third party", path, line,
+                              f"{header} is an unknown third-party header. Add it to rules/third_party.txt.")
+            elif not any(matches(path, globs) for globs in users):
+                yield Finding("third party", path, line, f"Only these files may include {header}: {' '.join(users[0])}")
+
+
+# --- Classes ----------------------------------------------------------------------------------------------------------
+
+# Matches the start of a named namespace, or the start of a method's definition outside its class. The formatter puts
+# both at the beginning of a line. The return type may contain parentheses, as in std::function<void()>.
+_NAMESPACE_OR_METHOD = re.compile(
+    r"^namespace (?P<namespace>[\w:]+) \{|"
+    r"^(?=\S)(?:(?:[^=;{}()\n]|\([^()\n]*\))*?[ *&])??(?P<type>(?:[A-Z]\w*::)+)(?:~?\w+|operator\W[^(\n]*)\(", re.M)
+
+
+def check_split_classes(texts):
+    """Reports classes whose methods are defined in more than one source file. A nested class is a class of its own."""
+    sources = collections.defaultdict(dict)  # sources[class][path] is the line of the first method in that file.
+    for path, text in texts.items():
+        if not path.endswith(".cc"):
+            continue
+        text, namespace = strip_cc(text), ""
+        # A class that a source file defines is private to it, so another file may use the same name.
+        private = set(re.findall(r"^(?:class|struct) (\w+)(?: final)?(?: :[^;{]*)? \{", text, re.M))
+        for match in _NAMESPACE_OR_METHOD.finditer(text):
+            if match["namespace"]:
+                namespace = match["namespace"] + "::"
+            elif match["type"].split("::")[0] not in private:
+                sources[namespace + match["type"][:-2]].setdefault(path, text.count("\n", 0, match.start()) + 1)
+    for name, lines in sources.items():
+        if len(lines) > 1:
+            yield Finding("split classes", *min(lines.items()),
+                          f"The methods of {name} are defined in several files: {', '.join(sorted(lines))}. "
+                          "Split the class by responsibility, so that each part has one source file.")
+
+
+def check_friends(texts, lines=None):
+    """Reports friend classes that allowed_friends.txt does not list with a reason, and entries that are unused."""
+    entries = [line.split() for line in lines or rule_lines("allowed_friends.txt")]
+    allowed = {(words[0], words[1]) for words in entries if len(words) > 2}
+    unused = set(allowed)
+    for path, text in texts.items():
+        if not path.endswith(CODE):
+            continue
+        text = strip_cc(text)
+        for match in re.finditer(r"\bfriend\s+(?:class|struct)\s+([\w:]+)", text):
+            unused.discard((path, match[1]))
+            if (path, match[1]) not in allowed:
+                yield Finding("friends", path, text.count("\n", 0, match.start()) + 1,
+                              f"{match[1]} must use the public interface instead of being a friend. If it is a handle "
+                              "such as an iterator or a guard, add it to rules/allowed_friends.txt with the reason.")
+    for path, name in sorted(unused):
+        yield Finding("friends", path, 1, f"{name} is not a friend here. Remove it from rules/allowed_friends.txt.")
 
 
 # --- Forbidden patterns -----------------------------------------------------------------------------------------------
@@ -214,9 +319,9 @@ def check_headers(texts):
         if not path.endswith(".h"):
             continue
         if not text.startswith("//"):
-            yield Finding("headers", path, 1, "begins with a comment that says what it is for")
+            yield Finding("headers", path, 1, "A header must begin with a comment that describes its purpose.")
         if not re.search(r"^#pragma once$", text, re.M):
-            yield Finding("headers", path, 1, "has no #pragma once")
+            yield Finding("headers", path, 1, "A header must contain #pragma once.")
 
 
 # --- Sizes ------------------------------------------------------------------------------------------------------------
@@ -276,26 +381,28 @@ def check_sizes(texts, lines=None):
             excepted.add(words[0])
     findings, remarks = [], []
 
-    def judge(kind, key, path, line, length):
+    def check_length(kind, key, path, line, length):
         remark, fail = limits[kind]
+        finding = Finding("sizes", path, line, f"The {kind} {key} has {length} lines.")
         if length > fail and key not in excepted:
-            findings.append(Finding("sizes", path, line, f"{key}: a {kind} of {length} lines"))
+            findings.append(finding)
         elif length > remark:
-            remarks.append(Finding("sizes", path, line, f"{key}: a {kind} of {length} lines"))
+            remarks.append(finding)
     for path, text in texts.items():
         if not path.endswith(CODE + (".py",)):
             continue
-        judge("file", path, path, 1, text.count("\n"))
+        check_length("file", path, path, 1, text.count("\n"))
         if path.endswith(CODE):
             for line, name, length in functions(text):
-                judge("function", f"{path}:{name}", path, line, length)
+                check_length("function", f"{path}:{name}", path, line, length)
     return findings, remarks
 
 
 def check_all(texts):
     """Applies all rules and returns (findings, remarks)."""
     findings = []
-    for check in (check_layers, check_cycles, check_third_party, check_patterns, check_headers):
+    for check in (check_layers, check_cycles, check_directory_cycles, check_test_support, check_third_party,
+                  check_split_classes, check_friends, check_patterns, check_headers):
         findings += check(texts)
     too_long, remarks = check_sizes(texts)
     return findings + too_long, remarks
