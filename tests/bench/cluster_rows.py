@@ -202,7 +202,7 @@ def _warm_up(ports, sizes, say, **flags):
     states.
     """
     best, no_better, spent_s = float("inf"), 0, 0
-    while no_better < 2 and spent_s < sizes.most_warmup_s:
+    while no_better < 2 and spent_s < sizes.max_warmup_s:
         p99 = load("produce", ports, seconds=sizes.cluster_warmup_s, **flags)["p99_ms"]
         say(f"warming up: p99 {p99:.3g} ms")
         no_better = no_better + 1 if p99 > 0.8 * best else 0

@@ -21,13 +21,13 @@ class Row:
     """Describes one row of the table.
 
     `figure` is the key of the main value in the results. Dohle's value should be at most `to_apache` times
-    Apache Kafka's, at most `to_bare` times the minimal server's, and at most `most`. `also` lists further
+    Apache Kafka's, at most `to_bare` times the minimal server's, and at most `limit`. `also` lists further
     values to print, each as a key or as (key, upper limit).
     """
 
-    def __init__(self, name, title, figure, unit, to_apache=None, to_bare=None, most=None, also=()):
+    def __init__(self, name, title, figure, unit, to_apache=None, to_bare=None, limit=None, also=()):
         self.name, self.title, self.figure, self.unit = name, title, figure, unit
-        self.to_apache, self.to_bare, self.most = to_apache, to_bare, most
+        self.to_apache, self.to_bare, self.limit = to_apache, to_bare, limit
         self.also = dict((value, None) if isinstance(value, str) else value for value in also)
         self.writes = name.startswith("produce")
         self.of_cluster = name.startswith("three-")
@@ -47,24 +47,24 @@ ROWS = [
     Row("fetch-64k", "the same, 64 KiB a request", "cpu_s_per_gb", "CPU-s/GB", 1 / 3, 1.5,
         also=("mb_per_s", "p99_ms")),
     Row("topics", "create a topic of 8 partitions", "p50_ms", "ms", also=("p99_ms", "cpu_us_per_request")),
-    Row("idle", "resident memory, idle", "mib", "MiB", most=16),
-    Row("loaded", "resident memory after 5 GB", "mib", "MiB", most=64),
-    Row("partitions", "resident memory, 10,000 empty partitions", "mib", "MiB", most=128, also=("create_s",)),
+    Row("idle", "resident memory, idle", "mib", "MiB", limit=16),
+    Row("loaded", "resident memory after 5 GB", "mib", "MiB", limit=64),
+    Row("partitions", "resident memory, 10,000 empty partitions", "mib", "MiB", limit=128, also=("create_s",)),
     Row("partitions-100k", "resident memory, 100,000 empty partitions", "mib", "MiB", also=("create_s", "cpu_s")),
     Row("topics-10k", "10,000 topics of one partition, one request each", "create_s", "s", 1 / 2, also=("cpu_s", "mib")),
-    Row("image", "metadata image, 1,000,000 partitions, a partition", "bytes_per_partition", "B", most=300),
-    Row("image-replay", "the same, replayed from a snapshot", "replay_s", "s", most=5, also=("replay_cpu_s",)),
-    Row("start", "exec to first served request, empty", "ms", "ms", most=50),
-    Row("recovery", "the same after kill -9, 5 GB in 1,000 partitions", "ms", "ms", most=1000),
-    Row("three-leader", "three nodes: gap of acks=all, a leader killed, librdkafka", "librdkafka_ms", "ms", most=500,
+    Row("image", "metadata image, 1,000,000 partitions, a partition", "bytes_per_partition", "B", limit=300),
+    Row("image-replay", "the same, replayed from a snapshot", "replay_s", "s", limit=5, also=("replay_cpu_s",)),
+    Row("start", "exec to first served request, empty", "ms", "ms", limit=50),
+    Row("recovery", "the same after kill -9, 5 GB in 1,000 partitions", "ms", "ms", limit=1000),
+    Row("three-leader", "three nodes: gap of acks=all, a leader killed, librdkafka", "librdkafka_ms", "ms", limit=500,
         also=("librdkafka_worst_ms",)),
-    Row("three-leader-java", "the same, Java", "java_ms", "ms", most=500, also=("java_worst_ms",)),
-    Row("three-follower", "the same, a follower killed, librdkafka", "librdkafka_ms", "ms", most=500,
+    Row("three-leader-java", "the same, Java", "java_ms", "ms", limit=500, also=("java_worst_ms",)),
+    Row("three-follower", "the same, a follower killed, librdkafka", "librdkafka_ms", "ms", limit=500,
         also=("librdkafka_worst_ms",)),
-    Row("three-follower-java", "the same, Java", "java_ms", "ms", most=500, also=("java_worst_ms",)),
-    Row("three-controller", "the same, the active controller killed, worst", "librdkafka_worst_ms", "ms", most=2000,
+    Row("three-follower-java", "the same, Java", "java_ms", "ms", limit=500, also=("java_worst_ms",)),
+    Row("three-controller", "the same, the active controller killed, worst", "librdkafka_worst_ms", "ms", limit=2000,
         also=("java_worst_ms",)),
-    Row("three-both", "the same, controller and leader at once, worst", "librdkafka_worst_ms", "ms", most=2000,
+    Row("three-both", "the same, controller and leader at once, worst", "librdkafka_worst_ms", "ms", limit=2000,
         also=("java_worst_ms",)),
     Row("three-rolling", "three nodes: rolling restart, p99 of produce", "p99_ms", "ms", 1 / 3,
         also=("p999_ms", "worst_ms", "errors")),
@@ -74,30 +74,30 @@ ROWS = [
         also=("p50_ms", "p999_ms", "cpu_s_per_gb")),
     Row("three-10mb-flush", "the same with flush.messages=1", "p99_ms", "ms", also=("p50_ms", "p999_ms")),
     Row("three-partitions", "three nodes: 10,000 partitions created", "create_s", "s", 1 / 5, also=("mib",)),
-    Row("three-led", "the same, a node killed, all led again", "led_s", "s", most=1),
+    Row("three-led", "the same, a node killed, all led again", "led_s", "s", limit=1),
     Row("three-among-many", "three nodes: p99 of 200 records/s, acks=all, among 10,000 partitions at rest", "p99_ms", "ms", 1 / 5,
         also=("p50_ms", "cores_at_rest", "cpu_s")),
-    Row("three-idle", "three nodes: resident memory, idle, together", "mib", "MiB", most=64),
-    Row("operator-start", "operator, exec to first reconciliation", "ms", "ms", most=200),
-    Row("operator-record", "operator --local, exec to first acknowledged record", "ms", "ms", most=1000),
-    Row("operator-change", "operator, changed YAML to action on the broker", "ms", "ms", most=1000),
-    Row("operator-idle", "operator, resident memory, idle", "mib", "MiB", most=20),
-    Row("operator-topics", "operator, 10,000 Topics from nothing to Ready", "s", "s", most=60),
-    Row("operator-roll", "operator, roll of 9 brokers, 300 partitions of 3 replicas, to one after the other", "share", "", most=1 / 3,
+    Row("three-idle", "three nodes: resident memory, idle, together", "mib", "MiB", limit=64),
+    Row("operator-start", "operator, exec to first reconciliation", "ms", "ms", limit=200),
+    Row("operator-record", "operator --local, exec to first acknowledged record", "ms", "ms", limit=1000),
+    Row("operator-change", "operator, changed YAML to action on the broker", "ms", "ms", limit=1000),
+    Row("operator-idle", "operator, resident memory, idle", "mib", "MiB", limit=20),
+    Row("operator-topics", "operator, 10,000 Topics from nothing to Ready", "s", "s", limit=60),
+    Row("operator-roll", "operator, roll of 9 brokers, 300 partitions of 3 replicas, to one after the other", "share", "", limit=1 / 3,
         also=("wide_s", "serial_s", ("errors", 0))),
-    Row("operator-roll-pods", "the same, of brokers that take 5 s to start, as Pods do", "share", "", most=0.4,
+    Row("operator-roll-pods", "the same, of brokers that take 5 s to start, as Pods do", "share", "", limit=0.4,
         also=("wide_s", "serial_s", ("errors", 0))),
-    Row("operator-loaded", "operator, resident memory, 10,000 Topics", "mib", "MiB", most=64),
-    Row("operator-scale", "operator, 3 to 6 to 3 brokers with 10 GB under load, p99 of produce to before", "p99_share", "", most=2,
+    Row("operator-loaded", "operator, resident memory, 10,000 Topics", "mib", "MiB", limit=64),
+    Row("operator-scale", "operator, 3 to 6 to 3 brokers with 10 GB under load, p99 of produce to before", "p99_share", "", limit=2,
         also=("p99_ms", "calm_p99_ms", "out_s", "in_s", ("moved_out", 1.05), ("moved_in", 1.05), ("errors", 0))),
-    Row("operator-refill", "operator, a lost disk of 1 GB refilled, to the time of its bytes at the throttle", "share", "", most=1.5,
+    Row("operator-refill", "operator, a lost disk of 1 GB refilled, to the time of its bytes at the throttle", "share", "", limit=1.5,
         also=("refill_s", "total_s", "gb", "gap_ms", ("errors", 0))),
-    Row("operator-loss", "operator, a broker of three killed, 300 partitions, all led again", "led_s", "s", most=1,
+    Row("operator-loss", "operator, a broker of three killed, 300 partitions, all led again", "led_s", "s", limit=1,
         also=("led_before", "whole_s", "gap_ms", ("errors", 0))),
-    Row("operator-burst", "operator, a burst that asks for 4x the partitions, from its detection to their use", "used_s", "s", most=10,
+    Row("operator-burst", "operator, a burst that asks for 4x the partitions, from its detection to their use", "used_s", "s", limit=10,
         also=("detected_s", "partitions")),
-    Row("operator-crowd", "operator, 20 Clusters and 10,000 Topics, a core's share", "core", "", most=0.01, also=(("mib", 128), "ready_s")),
-    Row("operator-plan", "operator, plan for 100 brokers and 100,000 partitions", "cpu_s", "CPU-s", most=1, also=("plan_s", ("resident_mib", 200), "moves")),
+    Row("operator-crowd", "operator, 20 Clusters and 10,000 Topics, a core's share", "core", "", limit=0.01, also=(("mib", 128), "ready_s")),
+    Row("operator-plan", "operator, plan for 100 brokers and 100,000 partitions", "cpu_s", "CPU-s", limit=1, also=("plan_s", ("resident_mib", 200), "moves")),
 ]
 
 
@@ -121,7 +121,7 @@ class Sizes:
         self.rolling_rate = 100 if quick else 500
         self.rate_s = 5 if quick else 30
         self.cluster_warmup_s = 3 if quick else 10
-        self.most_warmup_s = 3 if quick else 180
+        self.max_warmup_s = 3 if quick else 180
         self.starts = 3 if quick else 7
 
 

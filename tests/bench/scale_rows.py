@@ -198,8 +198,8 @@ def burst(base):
 
 
 def _all_used(port, partitions):
-    asked = [word for p in range(4, partitions) for word in ("-t", f"bursting:{p}:-1")]
-    ends = re.findall(r"offset (\d+)", run([packages.command("kcat", "kcat"), "-b", f"localhost:{port}", "-Q", *asked])[1])
+    queries = [word for p in range(4, partitions) for word in ("-t", f"bursting:{p}:-1")]
+    ends = re.findall(r"offset (\d+)", run([packages.command("kcat", "kcat"), "-b", f"localhost:{port}", "-Q", *queries])[1])
     return len(ends) == partitions - 4 and all(int(end) > 0 for end in ends)
 
 

@@ -139,10 +139,10 @@ def test_cluster_unschedulable(world):
     name = "stuck"
     world.namespace(name)
     world.apply([cluster("picky", nodeSelector={"no": "such-node"})], name)
-    told = world.until("clusters", "picky", lambda c: (condition(c, "Ready") or {}).get("status") == "False" and condition(c, "Ready")["message"],
-                       "not Ready, with a reason", deadlines.CHANGE_SEEN, name)
-    check(told["status"]["phase"] in ("Pending", "Creating", "Degraded"),
-          f"the Cluster has the unexpected phase {told['status']['phase']}")
+    observed = world.until("clusters", "picky", lambda c: (condition(c, "Ready") or {}).get("status") == "False" and condition(c, "Ready")["message"],
+                           "not Ready, with a reason", deadlines.CHANGE_SEEN, name)
+    check(observed["status"]["phase"] in ("Pending", "Creating", "Degraded"),
+          f"the Cluster has the unexpected phase {observed['status']['phase']}")
     world.patch("cluster", "picky", {"nodeSelector": None}, name)
     world.ready("clusters", "picky", deadlines.CLUSTER_READY, name)
     world.leave(name)
@@ -164,9 +164,9 @@ def test_cluster_racks(world):
     may_read_nodes("false")
     world.namespace(name)
     world.apply([cluster("placed", rack={"topologyKey": label})], name)
-    told = world.until("clusters", "placed", lambda c: (condition(c, "Degraded") or {}).get("reason") == "RackUnknown"
-                       and condition(c, "Ready")["status"] == "True", "Ready, but RackUnknown", deadlines.CLUSTER_READY, name)
-    contains(condition(told, "Degraded")["message"], "may not read Nodes", "the condition")
+    observed = world.until("clusters", "placed", lambda c: (condition(c, "Degraded") or {}).get("reason") == "RackUnknown"
+                           and condition(c, "Ready")["status"] == "True", "Ready, but RackUnknown", deadlines.CLUSTER_READY, name)
+    contains(condition(observed, "Degraded")["message"], "may not read Nodes", "the condition")
     address = world.bootstrap("external", "placed", name)
     equal({"0": None}, world.admin("racks", bootstrap=address), "the racks while the operator may not read Nodes")
 
@@ -213,8 +213,8 @@ def test_cluster_load_balancers(world):
     given = give_balancers(world, name, pool)
     address = world.bootstrap("public", "gate", name)
     equal(f"{given['gate-public-bootstrap']}:9095", address, "the bootstrap address in the status")
-    told = {b["id"]: b["name"] for b in json.loads(world.kcat(address, "-L", "-J"))["brokers"]}
-    equal({i: f"{given[f'gate-public-{i}']}:9095" for i in range(2)}, told, "the advertised addresses of the brokers")
+    advertised = {b["id"]: b["name"] for b in json.loads(world.kcat(address, "-L", "-J"))["brokers"]}
+    equal({i: f"{given[f'gate-public-{i}']}:9095" for i in range(2)}, advertised, "the advertised addresses of the brokers")
     world.kcat(address, "-P", "-t", "visits", "-X", "acks=all", stdin="".join(f"{i}\n" for i in range(100)))
     equal(100, len(world.kcat(address, "-C", "-t", "visits", "-o", "beginning", "-e", "-q").splitlines()),
           "the number of records")

@@ -28,7 +28,7 @@ STOPPED_GROUP = "auditors"  # This group reads the first records and then stops,
 FIRST_RECORDS = 10
 EVEN_LOAD = {"clicks": [20] * 6}
 TOLERANCE = 0.1  # The default of spec.balance.tolerancePercent.
-MOST_EVENTS = 5 * 7  # The scenario consists of seven operations.
+MAX_EVENTS = 5 * 7  # The scenario consists of seven operations.
 METADATA_REFRESH_S = 300  # A consumer with default settings may take this long to find new partitions.
 # A published lag may be this old, because it is measured periodically and survives a change of leader.
 LAG_AGE_S = 15
@@ -212,11 +212,11 @@ def lag_was_right_throughout(story):
         missing += len(known) < 2 * len(TOPICS)
         for (group, topic), published in known.items():
             if group == STOPPED_GROUP:
-                least, most = early[topic]["acknowledged"], late[topic]["sent"]
+                min_lag, max_lag = early[topic]["acknowledged"], late[topic]["sent"]
             else:
-                least, most = early[topic]["acknowledged"] - late[topic]["read"], late[topic]["sent"] + FIRST_RECORDS - early[topic]["committed"]
-            if not least <= published <= most:
-                wrong.append(f"after {started - samples[0][0]:.0f} s, {group} on {topic}: {published:.0f} instead of {least} to {most}")
+                min_lag, max_lag = early[topic]["acknowledged"] - late[topic]["read"], late[topic]["sent"] + FIRST_RECORDS - early[topic]["committed"]
+            if not min_lag <= published <= max_lag:
+                wrong.append(f"after {started - samples[0][0]:.0f} s, {group} on {topic}: {published:.0f} instead of {min_lag} to {max_lag}")
     story.world.note(f"{len(samples)} samples of the lag, of which {missing} lacked a group")
     equal([], wrong[:10], "samples with a wrong lag")
     # No lag is published for a group while its coordinator moves to another broker.
@@ -227,7 +227,7 @@ def events_were_few(story):
     events = [f"{e['reason']}: {e['note']}" for e in story.world.api.list("events", NAMESPACE)
               if e.get("reportingController", "").startswith("dohle.dev/")]
     story.world.note(f"the operator emitted {len(events)} events")
-    check(len(events) <= MOST_EVENTS, "too many events:\n" + "\n".join(events))
+    check(len(events) <= MAX_EVENTS, "too many events:\n" + "\n".join(events))
 
 
 def test_lifecycle_quickstart_under_load(world):
@@ -236,8 +236,8 @@ def test_lifecycle_quickstart_under_load(world):
         for chapter in (start_with_the_quickstart, scale_out, rebalance_a_skewed_load, add_partitions_by_autoscaling, stop_a_broker):
             chapter(story)
         story.scale(3)
-        for verdict in (every_record_was_read, lag_was_right_throughout, events_were_few):
-            verdict(story)
+        for final_check in (every_record_was_read, lag_was_right_throughout, events_were_few):
+            final_check(story)
     finally:
         story.stop()
         world.leave(NAMESPACE)

@@ -17,10 +17,10 @@ def test_plugin_looks(world):
     # The plan is not empty until the operator has annotated the claims, a few seconds after the first start.
     eventually(lambda: world.dohle("plan", "quickstart") == "Plan: nothing to do\n",
                "`kubectl dohle plan` shows nothing to do", deadlines.CHANGE_SEEN)
-    told = " ".join(world.dohle("status", "quickstart").split())
+    status_text = " ".join(world.dohle("status", "quickstart").split())
     for words in (f"Cluster {NAMESPACE}/quickstart Phase Ready", "Brokers 1 of 1 ready, 1 desired", "Partitions 0 offline, 0 under-replicated",
                   f"Version {VERSION}, image localhost/dohle-broker:{VERSION}", "0 quickstart-broker-0 n", "Plan: nothing to do"):
-        contains(told, words, "the output of `kubectl dohle status`")
+        contains(status_text, words, "the output of `kubectl dohle status`")
     one, all_ = world.dohle("logs", "quickstart", "0").splitlines(), world.dohle("logs", "quickstart").splitlines()
     check(one, "the broker's log is empty")
     equal([f"[pod/quickstart-broker-0/broker] {line}" for line in one], all_[:len(one)], "the logs of all brokers")
@@ -38,12 +38,12 @@ def test_plugin_report(world):
 
 def test_plugin_refuses(world):
     """A wrong command fails with an explanation and the proper exit code."""
-    for words, code, said in ((("status", "nobody"), 1, f"there is no Cluster nobody in the namespace {NAMESPACE}"),
-                              (("restart", "quickstart"), 2, "unknown command restart; see kubectl dohle --help"),
-                              (("fence", "quickstart"), 2, "usage: kubectl dohle fence CLUSTER BROKER")):
+    for words, code, expected_error in ((("status", "nobody"), 1, f"there is no Cluster nobody in the namespace {NAMESPACE}"),
+                                        (("restart", "quickstart"), 2, "unknown command restart; see kubectl dohle --help"),
+                                        (("fence", "quickstart"), 2, "usage: kubectl dohle fence CLUSTER BROKER")):
         exit_code, _, err = world.kubectl("dohle", *words, "-n", NAMESPACE, check=False)
         equal(code, exit_code, f"the exit code of `kubectl dohle {' '.join(words)}`")
-        contains(err, said, f"the error of `kubectl dohle {' '.join(words)}`")
+        contains(err, expected_error, f"the error of `kubectl dohle {' '.join(words)}`")
 
 
 def test_plugin_rolls(world):

@@ -206,26 +206,26 @@ def upgrade(world):
     return world.api.get("clusters", CLUSTER, PLACE)["status"]["upgrade"]
 
 
-def take_canary_records(world, most_bytes):
+def take_canary_records(world, max_bytes):
     """Sets the maximum record size of the canary topic, and returns True."""
-    return world.admin("configure", "__dohle_canary", "max.message.bytes", str(most_bytes), bootstrap=world.bootstrap("external", CLUSTER, PLACE))
+    return world.admin("configure", "__dohle_canary", "max.message.bytes", str(max_bytes), bootstrap=world.bootstrap("external", CLUSTER, PLACE))
 
 
 def halted(world, reason, words, ready=0):
-    def told(thing):
+    def is_halted(thing):
         degraded = condition(thing, "Degraded") or {}
         return degraded.get("reason") == reason and words in degraded["message"] and thing["status"].get("readyReplicas", 0) >= ready
-    world.until("clusters", CLUSTER, told, f"the Cluster is Degraded with the reason {reason}", deadlines.ROLLED, PLACE)
+    world.until("clusters", CLUSTER, is_halted, f"the Cluster is Degraded with the reason {reason}", deadlines.ROLLED, PLACE)
 
 
 def levels_approved(world):
     pods = three_brokers.pods(world)
     status = eventually(lambda: (found := upgrade(world)).get("plan") and found, "a raise of the feature levels is pending", deadlines.CHANGE_SEEN)
-    most = status["images"][-1]["levels"]["metadata.version"]
-    check(status["levels"]["metadata.version"] != most, "the feature levels were raised before the approval")
+    highest_level = status["images"][-1]["levels"]["metadata.version"]
+    check(status["levels"]["metadata.version"] != highest_level, "the feature levels were raised before the approval")
     contains(world.dohle("approve", CLUSTER, status["plan"], namespace=PLACE), f"approved plan {status['plan']}",
              "the output of `kubectl dohle approve`")
-    world.until("clusters", CLUSTER, lambda c: c["status"]["upgrade"]["levels"]["metadata.version"] == most, f"metadata.version {most}", deadlines.CHANGE_SEEN, PLACE)
+    world.until("clusters", CLUSTER, lambda c: c["status"]["upgrade"]["levels"]["metadata.version"] == highest_level, f"metadata.version {highest_level}", deadlines.CHANGE_SEEN, PLACE)
     equal(pods, three_brokers.pods(world), "the UIDs of the Pods")
 
 

@@ -32,8 +32,8 @@ def test_topic_grows_under_load(world):
 
     def used():
         """Returns how many of the partitions after the second have records."""
-        asked = [word for p in range(2, world.partitions("bursting")) for word in ("-t", f"bursting:{p}:-1")]
-        return sum(int(end) > 0 for end in re.findall(r"offset (\d+)", world.outside("-Q", *asked))) if asked else 0
+        queries = [word for p in range(2, world.partitions("bursting")) for word in ("-t", f"bursting:{p}:-1")]
+        return sum(int(end) > 0 for end in re.findall(r"offset (\d+)", world.outside("-Q", *queries))) if queries else 0
     try:
         contains(world.event("bursting", "PartitionsGrown", timeout_s=deadlines.METRICS_AGREE)["note"], "Producers have written", "the event")
         eventually(lambda: used() >= 2, "the producer uses new partitions", deadlines.CHANGE_SEEN)
@@ -48,16 +48,16 @@ def test_topic_shrinking_is_refused(world):
     world.topic("firm", partitions=3, topicName="Firm_Name")
     for spec, words in (({"partitions": 2}, "cannot be decreased"), ({"topicName": "Other"}, "topicName cannot be changed"),
                         ({"cluster": "other"}, "cluster cannot be changed"), ({"partitions": 0}, "partitions")):
-        code, said = world.patch("topic", "firm", spec, check=False)
+        code, output = world.patch("topic", "firm", spec, check=False)
         check(code != 0, f"the API server accepted {spec}")
-        contains(said, words, f"the error for {spec}")
-    code, said = world.apply([topic("both", bootstrapServers="kafka.example.com:9092")], check=False)
+        contains(output, words, f"the error for {spec}")
+    code, output = world.apply([topic("both", bootstrapServers="kafka.example.com:9092")], check=False)
     check(code != 0, "the API server accepted both cluster and bootstrapServers")
-    contains(said, "not both", "the error")
+    contains(output, "not both", "the error")
     for config in ({"log.dirs": "/tmp"}, {"node.id": "7"}, {"advertised.listeners": "PLAINTEXT://x:1"}):
-        code, said = world.patch("cluster", "quickstart", {"config": config}, check=False)
+        code, output = world.patch("cluster", "quickstart", {"config": config}, check=False)
         check(code != 0, f"the API server accepted {config}")
-        contains(said, next(iter(config)), f"the error for {config}")
+        contains(output, next(iter(config)), f"the error for {config}")
     equal(3, world.partitions("Firm_Name"), "the number of partitions after the rejected changes")
 
 
@@ -78,10 +78,10 @@ def test_topic_bad_config(world):
     """A value that CEL cannot validate causes a condition that names the key. The corrected Topic is created."""
     world.apply([topic("wrong", config={"retention.ms": "soon"})])
 
-    def told(thing):
+    def names_the_key(thing):
         ready = condition(thing, "Ready")
         return ready and ready["status"] == "False" and "retention.ms" in ready["message"]
-    world.until("topics", "wrong", told, "a condition names retention.ms", deadlines.TOPIC_READY)
+    world.until("topics", "wrong", names_the_key, "a condition names retention.ms", deadlines.TOPIC_READY)
     world.patch("topic", "wrong", {"config": {"retention.ms": "60000"}})
     world.ready("topics", "wrong", deadlines.TOPIC_READY)
 
@@ -119,8 +119,8 @@ def test_topic_second_resource(world):
     """The older of two resources owns a topic, and deleting the other one does not affect the topic."""
     world.topic("mine", partitions=2)
     world.apply([topic("mine-too", topicName="mine", partitions=9)])
-    told = world.until("topics", "mine-too", lambda t: (condition(t, "Ready") or {}).get("status") == "False", "not Ready", deadlines.TOPIC_READY)
-    contains(condition(told, "Ready")["message"], "mine", "the condition")
+    observed = world.until("topics", "mine-too", lambda t: (condition(t, "Ready") or {}).get("status") == "False", "not Ready", deadlines.TOPIC_READY)
+    contains(condition(observed, "Ready")["message"], "mine", "the condition")
     world.delete("topic", "mine-too")
     equal(2, world.partitions("mine"), "the number of partitions")
 
@@ -141,9 +141,9 @@ def test_topic_drift(world):
 def test_topic_before_its_cluster(world):
     """A Topic waits for its Cluster, and it can be deleted while it waits."""
     world.apply([topic("early", cluster="nowhere")])
-    told = world.until("topics", "early", lambda t: condition(t, "Ready"), "a condition", deadlines.TOPIC_READY)
-    equal("False", condition(told, "Ready")["status"], "the Ready condition")
-    contains(condition(told, "Ready")["message"], "nowhere", "the condition")
+    observed = world.until("topics", "early", lambda t: condition(t, "Ready"), "a condition", deadlines.TOPIC_READY)
+    equal("False", condition(observed, "Ready")["status"], "the Ready condition")
+    contains(condition(observed, "Ready")["message"], "nowhere", "the condition")
     world.delete("topic", "early")
 
 

@@ -50,9 +50,9 @@ class Traffic:
     def _judge(self, passing):
         errors = []
         for stream in self.streams:
-            told = stream.errors()
-            errors += [line for line in told[self._known[stream.name]:] if not (line.startswith("uncommitted ") and _code(line) in passing)]
-            self._known[stream.name] = len(told)
+            reported = stream.errors()
+            errors += [line for line in reported[self._known[stream.name]:] if not (line.startswith("uncommitted ") and _code(line) in passing)]
+            self._known[stream.name] = len(reported)
         check(not errors, f"the clients received errors: {errors[:5]}")
 
     def _read_partition(self, partition):

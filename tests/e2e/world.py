@@ -172,12 +172,12 @@ class World:
         """Waits until the object exists and satisfies `predicate`, and returns the object."""
         last = None
 
-        def look():
+        def matching_object():
             nonlocal last
             last = self.api.get(kind, name, namespace)
             return last if last is not None and predicate(last) else None
         try:
-            return eventually(look, f"{kind}/{name}: {what}", timeout_s)
+            return eventually(matching_object, f"{kind}/{name}: {what}", timeout_s)
         except Failure as failure:
             status = None if last is None else json.dumps(last.get("status"), indent=1)
             raise Failure(f"{failure}\nstatus of {kind}/{name}: {status}") from None
@@ -194,10 +194,10 @@ class World:
 
         `about` is the object's name. The event's reason must contain `reason_part`.
         """
-        def look():
+        def matching_events():
             return [e for e in self.api.list("events", namespace) if e["regarding"].get("name") == about
                     and reason_part.lower() in e["reason"].lower() and e.get("reportingController", "").startswith("dohle.dev/")]
-        return eventually(look, f"an event {reason_part} is recorded for {about}", timeout_s)[0]
+        return eventually(matching_events, f"an event {reason_part} is recorded for {about}", timeout_s)[0]
 
     # --- The broker
 

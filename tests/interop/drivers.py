@@ -30,11 +30,11 @@ def _node():
 class Client:
     """Describes how to start the driver of a client library, and which features the library lacks."""
 
-    def __init__(self, name, argv, codecs=None, tells_offsets=True, makes_topics=True, alone=True):
+    def __init__(self, name, argv, codecs=None, reports_offsets=True, makes_topics=True, alone=True):
         self.name = name
         self._argv = argv
         self.codecs = codecs or ALL_CODECS
-        self.tells_offsets = tells_offsets
+        self.reports_offsets = reports_offsets
         self.makes_topics = makes_topics
         self.alone = alone  # If False, the client only takes part in the tests that combine clients.
 
@@ -42,7 +42,7 @@ class Client:
         return [*self._argv(), *words]
 
 
-KCAT = Client("kcat", _kcat, tells_offsets=False, makes_topics=False)
+KCAT = Client("kcat", _kcat, reports_offsets=False, makes_topics=False)
 LIBRDKAFKA = Client("librdkafka_c", lambda: [packages.c_program(CLIENTS / "c/driver.c", ["rdkafka"])])
 CONFLUENT = Client("confluent_kafka", lambda: python_command("confluent"))
 JAVA = Client("java_driver_43", lambda: jvm.command("Driver"), alone=False)
@@ -53,7 +53,7 @@ ALL = [
     Client("kafka_python", lambda: python_command("kafkapython")),
     Client("aiokafka", lambda: python_command("aio")),
     Client("franz_go", lambda: [packages.go_program(CLIENTS / "go")]),
-    Client("kafkajs", _node, codecs=["none", "gzip"], tells_offsets=False),
+    Client("kafkajs", _node, codecs=["none", "gzip"], reports_offsets=False),
     Client("java_driver_39", lambda: jvm.command("Driver", packages.OLD_CLIENTS_VERSION), alone=False),
     JAVA,
 ]
@@ -96,7 +96,7 @@ class Work:
         """Returns [(partition, offset, key)], or None if the client does not report offsets."""
         client = client or self.client
         lines = self.drive("produce", topic, codec, str(first), str(end), client=client)
-        if not client.tells_offsets:
+        if not client.reports_offsets:
             return None
         sent = [line.split()[1:] for line in lines if line.startswith("sent ")]
         equal(end - first, len(sent), "the number of acknowledged records")

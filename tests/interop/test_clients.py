@@ -47,7 +47,7 @@ def test_produce_consume_resume(work):
     got = await_records(member, end)
     equal(sorted((key(i), value(i)) for i in range(end)), sorted((k, v) for _, _, k, v in got), "the keys and values")
     check_order(got)
-    if work.client.tells_offsets:
+    if work.client.reports_offsets:
         equal(sorted((p, o, key(i), value(i)) for i, (p, o, _) in enumerate(sent)), sorted(got),
               "the partition and offset of each record")
     work.leave(member)

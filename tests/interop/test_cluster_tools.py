@@ -24,9 +24,9 @@ def _on_controller(ground, name, *args, **options):
 
 def test_quorum(ground):
     status = ground.tools.ask(tools.QUORUM, "describe", "--status")
-    told = ground.state.quorum()
-    equal(str(told.leader), re.search(r"LeaderId:\s+(\d+)", status).group(1), "LeaderId")
-    equal(str(told.epoch), re.search(r"LeaderEpoch:\s+(\d+)", status).group(1), "LeaderEpoch")
+    quorum = ground.state.quorum()
+    equal(str(quorum.leader), re.search(r"LeaderId:\s+(\d+)", status).group(1), "LeaderId")
+    equal(str(quorum.epoch), re.search(r"LeaderEpoch:\s+(\d+)", status).group(1), "LeaderEpoch")
     check(int(re.search(r"HighWatermark:\s+(\d+)", status).group(1)) > 0, status)
     voters = re.search(r"CurrentVoters:\s+(.*)", status).group(1)
     equal({1, 2, 3}, {int(x) for x in re.findall(r'"id":\s*(\d+)', voters)} or set(json.loads(voters)), "CurrentVoters")
@@ -122,10 +122,10 @@ def test_throttled_and_cancelled(ground):
     text = ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute", "--throttle", 1000)
     contains(text, "throttle limit was set to 1000 B/s", "the output of --execute")
 
-    def told(kind, name):
+    def describe_configs(kind, name):
         return ground.tools.ask(tools.CONFIG, "--entity-type", kind, "--entity-name", name, "--describe")
-    eventually(lambda: "leader.replication.throttled.rate=1000" in told("brokers", "1"), "the leader has the throttle rate")
-    eventually(lambda: "follower.replication.throttled.replicas=" in told("topics", topic),
+    eventually(lambda: "leader.replication.throttled.rate=1000" in describe_configs("brokers", "1"), "the leader has the throttle rate")
+    eventually(lambda: "follower.replication.throttled.replicas=" in describe_configs("topics", topic),
                "the topic lists the throttled followers")
     text = ground.tools.ask(tools.REASSIGN, "--list")
     check(re.search(rf"{topic}-0: replicas: [\d,]+\. adding: 2,3\. removing: 1\.", text), text)
@@ -135,7 +135,7 @@ def test_throttled_and_cancelled(ground):
              "the output of --cancel")
     eventually(lambda: ground.state.partitions(topic)[0].replicas == [1], "the partition has its original replicas")
     contains(ground.tools.ask(tools.REASSIGN, "--list"), "No partition reassignments found", "the output of --list")
-    eventually(lambda: "throttled.rate" not in told("brokers", "1"), "the throttle is removed")
+    eventually(lambda: "throttled.rate" not in describe_configs("brokers", "1"), "the throttle is removed")
     for node_id in (2, 3):
         path = ground.nodes[node_id].data / f"{topic}-0"
         eventually(lambda p=path: not p.exists(), f"{path.name} is deleted from node {node_id}", 30)
@@ -216,9 +216,9 @@ def test_log_dirs_and_topics(ground):
 
     def replicas():
         text = ground.tools.ask(tools.LOG_DIRS, "--describe", "--topic-list", topic)
-        told = json.loads(next(line for line in text.splitlines() if line.startswith("{")))
+        description = json.loads(next(line for line in text.splitlines() if line.startswith("{")))
         found = {(broker["broker"], int(p["partition"].rpartition("-")[2])): p["size"]
-                 for broker in told["brokers"] for d in broker["logDirs"] for p in d["partitions"]}
+                 for broker in description["brokers"] for d in broker["logDirs"] for p in d["partitions"]}
         return len(found) == 12 and found
     sizes = eventually(replicas, "the tool lists 12 replicas")
     for partition in range(4):

@@ -62,8 +62,8 @@ class ScenarioRunner:
             elif word == "RESULT":
                 self._results[fields[1]] = (fields[0], fields[2].replace("\x01", "\n"))
         self._check_broker()
-        verdict, message = self._results[name]
-        check(verdict == "ok", message)
+        outcome, message = self._results[name]
+        check(outcome == "ok", message)
         self._names.discard(name)
         if not self._names:
             code = self._child.finish(240)

@@ -114,9 +114,9 @@ def _check_refused_for_a_while(testbed, how, advice):
     for _ in range(3):
         contains(produce(broker, "t", 0, values(900, 930), must=False), DISK_ERROR, f"the producer's output during {how}")
     equal(values(0, 20), consume(broker, "t", 0), "the records that are readable during the fault")
-    told = lines_with(broker, "t-0", advice)
-    check(1 <= len(told) <= 3,
-          f"expected 1 to 3 log lines with {advice!r} for 90 rejected writes, found {len(told)}\n{broker.log_tail()}")
+    logged = lines_with(broker, "t-0", advice)
+    check(1 <= len(logged) <= 3,
+          f"expected 1 to 3 log lines with {advice!r} for 90 rejected writes, found {len(logged)}\n{broker.log_tail()}")
     check(Admin(broker).scrape().get("dohle_storage_errors_total") >= 3, "dohle_storage_errors_total did not count the errors")
     disk.is_well()
     eventually(lambda: not produce(broker, "t", 0, values(20, 21), must=False), "writes succeed again without a restart")

@@ -27,8 +27,8 @@ def shared_world(module_world):
     return module_world.up(scaled("bursting"), scaled("ordered", keyOrder="Strict"))
 
 
-def scaled(name, most=16, **autoscaling):
-    return topic(name, partitions=4, autoscaling={"maxPartitions": most, "targetBytesPerSecondPerPartition": TARGET, "keyOrder": "Relaxed", **autoscaling})
+def scaled(name, max_partitions=16, **autoscaling):
+    return topic(name, partitions=4, autoscaling={"maxPartitions": max_partitions, "targetBytesPerSecondPerPartition": TARGET, "keyOrder": "Relaxed", **autoscaling})
 
 
 def _load(world, name, rate):
@@ -40,8 +40,8 @@ def _load(world, name, rate):
 
 def new_partitions_used(world, name):
     """Returns how many of the partitions after the fourth have records."""
-    asked = [word for p in range(4, world.partitions(name)) for word in ("-t", f"{name}:{p}:-1")]
-    ends = re.findall(r"offset (\d+)", world.kcat("-Q", *asked)[1]) if asked else []
+    queries = [word for p in range(4, world.partitions(name)) for word in ("-t", f"{name}:{p}:-1")]
+    ends = re.findall(r"offset (\d+)", world.kcat("-Q", *queries)[1]) if queries else []
     return sum(int(end) > 0 for end in ends)
 
 

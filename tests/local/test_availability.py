@@ -12,7 +12,7 @@ from local.world import LONG, condition, topic
 
 OFFSETS = "__consumer_offsets"
 GROUPS = [f"readers-{number}" for number in range(4)]
-MOST_EVENTS = 8  # The maximum number of events for one scaling operation.
+MAX_EVENTS = 8  # The maximum number of events for one scaling operation.
 
 pytestmark = pytest.mark.story
 
@@ -50,7 +50,7 @@ def _scale_healthily(world, brokers, **spec):
         events = [text for name, text in _cluster_events(world).items() if name not in before]
         return any(text.startswith("OperationFinished") for text in events) and events
     events = eventually(finished, "an event reports the end of the operation")
-    check(len(events) <= MOST_EVENTS, f"too many events: {events}")
+    check(len(events) <= MAX_EVENTS, f"too many events: {events}")
     return watch
 
 

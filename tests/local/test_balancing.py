@@ -17,7 +17,7 @@ def _write(world, brokers, approved=None, **spec):
     world.write("cluster.yaml", cluster)
 
 
-def _asks(world):
+def _waiting_plan(world):
     """Returns the id of the plan that waits for approval."""
     def waits(cluster):
         return any("it waits for approval" in step.get("blockedBy", "") for step in cluster["status"].get("plan", []))
@@ -33,15 +33,15 @@ def test_balancing_approval(world):
     stream = start_stream(world, "weighed", "weighed", PARTITIONS)
     _write(world, 4)
     await_scaled(world, [0, 1, 2, 3])
-    plan = _asks(world)
+    plan = _waiting_plan(world)
     # The accompanying config change shows when the operator has processed the approval of the wrong id.
     _write(world, 4, approved="another", config={"log.retention.ms": "7200000"})
     world.until("Cluster", "main", lambda c: "log.retention.ms" in c["spec"].get("config", {}), "the file is read", LONG)
     await_scaled(world, [0, 1, 2, 3])
-    equal(plan, _asks(world), "the id of the waiting plan")
+    equal(plan, _waiting_plan(world), "the id of the waiting plan")
     equal([[0, 1, 2]] * PARTITIONS, replicas_of(world, "weighed"), "the replicas before the approval")
     _write(world, 4, approved=plan, config={"log.retention.ms": "7200000"})
-    world.said(f"ReassignPartitions .*plan {plan} is approved", LONG)
+    world.wait_for_log(f"ReassignPartitions .*plan {plan} is approved", LONG)
     world.until("Cluster", "main", lambda c: c["status"].get("balance", {}).get("finished") == plan, "the plan is finished", LONG)
 
     def moved():

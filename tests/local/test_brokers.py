@@ -20,7 +20,7 @@ def test_broker_killed(world):
     world.produce("ledger", range(500))
     old = world.signal_broker(signal.SIGKILL)
     new = eventually(lambda: world.broker_pid() not in (None, old) and world.broker_pid(), "a new broker process runs")
-    world.said("ended with signal 9")
+    world.wait_for_log("ended with signal 9")
     world.answering()
     world.ready("Cluster", "main")
     equal(500, len(world.consume("ledger")), "the number of records after the kill")
@@ -33,11 +33,11 @@ def test_broker_silent(world):
     """The status reports a broker that does not respond, and it reports the recovery."""
     pid = world.signal_broker(signal.SIGSTOP)
     try:
-        told = world.until("Cluster", "main", lambda c: condition(c).get("status") != "True", "not Ready")
-        world.broker_told = condition(told)["reason"]
+        cluster = world.until("Cluster", "main", lambda c: condition(c).get("status") != "True", "not Ready")
+        world.not_ready_reason = condition(cluster)["reason"]
     finally:
         world.signal_broker(signal.SIGCONT)
     world.ready("Cluster", "main")
     world.ready("Topic", "ledger")
     equal(600, len(world.consume("ledger")), "the number of records")
-    equal("BrokerUnreachable", world.broker_told, f"the reason of the Ready condition while process {pid} was suspended")
+    equal("BrokerUnreachable", world.not_ready_reason, f"the reason of the Ready condition while process {pid} was suspended")

@@ -104,7 +104,7 @@ def test_spec_unknown_keys(world):
     contains(message, "log.retention.hourz is not a known broker property. Did you mean log.retention.hours?", "the condition")
     contains(message, "Did you mean log.retention.ms?", "the condition")
     equal(message, world.event("main", "UnknownConfigKey"), "the event")
-    world.said("Did you mean log.retention.hours")
+    world.wait_for_log("Did you mean log.retention.hours")
     equal({}, condition(_apply(world), "UnknownConfig"), "the condition after the keys were removed")
     equal([None], [event.get("series") for event in _warnings(world, "UnknownConfigKey")], "repetitions of the event")
     equal(before, _identities(world), "the broker processes and the claims")

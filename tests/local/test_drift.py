@@ -81,5 +81,5 @@ def test_topic_drift(world, tools):
     equal(2, world.partitions("removed"), "the number of partitions of the recreated topic")
     world.event("removed", "TopicRecreated")
     # Kafka cannot remove partitions, so the operator keeps them and reports the difference.
-    told = world.until("Topic", "grown", lambda t: t["status"].get("partitions") == 5, "the status shows 5 partitions", REPAIRED_WITHIN_S)
-    equal("MorePartitionsThanAsked", told["status"]["conditions"][0]["reason"], "the condition's reason")
+    grown = world.until("Topic", "grown", lambda t: t["status"].get("partitions") == 5, "the status shows 5 partitions", REPAIRED_WITHIN_S)
+    equal("MorePartitionsThanAsked", grown["status"]["conditions"][0]["reason"], "the condition's reason")

@@ -81,7 +81,7 @@ def _topic_config(world, name):
 def test_mistake_deletes_nothing(world, right, wrong, kept):
     before, since = _identities(world), len(world.operator.lines)
     world.write("all.yaml", _manifest(world).replace(right, wrong))
-    contains(world.said(f"{kept} is kept", since=since), f"dohle-operator delete {kept.lower()} --local", "the notice")
+    contains(world.wait_for_log(f"{kept} is kept", since=since), f"dohle-operator delete {kept.lower()} --local", "the notice")
     equal(before, _identities(world), "the resources and the broker")
     equal(10, len(world.consume("orders")), "the number of records")
 
@@ -90,7 +90,7 @@ def test_mistake_is_cleaned_up_on_purpose(world):
     """The last typo has created the Topic `order`, which no manifest describes after the correction."""
     since = len(world.operator.lines)
     world.write("all.yaml", _manifest(world))
-    world.said("Topic order is kept", since=since)
+    world.wait_for_log("Topic order is kept", since=since)
     contains(world.command("delete", "topic", "order"), "Topic order will be deleted.", "the output of delete")
     world.gone("Topic", "order")
     equal(10, len(world.consume("orders")), "the number of records")
@@ -137,7 +137,7 @@ def test_file_that_is_missing_at_the_start_deletes_nothing(world):
     world.stop()
     (world.directory / "all.yaml").rename(world.directory / "all.yaml~")
     world.start_again()
-    world.said("Topic orders is kept")
+    world.wait_for_log("Topic orders is kept")
     equal(uids, _identities(world)[0][:3], "the resources")
     world.answering()
     world.await_records("orders", range(10))

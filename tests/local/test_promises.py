@@ -171,14 +171,14 @@ def test_promises_balance_limits(world):
         equal(0, replicas_on(3), f"the replicas on the new broker with {balance}")
 
     edit_cluster(world, brokers=4, balance={"maxMovesInFlight": 1, "networkBytesPerSecond": "2M"})
-    most, rates = _watch_moves(world, lambda: replicas_on(3) >= 4, "the new broker gets replicas")
-    equal(1, most, "the largest number of simultaneous moves")
+    max_moves, rates = _watch_moves(world, lambda: replicas_on(3) >= 4, "the new broker gets replicas")
+    equal(1, max_moves, "the largest number of simultaneous moves")
     # The records above may still count as client traffic, which lowers the throttle as far as its floor of 1 MiB/s.
     check(rates and all(1 << 20 <= rate <= 1_600_000 for rate in rates), f"the throttle is not between 1 MiB/s and four fifths of 2 MB/s: {rates}")
 
     storage = {**world.cluster()["spec"]["storage"], "scaleDownPolicy": "Delete"}
     edit_cluster(world, {"dohle.dev/remove-brokers": "1"}, storage=storage, balance={"throttle": "900k"})
-    most, rates = _watch_moves(world, lambda: replicas_on(1) == 0, "broker 1 is drained")
+    max_moves, rates = _watch_moves(world, lambda: replicas_on(1) == 0, "broker 1 is drained")
     check(900_000 in rates, f"the fixed throttle was not set: {rates}")
     world.gone("PersistentVolumeClaim", "data-main-1", LONG)
     eventually(lambda: _throttle_rate(world) is None, "the throttle is removed", LONG)

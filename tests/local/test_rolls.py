@@ -90,9 +90,9 @@ def test_rolls_several_at_once(world):
     check(world.metric("dohle_cluster_canary_seconds", dohle_cluster="main") > 0, "the canary probe has not reported a latency")
 
 
-def _set_canary(world, most_bytes):
+def _set_canary(world, max_bytes):
     """Sets max.message.bytes of the canary topic. None restores the default."""
-    change = {"name": "max.message.bytes", "configOperation": 0 if most_bytes else 1, "value": most_bytes}
+    change = {"name": "max.message.bytes", "configOperation": 0 if max_bytes else 1, "value": max_bytes}
     body = {"resources": [{"resourceType": 2, "resourceName": "__dohle_canary", "configs": [change]}], "validateOnly": False}
     equal(0, cluster_state(world).ask(BootstrapNode(world), "IncrementalAlterConfigs", 1, body)["responses"][0]["errorCode"],
           "the error code of IncrementalAlterConfigs")

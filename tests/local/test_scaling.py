@@ -90,10 +90,10 @@ def _throttles(world):
 def _throttled(world, since):
     """Checks that the operator sets a default throttle that leaves bandwidth for clients, and removes it again."""
     rate = r"AlterConfig Cluster/main: .*leader\.replication\.throttled\.rate"
-    said = world.said(rf"{rate}=\d+", LONG, since)
-    bytes_per_second = int(re.search(r"leader\.replication\.throttled\.rate=(\d+)", said).group(1))
-    check(25_000_000 < bytes_per_second <= 100_000_000, f"the throttle is not near four fifths of 125 MB/s: {said}")
-    world.said(rf"{rate} back to its default", LONG, since)
+    line = world.wait_for_log(rf"{rate}=\d+", LONG, since)
+    bytes_per_second = int(re.search(r"leader\.replication\.throttled\.rate=(\d+)", line).group(1))
+    check(25_000_000 < bytes_per_second <= 100_000_000, f"the throttle is not near four fifths of 125 MB/s: {line}")
+    world.wait_for_log(rf"{rate} back to its default", LONG, since)
 
 
 def test_scaling_taken_back(world):
@@ -111,9 +111,9 @@ def test_scaling_taken_back(world):
     pid = world.broker_pid(broker=3)
     since = len(world.operator.lines)
     scale(world, 3, **slow)
-    world.said("MoveReplicas Broker/3", LONG, since)
+    world.wait_for_log("MoveReplicas Broker/3", LONG, since)
     scale(world, 4, **slow)
-    world.said("Uncordon Broker/3", LONG, since)
+    world.wait_for_log("Uncordon Broker/3", LONG, since)
     await_scaled(world, [0, 1, 2, 3])
     equal(pid, world.broker_pid(broker=3), "the process id of broker 3")
     made = []

@@ -32,7 +32,7 @@ def test_topic_shrinking_is_refused(world):
                         ({"partitions": 0}, r"spec\.partitions: ")):
         since = len(world.operator.lines)
         world.write("firm.yaml", topic("firm", **{"partitions": 3, "topicName": "Firm_Name", **spec}))
-        world.said(rf"firm\.yaml:\d+: .*{words}", since=since)
+        world.wait_for_log(rf"firm\.yaml:\d+: .*{words}", since=since)
     equal(3, world.partitions("Firm_Name"), "the number of partitions after the rejected edits")
     world.delete("firm.yaml")
 

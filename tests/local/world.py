@@ -87,7 +87,7 @@ class World:
         self.operator.kill()
         self.operator = None
 
-    def said(self, pattern, timeout_s=SOON, since=0):
+    def wait_for_log(self, pattern, timeout_s=SOON, since=0):
         """Waits for a line of the operator's output that matches, starting at the line `since`, and returns it."""
         def found(lines):
             return next((line for line in lines[since:] if re.search(pattern, line)), None)

@@ -88,14 +88,14 @@ def keep_producing(bootstrap, topic):
     producer = Producer({"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": True, "linger.ms": 0,
                          "message.timeout.ms": 120000, "reconnect.backoff.max.ms": 500})
 
-    def told(error, message):
+    def record_delivery(error, message):
         if error is not None:
             sys.exit(f"lost: {message.value()!r}: {error}")
         print(message.value().decode(), flush=True)
 
     number = 0
     while not stopped.is_set():
-        producer.produce(topic, f"value {number}".encode(), on_delivery=told)
+        producer.produce(topic, f"value {number}".encode(), on_delivery=record_delivery)
         number += 1
         producer.poll(0.01)
     if producer.flush(120) != 0:

@@ -98,12 +98,12 @@ class LocalOperator:
 
     def until(self, kind, name, condition=ready, timeout_s=60):
         """Waits until the object exists and satisfies `condition`, and returns the object."""
-        def look():
+        def matching_object():
             if self.process.poll() is not None:
                 raise Failure(f"the operator has ended\n{self.log_tail()}")
             thing = self.find(kind, name)
             return thing if thing and condition(thing) else None
-        return eventually(look, f"{kind} {name} reaches the expected state\n{self.log_tail()}", timeout_s)
+        return eventually(matching_object, f"{kind} {name} reaches the expected state\n{self.log_tail()}", timeout_s)
 
     def log_tail(self):
         return self.log_path.read_text(errors="replace")[-3000:]

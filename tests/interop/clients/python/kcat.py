@@ -16,7 +16,7 @@ def produce(topic, codec, first, end):
                     "enable.idempotence=true"], input=lines, check=True)
 
 
-def _tell_assignments(stream):
+def _report_assignments(stream):
     """Prints an `assigned` line for each rebalance that kcat reports on its standard error.
 
     kcat's line has the form `% Group g rebalanced (memberid …): assigned: topic [0], topic [1]`.
@@ -39,7 +39,7 @@ def member(topic, group):
         ["stdbuf", "-oL", "kcat", "-b", common.BOOTSTRAP, "-G", group, "-X", "auto.offset.reset=earliest", "-X", "session.timeout.ms=6000", "-X",
          "heartbeat.interval.ms=200", "-X", "topic.metadata.refresh.interval.ms=1000", "-f", "record %p %o %k %s\n", topic],
         stderr=subprocess.PIPE, text=True, preexec_fn=_die_with_parent)
-    reporter = threading.Thread(target=_tell_assignments, args=[process.stderr])
+    reporter = threading.Thread(target=_report_assignments, args=[process.stderr])
     reporter.start()
     sys.stdin.read()
     process.send_signal(signal.SIGTERM)

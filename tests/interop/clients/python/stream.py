@@ -12,7 +12,7 @@ HASTY = PATIENCE == "hasty"
 REQUESTS = {"socket.timeout.ms": 5000, "socket.connection.setup.timeout.ms": 5000, "reconnect.backoff.max.ms": 1000,
             "topic.metadata.refresh.interval.ms": 3000} if HASTY else {}
 SESSION = {"session.timeout.ms": os.environ.get("SESSION_TIMEOUT_MS", 6000), "heartbeat.interval.ms": 1000} if HASTY else {}
-MOST_OPEN = 20_000  # The limit on unacknowledged records. It keeps the history small, because every record is checked.
+MAX_UNACKNOWLEDGED = 20_000  # The limit on unacknowledged records. It keeps the history small, because every record is checked.
 
 draining, ending = threading.Event(), threading.Event()
 saying = threading.Lock()
@@ -50,7 +50,7 @@ def produce():
     while not draining.is_set():
         due = start + count / int(RATE) - time.monotonic()
         producer.poll(max(due, 0))
-        if due > 0.001 or len(producer) > MOST_OPEN:
+        if due > 0.001 or len(producer) > MAX_UNACKNOWLEDGED:
             continue
         value = f"{NAME}-{count}"
         producer.produce(TOPIC, value=value, partition=count % int(PARTITIONS), on_delivery=delivered(value, now_us()))
