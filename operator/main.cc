@@ -15,12 +15,13 @@
 #include "lib/env/run_and_wait.h"
 #include "lib/env/sleep.h"
 #include "lib/env/stop_signal.h"
-#include "operator/command_line.h"
+#include "operator/commands/check.h"
+#include "operator/commands/command_line.h"
+#include "operator/commands/local_commands.h"
 #include "operator/k8s/credentials.h"
 #include "operator/k8s/kubeconfig.h"
 #include "operator/k8s/rest_client.h"
-#include "operator/local_commands.h"
-#include "operator/local_mode.h"
+#include "operator/local_mode/local_mode.h"
 #include "operator/operator.h"
 #include "operator/reconcile/topic/topic_finalizer.h"
 #include "operator/version.h"
@@ -129,15 +130,15 @@ void LogLines(const std::vector<std::string>& lines) {
   for (const std::string& line : lines) log::Info("operator", "{}", line);
 }
 
-env::Task<void> ShowLines(LocalMode* local, env::StopSignal* stop) {
+env::Task<void> ShowLines(const LocalMode* local, const Operator* dohle, env::StopSignal* stop) {
   ChangedLines cluster_lines, topic_lines;
   // There may be thousands of Topics, so they are compared only when their change counter has moved.
   std::optional<uint64_t> logged_topic_changes;
   while (!stop->stopped()) {
-    LogLines(cluster_lines.Update({local->clusters(), {}, local->errors()}));
-    if (const uint64_t changes = local->topic_changes(); changes != logged_topic_changes) {
+    LogLines(cluster_lines.Update({dohle->clusters(), {}, local->errors()}));
+    if (const uint64_t changes = dohle->topic_changes(); changes != logged_topic_changes) {
       logged_topic_changes = changes;
-      LogLines(topic_lines.Update({{}, local->topics(), {}}));
+      LogLines(topic_lines.Update({{}, dohle->topics(), {}}));
     }
     const bool stopped = co_await stop->SleepFor(kTableInterval);
     if (stopped) break;
@@ -156,12 +157,13 @@ env::Task<bool> Show(env::BlockingPool* pool, std::string text) {
   co_return co_await env::RunBlocking<bool>(*pool, std::move(write));
 }
 
-env::Task<void> ShowTable(env::BlockingPool* pool, LocalMode* local, env::StopSignal* stop) {
+env::Task<void> ShowTable(env::BlockingPool* pool, const LocalMode* local, const Operator* dohle,
+                          env::StopSignal* stop) {
   while (!stop->stopped()) {
-    const TableInput seen = local->Snapshot();
+    const TableInput input = {dohle->clusters(), dohle->topics(), local->errors()};
     // The escape sequences move the cursor to the top left corner and clear the screen.
     std::string text =
-        "\x1b[H\x1b[2J" + StatusTable(seen) + "\nPress Ctrl-C to stop the brokers. Their data is kept.\n";
+        "\x1b[H\x1b[2J" + StatusTable(input) + "\nPress Ctrl-C to stop the brokers. Their data is kept.\n";
     const bool shown = co_await Show(pool, std::move(text));
     if (!shown) co_return;
     const bool stopped = co_await stop->SleepFor(kTableInterval);
@@ -182,37 +184,57 @@ std::string DataDirectory(const OperatorCommand& command, const std::string& dir
                                         : env::AbsolutePath(command.data_directory);
 }
 
+// Starts local mode, and creates and starts the operator that runs on its store.
+env::Task<Status> StartLocally(env::Env* env, const OperatorCommand* command, LocalMode* local,
+                               std::optional<Operator>* dohle) {
+  DOHLE_CO_ASSIGN_OR_RETURN(k8s::Client* const store, local->OpenStore());
+  Operator::Options options;
+  options.identity = "local";
+  options.http = {"127.0.0.1", command->metrics_port};
+  options.partition_metrics = command->partition_metrics;
+  if (!command->broker_image.empty()) options.resources.broker_image = command->broker_image;
+  options.resources.addressing = resources::Addressing::kPodIp;
+  options.routes.push_back(local->ObjectsRoute());
+  dohle->emplace(*env, *store, std::move(options));
+  DOHLE_CO_RETURN_IF_ERROR(co_await (*dohle)->Start());
+  co_return local->Start((*dohle)->http());
+}
+
+env::Task<void> StopLocally(LocalMode* local, Operator* dohle) {
+  local->StopApplyingManifests();
+  co_await dohle->Stop();
+  co_await local->Stop();
+}
+
 int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
   env::Env& env = posix.env();
   LocalMode::Options options;
   options.directory = env::AbsolutePath(*command.local_directory);
   options.data_directory = DataDirectory(command, options.directory);
   options.program_directory = env::ParentPath(env::OwnProgramPath());
-  options.http = {"127.0.0.1", command.metrics_port};
-  options.partition_metrics = command.partition_metrics;
-  options.broker_image = command.broker_image;
   const bool table = !command.plain && env::StandardOutputIsTerminal();
   if (table) log::SetLevel(log::Level::kError);
   env::PosixProcessLauncher launcher;
   posix.Start();
   LocalMode local(env, launcher, options);
-  const Status started = env::RunAndWait(*env.executors[0], local.Start());
+  std::optional<Operator> dohle;
+  const Status started = env::RunAndWait(*env.executors[0], StartLocally(&env, &command, &local, &dohle));
   if (!started.ok()) {
     posix.Stop();
     return Fail(started);
   }
   log::Info("operator",
             "Started dohle-operator {} for the manifests in {}. It serves metrics and health on http://{}",
-            kOperatorVersion, options.directory, ToString(local.http()));
+            kOperatorVersion, options.directory, ToString(dohle->http()));
   env::StopSignal stop;
-  env::Spawn(*env.executors[0],
-             table ? ShowTable(&env.blocking_pool, &local, &stop) : ShowLines(&local, &stop));
+  env::Spawn(*env.executors[0], table ? ShowTable(&env.blocking_pool, &local, &*dohle, &stop)
+                                      : ShowLines(&local, &*dohle, &stop));
   posix.WaitForTermination();
   stop.Stop();
   log::Info("operator", "{}", kStopping);
   // A hung broker may take more than a minute to stop, so let the user cut the wait short.
   env::Spawn(*env.executors[0], ExitOnNextSignal());
-  env::RunAndWait(*env.executors[0], local.Stop());
+  env::RunAndWait(*env.executors[0], StopLocally(&local, &*dohle));
   posix.Stop();
   return 0;
 }

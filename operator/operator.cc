@@ -9,7 +9,7 @@
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
 #include "operator/k8s/event_recorder.h"
-#include "operator/measurements.h"
+#include "operator/metering/measurements.h"
 #include "operator/reconcile/autoscaling/broker_scaler.h"
 #include "operator/reconcile/autoscaling/partition_scaler.h"
 #include "operator/reconcile/balancing/copy_permits.h"

@@ -13,9 +13,9 @@
 #include "lib/env/task.h"
 #include "lib/http/http_server.h"
 #include "operator/api/cluster.h"
+#include "operator/console/status_table.h"
 #include "operator/k8s/client.h"
 #include "operator/resources/options.h"
-#include "operator/status_table.h"
 
 namespace dohle {
 

@@ -30,7 +30,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if .Values.watch.namespaced -}}{{ .Values.watch.namespace | default .Release.Namespace }}{{- end -}}
 {{- end -}}
 
-{{/* Returns the name of the operator's Lease. It must match LeaseName() in operator/command_line.h. */}}
+{{/* Returns the name of the operator's Lease. It must match LeaseName() in operator/commands/command_line.h. */}}
 {{- define "dohle.lease" -}}
 {{- $watched := include "dohle.watched" . -}}
 dohle-operator{{ if and $watched (ne $watched .Release.Namespace) }}-{{ $watched }}{{ end }}

@@ -1,4 +1,4 @@
-#include "operator/status_table.h"
+#include "operator/console/status_table.h"
 
 #include <fmt/format.h>
 

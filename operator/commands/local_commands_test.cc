@@ -1,4 +1,4 @@
-#include "operator/local_commands.h"
+#include "operator/commands/local_commands.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/env/sim/run_in_world.h"
+#include "operator/commands/local_delete.h"
 #include "operator/local/deletion_request.h"
-#include "operator/local_delete.h"
 
 namespace dohle {
 namespace {

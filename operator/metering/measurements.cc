@@ -1,10 +1,10 @@
-#include "operator/measurements.h"
+#include "operator/metering/measurements.h"
 
 #include <limits>
 #include <utility>
 
 #include "lib/kafka/lag/lag_series.h"
-#include "operator/cluster_meter.h"
+#include "operator/metering/cluster_meter.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/reconcile/resync_interval.h"
 

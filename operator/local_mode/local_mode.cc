@@ -1,4 +1,4 @@
-#include "operator/local_mode.h"
+#include "operator/local_mode/local_mode.h"
 
 #include <fmt/core.h>
 
@@ -66,7 +66,7 @@ struct LocalMode::Parts {
     return OkStatus();
   }
 
-  void Faults(const std::vector<local::ManifestError>& now) {
+  void SetErrors(const std::vector<local::ManifestError>& now) {
     errors.clear();
     for (const local::ManifestError& error : now) errors.push_back(ToString(error));
   }
@@ -80,7 +80,6 @@ struct LocalMode::Parts {
   std::unique_ptr<local::PodRunner> pods;
   std::unique_ptr<local::ServiceProxy> proxy;
   std::unique_ptr<local::ManifestDirectory> manifests;
-  std::unique_ptr<Operator> controllers;
   std::vector<std::string> errors;  // The current errors in the manifests.
 };
 
@@ -88,21 +87,20 @@ LocalMode::LocalMode(env::Env& env, env::ProcessLauncher& launcher, Options opti
     : parts_(std::make_unique<Parts>(env, launcher, std::move(options))) {}
 LocalMode::~LocalMode() = default;
 
-env::Task<Status> LocalMode::Start() {
+StatusOr<k8s::Client*> LocalMode::OpenStore() {
+  DOHLE_RETURN_IF_ERROR(parts_->OpenStore());
+  return parts_->store.get();
+}
+
+http::HttpRoute LocalMode::ObjectsRoute() {
+  k8s::Client* store = parts_->store.get();
+  return {"/objects", [store] { return AllObjects(store); }, http::RouteCost::kExpensive};
+}
+
+Status LocalMode::Start(const env::Endpoint& http) {
   Parts& p = *parts_;
-  DOHLE_CO_RETURN_IF_ERROR(p.OpenStore());
-  Operator::Options options;
-  options.identity = "local";
-  options.http = p.options.http;
-  options.partition_metrics = p.options.partition_metrics;
-  if (!p.options.broker_image.empty()) options.resources.broker_image = p.options.broker_image;
-  options.resources.addressing = resources::Addressing::kPodIp;
-  k8s::Client* store = p.store.get();
-  options.routes.push_back({"/objects", [store] { return AllObjects(store); }, http::RouteCost::kExpensive});
-  p.controllers = std::make_unique<Operator>(p.env, *p.store, std::move(options));
-  DOHLE_CO_RETURN_IF_ERROR(co_await p.controllers->Start());
-  DOHLE_CO_RETURN_IF_ERROR(p.env.file_system.WriteFileAtomically(HttpAddressFile(p.options.data_directory),
-                                                                 ToString(p.controllers->http())));
+  DOHLE_RETURN_IF_ERROR(
+      p.env.file_system.WriteFileAtomically(HttpAddressFile(p.options.data_directory), ToString(http)));
   local::PodRunner::Options pods;
   pods.data_directory = p.options.data_directory;
   pods.program_directory = p.options.program_directory;
@@ -111,35 +109,30 @@ env::Task<Status> LocalMode::Start() {
   p.proxy = std::make_unique<local::ServiceProxy>(p.env, p.executor, *p.store);
   env::Spawn(p.executor, p.proxy->Run());
   p.manifests = std::make_unique<local::ManifestDirectory>(p.env, *p.store, p.options.directory,
-                                                           [&p](const auto& errors) { p.Faults(errors); });
+                                                           [&p](const auto& errors) { p.SetErrors(errors); });
   env::Spawn(p.executor, p.manifests->Run());
-  co_return OkStatus();
+  return OkStatus();
+}
+
+void LocalMode::StopApplyingManifests() {
+  if (parts_->manifests != nullptr) parts_->manifests->Stop();
 }
 
 env::Task<void> LocalMode::Stop() {
   Parts& p = *parts_;
-  if (p.manifests != nullptr) p.manifests->Stop();
-  if (p.controllers != nullptr) co_await p.controllers->Stop();
   if (p.proxy != nullptr) p.proxy->Stop();
   if (p.pods != nullptr) co_await p.pods->Stop();
   static_cast<void>(p.env.file_system.Remove(HttpAddressFile(p.options.data_directory)));
 }
 
-std::map<k8s::ObjectName, api::ClusterStatus> LocalMode::clusters() const {
-  return parts_->controllers->clusters();
-}
-std::vector<TopicRow> LocalMode::topics() const { return parts_->controllers->topics(); }
 std::vector<std::string> LocalMode::errors() const {
   std::vector<std::string> all = parts_->errors;
   if (parts_->proxy != nullptr) {
-    const std::vector<std::string>& of_ports = parts_->proxy->errors();
-    all.insert(all.end(), of_ports.begin(), of_ports.end());
+    const std::vector<std::string>& proxy_errors = parts_->proxy->errors();
+    all.insert(all.end(), proxy_errors.begin(), proxy_errors.end());
   }
   return all;
 }
-uint64_t LocalMode::topic_changes() const { return parts_->controllers->topic_changes(); }
-
-env::Endpoint LocalMode::http() const { return parts_->controllers->http(); }
 
 std::string HttpAddressFile(const std::string& data_directory) {
   return env::JoinPath(data_directory, "http-address");

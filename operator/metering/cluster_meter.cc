@@ -1,4 +1,4 @@
-#include "operator/cluster_meter.h"
+#include "operator/metering/cluster_meter.h"
 
 #include <algorithm>
 #include <utility>

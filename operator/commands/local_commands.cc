@@ -1,27 +1,23 @@
-#include "operator/local_commands.h"
+#include "operator/commands/local_commands.h"
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <cctype>
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 #include <vector>
 
-#include "lib/base/text_list.h"
-#include "lib/env/sleep.h"
+#include "absl/strings/ascii.h"
 #include "lib/http/http_client.h"
-#include "lib/kafka/client/admin.h"
+#include "lib/kafka/client/cluster_client.h"
 #include "operator/api/crd.h"
+#include "operator/commands/local_delete.h"
 #include "operator/k8s/object.h"
 #include "operator/local/kinds.h"
 #include "operator/local/manifest_directory.h"
 #include "operator/local/schema_validator.h"
 #include "operator/local/yaml_document.h"
-#include "operator/local_delete.h"
-#include "operator/local_mode.h"
+#include "operator/local_mode/local_mode.h"
 
 namespace dohle {
 namespace {
@@ -30,28 +26,16 @@ using k8s::FindString;
 using k8s::Json;
 
 constexpr size_t kMaxObjectsBytes = size_t{256} << 20;
-constexpr absl::Duration kCheckTimeout = absl::Seconds(30);
-constexpr absl::Duration kCheckInterval = absl::Milliseconds(200);
-
-std::string Lower(std::string text) {
-  std::transform(text.begin(), text.end(), text.begin(), [](unsigned char c) { return std::tolower(c); });
-  return text;
-}
 
 // Finds a kind by its singular or plural name, ignoring case.
 StatusOr<const local::Kind*> FindKindByName(const std::string& word) {
+  const std::string lower = absl::AsciiStrToLower(word);
   for (const local::Kind& kind : local::AllKinds()) {
-    if (Lower(word) == Lower(std::string(kind.resource.kind)) || Lower(word) == kind.resource.plural) {
-      return &kind;
-    }
+    const std::string singular(kind.resource.kind);
+    if (lower == absl::AsciiStrToLower(singular) || lower == kind.resource.plural) return &kind;
   }
   return MakeStatus(StatusCode::kInvalidArgument,
                     "unknown kind {}. Use a kind such as clusters, topics, pods, services or events", word);
-}
-
-StatusOr<env::Endpoint> ParseEndpoint(const std::string& text) {
-  DOHLE_ASSIGN_OR_RETURN(const auto endpoints, kafka::client::ParseBootstrapServers(text));
-  return endpoints[0];
 }
 
 env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory) {
@@ -61,13 +45,13 @@ env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory)
         StatusCode::kUnavailable,
         "no operator is running for this directory. Start one with `dohle-operator --local DIR`");
   }
-  const StatusOr<env::Endpoint> endpoint = ParseEndpoint(*address);
-  if (!endpoint.ok()) co_return endpoint.status();
+  const auto endpoints = kafka::client::ParseBootstrapServers(*address);
+  if (!endpoints.ok()) co_return endpoints.status();
   http::HttpGetOptions options;
   options.timeout = absl::Seconds(10);
   options.max_body_bytes = kMaxObjectsBytes;
   const StatusOr<http::HttpClientResponse> response =
-      co_await http::HttpGet(env->transport, *env->executors[0], *endpoint, "/objects", options);
+      co_await http::HttpGet(env->transport, *env->executors[0], endpoints->front(), "/objects", options);
   if (!response.ok()) {
     co_return MakeStatus(StatusCode::kUnavailable, "the operator at {} does not respond: {}", *address,
                          Message(response.status()));
@@ -203,35 +187,6 @@ StatusOr<std::string> Apply(env::FileSystem& files, const std::string& file, con
   return report + fmt::format("Copied {} resources to {}.\n", documents.size(), destination);
 }
 
-// Probes /readyz once. On success, returns a line to print.
-env::Task<StatusOr<std::string>> CheckReady(env::Env* env, env::Endpoint endpoint) {
-  const http::HttpGetOptions options;
-  const StatusOr<http::HttpClientResponse> response =
-      co_await http::HttpGet(env->transport, *env->executors[0], endpoint, "/readyz", options);
-  if (!response.ok()) co_return response.status();
-  if (response->status != 200) {
-    co_return MakeStatus(StatusCode::kUnavailable, "{} responded with HTTP status {}: {}", ToString(endpoint),
-                         response->status, response->body);
-  }
-  co_return fmt::format("{} is ready\n", ToString(endpoint));
-}
-
-env::Task<StatusOr<std::string>> CheckTopics(kafka::client::Admin* admin, std::string names) {
-  const auto topics = co_await admin->ListTopics();
-  if (!topics.ok()) co_return topics.status();
-  std::vector<std::string_view> missing = NonEmptyParts(names);
-  for (const auto& topic : *topics) {
-    const bool led = std::all_of(topic.partitions.begin(), topic.partitions.end(),
-                                 [](const auto& partition) { return partition.leader != kNoNode; });
-    if (led) std::erase(missing, topic.name);
-  }
-  if (!missing.empty()) {
-    co_return MakeStatus(StatusCode::kUnavailable,
-                         "topic {} does not exist or has a partition without a leader", missing[0]);
-  }
-  co_return fmt::format("The cluster serves {} topics.\n", topics->size());
-}
-
 }  // namespace
 
 env::Task<StatusOr<std::string>> RunLocalCommand(env::Env* env, OperatorCommand command,
@@ -250,27 +205,6 @@ env::Task<StatusOr<std::string>> RunLocalCommand(env::Env* env, OperatorCommand 
   const std::string kind_name((*kind)->resource.kind);
   if (command.action == Action::kGet) co_return ListText(*objects, kind_name, command.name);
   co_return Description(*objects, kind_name, command.name);
-}
-
-env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command) {
-  const bool ready = !command.check_ready.empty();
-  const StatusOr<env::Endpoint> endpoint =
-      ParseEndpoint(ready ? command.check_ready : command.check_bootstrap);
-  if (!endpoint.ok()) co_return endpoint.status();
-  std::vector<env::Endpoint> bootstrap = {*endpoint};
-  kafka::client::ClusterClient client(env->transport, *env->executors[0], std::move(bootstrap), {});
-  kafka::client::Admin admin(client);
-  const env::MonotonicTime deadline = env->clock.Now() + kCheckTimeout;
-  StatusOr<std::string> line = MakeStatus(StatusCode::kUnavailable, "the check did not run");
-  while (!line.ok() && env->clock.Now() < deadline) {
-    if (ready) {
-      line = co_await CheckReady(env, *endpoint);
-    } else {
-      line = co_await CheckTopics(&admin, command.check_topics);
-    }
-    if (!line.ok()) co_await env::Sleep(kCheckInterval);
-  }
-  co_return line;
 }
 
 }  // namespace dohle

@@ -1,4 +1,4 @@
-#include "operator/command_line.h"
+#include "operator/commands/command_line.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "operator/local_delete.h"
+#include "operator/commands/local_delete.h"
 
 #include <fmt/format.h>
 

@@ -1,0 +1,8 @@
+# The command line of dohle-operator, and the commands that print a result and exit.
+dohle_library(operator_command_line SRCS command_line.cc DEPS base_command_line)
+dohle_library(operator_commands
+  SRCS check.cc local_commands.cc local_delete.cc
+  DEPS operator_local_mode kafka_client)
+
+dohle_test(operator_command_line_test SRCS command_line_test.cc DEPS operator_command_line)
+dohle_test(operator_commands_test SRCS local_commands_test.cc DEPS operator_commands env_sim)

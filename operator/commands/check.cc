@@ -1,0 +1,72 @@
+#include "operator/commands/check.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "lib/base/text_list.h"
+#include "lib/env/sleep.h"
+#include "lib/http/http_client.h"
+#include "lib/kafka/client/admin.h"
+
+namespace dohle {
+namespace {
+
+constexpr absl::Duration kCheckTimeout = absl::Seconds(30);
+constexpr absl::Duration kCheckInterval = absl::Milliseconds(200);
+
+// Probes /readyz once. On success, returns a line to print.
+env::Task<StatusOr<std::string>> CheckReady(env::Env* env, env::Endpoint endpoint) {
+  const http::HttpGetOptions options;
+  const StatusOr<http::HttpClientResponse> response =
+      co_await http::HttpGet(env->transport, *env->executors[0], endpoint, "/readyz", options);
+  if (!response.ok()) co_return response.status();
+  if (response->status != 200) {
+    co_return MakeStatus(StatusCode::kUnavailable, "{} responded with HTTP status {}: {}", ToString(endpoint),
+                         response->status, response->body);
+  }
+  co_return fmt::format("{} is ready\n", ToString(endpoint));
+}
+
+env::Task<StatusOr<std::string>> CheckTopics(kafka::client::Admin* admin, std::string names) {
+  const auto topics = co_await admin->ListTopics();
+  if (!topics.ok()) co_return topics.status();
+  std::vector<std::string_view> missing = NonEmptyParts(names);
+  for (const auto& topic : *topics) {
+    const bool led = std::all_of(topic.partitions.begin(), topic.partitions.end(),
+                                 [](const auto& partition) { return partition.leader != kNoNode; });
+    if (led) std::erase(missing, topic.name);
+  }
+  if (!missing.empty()) {
+    co_return MakeStatus(StatusCode::kUnavailable,
+                         "topic {} does not exist or has a partition without a leader", missing[0]);
+  }
+  co_return fmt::format("The cluster serves {} topics.\n", topics->size());
+}
+
+}  // namespace
+
+env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command) {
+  const bool ready = !command.check_ready.empty();
+  const auto endpoints =
+      kafka::client::ParseBootstrapServers(ready ? command.check_ready : command.check_bootstrap);
+  if (!endpoints.ok()) co_return endpoints.status();
+  std::vector<env::Endpoint> bootstrap = {endpoints->front()};
+  kafka::client::ClusterClient client(env->transport, *env->executors[0], std::move(bootstrap), {});
+  kafka::client::Admin admin(client);
+  const env::MonotonicTime deadline = env->clock.Now() + kCheckTimeout;
+  StatusOr<std::string> line = MakeStatus(StatusCode::kUnavailable, "the check did not run");
+  while (!line.ok() && env->clock.Now() < deadline) {
+    if (ready) {
+      line = co_await CheckReady(env, endpoints->front());
+    } else {
+      line = co_await CheckTopics(&admin, command.check_topics);
+    }
+    if (!line.ok()) co_await env::Sleep(kCheckInterval);
+  }
+  co_return line;
+}
+
+}  // namespace dohle

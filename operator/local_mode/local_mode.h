@@ -1,0 +1,61 @@
+// Replaces Kubernetes for `dohle-operator --local DIR`. It provides an API store, applies the manifests in DIR
+// to that store, runs Pods as child processes, and proxies Services. The caller runs an Operator on the store.
+//
+// The caller starts in this order: OpenStore(), the Operator, Start(). It stops in this order:
+// StopApplyingManifests(), the Operator, Stop().
+//
+// The data directory (DIR/.dohle by default) contains the stored objects and the brokers' volumes and logs. The
+// class is not thread-safe and must be used on the first executor.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "lib/base/status.h"
+#include "lib/env/env.h"
+#include "lib/env/process.h"
+#include "lib/env/task.h"
+#include "lib/http/http_server.h"
+#include "operator/k8s/client.h"
+
+namespace dohle {
+
+class LocalMode {
+ public:
+  struct Options {
+    std::string directory;          // The absolute path of the manifest directory.
+    std::string data_directory;     // The absolute path of the data directory.
+    std::string program_directory;  // The directory that contains dohle-broker.
+  };
+
+  // `env` and `launcher` must outlive this object.
+  LocalMode(env::Env& env, env::ProcessLauncher& launcher, Options options);
+  ~LocalMode();
+
+  // Opens the API store and returns it. The store lives as long as this object. Fails if another operator uses
+  // the data directory, or if the stored objects cannot be read. All other methods require that it has succeeded.
+  StatusOr<k8s::Client*> OpenStore();
+  // Returns the HTTP route from which the commands `get`, `describe` and `delete` read the stored objects.
+  http::HttpRoute ObjectsRoute();
+
+  // Starts the other components. `http` is the address that serves ObjectsRoute(). Fails if that address cannot
+  // be written to HttpAddressFile().
+  Status Start(const env::Endpoint& http);
+  // Stops reading the manifest directory.
+  void StopApplyingManifests();
+  // Stops the proxy and shuts the brokers down gracefully. Their Pods remain in the store.
+  env::Task<void> Stop();
+
+  // Returns the current errors in the manifests, followed by those of the proxy.
+  std::vector<std::string> errors() const;
+
+ private:
+  struct Parts;
+  std::unique_ptr<Parts> parts_;
+};
+
+// Returns the path of the file in which a running local operator stores its HTTP address as "host:port".
+std::string HttpAddressFile(const std::string& data_directory);
+
+}  // namespace dohle
