@@ -7,7 +7,7 @@
 #include <sstream>
 
 #include "lib/env/posix/testing/test_seed.h"
-#include "operator/measurements.h"
+#include "operator/metering/measurements.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/runtime/metrics.h"
 #include "tests/topics/topics_fixture.h"
