@@ -9,7 +9,7 @@
 #include "lib/base/text_list.h"
 #include "lib/env/sleep.h"
 #include "lib/http/http_client.h"
-#include "lib/kafka/client/admin.h"
+#include "lib/kafka/client/topic_admin.h"
 
 namespace dohle {
 namespace {
@@ -30,7 +30,7 @@ env::Task<StatusOr<std::string>> CheckReady(env::Env* env, env::Endpoint endpoin
   co_return fmt::format("{} is ready\n", ToString(endpoint));
 }
 
-env::Task<StatusOr<std::string>> CheckTopics(kafka::client::Admin* admin, std::string names) {
+env::Task<StatusOr<std::string>> CheckTopics(kafka::client::TopicAdmin* admin, std::string names) {
   const auto topics = co_await admin->ListTopics();
   if (!topics.ok()) co_return topics.status();
   std::vector<std::string_view> missing = NonEmptyParts(names);
@@ -55,7 +55,7 @@ env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command
   if (!endpoints.ok()) co_return endpoints.status();
   std::vector<env::Endpoint> bootstrap = {endpoints->front()};
   kafka::client::ClusterClient client(env->transport, *env->executors[0], std::move(bootstrap), {});
-  kafka::client::Admin admin(client);
+  kafka::client::TopicAdmin admin(client);
   const env::MonotonicTime deadline = env->clock.Now() + kCheckTimeout;
   StatusOr<std::string> line = MakeStatus(StatusCode::kUnavailable, "the check did not run");
   while (!line.ok() && env->clock.Now() < deadline) {

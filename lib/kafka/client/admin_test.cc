@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/env/sim/run_in_world.h"
+#include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/cluster_admin.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/testing/test_broker.h"
@@ -22,7 +23,7 @@
 namespace dohle::kafka::client {
 namespace {
 
-TEST(CutTest, ByCost) {
+TEST(SplitTest, RespectsCountAndCost) {
   EXPECT_EQ(SplitByCost({}, 3, 10), std::vector<Slice>{});
   EXPECT_EQ(SplitByCost({1, 1, 1, 1}, 3, 10), (std::vector<Slice>{{0, 3}, {3, 4}}));
   EXPECT_EQ(SplitByCost({5, 5, 1, 20, 1}, 3, 10), (std::vector<Slice>{{0, 2}, {2, 3}, {3, 4}, {4, 5}}));

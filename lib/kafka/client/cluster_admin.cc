@@ -5,8 +5,7 @@
 #include <map>
 #include <tuple>
 
-#include "lib/kafka/client/admin.h"
-#include "lib/kafka/client/admin_parts.h"
+#include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/add_raft_voter_request.h"
 #include "lib/kafka/messages/add_raft_voter_response.h"
@@ -55,16 +54,11 @@ std::vector<QuorumReplica> QuorumReplicas(
   return replicas;
 }
 
-// Returns OK if `status` is one of the Kafka errors in `fine`, and `status` otherwise.
+// Returns OK if `status` is one of the Kafka errors in `ignored`, and `status` otherwise.
 template <typename... Codes>
-Status Unless(const Status& status, Codes... fine) {
+Status Ignoring(const Status& status, Codes... ignored) {
   const std::optional<ErrorCode> error = KafkaError(status);
-  return ((error == fine) || ...) ? OkStatus() : status;
-}
-
-// Stores `status` in `first` unless that already holds an error.
-void KeepFirst(const Status& status, Status* first) {
-  if (first->ok() && !status.ok()) *first = status;
+  return ((error == ignored) || ...) ? OkStatus() : status;
 }
 
 }  // namespace
@@ -75,8 +69,8 @@ env::Task<StatusOr<ClusterDescription>> ClusterAdmin::DescribeCluster() {
   auto response = co_await client_.Call<DescribeClusterResponse>(Route::Any(), std::move(request),
                                                                  DescribeClusterRequest::kVersions);
   if (!response.ok()) co_return response.status();
-  const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
-  if (!status.ok()) co_return status;
+  DOHLE_CO_RETURN_IF_ERROR(
+      StatusFromKafka(response->message.error_code, View(response->message.error_message)));
   ClusterDescription description;
   description.cluster_id = std::string(response->message.cluster_id);
   for (const auto& broker : response->message.brokers) {
@@ -120,8 +114,8 @@ env::Task<StatusOr<std::vector<OngoingReassignment>>> ClusterAdmin::ListReassign
   auto response = co_await client_.Call<ListPartitionReassignmentsResponse>(
       Route::Controller(), std::move(request), ListPartitionReassignmentsRequest::kVersions);
   if (!response.ok()) co_return response.status();
-  const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
-  if (!status.ok()) co_return status;
+  DOHLE_CO_RETURN_IF_ERROR(
+      StatusFromKafka(response->message.error_code, View(response->message.error_message)));
   std::vector<OngoingReassignment> ongoing;
   for (const auto& topic : response->message.topics) {
     for (const auto& partition : topic.partitions) {
@@ -182,8 +176,7 @@ env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBr
                          "the response does not include the default broker configuration");
   }
   const auto& result = response->message.results[0];
-  const Status status = StatusFromKafka(result.error_code, View(result.error_message));
-  if (!status.ok()) co_return status;
+  DOHLE_CO_RETURN_IF_ERROR(StatusFromKafka(result.error_code, View(result.error_message)));
   std::map<std::string, std::string> values;
   for (const auto& config : result.configs) {
     if (config.config_source != kDynamicDefaultBrokerConfig || !config.value) continue;
@@ -221,8 +214,8 @@ env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> rea
     request.timeout_ms = kControllerTimeoutMs;
     std::map<std::string_view, size_t> topics;  // The index of each topic in request.topics.
     for (size_t i = slice.begin; i < slice.end; ++i) {
-      const auto [topic, fresh] = topics.try_emplace(reassignments[i].topic, request.topics.size());
-      if (fresh) request.topics.emplace_back().name = reassignments[i].topic;
+      const auto [topic, added] = topics.try_emplace(reassignments[i].topic, request.topics.size());
+      if (added) request.topics.emplace_back().name = reassignments[i].topic;
       auto& partition = request.topics[topic->second].partitions.emplace_back();
       partition.partition_index = reassignments[i].partition;
       if (reassignments[i].replicas.empty()) continue;
@@ -232,11 +225,11 @@ env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> rea
     auto response = co_await client_.Call<AlterPartitionReassignmentsResponse>(
         Route::Controller(), std::move(request), AlterPartitionReassignmentsRequest::kVersions);
     if (!response.ok()) co_return response.status();
-    KeepFirst(StatusFromKafka(response->message.error_code, View(response->message.error_message)), &first);
+    first.Update(StatusFromKafka(response->message.error_code, View(response->message.error_message)));
     for (const auto& topic : response->message.responses) {
       for (const auto& partition : topic.partitions) {
         const Status status = StatusFromKafka(partition.error_code, View(partition.error_message));
-        KeepFirst(Unless(status, ErrorCode::kNoReassignmentInProgress), &first);
+        first.Update(Ignoring(status, ErrorCode::kNoReassignmentInProgress));
       }
     }
   }
@@ -252,8 +245,8 @@ env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
   if (!partitions.empty()) request.topic_partitions.emplace();
   std::map<std::string_view, size_t> topics;
   for (const auto& [name, index] : partitions) {
-    const auto [topic, fresh] = topics.try_emplace(name, request.topic_partitions->size());
-    if (fresh) request.topic_partitions->emplace_back().topic = name;
+    const auto [topic, added] = topics.try_emplace(name, request.topic_partitions->size());
+    if (added) request.topic_partitions->emplace_back().topic = name;
     (*request.topic_partitions)[topic->second].partitions.push_back(index);
   }
   const VersionRange versions{1, 2};  // These versions have the election type.
@@ -264,8 +257,7 @@ env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
   for (const auto& topic : response->message.replica_election_results) {
     for (const auto& partition : topic.partition_result) {
       const Status status = StatusFromKafka(partition.error_code, View(partition.error_message));
-      KeepFirst(Unless(status, ErrorCode::kElectionNotNeeded, ErrorCode::kPreferredLeaderNotAvailable),
-                &first);
+      first.Update(Ignoring(status, ErrorCode::kElectionNotNeeded, ErrorCode::kPreferredLeaderNotAvailable));
     }
   }
   co_return first;
@@ -283,7 +275,7 @@ env::Task<Status> ClusterAdmin::AlterConfigs(std::vector<ConfigChange> changes) 
   Status first;
   for (auto& [broker, part] : parts) {
     const Status altered = co_await AlterConfigsOf(broker, std::move(part));
-    KeepFirst(altered, &first);
+    first.Update(altered);
   }
   co_return first;
 }
@@ -294,9 +286,9 @@ env::Task<Status> ClusterAdmin::AlterConfigsOf(NodeId broker, std::vector<Config
   std::map<std::pair<int8_t, std::string_view>, size_t> resources;
   for (const ConfigChange& change : changes) {
     const auto kind = static_cast<int8_t>(change.kind);
-    const auto [place, fresh] =
+    const auto [place, added] =
         resources.try_emplace(std::pair(kind, std::string_view(change.name)), request.resources.size());
-    if (fresh) {
+    if (added) {
       auto& resource = request.resources.emplace_back();
       resource.resource_type = kind;
       resource.resource_name = change.name;
@@ -312,7 +304,7 @@ env::Task<Status> ClusterAdmin::AlterConfigsOf(NodeId broker, std::vector<Config
   if (!response.ok()) co_return response.status();
   Status first;
   for (const auto& resource : response->message.responses) {
-    KeepFirst(StatusFromKafka(resource.error_code, View(resource.error_message)), &first);
+    first.Update(StatusFromKafka(resource.error_code, View(resource.error_message)));
   }
   co_return first;
 }
@@ -331,7 +323,7 @@ env::Task<Status> ClusterAdmin::AddVoter(VoterEndpoint voter) {
                                                               AddRaftVoterRequest::kVersions);
   if (!response.ok()) co_return response.status();
   const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
-  co_return Unless(status, ErrorCode::kDuplicateVoter);
+  co_return Ignoring(status, ErrorCode::kDuplicateVoter);
 }
 
 env::Task<Status> ClusterAdmin::RemoveVoter(NodeId id, DirectoryId directory) {
@@ -343,7 +335,7 @@ env::Task<Status> ClusterAdmin::RemoveVoter(NodeId id, DirectoryId directory) {
                                                                  RemoveRaftVoterRequest::kVersions);
   if (!response.ok()) co_return response.status();
   const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
-  co_return Unless(status, ErrorCode::kVoterNotFound);
+  co_return Ignoring(status, ErrorCode::kVoterNotFound);
 }
 
 env::Task<Status> ClusterAdmin::UnregisterBroker(NodeId id) {
@@ -353,7 +345,7 @@ env::Task<Status> ClusterAdmin::UnregisterBroker(NodeId id) {
                                                                   UnregisterBrokerRequest::kVersions);
   if (!response.ok()) co_return response.status();
   const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
-  co_return Unless(status, ErrorCode::kBrokerIdNotRegistered);
+  co_return Ignoring(status, ErrorCode::kBrokerIdNotRegistered);
 }
 
 env::Task<Status> ClusterAdmin::UpdateFeature(std::string feature, int16_t level) {
@@ -385,7 +377,7 @@ env::Task<Status> ClusterAdmin::SendFeatures(UpdateFeaturesRequest request) {
   if (!response.ok()) co_return response.status();
   Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
   for (const auto& result : response->message.results) {
-    KeepFirst(StatusFromKafka(result.error_code, View(result.error_message)), &status);
+    status.Update(StatusFromKafka(result.error_code, View(result.error_message)));
   }
   co_return status;
 }
@@ -398,8 +390,7 @@ env::Task<StatusOr<std::vector<FeatureDescription>>> ClusterAdmin::DescribeFeatu
   const VersionRange versions{3, 4};
   auto response = co_await client_.Call<ApiVersionsResponse>(Route::Any(), std::move(request), versions);
   if (!response.ok()) co_return response.status();
-  const Status status = StatusFromKafka(response->message.error_code);
-  if (!status.ok()) co_return status;
+  DOHLE_CO_RETURN_IF_ERROR(StatusFromKafka(response->message.error_code));
   std::map<std::string, FeatureDescription> features;
   for (const auto& feature : response->message.supported_features) {
     features[std::string(feature.name)].max_supported = feature.max_version;

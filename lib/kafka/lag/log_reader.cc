@@ -3,7 +3,7 @@
 #include <map>
 #include <string_view>
 
-#include "lib/kafka/client/admin.h"
+#include "lib/kafka/client/log_admin.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"
 #include "lib/kafka/replica_id.h"
@@ -38,7 +38,7 @@ env::Task<std::vector<std::optional<LogBounds>>> RemoteLogReader::ReadBounds(
     wanted.push_back({std::move(partition.topic), partition.partition.value(), leader});
   }
   // Both offsets only grow, so reading the start first guarantees that it does not exceed the end.
-  client::Admin admin(*client_);
+  client::LogAdmin admin(*client_);
   const std::vector<StatusOr<int64_t>> starts = co_await admin.EarliestOffsets(wanted);
   const std::vector<StatusOr<int64_t>> ends = co_await admin.LatestOffsets(wanted);
   std::vector<std::optional<LogBounds>> bounds(wanted.size());

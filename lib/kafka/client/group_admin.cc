@@ -1,7 +1,9 @@
+#include "lib/kafka/client/group_admin.h"
+
 #include <algorithm>
 #include <map>
 
-#include "lib/kafka/client/admin.h"
+#include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/member_topics.h"
 #include "lib/kafka/messages/consumer_group_describe_request.h"
@@ -27,7 +29,7 @@ bool IsAboutCoordinator(const Status& status) {
 // The groups for one request to a coordinator, as indexes into the caller's list.
 struct GroupBatch {
   NodeId coordinator;
-  std::vector<size_t> places;
+  std::vector<size_t> indexes;
 };
 
 std::vector<GroupBatch> BatchByCoordinator(const std::vector<StatusOr<NodeId>>& coordinators) {
@@ -36,11 +38,11 @@ std::vector<GroupBatch> BatchByCoordinator(const std::vector<StatusOr<NodeId>>& 
     if (coordinators[i].ok()) by_node[*coordinators[i]].push_back(i);
   }
   std::vector<GroupBatch> batches;
-  for (const auto& [node, places] : by_node) {
-    for (const Slice slice : SplitByCount(places.size(), kMaxGroupsPerRequest)) {
+  for (const auto& [node, indexes] : by_node) {
+    for (const Slice slice : SplitByCount(indexes.size(), kMaxGroupsPerRequest)) {
       batches.push_back({node,
-                         {places.begin() + static_cast<ptrdiff_t>(slice.begin),
-                          places.begin() + static_cast<ptrdiff_t>(slice.end)}});
+                         {indexes.begin() + static_cast<ptrdiff_t>(slice.begin),
+                          indexes.begin() + static_cast<ptrdiff_t>(slice.end)}});
     }
   }
   return batches;
@@ -49,23 +51,24 @@ std::vector<GroupBatch> BatchByCoordinator(const std::vector<StatusOr<NodeId>>& 
 // Moves the results of a batch from `found` to `results`, or stores the request's error. Evicts the cached
 // coordinator of a group if the error suggests that the coordinator has moved.
 template <typename Result>
-void Settle(ClusterClient& client, const std::vector<std::string>& groups, const GroupBatch& batch,
-            const Status& request, StringMap<Result>& found, std::vector<Result>& results) {
-  for (const size_t place : batch.places) {
-    const auto it = found.find(std::string_view(groups[place]));
+void StoreResults(ClusterClient& client, const std::vector<std::string>& groups, const GroupBatch& batch,
+                  const Status& request, StringMap<Result>& found, std::vector<Result>& results) {
+  for (const size_t index : batch.indexes) {
+    const auto it = found.find(std::string_view(groups[index]));
     if (it != found.end()) {
-      results[place] = std::move(it->second);
+      results[index] = std::move(it->second);
     } else if (!request.ok()) {
-      results[place] = request;
+      results[index] = request;
     }
-    if (!results[place].ok() && IsAboutCoordinator(results[place].status())) {
-      client.ForgetCoordinator(groups[place]);
+    if (!results[index].ok() && IsAboutCoordinator(results[index].status())) {
+      client.ForgetCoordinator(groups[index]);
     }
   }
 }
 
+// Returns the error that each group keeps unless a response includes it.
 template <typename Result>
-std::vector<Result> Unanswered(const std::vector<StatusOr<NodeId>>& coordinators) {
+std::vector<Result> InitialResults(const std::vector<StatusOr<NodeId>>& coordinators) {
   std::vector<Result> results;
   for (const StatusOr<NodeId>& coordinator : coordinators) {
     results.push_back(coordinator.ok()
@@ -77,7 +80,7 @@ std::vector<Result> Unanswered(const std::vector<StatusOr<NodeId>>& coordinators
 
 }  // namespace
 
-env::Task<GroupListings> Admin::ListGroups() {
+env::Task<GroupListings> GroupAdmin::ListGroups() {
   GroupListings listings;
   StatusOr<ClusterView> view = co_await client_.RefreshView();
   if (!view.ok()) {
@@ -90,7 +93,7 @@ env::Task<GroupListings> Admin::ListGroups() {
                                                               ListGroupsRequest::kVersions);
     const Status status = response.ok() ? StatusFromKafka(response->message.error_code) : response.status();
     if (!status.ok()) {
-      if (listings.status.ok()) listings.status = status;
+      listings.status.Update(status);
       continue;
     }
     for (const auto& group : response->message.groups) {
@@ -101,20 +104,20 @@ env::Task<GroupListings> Admin::ListGroups() {
   co_return listings;
 }
 
-env::Task<std::vector<StatusOr<GroupDescription>>> Admin::DescribeGroups(std::vector<std::string> groups) {
+env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeGroups(
+    std::vector<std::string> groups) {
   using Result = StatusOr<GroupDescription>;
   const std::vector<StatusOr<NodeId>> coordinators = co_await client_.FindCoordinators(groups);
-  auto results = Unanswered<Result>(coordinators);
+  auto results = InitialResults<Result>(coordinators);
   for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
     DescribeGroupsRequest request;
-    for (const size_t place : batch.places) request.groups.emplace_back(groups[place]);
+    for (const size_t index : batch.indexes) request.groups.emplace_back(groups[index]);
     auto response = co_await client_.Call<DescribeGroupsResponse>(
         Route::Broker(batch.coordinator), std::move(request), DescribeGroupsRequest::kVersions);
     StringMap<Result> found;
     if (response.ok()) {
       for (const auto& group : response->message.groups) {
-        const Status status = StatusFromKafka(
-            group.error_code, group.error_message ? group.error_message->view() : std::string_view());
+        const Status status = StatusFromKafka(group.error_code, View(group.error_message));
         GroupDescription description{std::string(group.group_id), std::string(group.group_state),
                                      static_cast<int>(group.members.size())};
         if (group.protocol_type.view() == "consumer") {
@@ -126,19 +129,19 @@ env::Task<std::vector<StatusOr<GroupDescription>>> Admin::DescribeGroups(std::ve
         found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(description)) : status);
       }
     }
-    Settle(client_, groups, batch, response.status(), found, results);
+    StoreResults(client_, groups, batch, response.status(), found, results);
   }
   co_return results;
 }
 
-env::Task<std::vector<StatusOr<GroupDescription>>> Admin::DescribeConsumerGroups(
+env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeConsumerGroups(
     std::vector<std::string> groups) {
   using Result = StatusOr<GroupDescription>;
   const std::vector<StatusOr<NodeId>> coordinators = co_await client_.FindCoordinators(groups);
-  auto results = Unanswered<Result>(coordinators);
+  auto results = InitialResults<Result>(coordinators);
   for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
     ConsumerGroupDescribeRequest request;
-    for (const size_t place : batch.places) request.group_ids.emplace_back(groups[place]);
+    for (const size_t index : batch.indexes) request.group_ids.emplace_back(groups[index]);
     auto response = co_await client_.Call<ConsumerGroupDescribeResponse>(
         Route::Broker(batch.coordinator), std::move(request), ConsumerGroupDescribeRequest::kVersions);
     StringMap<Result> found;
@@ -156,21 +159,21 @@ env::Task<std::vector<StatusOr<GroupDescription>>> Admin::DescribeConsumerGroups
         found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(description)) : status);
       }
     }
-    Settle(client_, groups, batch, response.status(), found, results);
+    StoreResults(client_, groups, batch, response.status(), found, results);
   }
   co_return results;
 }
 
-env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> Admin::FetchOffsets(
+env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> GroupAdmin::FetchOffsets(
     std::vector<std::string> groups) {
   using Result = StatusOr<std::vector<CommittedOffset>>;
   const std::vector<StatusOr<NodeId>> coordinators = co_await client_.FindCoordinators(groups);
-  auto results = Unanswered<Result>(coordinators);
+  auto results = InitialResults<Result>(coordinators);
   for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
     OffsetFetchRequest request;
-    for (const size_t place : batch.places) {
+    for (const size_t index : batch.indexes) {
       auto& group = request.groups.emplace_back();
-      group.group_id = groups[place];
+      group.group_id = groups[index];
       group.topics.reset();  // Null requests all topics.
     }
     auto response = co_await client_.Call<OffsetFetchResponse>(Route::Broker(batch.coordinator),
@@ -190,7 +193,7 @@ env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> Admin::FetchOffse
         found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(offsets)) : status);
       }
     }
-    Settle(client_, groups, batch, response.status(), found, results);
+    StoreResults(client_, groups, batch, response.status(), found, results);
   }
   co_return results;
 }

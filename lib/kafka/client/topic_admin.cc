@@ -1,9 +1,9 @@
-#include "lib/kafka/client/admin.h"
+#include "lib/kafka/client/topic_admin.h"
 
 #include <algorithm>
 
 #include "absl/container/flat_hash_map.h"
-#include "lib/kafka/client/admin_parts.h"
+#include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/create_partitions_request.h"
 #include "lib/kafka/messages/create_partitions_response.h"
@@ -59,27 +59,7 @@ TopicDescription Describe(const MetadataResponse::MetadataResponseTopic& topic) 
 
 }  // namespace
 
-std::vector<Slice> SplitByCost(const std::vector<size_t>& costs, size_t max_items, size_t max_cost) {
-  std::vector<Slice> slices;
-  size_t sum = 0;
-  for (size_t i = 0; i < costs.size(); ++i) {
-    if (slices.empty() || i - slices.back().begin == max_items || sum + costs[i] > max_cost) {
-      slices.push_back({i, i});
-      sum = 0;
-    }
-    slices.back().end = i + 1;
-    sum += costs[i];
-  }
-  return slices;
-}
-
-std::vector<Slice> SplitByCount(size_t n, size_t max_items) {
-  std::vector<Slice> slices;
-  for (size_t i = 0; i < n; i += max_items) slices.push_back({i, std::min(i + max_items, n)});
-  return slices;
-}
-
-env::Task<StatusOr<std::vector<TopicDescription>>> Admin::ListTopics() {
+env::Task<StatusOr<std::vector<TopicDescription>>> TopicAdmin::ListTopics() {
   MetadataRequest request;
   request.topics.reset();
   request.allow_auto_topic_creation = false;
@@ -96,15 +76,16 @@ env::Task<StatusOr<std::vector<TopicDescription>>> Admin::ListTopics() {
   co_return topics;
 }
 
-env::Task<std::vector<StatusOr<TopicDescription>>> Admin::DescribeTopics(std::vector<std::string> names) {
+env::Task<std::vector<StatusOr<TopicDescription>>> TopicAdmin::DescribeTopics(
+    std::vector<std::string> names) {
   std::vector<StatusOr<TopicDescription>> results(names.size(), MissingFromResponse());
   for (const Slice slice : SplitByCount(names.size())) {
     MetadataRequest request;
     request.allow_auto_topic_creation = false;
-    absl::flat_hash_map<std::string_view, size_t> places;
+    absl::flat_hash_map<std::string_view, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       request.topics->emplace_back().name = names[i];
-      places[names[i]] = i;
+      indexes[names[i]] = i;
     }
     auto response =
         co_await client_.Call<MetadataResponse>(Route::Any(), std::move(request), kMetadataVersions);
@@ -113,21 +94,21 @@ env::Task<std::vector<StatusOr<TopicDescription>>> Admin::DescribeTopics(std::ve
       break;
     }
     for (const auto& topic : response->message.topics) {
-      const auto place = places.find(View(topic.name));
-      if (place == places.end()) continue;
+      const auto index = indexes.find(View(topic.name));
+      if (index == indexes.end()) continue;
       const Status status = StatusFromKafka(topic.error_code);
       // A topic exists even if the response has an error because its partitions have no leaders.
       if (status.ok() || !topic.partitions.empty()) {
-        results[place->second] = Describe(topic);
+        results[index->second] = Describe(topic);
       } else {
-        results[place->second] = status;
+        results[index->second] = status;
       }
     }
   }
   co_return results;
 }
 
-env::Task<std::vector<StatusOr<TopicId>>> Admin::CreateTopics(std::vector<NewTopic> topics) {
+env::Task<std::vector<StatusOr<TopicId>>> TopicAdmin::CreateTopics(std::vector<NewTopic> topics) {
   std::vector<StatusOr<TopicId>> results(topics.size(), MissingFromResponse());
   std::vector<size_t> costs;
   for (const NewTopic& topic : topics) {
@@ -138,7 +119,7 @@ env::Task<std::vector<StatusOr<TopicId>>> Admin::CreateTopics(std::vector<NewTop
   for (const Slice slice : SplitByCost(costs)) {
     CreateTopicsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
-    absl::flat_hash_map<std::string_view, size_t> places;
+    absl::flat_hash_map<std::string_view, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       auto& topic = request.topics.emplace_back();
       topic.name = topics[i].name;
@@ -155,7 +136,7 @@ env::Task<std::vector<StatusOr<TopicId>>> Admin::CreateTopics(std::vector<NewTop
         config.name = key;
         config.value = Text(value);
       }
-      places[topics[i].name] = i;
+      indexes[topics[i].name] = i;
     }
     auto response = co_await client_.Call<CreateTopicsResponse>(Route::Controller(), std::move(request),
                                                                 kCreateTopicsVersions);
@@ -164,24 +145,24 @@ env::Task<std::vector<StatusOr<TopicId>>> Admin::CreateTopics(std::vector<NewTop
       break;
     }
     for (const auto& topic : response->message.topics) {
-      const auto place = places.find(topic.name.view());
-      if (place == places.end()) continue;
+      const auto index = indexes.find(topic.name.view());
+      if (index == indexes.end()) continue;
       const Status status = StatusFromKafka(topic.error_code, View(topic.error_message));
-      results[place->second] = status.ok() ? StatusOr<TopicId>(topic.topic_id) : status;
+      results[index->second] = status.ok() ? StatusOr<TopicId>(topic.topic_id) : status;
     }
   }
   co_return results;
 }
 
-env::Task<std::vector<Status>> Admin::DeleteTopics(std::vector<TopicId> ids) {
+env::Task<std::vector<Status>> TopicAdmin::DeleteTopics(std::vector<TopicId> ids) {
   std::vector<Status> results(ids.size(), MissingFromResponse());
   for (const Slice slice : SplitByCount(ids.size())) {
     DeleteTopicsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
-    absl::flat_hash_map<TopicId, size_t> places;
+    absl::flat_hash_map<TopicId, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       request.topics.emplace_back().topic_id = ids[i];
-      places[ids[i]] = i;
+      indexes[ids[i]] = i;
     }
     auto response = co_await client_.Call<DeleteTopicsResponse>(Route::Controller(), std::move(request),
                                                                 kDeleteTopicsVersions);
@@ -190,28 +171,28 @@ env::Task<std::vector<Status>> Admin::DeleteTopics(std::vector<TopicId> ids) {
       break;
     }
     for (const auto& topic : response->message.responses) {
-      const auto place = places.find(topic.topic_id);
-      if (place == places.end()) continue;
-      results[place->second] = StatusFromKafka(topic.error_code, View(topic.error_message));
+      const auto index = indexes.find(topic.topic_id);
+      if (index == indexes.end()) continue;
+      results[index->second] = StatusFromKafka(topic.error_code, View(topic.error_message));
     }
   }
   co_return results;
 }
 
-env::Task<std::vector<Status>> Admin::CreatePartitions(std::vector<TopicGrowth> topics) {
+env::Task<std::vector<Status>> TopicAdmin::CreatePartitions(std::vector<TopicGrowth> topics) {
   std::vector<Status> results(topics.size(), MissingFromResponse());
   std::vector<size_t> costs;
   for (const TopicGrowth& topic : topics) costs.push_back(static_cast<size_t>(std::max(topic.added, 1)));
   for (const Slice slice : SplitByCost(costs)) {
     CreatePartitionsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
-    absl::flat_hash_map<std::string_view, size_t> places;
+    absl::flat_hash_map<std::string_view, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       auto& topic = request.topics.emplace_back();
       topic.name = topics[i].name;
       topic.count = topics[i].partitions;
       topic.assignments.reset();
-      places[topics[i].name] = i;
+      indexes[topics[i].name] = i;
     }
     auto response = co_await client_.Call<CreatePartitionsResponse>(Route::Controller(), std::move(request),
                                                                     CreatePartitionsRequest::kVersions);
@@ -220,25 +201,26 @@ env::Task<std::vector<Status>> Admin::CreatePartitions(std::vector<TopicGrowth> 
       break;
     }
     for (const auto& topic : response->message.results) {
-      const auto place = places.find(topic.name.view());
-      if (place == places.end()) continue;
-      results[place->second] = StatusFromKafka(topic.error_code, View(topic.error_message));
+      const auto index = indexes.find(topic.name.view());
+      if (index == indexes.end()) continue;
+      results[index->second] = StatusFromKafka(topic.error_code, View(topic.error_message));
     }
   }
   co_return results;
 }
 
-env::Task<std::vector<StatusOr<TopicConfigs>>> Admin::DescribeTopicConfigs(std::vector<std::string> topics) {
+env::Task<std::vector<StatusOr<TopicConfigs>>> TopicAdmin::DescribeTopicConfigs(
+    std::vector<std::string> topics) {
   std::vector<StatusOr<TopicConfigs>> results(topics.size(), MissingFromResponse());
   for (const Slice slice : SplitByCount(topics.size(), kMaxConfigsPerRequest)) {
     DescribeConfigsRequest request;
-    absl::flat_hash_map<std::string_view, size_t> places;
+    absl::flat_hash_map<std::string_view, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       auto& resource = request.resources.emplace_back();
       resource.resource_type = kTopicResource;
       resource.resource_name = topics[i];
       resource.configuration_keys.reset();
-      places[topics[i]] = i;
+      indexes[topics[i]] = i;
     }
     auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
                                                                    DescribeConfigsRequest::kVersions);
@@ -247,11 +229,11 @@ env::Task<std::vector<StatusOr<TopicConfigs>>> Admin::DescribeTopicConfigs(std::
       break;
     }
     for (const auto& resource : response->message.results) {
-      const auto place = places.find(resource.resource_name.view());
-      if (place == places.end()) continue;
+      const auto index = indexes.find(resource.resource_name.view());
+      if (index == indexes.end()) continue;
       const Status status = StatusFromKafka(resource.error_code, View(resource.error_message));
       if (!status.ok()) {
-        results[place->second] = status;
+        results[index->second] = status;
         continue;
       }
       TopicConfigs configs;
@@ -260,20 +242,20 @@ env::Task<std::vector<StatusOr<TopicConfigs>>> Admin::DescribeTopicConfigs(std::
           configs.emplace(std::string(config.name), std::string(View(config.value)));
         }
       }
-      results[place->second] = std::move(configs);
+      results[index->second] = std::move(configs);
     }
   }
   co_return results;
 }
 
-env::Task<std::vector<Status>> Admin::AlterTopicConfigs(std::vector<TopicConfigChange> changes) {
+env::Task<std::vector<Status>> TopicAdmin::AlterTopicConfigs(std::vector<TopicConfigChange> changes) {
   constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
   std::vector<Status> results(changes.size(), MissingFromResponse());
   std::vector<size_t> costs;
   for (const TopicConfigChange& change : changes) costs.push_back(std::max<size_t>(change.changes.size(), 1));
   for (const Slice slice : SplitByCost(costs)) {
     IncrementalAlterConfigsRequest request;
-    absl::flat_hash_map<std::string_view, size_t> places;
+    absl::flat_hash_map<std::string_view, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       auto& resource = request.resources.emplace_back();
       resource.resource_type = kTopicResource;
@@ -284,7 +266,7 @@ env::Task<std::vector<Status>> Admin::AlterTopicConfigs(std::vector<TopicConfigC
         config.config_operation = value ? kSet : kDelete;
         config.value = value ? std::optional<Text>(Text(*value)) : std::nullopt;
       }
-      places[changes[i].topic] = i;
+      indexes[changes[i].topic] = i;
     }
     auto response = co_await client_.Call<IncrementalAlterConfigsResponse>(
         Route::Controller(), std::move(request), IncrementalAlterConfigsRequest::kVersions);
@@ -293,9 +275,9 @@ env::Task<std::vector<Status>> Admin::AlterTopicConfigs(std::vector<TopicConfigC
       break;
     }
     for (const auto& resource : response->message.responses) {
-      const auto place = places.find(resource.resource_name.view());
-      if (place == places.end()) continue;
-      results[place->second] = StatusFromKafka(resource.error_code, View(resource.error_message));
+      const auto index = indexes.find(resource.resource_name.view());
+      if (index == indexes.end()) continue;
+      results[index->second] = StatusFromKafka(resource.error_code, View(resource.error_message));
     }
   }
   co_return results;

@@ -1,8 +1,10 @@
+#include "lib/kafka/client/log_admin.h"
+
 #include <map>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
-#include "lib/kafka/client/admin.h"
+#include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/describe_log_dirs_request.h"
 #include "lib/kafka/messages/describe_log_dirs_response.h"
@@ -20,13 +22,13 @@ constexpr int32_t kTimeoutMs = 20'000;
 using Key = std::pair<std::string_view, int32_t>;
 
 ListOffsetsRequest OffsetsRequest(const std::vector<PartitionWithLeader>& partitions,
-                                  const std::vector<size_t>& places, Slice slice, int64_t timestamp) {
+                                  const std::vector<size_t>& indexes, Slice slice, int64_t timestamp) {
   ListOffsetsRequest request;
   request.replica_id = -1;
   request.timeout_ms = kTimeoutMs;
   std::map<std::string_view, size_t> topics;
   for (size_t i = slice.begin; i < slice.end; ++i) {
-    const PartitionWithLeader& wanted = partitions[places[i]];
+    const PartitionWithLeader& wanted = partitions[indexes[i]];
     const auto [it, added] = topics.emplace(wanted.topic, request.topics.size());
     if (added) request.topics.emplace_back().name = wanted.topic;
     auto& partition = request.topics[it->second].partitions.emplace_back();
@@ -55,41 +57,42 @@ LogDirDescription Describe(NodeId broker, const DescribeLogDirsResponse::Describ
 
 }  // namespace
 
-env::Task<std::vector<StatusOr<int64_t>>> Admin::LatestOffsets(std::vector<PartitionWithLeader> partitions) {
+env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::LatestOffsets(
+    std::vector<PartitionWithLeader> partitions) {
   return ListOffsets(std::move(partitions), kLatest);
 }
 
-env::Task<std::vector<StatusOr<int64_t>>> Admin::EarliestOffsets(
+env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::EarliestOffsets(
     std::vector<PartitionWithLeader> partitions) {
   return ListOffsets(std::move(partitions), kEarliest);
 }
 
-env::Task<std::vector<StatusOr<int64_t>>> Admin::ListOffsets(std::vector<PartitionWithLeader> partitions,
-                                                             int64_t timestamp) {
+env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::ListOffsets(std::vector<PartitionWithLeader> partitions,
+                                                                int64_t timestamp) {
   std::vector<StatusOr<int64_t>> results(partitions.size(),
                                          MakeStatus(StatusCode::kUnavailable, "the partition has no leader"));
   std::map<NodeId, std::vector<size_t>> by_leader;
   for (size_t i = 0; i < partitions.size(); ++i) {
     if (partitions[i].leader != kNoNode) by_leader[partitions[i].leader].push_back(i);
   }
-  for (const auto& [leader, places] : by_leader) {
-    for (const Slice slice : SplitByCount(places.size(), kMaxPartitionsPerRequest)) {
-      ListOffsetsRequest request = OffsetsRequest(partitions, places, slice, timestamp);
+  for (const auto& [leader, indexes] : by_leader) {
+    for (const Slice slice : SplitByCount(indexes.size(), kMaxPartitionsPerRequest)) {
+      ListOffsetsRequest request = OffsetsRequest(partitions, indexes, slice, timestamp);
       auto response = co_await client_.Call<ListOffsetsResponse>(Route::Broker(leader), std::move(request),
                                                                  ListOffsetsRequest::kVersions);
       absl::flat_hash_map<Key, size_t> requested;
       for (size_t i = slice.begin; i < slice.end; ++i) {
-        const PartitionWithLeader& wanted = partitions[places[i]];
-        requested[Key(wanted.topic, wanted.partition)] = places[i];
-        if (!response.ok()) results[places[i]] = response.status();
+        const PartitionWithLeader& wanted = partitions[indexes[i]];
+        requested[Key(wanted.topic, wanted.partition)] = indexes[i];
+        if (!response.ok()) results[indexes[i]] = response.status();
       }
       if (!response.ok()) continue;
       for (const auto& topic : response->message.topics) {
         for (const auto& partition : topic.partitions) {
-          const auto place = requested.find(Key(topic.name.view(), partition.partition_index));
-          if (place == requested.end()) continue;
+          const auto index = requested.find(Key(topic.name.view(), partition.partition_index));
+          if (index == requested.end()) continue;
           const Status status = StatusFromKafka(partition.error_code);
-          results[place->second] = status.ok() ? StatusOr<int64_t>(partition.offset) : status;
+          results[index->second] = status.ok() ? StatusOr<int64_t>(partition.offset) : status;
         }
       }
     }
@@ -97,7 +100,7 @@ env::Task<std::vector<StatusOr<int64_t>>> Admin::ListOffsets(std::vector<Partiti
   co_return results;
 }
 
-env::Task<LogDirs> Admin::DescribeLogDirs() {
+env::Task<LogDirs> LogAdmin::DescribeLogDirs() {
   LogDirs log_dirs;
   StatusOr<ClusterView> view = co_await client_.RefreshView();
   if (!view.ok()) {
@@ -111,7 +114,7 @@ env::Task<LogDirs> Admin::DescribeLogDirs() {
         Route::Broker(broker.id), std::move(request), DescribeLogDirsRequest::kVersions);
     const Status status = response.ok() ? StatusFromKafka(response->message.error_code) : response.status();
     if (!status.ok()) {
-      if (log_dirs.status.ok()) log_dirs.status = status;
+      log_dirs.status.Update(status);
       continue;
     }
     for (const auto& result : response->message.results) log_dirs.dirs.push_back(Describe(broker.id, result));

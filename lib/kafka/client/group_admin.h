@@ -1,0 +1,59 @@
+// GroupAdmin lists and describes consumer groups, and reads their committed offsets.
+//
+// admin.h describes the results, the errors and the threading of all admin operations.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lib/kafka/client/cluster_client.h"
+
+namespace dohle::kafka::client {
+
+struct GroupListing {
+  std::string id;
+  std::string protocol_type;  // For example, "consumer". Empty for a group that only commits offsets.
+  std::string state;          // For example, "Stable" or "Empty". Not reported before Kafka 2.6.
+  std::string type;           // For example, "Classic" or "Consumer". Not reported before Kafka 3.8.
+  NodeId coordinator = kNoNode;
+};
+struct GroupListings {
+  std::vector<GroupListing> groups;
+  Status status;  // The first error. The groups of brokers that failed are missing from `groups`.
+};
+struct GroupDescription {
+  std::string id;
+  std::string state;
+  int members = 0;
+  // The topics to which a member is subscribed or assigned. A classic group reports none while it rebalances.
+  std::set<std::string, std::less<>> topics = {};
+};
+
+struct CommittedOffset {
+  std::string topic;
+  int32_t partition = 0;
+  int64_t offset = 0;
+};
+
+class GroupAdmin {
+ public:
+  // `client` must outlive this object, and this object must outlive all calls in progress.
+  explicit GroupAdmin(ClusterClient& client) : client_(client) {}
+
+  // Refreshes the list of brokers, and returns the groups of all of them.
+  env::Task<GroupListings> ListGroups();
+  // Describes classic groups. From Kafka 4.0 on, other groups are kNotFound.
+  env::Task<std::vector<StatusOr<GroupDescription>>> DescribeGroups(std::vector<std::string> groups);
+  // Describes groups that use the consumer rebalance protocol of KIP-848. Other groups are kNotFound.
+  env::Task<std::vector<StatusOr<GroupDescription>>> DescribeConsumerGroups(std::vector<std::string> groups);
+  // Returns all committed offsets of each group. Partitions for which the broker reports an error are
+  // omitted.
+  env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> FetchOffsets(
+      std::vector<std::string> groups);
+
+ private:
+  ClusterClient& client_;
+};
+
+}  // namespace dohle::kafka::client
