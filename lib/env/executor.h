@@ -35,8 +35,10 @@ class Executor {
  public:
   virtual ~Executor();
 
-  // Schedules `work` to run later on this executor's thread, in the order of posting. This method is
-  // thread-safe.
+  // Schedules `work` to run later on this executor's thread. This method is thread-safe.
+  //
+  // The order is kept only for each posting thread. Work that different threads post may run in any order,
+  // even if one call to Post() returned before the other began.
   virtual void Post(absl::AnyInvocable<void()> work) = 0;
   // Schedules `coroutine` to be resumed on this executor's thread. This method is thread-safe.
   virtual void Resume(std::coroutine_handle<> coroutine) = 0;
@@ -54,8 +56,8 @@ class Executor {
   // Returns the executor that runs on the calling thread, or null if there is none.
   static Executor* Current();
 
-  // Registers a task that Spawn() is starting, so that DestroySpawnedTasks() can destroy it. Must be called on this
-  // executor's thread.
+  // Registers a task that Spawn() is starting, so that DestroySpawnedTasks() can destroy it. Must be called
+  // on this executor's thread.
   void Adopt(SpawnedTask& spawned, std::coroutine_handle<> root);
 
  protected:
