@@ -97,8 +97,8 @@ int RunAwaitFile(const std::string& file) {
   return 0;
 }
 
-// By default, glibc keeps up to 64 MiB of free memory at the end of each thread's heap, and all free memory in
-// between. A few large requests would therefore raise the resident memory permanently.
+// By default, glibc keeps up to 64 MiB of free memory at the end of each thread's heap, and all free memory
+// in between. A few large requests would therefore raise the resident memory permanently.
 env::Task<void> ReturnFreeMemoryPeriodically() {
   // The fetch responses that a follower receives have up to 10 MiB by default. Their memory must be reused.
   constexpr int kMaxReusedBytes = 12 << 20;

@@ -23,8 +23,8 @@ void AddOption(CLI::App& app, const std::string& names, Target* target) {
   app.add_option(names, store)->trigger_on_parse();
 }
 
-// Turns each "NAME=VALUE" into two arguments. CLI11 would otherwise take the value of an empty "--topics=" from
-// the next argument, and it would keep the '=' of kubectl's "-n=kafka" in the value.
+// Turns each "NAME=VALUE" into two arguments. CLI11 would otherwise take the value of an empty "--topics="
+// from the next argument, and it would keep the '=' of kubectl's "-n=kafka" in the value.
 std::vector<std::string> SeparateValues(const CLI::App& app, std::span<const char* const> arguments) {
   std::vector<std::string> separated;
   bool is_value = false;

@@ -1,5 +1,5 @@
-// Parses the command lines of all programs. The implementation uses CLI11, which throws exceptions and is slow
-// to compile, so only command_line.cc includes it.
+// Parses the command lines of all programs. The implementation uses CLI11, which throws exceptions and is
+// slow to compile, so only command_line.cc includes it.
 //
 //   std::string file;
 //   bool follow = false;
@@ -30,8 +30,8 @@ struct Option {
 };
 
 struct Arguments {
-  // At most one of these is true. The first -h, --help or --version takes precedence over all other arguments,
-  // even over invalid ones.
+  // At most one of these is true. The first -h, --help or --version takes precedence over all other
+  // arguments, even over invalid ones.
   bool help = false;
   bool version = false;
   std::vector<std::string> words;  // The arguments that are neither options nor their values, in order.

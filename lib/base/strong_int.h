@@ -13,8 +13,6 @@ namespace dohle {
 template <typename Tag, typename Rep>
 class StrongInt {
  public:
-  using rep = Rep;
-
   constexpr StrongInt() = default;
   constexpr explicit StrongInt(Rep value) : value_(value) {}
 

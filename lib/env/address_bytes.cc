@@ -12,11 +12,11 @@ namespace {
 constexpr size_t kVersion4Bytes = 4;
 constexpr size_t kVersion6Bytes = 16;
 
-std::optional<unsigned> Number(std::string_view text, int base, unsigned most) {
+std::optional<unsigned> Number(std::string_view text, int base, unsigned max) {
   unsigned number = 0;
   const char* end = text.data() + text.size();
   const auto [stop, error] = std::from_chars(text.data(), end, number, base);
-  if (error != std::errc() || stop != end || number > most) return std::nullopt;
+  if (error != std::errc() || stop != end || number > max) return std::nullopt;
   return number;
 }
 

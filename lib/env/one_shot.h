@@ -76,8 +76,6 @@ class OneShot : public std::enable_shared_from_this<OneShot<T>> {
   Wait WaitForever() { return WaitFor(absl::InfiniteDuration()); }
 
  private:
-  friend class Wait;
-
   bool Await(Executor* executor, std::coroutine_handle<> waiter) {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (settled_) return false;

@@ -20,21 +20,21 @@ struct Yield {
 };
 
 // Decides when a loop should yield. IsPauseDue() adds up units of work, and returns true each time the sum
-// reaches `most`.
+// reaches `max_work`.
 //
 //   if (pace.IsPauseDue(1 + partitions)) co_await env::Yield();
 class Pace {
  public:
-  explicit Pace(size_t most) : most_(most) {}
+  explicit Pace(size_t max_work) : max_work_(max_work) {}
   bool IsPauseDue(size_t done = 1) {
     done_ += done;
-    if (done_ < most_) return false;
+    if (done_ < max_work_) return false;
     done_ = 0;
     return true;
   }
 
  private:
-  const size_t most_;
+  const size_t max_work_;
   size_t done_ = 0;
 };
 

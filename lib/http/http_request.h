@@ -12,8 +12,7 @@ inline constexpr size_t kMaxHttpRequestBytes = 8192;
 
 struct HttpRequest {
   std::string method;
-  std::string path;   // The path without the query.
-  std::string query;  // The text after '?', which is not percent-decoded.
+  std::string path;  // The path without the query.
   bool keep_alive = true;
   bool has_body = false;  // The server does not read bodies, and closes the connection after responding.
 };

@@ -15,7 +15,6 @@ TEST(HttpRequest, ParsesWhatPrometheusAndCurlSend) {
   EXPECT_EQ(parse.bytes, head.size());
   EXPECT_EQ(parse.request.method, "GET");
   EXPECT_EQ(parse.request.path, "/metrics");
-  EXPECT_EQ(parse.request.query, "name=a");
   EXPECT_FALSE(parse.request.keep_alive);
   EXPECT_FALSE(parse.request.has_body);
 }

@@ -73,10 +73,6 @@ absl::StatusOr<std::string> TryEncodeCoordinatorKey(const Key& key) {
   Encode(key, Key::kVersions.min, writer);
   return TakeBytes(writer.Finish());
 }
-template <typename Key>
-std::string EncodeCoordinatorKey(const Key& key) {
-  return BytesOrDie(TryEncodeCoordinatorKey(key));
-}
 
 // Returns the record type in a coordinator record's key, which can be compared with
 // Key::kCoordinatorRecordType. Returns -1 if `key` is too short.

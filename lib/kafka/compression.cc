@@ -92,12 +92,6 @@ std::optional<Codec> CodecFromId(int id) {
   return static_cast<Codec>(id);
 }
 
-std::optional<Codec> CodecFromName(std::string_view name) {
-  const auto* found = std::find(std::begin(kNames), std::end(kNames), name);
-  if (found == std::end(kNames)) return std::nullopt;
-  return static_cast<Codec>(found - std::begin(kNames));
-}
-
 std::string_view Name(Codec codec) { return kNames[static_cast<size_t>(codec)]; }
 
 StatusOr<std::string> Compress(Codec codec, std::string_view data, int level) {

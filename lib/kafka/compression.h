@@ -22,9 +22,9 @@ namespace dohle::kafka {
 // The values are the codec ids in the attributes of a batch.
 enum class Codec : int8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd = 4 };
 
-// Return nullopt for an unknown id or name. The names are the values of the `compression.type` setting.
+// Returns nullopt for an unknown id.
 std::optional<Codec> CodecFromId(int id);
-std::optional<Codec> CodecFromName(std::string_view name);
+// Returns the codec's name, as it is written in the `compression.type` setting.
 std::string_view Name(Codec codec);
 
 // Selects the default level of the codec. Other valid levels are 1 to 9 for gzip, 1 to 17 for lz4, and

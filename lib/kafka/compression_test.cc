@@ -97,8 +97,7 @@ TEST(CompressionTest, NamesAndNumbers) {
   EXPECT_EQ(CodecFromId(4), Codec::kZstd);
   EXPECT_EQ(CodecFromId(5), std::nullopt);
   EXPECT_EQ(CodecFromId(-1), std::nullopt);
-  EXPECT_EQ(CodecFromName("lz4"), Codec::kLz4);
-  EXPECT_EQ(CodecFromName("LZ4"), std::nullopt);
+  EXPECT_EQ(Name(Codec::kLz4), "lz4");
 }
 
 TEST(CompressionTest, ReadsRawSnappy) {

@@ -151,7 +151,7 @@ TEST(CoordinatorRecordTest, KeysHaveTheirTypeAndValuesTheirVersionInFront) {
   key.group = "g";
   key.topic = "t";
   key.partition = 2;
-  const std::string bytes = EncodeCoordinatorKey(key);
+  const std::string bytes = TryEncodeCoordinatorKey(key).value();
   EXPECT_EQ(bytes, std::string("\0\1\0\1g\0\1t\0\0\0\2", 12));
   EXPECT_EQ(CoordinatorRecordType(bytes), OffsetCommitKey::kCoordinatorRecordType);
   OffsetCommitKey decoded;

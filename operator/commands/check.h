@@ -9,8 +9,8 @@
 
 namespace dohle {
 
-// Polls for up to 30 seconds until the condition that `command` requests holds. Returns a line to print, or the
-// last error. The task must run on the first executor.
+// Polls for up to 30 seconds until the condition that `command` requests holds. Returns a line to print, or
+// the last error. The task must run on the first executor.
 env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command);
 
 }  // namespace dohle

@@ -1,11 +1,12 @@
-// Replaces Kubernetes for `dohle-operator --local DIR`. It provides an API store, applies the manifests in DIR
-// to that store, runs Pods as child processes, and proxies Services. The caller runs an Operator on the store.
+// Replaces Kubernetes for `dohle-operator --local DIR`. It provides an API store, applies the manifests in
+// DIR to that store, runs Pods as child processes, and proxies Services. The caller runs an Operator on the
+// store.
 //
 // The caller starts in this order: OpenStore(), the Operator, Start(). It stops in this order:
 // StopApplyingManifests(), the Operator, Stop().
 //
-// The data directory (DIR/.dohle by default) contains the stored objects and the brokers' volumes and logs. The
-// class is not thread-safe and must be used on the first executor.
+// The data directory (DIR/.dohle by default) contains the stored objects and the brokers' volumes and logs.
+// The class is not thread-safe and must be used on the first executor.
 #pragma once
 
 #include <memory>
@@ -33,14 +34,15 @@ class LocalMode {
   LocalMode(env::Env& env, env::ProcessLauncher& launcher, Options options);
   ~LocalMode();
 
-  // Opens the API store and returns it. The store lives as long as this object. Fails if another operator uses
-  // the data directory, or if the stored objects cannot be read. All other methods require that it has succeeded.
+  // Opens the API store and returns it. The store lives as long as this object. Fails if another operator
+  // uses the data directory, or if the stored objects cannot be read. All other methods require that it has
+  // succeeded.
   StatusOr<k8s::Client*> OpenStore();
   // Returns the HTTP route from which the commands `get`, `describe` and `delete` read the stored objects.
   http::HttpRoute ObjectsRoute();
 
-  // Starts the other components. `http` is the address that serves ObjectsRoute(). Fails if that address cannot
-  // be written to HttpAddressFile().
+  // Starts the other components. `http` is the address that serves ObjectsRoute(). Fails if that address
+  // cannot be written to HttpAddressFile().
   Status Start(const env::Endpoint& http);
   // Stops reading the manifest directory.
   void StopApplyingManifests();

@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/ascii.h"
 #include "lib/base/aligned_text.h"
 #include "operator/k8s/object.h"
 #include "operator/resources/names.h"
@@ -35,8 +35,7 @@ const Json& ListAt(const Json& object, std::string_view path) {
 }
 
 bool MayBeSecret(std::string_view key) {
-  std::string lower(key);
-  std::transform(lower.begin(), lower.end(), lower.begin(), [](unsigned char c) { return std::tolower(c); });
+  const std::string lower = absl::AsciiStrToLower(std::string(key));
   return std::any_of(kSecretWords.begin(), kSecretWords.end(),
                      [&](std::string_view word) { return lower.find(word) != std::string::npos; });
 }
@@ -171,7 +170,7 @@ std::string StatusText(const Json& cluster) {
   for (const Json& broker : ListAt(cluster, "status.brokers")) {
     brokers.push_back(
         {fmt::format("{}", FindInt(broker, "id", -1)), OrDash(FindString(broker, "pod")),
-         OrDash(FindString(broker, "node")), k8s::FindBool(broker, "ready", false) ? "yes" : "no",
+         OrDash(FindString(broker, "node")), YesOrNo(k8s::FindBool(broker, "ready", false)),
          fmt::format("{}", FindInt(broker, "leaders", 0)), fmt::format("{}", FindInt(broker, "replicas", 0)),
          fmt::format("{}", FindInt(broker, "bytes", 0)), OrDash(FindString(broker, "version"))});
   }

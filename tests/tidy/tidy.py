@@ -139,7 +139,7 @@ def check_layers(texts, lines=None):
             there = layer_of(header, layers)
             if there is None or there in allowed:
                 if header.endswith(".cc") or header.endswith("/main.h"):
-                    yield Finding("layers", path, line, f"The file includes {header}. Include a library's header instead.")
+                    yield Finding("layers", path, line, f"{header} is not a header that may be included.")
                 continue
             yield Finding("layers", path, line, f"{here} may not include {there} ({header}). See rules/layers.txt.")
 

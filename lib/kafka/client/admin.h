@@ -1,6 +1,7 @@
 // Admin combines TopicAdmin, GroupAdmin and LogAdmin for callers that need several of them. These classes
-// provide typed, batched admin operations for Kafka 3.0 and later. They are not thread-safe, and must be used on
-// the executor of their ClusterClient. cluster_admin.h has the operations for brokers and the metadata quorum.
+// provide typed, batched admin operations for Kafka 3.0 and later. They are not thread-safe, and must be used
+// on the executor of their ClusterClient. cluster_admin.h has the operations for brokers and the metadata
+// quorum.
 //
 // A method that takes a list sends as few requests as Kafka's limits allow. It returns one result for each
 // item, in the same order. The items must be distinct. Kafka errors are converted to statuses as

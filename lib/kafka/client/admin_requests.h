@@ -1,5 +1,5 @@
-// The limits of admin requests, and the pure functions that split a list of items into such requests. Only the
-// admin classes in this directory use them.
+// The limits of admin requests, and the pure functions that split a list of items into such requests. Only
+// the admin classes in this directory use them.
 #pragma once
 
 #include <cstdint>

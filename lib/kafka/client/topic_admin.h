@@ -1,5 +1,5 @@
-// TopicAdmin lists, creates, grows, configures and deletes topics. If a request fails as a whole, the items that
-// have not been sent yet also get its status, and they are not sent.
+// TopicAdmin lists, creates, grows, configures and deletes topics. If a request fails as a whole, the items
+// that have not been sent yet also get its status, and they are not sent.
 //
 // admin.h describes the results, the errors and the threading of all admin operations.
 #pragma once

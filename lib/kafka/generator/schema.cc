@@ -167,14 +167,10 @@ class Parser {
       } else if (word == "tag") {
         field->tag = Number(argument());
       } else if (word == "is") {
-        field->entity = argument();
-      } else if (word == "key") {
-        field->map_key = true;
-      } else if (word == "ignorable") {
-        field->ignorable = true;
+        argument();  // Like `key` and `ignorable`, this attribute does not affect the generated code.
       } else if (word == "inflexible") {
         field->inflexible = true;
-      } else {
+      } else if (word != "key" && word != "ignorable") {
         Fail("unknown attribute: " + word);
       }
     }

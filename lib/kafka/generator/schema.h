@@ -1,7 +1,6 @@
 // The in-memory model of a schema file, and its parser. lib/kafka/schema/README.md describes the syntax.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -44,10 +43,7 @@ struct Field {
   Range nullable;                            // The versions in which it may be null.
   std::optional<int> tag;                    // Set for a tagged field (KIP-482).
   std::optional<std::string> default_value;  // The default as it is written in the schema.
-  bool map_key = false;
-  bool ignorable = false;
-  bool inflexible = false;  // If true, the length is not compact even in flexible versions.
-  std::string entity;       // The kind of entity that the value names, such as topic_name or broker_id.
+  bool inflexible = false;                   // If true, the length is not compact even in flexible versions.
 
   bool can_be_null() const { return !nullable.empty(); }
   bool defaults_to_null() const { return default_value == "null"; }
