@@ -12,7 +12,7 @@ configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/broker/version.h @ONLY
 
 # The library that assembles a broker from its components, the command-line library, and the program.
 dohle_library(broker
-  SRCS broker.cc auto_format.cc initial_controllers.cc listeners.cc metadata_directory.cc component_options.cc
+  SRCS broker.cc format/auto_format.cc format/initial_controllers.cc startup/listeners.cc format/metadata_directory.cc startup/component_options.cc
   DEPS broker_server)
 
 dohle_library(broker_command_line SRCS command_line.cc DEPS base_command_line)
@@ -24,9 +24,9 @@ dohle_test(broker_command_line_test
   DEPS broker_command_line)
 
 dohle_test(broker_part_options_test
-  SRCS component_options_test.cc
+  SRCS startup/component_options_test.cc
   DEPS broker)
 
 dohle_test(broker_first_format_test
-  SRCS auto_format_test.cc
+  SRCS format/auto_format_test.cc
   DEPS broker env_sim)

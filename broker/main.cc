@@ -9,7 +9,7 @@
 
 #include "broker/broker.h"
 #include "broker/command_line.h"
-#include "broker/metadata_directory.h"
+#include "broker/format/metadata_directory.h"
 #include "broker/server/config/config_sources.h"
 #include "broker/storage/disk_diagnosis.h"
 #include "broker/storage_command.h"

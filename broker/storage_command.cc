@@ -4,10 +4,10 @@
 #include <string>
 #include <utility>
 
-#include "broker/auto_format.h"
-#include "broker/initial_controllers.h"
+#include "broker/format/auto_format.h"
+#include "broker/format/initial_controllers.h"
+#include "broker/format/metadata_directory.h"
 #include "broker/metadata/format.h"
-#include "broker/metadata_directory.h"
 
 namespace dohle {
 namespace {

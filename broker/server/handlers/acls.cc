@@ -1,6 +1,6 @@
 #include "broker/server/handlers/acls.h"
 
-#include "broker/server/error_mapping.h"
+#include "broker/server/api/error_mapping.h"
 #include "lib/kafka/messages/create_acls_request.h"
 #include "lib/kafka/messages/create_acls_response.h"
 #include "lib/kafka/messages/delete_acls_request.h"

@@ -1,5 +1,6 @@
 #include "broker/server/handlers/all.h"
 
+#include "broker/server/api/serve_api.h"
 #include "broker/server/handlers/acls.h"
 #include "broker/server/handlers/add_raft_voter.h"
 #include "broker/server/handlers/allocate_producer_ids.h"
@@ -59,7 +60,6 @@
 #include "broker/server/handlers/update_raft_voter.h"
 #include "broker/server/handlers/vote.h"
 #include "broker/server/handlers/write_txn_markers.h"
-#include "broker/server/serve_api.h"
 #include "lib/kafka/messages/add_raft_voter_request.h"
 #include "lib/kafka/messages/add_raft_voter_response.h"
 #include "lib/kafka/messages/allocate_producer_ids_request.h"

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "broker/server/dispatcher.h"
+#include "broker/server/network/dispatcher.h"
 
 namespace dohle::server {
 

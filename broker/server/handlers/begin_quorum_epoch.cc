@@ -2,9 +2,9 @@
 
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/quorum_api.h"
-#include "broker/server/error_mapping.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/begin_quorum_epoch_request.h"
 #include "lib/kafka/messages/begin_quorum_epoch_response.h"
 

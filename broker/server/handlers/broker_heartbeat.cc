@@ -4,10 +4,10 @@
 
 #include "broker/controller/controller.h"
 #include "broker/metadata/publisher.h"
-#include "broker/server/controller_call.h"
-#include "broker/server/failure_detector.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/controller_call.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
+#include "broker/server/node/failure_detector.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
 #include "lib/kafka/messages/broker_heartbeat_response.h"
 

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "broker/controller/controller.h"
-#include "broker/server/controller_call.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/controller_call.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/controller_registration_request.h"
 #include "lib/kafka/messages/controller_registration_response.h"
 

@@ -1,6 +1,6 @@
 #include "broker/server/handlers/delegation_tokens.h"
 
-#include "broker/server/error_mapping.h"
+#include "broker/server/api/error_mapping.h"
 #include "lib/kafka/messages/create_delegation_token_request.h"
 #include "lib/kafka/messages/create_delegation_token_response.h"
 #include "lib/kafka/messages/describe_delegation_token_request.h"

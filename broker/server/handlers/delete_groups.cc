@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "broker/coordinator/group_coordinator.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/delete_groups_request.h"
 #include "lib/kafka/messages/delete_groups_response.h"
 

@@ -4,11 +4,11 @@
 #include <vector>
 
 #include "broker/replica/partition_registry.h"
-#include "broker/server/error_mapping.h"
-#include "broker/server/metadata_lookup.h"
-#include "broker/server/request_context.h"
-#include "broker/server/request_entries.h"
-#include "broker/server/services.h"
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/request_entries.h"
+#include "broker/server/api/services.h"
+#include "broker/server/handlers/metadata_lookup.h"
+#include "broker/server/network/request_context.h"
 #include "lib/env/env.h"
 #include "lib/env/for_each_in_slices.h"
 #include "lib/kafka/messages/delete_records_request.h"

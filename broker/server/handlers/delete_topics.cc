@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "broker/controller/controller.h"
+#include "broker/server/api/controller_call.h"
+#include "broker/server/api/services.h"
 #include "broker/server/config/broker_config.h"
-#include "broker/server/controller_call.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/delete_topics_request.h"
 #include "lib/kafka/messages/delete_topics_response.h"
 

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "broker/metadata/metadata_log.h"
-#include "broker/server/dispatcher.h"
-#include "broker/server/error_mapping.h"
-#include "broker/server/metadata_lookup.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/services.h"
+#include "broker/server/handlers/metadata_lookup.h"
+#include "broker/server/network/dispatcher.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
 

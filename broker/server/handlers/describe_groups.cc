@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "broker/coordinator/group_coordinator.h"
-#include "broker/server/metadata_lookup.h"
-#include "broker/server/request_context.h"
-#include "broker/server/response_charge.h"
-#include "broker/server/services.h"
+#include "broker/server/api/response_charge.h"
+#include "broker/server/api/services.h"
+#include "broker/server/handlers/metadata_lookup.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/describe_groups_request.h"
 #include "lib/kafka/messages/describe_groups_response.h"
 

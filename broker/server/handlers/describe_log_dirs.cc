@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "broker/replica/replica_set.h"
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/request_entries.h"
+#include "broker/server/api/services.h"
 #include "broker/server/config/cordoned_log_dirs.h"
-#include "broker/server/error_mapping.h"
-#include "broker/server/live_config.h"
-#include "broker/server/request_context.h"
-#include "broker/server/request_entries.h"
-#include "broker/server/services.h"
+#include "broker/server/dynamic_config/live_config.h"
+#include "broker/server/network/request_context.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/describe_log_dirs_request.h"
 #include "lib/kafka/messages/describe_log_dirs_response.h"

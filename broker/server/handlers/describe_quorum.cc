@@ -1,8 +1,8 @@
 #include "broker/server/handlers/describe_quorum.h"
 
 #include "broker/controller/controller.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/describe_quorum_request.h"
 #include "lib/kafka/messages/describe_quorum_response.h"
 

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "broker/controller/controller.h"
-#include "broker/server/dispatcher.h"
-#include "broker/server/error_mapping.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/dispatcher.h"
+#include "broker/server/network/request_context.h"
 #include "lib/base/check.h"
 #include "lib/env/address_bytes.h"
 #include "lib/kafka/codec.h"

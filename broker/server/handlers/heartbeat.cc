@@ -1,8 +1,8 @@
 #include "broker/server/handlers/heartbeat.h"
 
 #include "broker/coordinator/group_coordinator.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/heartbeat_request.h"
 #include "lib/kafka/messages/heartbeat_response.h"
 

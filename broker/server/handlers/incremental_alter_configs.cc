@@ -3,12 +3,12 @@
 #include <utility>
 
 #include "broker/controller/controller.h"
-#include "broker/server/alter_checks.h"
-#include "broker/server/controller_channel.h"
-#include "broker/server/dispatcher.h"
-#include "broker/server/forwarding.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/forwarding.h"
+#include "broker/server/api/services.h"
+#include "broker/server/handlers/alter_checks.h"
+#include "broker/server/network/dispatcher.h"
+#include "broker/server/network/request_context.h"
+#include "broker/server/node/controller_channel.h"
 #include "lib/kafka/messages/incremental_alter_configs_request.h"
 #include "lib/kafka/messages/incremental_alter_configs_response.h"
 

@@ -1,9 +1,9 @@
 #include "broker/server/handlers/init_producer_id.h"
 
-#include "broker/server/error_mapping.h"
-#include "broker/server/producer_id_allocator.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
+#include "broker/server/node/producer_id_allocator.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/messages/init_producer_id_request.h"
 #include "lib/kafka/messages/init_producer_id_response.h"

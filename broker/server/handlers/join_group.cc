@@ -1,8 +1,8 @@
 #include "broker/server/handlers/join_group.h"
 
 #include "broker/coordinator/group_coordinator.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
 #include "lib/env/env.h"
 #include "lib/kafka/messages/join_group_request.h"
 #include "lib/kafka/messages/join_group_response.h"

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "broker/metadata/publisher.h"
-#include "broker/server/error_mapping.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/list_config_resources_request.h"
 #include "lib/kafka/messages/list_config_resources_response.h"
 

@@ -1,9 +1,9 @@
 #include "broker/server/handlers/list_groups.h"
 
 #include "broker/coordinator/group_coordinator.h"
-#include "broker/server/request_context.h"
-#include "broker/server/response_charge.h"
-#include "broker/server/services.h"
+#include "broker/server/api/response_charge.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/list_groups_request.h"
 #include "lib/kafka/messages/list_groups_response.h"
 

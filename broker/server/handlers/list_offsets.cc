@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "broker/replica/partition_registry.h"
-#include "broker/server/error_mapping.h"
-#include "broker/server/metadata_lookup.h"
-#include "broker/server/record_workers.h"
-#include "broker/server/request_context.h"
-#include "broker/server/request_entries.h"
-#include "broker/server/services.h"
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/record_workers.h"
+#include "broker/server/api/request_entries.h"
+#include "broker/server/api/services.h"
+#include "broker/server/handlers/metadata_lookup.h"
+#include "broker/server/network/request_context.h"
 #include "broker/storage/deferred_record_search.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/list_offsets_request.h"

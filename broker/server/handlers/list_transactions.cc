@@ -4,7 +4,7 @@
 #include <array>
 #include <string_view>
 
-#include "broker/server/request_entries.h"
+#include "broker/server/api/request_entries.h"
 #include "lib/kafka/messages/list_transactions_request.h"
 #include "lib/kafka/messages/list_transactions_response.h"
 

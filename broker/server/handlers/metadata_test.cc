@@ -10,10 +10,10 @@
 #include <utility>
 
 #include "broker/metadata/testing/fake_metadata_log.h"
-#include "broker/server/departed_brokers.h"
-#include "broker/server/live_config.h"
-#include "broker/server/request_context.h"
-#include "broker/server/suspected_brokers.h"
+#include "broker/server/dynamic_config/live_config.h"
+#include "broker/server/network/request_context.h"
+#include "broker/server/node/departed_brokers.h"
+#include "broker/server/node/suspected_brokers.h"
 #include "broker/server/testing/test_services.h"
 #include "lib/env/env.h"
 #include "lib/env/sim/sim_world.h"

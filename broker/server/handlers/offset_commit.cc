@@ -1,8 +1,8 @@
 #include "broker/server/handlers/offset_commit.h"
 
 #include "broker/coordinator/group_coordinator.h"
-#include "broker/server/request_context.h"
-#include "broker/server/services.h"
+#include "broker/server/api/services.h"
+#include "broker/server/network/request_context.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_commit_response.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/server/error_mapping.h"
+#include "broker/server/api/error_mapping.h"
 #include "broker/server/handlers/delete_records.h"
 #include "broker/server/handlers/list_offsets.h"
 #include "broker/server/handlers/testing/test_replication.h"

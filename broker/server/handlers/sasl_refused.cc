@@ -1,6 +1,6 @@
 #include "broker/server/handlers/sasl_refused.h"
 
-#include "broker/server/error_mapping.h"
+#include "broker/server/api/error_mapping.h"
 #include "lib/kafka/messages/sasl_authenticate_request.h"
 #include "lib/kafka/messages/sasl_authenticate_response.h"
 #include "lib/kafka/messages/sasl_handshake_request.h"

@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/server/dispatcher.h"
 #include "broker/server/handlers/all.h"
 #include "broker/server/handlers/testing/test_replication.h"
-#include "broker/server/kafka_server.h"
+#include "broker/server/network/dispatcher.h"
+#include "broker/server/network/kafka_server.h"
 #include "lib/kafka/client/connection.h"
 
 namespace dohle::server {

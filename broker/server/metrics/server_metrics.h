@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/server/close_reason.h"
 #include "broker/server/metrics/catalogue.h"
+#include "broker/server/metrics/close_reason.h"
 
 namespace dohle::server {
 

@@ -5,9 +5,9 @@
 
 #include "broker/metadata/metadata_log.h"
 #include "broker/replica/replication_quota.h"
-#include "broker/server/live_config.h"
-#include "broker/server/record_workers.h"
-#include "broker/server/services.h"
+#include "broker/server/api/record_workers.h"
+#include "broker/server/api/services.h"
+#include "broker/server/dynamic_config/live_config.h"
 #include "lib/env/env.h"
 
 namespace dohle::server {

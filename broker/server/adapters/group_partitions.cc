@@ -1,0 +1,176 @@
+#include "broker/server/adapters/group_partitions.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "broker/coordinator/group_coordinator.h"
+#include "broker/coordinator/group_offsets.h"
+#include "broker/replica/log_verification.h"
+#include "broker/replica/partition_registry.h"
+#include "broker/server/adapters/topic_metrics.h"
+#include "broker/server/handlers/metadata_lookup.h"
+#include "lib/kafka/record_batch.h"
+
+namespace dohle::server {
+namespace {
+
+Status NoLongerHere() {
+  return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not the leader of the partition of {}",
+                    kConsumerOffsetsTopic);
+}
+
+}  // namespace
+
+env::Task<StatusOr<Offset>> GroupPartitionLog::Append(PartitionIndex index, std::string batch) {
+  const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
+  if (partition == nullptr) co_return NoLongerHere();
+  if (batch.size() > static_cast<size_t>(partition->config()->max_message_bytes)) {
+    co_return MakeStatus(StatusCode::kResourceExhausted, "the batch of {} bytes exceeds max.message.bytes",
+                         batch.size());
+  }
+  replica::AppendOptions options;
+  options.origin = storage::AppendOrigin::kCoordinator;
+  options.now_ms = clock_.WallTimeMs();
+  options.acks_all = true;
+  const std::span<char> bytes(batch.data(), batch.size());
+  auto appended = co_await partition->Append(bytes, options);
+  if (!appended.ok()) {
+    if (absl::IsUnavailable(appended.status())) co_return appended.status();
+    // A full disk is also reported as kResourceExhausted, but to the coordinator that code means that the
+    // batch is too large.
+    co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(appended.status()));
+  }
+  // A rejected batch was not written, so there is no offset to wait for.
+  if (appended->rejection != storage::AppendRejection::kNone) {
+    co_return MakeStatus(StatusCode::kResourceExhausted, "{}", appended->rejection_reason);
+  }
+  const TopicMetrics& topic = metrics_.Of(*partition);
+  topic.BytesIn(appended->bytes);
+  topic.MessagesIn(static_cast<uint64_t>(appended->last_offset - appended->first_offset + 1));
+  if (!appended->committed) {
+    Status committed = co_await partition->WaitUntilCommitted(
+        appended->last_offset + 1, appended->leader_epoch, absl::InfiniteDuration());
+    // kAborted means that the ISR has shrunk below min.insync.replicas. The batch is committed nevertheless.
+    if (!committed.ok() && !absl::IsAborted(committed)) {
+      // Other errors, including a failed disk, are reported as lost leadership, because another replica will
+      // soon take over.
+      if (absl::IsUnavailable(committed) || absl::IsDeadlineExceeded(committed)) co_return committed;
+      co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(committed));
+    }
+  }
+  co_return appended->first_offset;
+}
+
+size_t GroupPartitionLog::MaxBatchBytes(PartitionIndex index) const {
+  const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
+  if (partition == nullptr) return 0;
+  const std::shared_ptr<const storage::LogConfig> config = partition->config();
+  return static_cast<size_t>(std::min(config->max_message_bytes, config->segment_bytes));
+}
+
+env::Task<StatusOr<coordinator::PartitionLog::Chunk>> GroupPartitionLog::Read(PartitionIndex index,
+                                                                              Offset from, size_t max_bytes) {
+  const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
+  if (partition == nullptr) co_return NoLongerHere();
+  const Status verified = co_await replica::VerifyBeforeLoading(*partition, pool_, from, max_bytes);
+  if (!verified.ok()) co_return verified;
+  env::FileSlice slice;
+  Offset end;
+  auto look = [&](storage::Log& log, Offset) -> Status {
+    storage::ReadOptions read;
+    read.offset = std::max(from, log.log_start_offset());
+    read.max_bytes = max_bytes;
+    read.upper_bound = log.log_end_offset();
+    DOHLE_ASSIGN_OR_RETURN(storage::ReadResult result, log.Read(read));
+    slice = std::move(result.records);
+    end = log.log_end_offset();
+    return OkStatus();
+  };
+  Status looked = co_await partition->SearchLog(look);
+  if (!looked.ok()) co_return looked;
+  Chunk chunk;
+  chunk.next_offset = std::max(from, end);
+  chunk.at_end = slice.length == 0;
+  if (chunk.at_end) co_return chunk;
+  chunk.batches.resize(slice.length);
+  auto read_bytes = [&] {
+    return slice.file->ReadAt(slice.position, chunk.batches.data(), chunk.batches.size());
+  };
+  StatusOr<size_t> got = co_await env::RunBlocking<StatusOr<size_t>>(pool_, read_bytes);
+  if (!got.ok()) co_return got.status();
+  chunk.batches.resize(*got);
+  // The read may have cut off the last batch at max_bytes.
+  kafka::BatchCursor cursor(chunk.batches);
+  size_t whole = 0;
+  while (auto batch = cursor.Next()) {
+    chunk.next_offset = batch->next_offset();
+    whole += batch->size();
+  }
+  if (!cursor.status().ok()) co_return MakeStatus(StatusCode::kDataLoss, "{}", Message(cursor.status()));
+  // Neither the length nor the base offset of a batch has a checksum. Damage to them must not look like the
+  // end of the log, or the coordinator would serve outdated offsets.
+  if (whole == 0 || chunk.next_offset > end) {
+    co_return MakeStatus(StatusCode::kDataLoss, "the batches after offset {} are damaged", from.value());
+  }
+  chunk.batches.resize(whole);
+  chunk.at_end = chunk.next_offset >= end;
+  co_return chunk;
+}
+
+std::optional<coordinator::TopicLookup::Topic> ImageTopicLookup::Find(std::string_view name) const {
+  const metadata::ImagePtr image = metadata_.Current();
+  const metadata::TopicImage* topic = image->topics.Find(name);
+  if (topic == nullptr) return std::nullopt;
+  return Topic{topic->id, topic->partition_count()};
+}
+
+std::optional<std::string> ImageTopicLookup::NameOf(const Uuid& id) const {
+  const metadata::ImagePtr image = metadata_.Current();
+  const metadata::TopicImage* topic = image->topics.Find(id);
+  if (topic == nullptr) return std::nullopt;
+  return topic->name;
+}
+
+env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) {
+  const metadata::TopicImage* after = update.after->topics.Find(kConsumerOffsetsTopic);
+  const metadata::TopicImage* before = update.before->topics.Find(kConsumerOffsetsTopic);
+  const bool led_before = life_.begun();
+  const bool begins = life_.ObserveImage(*update.after);
+  const auto leads = [&](const metadata::TopicImage* topic,
+                         PartitionIndex index) -> std::optional<LeaderEpoch> {
+    const auto* registration = topic == nullptr ? nullptr : topic->Partition(index);
+    if (registration == nullptr || registration->leader != node_id_) return std::nullopt;
+    return registration->leader_epoch;
+  };
+  const int32_t count = std::max(after == nullptr ? 0 : after->partition_count(),
+                                 before == nullptr ? 0 : before->partition_count());
+  const bool touched = update.changes.everything || begins ||
+                       (after != nullptr && update.changes.partitions.contains(after->id)) ||
+                       (before != nullptr && update.changes.deleted_topics.contains(before->id));
+  const TopicId now = after == nullptr ? TopicId() : after->id;
+  const bool another = touched && now != topic_;
+  // If the topic was deleted or recreated, the coordinator must drop the groups of the previous topic.
+  for (PartitionIndex index(0); another && index < PartitionIndex(count); ++index) groups_.OnDeleted(index);
+  if (another && after != nullptr && after->partition_count() > 0)
+    groups_.OnTopicFound(after->partition_count());
+  if (touched) topic_ = now;
+  for (PartitionIndex index(0); touched && index < PartitionIndex(count); ++index) {
+    const auto was = led_before && !another ? leads(before, index) : std::nullopt;
+    const auto is = life_.begun() ? leads(after, index) : std::nullopt;
+    if (is && was != is) groups_.OnElected(index, *is);
+    if (!is && was) groups_.OnResigned(index, *was);
+  }
+  std::vector<coordinator::DeletedTopic> deleted;
+  for (const auto& [id, name] : update.changes.deleted_topics) deleted.push_back({id, name});
+  if (update.changes.everything) {
+    for (const auto& [id, topic] : update.before->topics.by_id) {
+      if (update.after->topics.Find(id) == nullptr) deleted.push_back({id, topic.name});
+    }
+  }
+  if (!deleted.empty()) groups_.OnTopicsDeleted(std::move(deleted));
+  co_return;
+}
+
+}  // namespace dohle::server

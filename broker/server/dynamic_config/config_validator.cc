@@ -1,0 +1,70 @@
+#include "broker/server/dynamic_config/config_validator.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/server/config/abbreviate.h"
+#include "broker/server/config/config_alter.h"
+#include "broker/server/config/config_def.h"
+
+namespace dohle::server {
+namespace {
+
+// The cast is safe, because both enumerations use the numbers of the Kafka protocol.
+ConfigResource ToResource(metadata::ConfigResourceType type) {
+  return static_cast<ConfigResource>(static_cast<int8_t>(type));
+}
+
+// A broker resource accepts unknown keys, and every DescribeConfigs request copies its settings.
+constexpr size_t kMaxBrokerSettings = 2000;
+constexpr size_t kMaxBrokerSettingsBytes = size_t{1} << 20;
+
+size_t SettingsBytes(const metadata::ConfigMap& configs) {
+  size_t bytes = 0;
+  for (const auto& [name, value] : configs) bytes += name.size() + value.size();
+  return bytes;
+}
+
+// Settings that already exceed a limit can still be reduced.
+bool GrowsBeyondLimits(const metadata::ConfigMap& configs, const metadata::ConfigMap& existing) {
+  return configs.size() > std::max(kMaxBrokerSettings, existing.size()) ||
+         SettingsBytes(configs) > std::max(kMaxBrokerSettingsBytes, SettingsBytes(existing));
+}
+
+}  // namespace
+
+controller::ApiError ServerConfigValidator::Validate(const metadata::ConfigResource& resource,
+                                                     const metadata::ConfigMap& configs,
+                                                     const metadata::ConfigMap& existing) const {
+  const ConfigResource type = ToResource(resource.type);
+  if (type == ConfigResource::kBroker && GrowsBeyondLimits(configs, existing)) {
+    return controller::ApiError(kafka::ErrorCode::kInvalidConfig,
+                                fmt::format("A broker can have at most {} dynamic settings with {} bytes in "
+                                            "total. Delete some of them first.",
+                                            kMaxBrokerSettings, kMaxBrokerSettingsBytes));
+  }
+  // Like Apache Kafka, skip the stored keys of other versions, such as message.format.version. They would
+  // otherwise prevent every change.
+  ConfigMap checked = configs;
+  std::erase_if(checked, [&](const auto& entry) {
+    return existing.contains(entry.first) && FindKey(type, entry.first) == nullptr;
+  });
+  const auto current = live_.Current();
+  const ConfigError error = ValidateOverrides(type, resource.name, checked, current->values);
+  if (error.ok()) return controller::ApiError();
+  return controller::ApiError(static_cast<kafka::ErrorCode>(error.code), Abbreviate(error.message));
+}
+
+bool ServerConfigValidator::IsList(metadata::ConfigResourceType type, std::string_view name) const {
+  const ConfigKey* key = FindKey(ToResource(type), name);
+  return key != nullptr && key->type == ConfigType::kList;
+}
+
+std::string ServerConfigValidator::Default(metadata::ConfigResourceType type, std::string_view name) const {
+  const ConfigKey* key = FindKey(ToResource(type), name);
+  if (key == nullptr) return "";
+  return DefaultOf(*key).value_or("");
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,41 @@
+// Maintains the broker's current configuration. It consists of the static configuration, overridden by the
+// dynamic cluster-wide and per-broker settings (KIP-226).
+//
+// The class is a metadata publisher. The accessors may be called on any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "broker/metadata/publisher.h"
+#include "broker/server/config/broker_config.h"
+#include "broker/server/dynamic_config/stored_config_monitor.h"
+
+namespace dohle::server {
+
+class LiveConfig : public metadata::MetadataPublisher {
+ public:
+  explicit LiveConfig(LoadedConfig startup_config);
+
+  // Returns the current configuration, which is never null. Settings that cannot change at run time keep
+  // their values from startup.
+  std::shared_ptr<const LoadedConfig> Current() const { return current_.Current(); }
+  // Returns the static configuration with which the broker started.
+  const LoadedConfig& startup_config() const { return *startup_config_; }
+  // Returns the number of metadata updates whose dynamic settings conflicted and could not be fully applied.
+  int64_t errors() const { return errors_; }
+  // Returns the number of stored values that this node cannot use.
+  int64_t invalid_settings() const { return monitor_.invalid_settings(); }
+
+  std::string_view name() const override { return "live config"; }
+  env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
+
+ private:
+  const std::shared_ptr<const LoadedConfig> startup_config_;
+  metadata::Published<LoadedConfig> current_;
+  std::atomic<int64_t> errors_{0};
+  StoredConfigMonitor monitor_;
+};
+
+}  // namespace dohle::server

@@ -1,0 +1,70 @@
+// Applies one Fetch request to its client's fetch session (KIP-227). The corresponding class in Apache Kafka
+// is FetchManager. The functions must be called outside of any lane.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "broker/replica/fetch_waiter.h"
+#include "broker/server/fetch/fetch_session.h"
+#include "lib/base/ids.h"
+#include "lib/env/task.h"
+#include "lib/kafka/error_code.h"
+
+namespace dohle::kafka {
+struct FetchRequest;
+}  // namespace dohle::kafka
+
+namespace dohle::server {
+
+// Describes the sender of a Fetch request. The strings borrow from the request.
+struct FetchReader {
+  NodeId follower = kNoNode;  // The follower's broker id, or kNoNode for a consumer.
+  BrokerEpoch broker_epoch{-1};
+  std::string_view client_id;
+  bool uses_topic_ids = false;
+  bool only_from_leader = true;
+  // The consumer's rack (KIP-392). It is empty if no preferred read replica is to be selected.
+  std::string_view rack;
+
+  // Returns whether the sender is a follower.
+  bool follows() const { return follower != kNoNode; }
+};
+
+// The long poll of one Fetch request.
+//
+// Records that are committed while the session's partitions are being read may be counted twice, once by the
+// read and once by the notification. The response may therefore fall short of min_bytes by that amount.
+struct FetchPoll {
+  std::shared_ptr<replica::FetchWaiter> waiter;  // Null if the request does not wait.
+  // The listener that the partitions notify. It is `waiter` itself, or the session's listener, which passes
+  // the notifications on to `waiter`.
+  std::shared_ptr<replica::FetchListener> listener;
+  int64_t began_ms = 0;  // The start of the request, on the monotonic clock.
+};
+
+// The session that one Fetch request uses.
+struct FetchSessionContext {
+  std::shared_ptr<FetchSession> session;             // Null if the request has no session.
+  bool incremental = false;                          // True if the response omits unchanged partitions.
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;  // The top-level error of the response.
+};
+
+// Looks up the session that an incremental request names, and sets FETCH_SESSION_ID_NOT_FOUND if it does not
+// exist. For a full request, the function removes the previous session and creates a new one if the client
+// asks for it and the cache has room. The references must outlive the task.
+env::Task<FetchSessionContext> OpenSession(FetchSessionCache& cache, const kafka::FetchRequest& request,
+                                           const FetchReader& reader);
+
+// Applies the request to the session and returns the partitions to read. The result is empty if the function
+// sets `use.error`. From then on, `poll` is notified of changes. If the session has grown too large, the
+// error is FETCH_SESSION_ID_NOT_FOUND, and the caller must remove the session. The references must outlive
+// the task.
+env::Task<std::vector<FetchPartitionRequest>> ApplyRequestToSession(FetchSessionContext& use,
+                                                                    const kafka::FetchRequest& request,
+                                                                    const FetchReader& reader,
+                                                                    FetchPoll* poll);
+
+}  // namespace dohle::server

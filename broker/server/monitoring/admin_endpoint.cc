@@ -1,0 +1,72 @@
+#include "broker/server/monitoring/admin_endpoint.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <vector>
+
+namespace dohle::server {
+namespace {
+
+http::HttpResponse Text(int status, std::string body) {
+  http::HttpResponse response;
+  response.status = status;
+  response.body = std::move(body);
+  return response;
+}
+
+env::Task<http::HttpResponse> Alive() { co_return Text(200, "alive\n"); }
+env::Task<http::HttpResponse> Say(std::string line) { co_return Text(200, std::move(line)); }
+
+}  // namespace
+
+StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, const env::Endpoint& endpoint,
+                                                               std::string version, http::HttpLimits limits) {
+  std::unique_ptr<AdminEndpoint> made(new AdminEndpoint());
+  AdminEndpoint* self = made.get();
+  std::vector<http::HttpRoute> routes;
+  routes.push_back({"/metrics", [self] { return self->Metrics(); }, http::RouteCost::kExpensive});
+  routes.push_back({"/healthz", [] { return Alive(); }});
+  routes.push_back({"/readyz", [self] { return self->Readiness(); }});
+  routes.push_back({"/version", [line = std::move(version) + "\n"] { return Say(line); }});
+  auto http = http::HttpServer::Listen(env, endpoint, std::move(routes), limits);
+  if (!http.ok()) {
+    return MakeStatus(http.status().code(),
+                      "Cannot serve metrics and health probes on {}: {}. If several brokers share a machine, "
+                      "give each a different metrics.port, or set it to -1 to disable the endpoint.",
+                      ToString(endpoint), Message(http.status()));
+  }
+  made->http_ = std::move(*http);
+  return made;
+}
+
+void AdminEndpoint::Ready(MetricsScraper* scraper) {
+  scraper_ = scraper;
+  ready_ = true;
+}
+
+void AdminEndpoint::Stop() {
+  ready_ = false;
+  http_->Stop();
+}
+
+std::string AdminEndpoint::metrics_url() const {
+  env::Endpoint local = http_->local();
+  if (local.host == "0.0.0.0" || local.host == "::") local.host = "localhost";
+  return fmt::format("http://{}/metrics", ToString(local));
+}
+
+env::Task<http::HttpResponse> AdminEndpoint::Readiness() {
+  co_return ready_ ? Text(200, "ready\n")
+                   : Text(503, "The broker is not ready, because it is starting or stopping.\n");
+}
+
+env::Task<http::HttpResponse> AdminEndpoint::Metrics() {
+  if (!ready_) co_return Text(503, "The broker is not ready, because it is starting or stopping.\n");
+  http::HttpResponse response;
+  response.content_type = http::kMetricsContentType;
+  response.body = co_await scraper_.load()->Scrape();
+  co_return response;
+}
+
+}  // namespace dohle::server

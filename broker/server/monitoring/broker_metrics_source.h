@@ -1,0 +1,81 @@
+// Collects the broker's state for a metrics scrape: partitions, groups and their lag, the controller, the
+// metadata quorum and connections.
+//
+// A scrape may run on any executor, but scrapes must not overlap. AdminEndpoint ensures that. A scrape must
+// start with CollectPartitions(0, ...), which takes a snapshot of the metadata, and it ends with
+// CollectServer(), which releases the snapshot. Work that visits all partitions at once runs on an I/O
+// thread. The remaining work is split into slices, so that it does not block the event loop.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/metadata/image.h"
+#include "broker/server/metrics/metrics_source.h"
+#include "broker/server/monitoring/group_lag_monitor.h"
+#include "lib/base/ids.h"
+#include "lib/env/clock.h"
+
+namespace dohle::metadata {
+struct PartitionRegistration;
+}
+namespace dohle::replica {
+class Partition;
+struct LogsHealth;
+}  // namespace dohle::replica
+
+namespace dohle::server {
+
+struct Services;
+class KafkaServer;
+
+class BrokerMetricsSource : public MetricsSource {
+ public:
+  using CheckLogs = std::function<env::Task<replica::LogsHealth>()>;
+
+  // `servers` provides the connection and memory metrics, and may be empty. `check_logs` calls
+  // ReplicaSet::CheckHealth(). `services` and the servers must outlive this object.
+  BrokerMetricsSource(Services& services, std::vector<const KafkaServer*> servers, CheckLogs check_logs);
+
+  env::Task<std::vector<PartitionSample>> CollectPartitions(size_t from, size_t max) override;
+  env::Task<GroupsSample> CollectGroups() override;
+  env::Task<std::optional<ControllerSample>> CollectController() override;
+  env::Task<RaftSample> CollectRaft() override;
+  env::Task<ServerSample> CollectServer() override;
+
+  // Closes the connections that measure lag. Must be called on the environment's first executor.
+  void Stop() { lag_monitor_.Stop(); }
+
+ private:
+  env::Task<void> BeginScrape();
+  // Copies the partition's leader and replica counts from the cluster metadata into `sample`.
+  void CopyClusterState(const metadata::PartitionRegistration& registration, PartitionSample* sample) const;
+  int32_t MinInsyncReplicas(std::string_view topic) const;
+  // Returns the fraction of time that the event loops were idle since the previous call.
+  double TakeIdleRatio();
+
+  Services& services_;
+  const std::vector<const KafkaServer*> servers_;
+  const CheckLogs check_logs_;
+  GroupLagMonitor lag_monitor_;
+
+  // The state of the scrape in progress.
+  metadata::ImagePtr image_;
+  std::vector<std::shared_ptr<replica::Partition>> partitions_;
+  double idle_ratio_ = 1;
+
+  // The values at the previous scrape, from which the idle ratio and the metadata append rate are computed.
+  env::MonotonicTime idle_since_;
+  absl::Duration busy_before_;
+  env::MonotonicTime rate_since_;
+  int64_t metadata_end_before_ = 0;
+};
+
+}  // namespace dohle::server

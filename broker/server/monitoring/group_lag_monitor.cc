@@ -1,0 +1,177 @@
+#include "broker/server/monitoring/group_lag_monitor.h"
+
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "broker/metadata/endpoint_of.h"
+#include "broker/replica/partition_registry.h"
+#include "broker/server/api/services.h"
+#include "broker/server/config/broker_config.h"
+#include "lib/env/blocking_pool.h"
+#include "lib/env/env.h"
+#include "lib/env/yield.h"
+
+namespace dohle::server {
+namespace {
+
+using kafka::lag::BatchRequest;
+using kafka::lag::LogBounds;
+
+// A scrape must not fail because another broker hangs.
+constexpr absl::Duration kLagMeasurementTimeout = absl::Milliseconds(500);
+constexpr absl::Duration kLagRequestTimeout = absl::Seconds(5);
+constexpr absl::Duration kLagReconnectPause = absl::Seconds(1);
+constexpr size_t kBoundsBetweenYields = 256;
+
+std::vector<kafka::lag::TopicLeaders> ConsumedTopics(const metadata::MetadataImage& image,
+                                                     const std::vector<kafka::lag::ConsumerGroup>& groups) {
+  std::set<std::string_view> names;
+  for (const kafka::lag::ConsumerGroup& group : groups) {
+    for (const auto& [name, offsets] : group.topics) names.insert(name);
+  }
+  std::vector<kafka::lag::TopicLeaders> topics;
+  for (const std::string_view name : names) {
+    const metadata::TopicImage* topic = image.topics.Find(name);
+    if (topic == nullptr) continue;
+    std::vector<NodeId> leaders(static_cast<size_t>(topic->partition_count()), kNoNode);
+    for (const auto& [index, partition] : topic->partitions) {
+      leaders[static_cast<size_t>(index.value())] = partition.leader;
+    }
+    topics.push_back({topic->name, topic->id, std::move(leaders)});
+  }
+  return topics;
+}
+
+// Blocks on the disk. A result is empty if its slice is empty or cannot be read.
+std::vector<std::optional<std::string>> ReadSlices(const std::vector<std::optional<env::FileSlice>>& slices) {
+  std::vector<std::optional<std::string>> results(slices.size());
+  for (size_t i = 0; i < slices.size(); ++i) {
+    if (!slices[i]) continue;
+    std::string bytes(slices[i]->length, '\0');
+    if (!bytes.empty()) {
+      const StatusOr<size_t> read = slices[i]->file->ReadAt(slices[i]->position, bytes.data(), bytes.size());
+      if (!read.ok() || *read != bytes.size()) continue;
+    }
+    results[i] = std::move(bytes);
+  }
+  return results;
+}
+
+}  // namespace
+
+// Reads this broker's partitions directly, because its advertised address may not be reachable from itself.
+class GroupLagMonitor::Reader : public kafka::lag::LogReader {
+ public:
+  explicit Reader(Services& services) : services_(services) {}
+
+  env::Task<std::vector<std::optional<LogBounds>>> ReadBounds(
+      NodeId leader, std::vector<TopicPartition> partitions) override {
+    std::vector<std::optional<LogBounds>> bounds(partitions.size());
+    if (leader != services_.node_id) {
+      std::optional<kafka::lag::RemoteLogReader> remote = RemoteReader(leader);
+      if (remote) bounds = co_await remote->ReadBounds(leader, std::move(partitions));
+      co_return bounds;
+    }
+    for (size_t i = 0; i < partitions.size(); ++i) {
+      if (i % kBoundsBetweenYields == 0) co_await env::Yield();
+      const auto partition = services_.partitions.Find(partitions[i].topic, partitions[i].partition);
+      if (partition == nullptr) continue;
+      const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(kNoLeaderEpoch);
+      // The high watermark of a new leader may be lower than offsets that consumers have read (KIP-207).
+      if (check.problem != replica::FetchError::kNone || check.high_watermark_lags) continue;
+      bounds[i] = LogBounds{check.log_start_offset.value(), check.high_watermark.value()};
+    }
+    co_return bounds;
+  }
+
+  env::Task<std::vector<std::optional<std::string>>> ReadBatches(
+      NodeId leader, std::vector<BatchRequest> requests) override {
+    if (leader != services_.node_id) {
+      std::optional<kafka::lag::RemoteLogReader> remote = RemoteReader(leader);
+      if (!remote) co_return std::vector<std::optional<std::string>>(requests.size());
+      co_return co_await remote->ReadBatches(leader, std::move(requests));
+    }
+    std::vector<std::optional<env::FileSlice>> slices(requests.size());
+    bool has_records = false;
+    for (size_t i = 0; i < requests.size(); ++i) {
+      const TopicPartition& name = requests[i].partition;
+      const auto partition = services_.partitions.Find(name.topic, name.partition);
+      if (partition == nullptr) continue;
+      replica::FetchOptions options;
+      options.offset = Offset(requests[i].offset);
+      options.max_bytes = static_cast<uint64_t>(requests[i].max_bytes);
+      options.min_one_batch = !has_records;
+      replica::FetchedPartition fetched = co_await partition->Fetch(std::move(options), nullptr);
+      if (fetched.problem != replica::FetchError::kNone) continue;
+      has_records = has_records || fetched.records.length > 0;
+      slices[i] = std::move(fetched.records);
+    }
+    auto read = [&slices] { return ReadSlices(slices); };
+    co_return co_await env::RunBlocking<std::vector<std::optional<std::string>>>(services_.env.blocking_pool,
+                                                                                 read);
+  }
+
+  void Stop() {
+    stopped_ = true;
+    for (const auto& [id, peer] : peers_) peer.client->Close();
+    peers_.clear();
+  }
+
+ private:
+  struct Peer {
+    std::string address;
+    std::shared_ptr<kafka::client::ClusterClient> client;
+  };
+
+  // Returns nothing if the address of `leader` is unknown, or after Stop().
+  std::optional<kafka::lag::RemoteLogReader> RemoteReader(NodeId leader) {
+    const std::optional<env::Endpoint> endpoint = metadata::EndpointOf(
+        *services_.metadata.Current(), leader, services_.config.listeners.inter_broker_listener);
+    if (stopped_ || !endpoint) return std::nullopt;
+    Peer& peer = peers_[leader];
+    if (peer.client == nullptr || peer.address != env::ToString(*endpoint)) {
+      kafka::client::ClusterClientOptions options;
+      options.connection.client_id = "dohle-lag-monitor";
+      options.connection.connect_timeout = options.connection.request_timeout = kLagRequestTimeout;
+      options.max_backoff = kLagReconnectPause;
+      peer.address = env::ToString(*endpoint);
+      peer.client = std::make_shared<kafka::client::ClusterClient>(
+          services_.env.transport, *services_.env.executors.front(), std::vector{*endpoint},
+          std::move(options));
+    }
+    return kafka::lag::RemoteLogReader(peer.client);
+  }
+
+  Services& services_;
+  std::map<NodeId, Peer> peers_;
+  bool stopped_ = false;
+};
+
+GroupLagMonitor::GroupLagMonitor(Services& services)
+    : services_(services), reader_(std::make_shared<Reader>(services)), meter_(services.env.clock) {}
+
+env::Task<GroupLagMonitor::Snapshot> GroupLagMonitor::Measure(metadata::ImagePtr image,
+                                                              std::vector<kafka::lag::ConsumerGroup> groups) {
+  const auto result = std::make_shared<env::OneShot<Snapshot>>();
+  env::Spawn(*services_.env.executors.front(),
+             MeasureOnFirstExecutor(std::move(image), std::move(groups), result));
+  std::optional<Snapshot> snapshot = co_await result->WaitForever();
+  co_return *std::move(snapshot);
+}
+
+env::Task<void> GroupLagMonitor::MeasureOnFirstExecutor(metadata::ImagePtr image,
+                                                        std::vector<kafka::lag::ConsumerGroup> groups,
+                                                        std::shared_ptr<env::OneShot<Snapshot>> result) {
+  std::vector<kafka::lag::TopicLeaders> topics = ConsumedTopics(*image, groups);
+  std::shared_ptr<kafka::lag::LogReader> reader = reader_;
+  Snapshot snapshot = co_await meter_.Measure(std::move(reader), std::move(topics), std::move(groups),
+                                              kLagMeasurementTimeout);
+  result->Set(std::move(snapshot));
+}
+
+void GroupLagMonitor::Stop() { reader_->Stop(); }
+
+}  // namespace dohle::server

@@ -1,0 +1,66 @@
+#include "broker/server/network/background_dispatch.h"
+
+#include <memory>
+#include <utility>
+
+#include "broker/server/api/large_requests.h"
+#include "lib/env/one_shot.h"
+#include "lib/kafka/reader.h"
+
+namespace dohle::server {
+namespace {
+
+// The parts of the background context that the connection needs after the handler has returned.
+struct BackgroundResult {
+  std::optional<kafka::EncodedMessage> response;
+  std::optional<CloseReason> close_reason;
+  const ApiMetrics* metrics = nullptr;
+};
+
+// The posted functions may refer to `outer` and its connection. They run before the connection receives the
+// result, because the result is posted too, and an executor keeps the order of the work from one thread.
+env::Task<void> RunInBackground(const Dispatcher& dispatcher, RequestContext& outer, env::Executor& home,
+                                ConnectionInfo connection, std::span<char> frame,
+                                std::shared_ptr<env::OneShot<BackgroundResult>> done) {
+  RequestContext context(outer.services, connection, frame, outer.received_at);
+  context.OnNextAllowed([&home, &outer] { home.Post([&outer] { outer.AllowNext(); }); });
+  BackgroundResult result;
+  result.response = co_await dispatcher.Dispatch(context, context.frame());
+  result.close_reason = context.close_reason();
+  result.metrics = context.metrics;
+  context.ReleaseMemory();
+  home.Post([done, result = std::move(result)]() mutable { done->Set(std::move(result)); });
+}
+
+}  // namespace
+
+bool BelongsInBackground(std::string_view frame) {
+  if (frame.size() < kMinLargeRequestBytes) return false;
+  using enum kafka::ApiKey;
+  const auto key = static_cast<kafka::ApiKey>(kafka::Reader(frame).Int16());
+  return key != kProduce && key != kJoinGroup && key != kSyncGroup && !IsNodeTraffic(key);
+}
+
+env::Task<std::optional<kafka::EncodedMessage>> DispatchInBackground(env::Executor& background,
+                                                                     const Dispatcher& dispatcher,
+                                                                     RequestContext& context,
+                                                                     MemoryAccount& memory) {
+  env::Executor& home = *env::Executor::Current();
+  ConnectionInfo connection;
+  connection.client_host = context.connection.client_host;
+  connection.client_address = context.connection.client_address;
+  connection.listener_name = context.connection.listener_name;
+  connection.charge_memory = [&home, &memory, budget = memory.budget()](int64_t bytes) {
+    home.Post([&memory, bytes] { memory.Adjust(bytes); });
+    return !budget->exhausted();
+  };
+  const auto done = std::make_shared<env::OneShot<BackgroundResult>>();
+  env::Spawn(background, RunInBackground(dispatcher, context, home, std::move(connection),
+                                         context.Writable(context.frame()), done));
+  std::optional<BackgroundResult> result = co_await done->WaitForever();
+  if (result->close_reason) context.CloseConnection(*result->close_reason);
+  context.metrics = result->metrics;
+  co_return std::move(result->response);
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,89 @@
+#include "broker/server/network/connection_quotas.h"
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "lib/env/address_bytes.h"
+
+namespace dohle::server {
+namespace {
+
+int64_t LimitOf(std::string_view address, const ConnectionLimits& limits) {
+  if (limits.per_address_overrides.empty()) return limits.per_address;
+  const auto own = limits.per_address_overrides.find(env::AddressBytes(address));
+  return own == limits.per_address_overrides.end() ? limits.per_address : own->second;
+}
+
+}  // namespace
+
+env::MonotonicTime ConnectionQuotas::ReserveAdmissionTime(size_t listener, const ConnectionLimits& limits,
+                                                          env::MonotonicTime now) {
+  const auto& rates = limits.creation_rate_by_listener;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  env::MonotonicTime turn = now;
+  if (listener < rates.size())
+    turn = std::max(turn, rate_by_listener_[listener].Take(rates[listener], limits.windows, now));
+  if (!IsExempt(listener)) turn = std::max(turn, rate_.Take(limits.creation_rate, limits.windows, now));
+  return turn;
+}
+
+bool ConnectionQuotas::HasRoom(size_t listener, const ConnectionLimits& limits) const {
+  if (listener < limits.by_listener.size() &&
+      connections_by_listener_[listener] >= limits.by_listener[listener])
+    return false;
+  return IsExempt(listener) || all_ < limits.all;
+}
+
+ConnectionQuotas::Admission ConnectionQuotas::Admit(size_t listener, std::string_view address,
+                                                    const ConnectionLimits& limits) {
+  const int64_t address_limit = LimitOf(address, limits);
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (!HasRoom(listener, limits)) return Admission::kMustWait;
+  const auto known = connections_by_address_.find(address);
+  const int64_t there = known == connections_by_address_.end() ? 0 : known->second;
+  if (there >= address_limit) return Admission::kAddressLimitReached;
+  if (known == connections_by_address_.end()) {
+    connections_by_address_.emplace(address, 1);
+  } else {
+    ++known->second;
+  }
+  ++all_;
+  ++connections_by_listener_[listener];
+  return Admission::kAdmitted;
+}
+
+void ConnectionQuotas::CountOut(size_t listener, std::string_view address) {
+  const auto known = connections_by_address_.find(address);
+  DOHLE_CHECK(known != connections_by_address_.end());
+  if (--known->second == 0) connections_by_address_.erase(known);
+  --all_;
+  --connections_by_listener_[listener];
+}
+
+void ConnectionQuotas::Leave(size_t listener, std::string_view address) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  CountOut(listener, address);
+}
+
+bool ConnectionQuotas::Exceeded(const ConnectionLimits& limits) const { return all() > limits.all; }
+
+bool ConnectionQuotas::ReleaseIfExceeded(size_t listener, std::string_view address,
+                                         const ConnectionLimits& limits) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (all_ <= limits.all) return false;
+  CountOut(listener, address);
+  return true;
+}
+
+int64_t ConnectionQuotas::ConnectionsInListenerGroup(size_t listener) const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const int64_t of_exempt = exempt_ ? connections_by_listener_[*exempt_] : 0;
+  return IsExempt(listener) ? of_exempt : all_ - of_exempt;
+}
+
+int64_t ConnectionQuotas::all() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return all_;
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,72 @@
+// Turns the bytes of a request into the bytes of its response. The dispatcher decodes the request header,
+// checks the API key and the version, and calls the function that serves the API.
+//
+// ServedApis() in handlers/all.h defines which APIs are served, in which versions and on which listeners. One
+// dispatcher serves the listeners of one role. It is immutable after construction, and may be used on any
+// thread.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "broker/server/network/request_context.h"
+#include "lib/env/task.h"
+#include "lib/kafka/messages/api_keys.h"
+#include "lib/kafka/version_range.h"
+#include "lib/kafka/writer.h"
+
+namespace dohle::server {
+
+// Serves one API. The function decodes `body`, runs the handler, and returns the encoded response with its
+// size prefix and header. It returns nullopt if no response is to be sent.
+using ServeFunction = env::Task<std::optional<kafka::EncodedMessage>> (*)(RequestContext& context,
+                                                                          std::string_view body);
+
+// The role of a listener. Broker listeners serve clients and replica fetchers. Controller listeners serve the
+// metadata quorum and the requests that brokers send to the active controller.
+enum class ListenerRole { kBroker, kController };
+
+// Returns whether requests of this API keep replication, the quorum or the cluster's membership alive.
+bool IsNodeTraffic(kafka::ApiKey key);
+
+struct ServedApi {
+  kafka::ApiKey key;
+  kafka::VersionRange versions;  // The versions that are served.
+  // The versions that ApiVersions reports. They differ from `versions` only where Apache Kafka's do.
+  kafka::VersionRange announced_versions;
+  ServeFunction serve;
+  // True if a controller accepts this API inside an Envelope request from a broker (KIP-590).
+  bool forwardable = false;
+};
+
+class Dispatcher {
+ public:
+  // `apis` is the result of ServedApis(role), except in tests. It must have at most one entry for each key.
+  // `metrics` may be null. Otherwise it must outlive this object.
+  explicit Dispatcher(std::vector<ServedApi> apis, RequestMetricsTable* metrics = nullptr,
+                      ListenerRole role = ListenerRole::kBroker);
+
+  ListenerRole role() const { return role_; }
+  std::span<const ServedApi> apis() const { return apis_; }
+  // Returns the API with the given key, or null if it is not served.
+  const ServedApi* Find(int16_t key) const;
+
+  // Serves the request in `frame`, which excludes the size prefix. Returns the encoded response, or nullopt
+  // if there is none. If the request is malformed or unsupported, the function marks the connection for
+  // closing in `context`, as Apache Kafka does. `context` and the bytes of `frame` must outlive the task.
+  env::Task<std::optional<kafka::EncodedMessage>> Dispatch(RequestContext& context,
+                                                           std::string_view frame) const;
+
+ private:
+  std::vector<ServedApi> apis_;
+  RequestMetricsTable* const metrics_;
+  const ListenerRole role_;
+  static constexpr size_t kMaxApiKeys = 128;
+  std::array<const ServedApi*, kMaxApiKeys> by_key_{};
+};
+
+}  // namespace dohle::server

@@ -1,0 +1,185 @@
+#include "broker/server/network/frame_reader.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "broker/server/network/limits.h"
+#include "broker/server/network/memory_account.h"
+#include "lib/base/check.h"
+
+namespace dohle::server {
+namespace {
+
+constexpr size_t kSizeBytes = 4;
+// The size of a read while memory is short, and the smallest step by which a buffer grows.
+constexpr size_t kMinReadBytes = 1024;
+
+int32_t ReadSize(const char* p) {
+  uint32_t value = 0;
+  for (size_t i = 0; i < kSizeBytes; ++i) value = (value << 8) | static_cast<uint8_t>(p[i]);
+  return static_cast<int32_t>(value);
+}
+
+// Returns an explanation if the first four bytes of a stream belong to a well-known protocol.
+std::optional<std::string_view> ExplainOtherProtocol(std::string_view start) {
+  if (start.starts_with("\x16\x03")) {
+    return "The client started a TLS (SSL) handshake, but this listener is not encrypted. Set "
+           "security.protocol=PLAINTEXT in the client.";
+  }
+  for (const char* method : {"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "PRI "}) {
+    if (start != method) continue;
+    return "The client sent an HTTP request, but this listener serves the Kafka protocol. Metrics and health "
+           "probes are served on metrics.port.";
+  }
+  if (start == "PROX" || start == "\r\n\r\n") {
+    return "The client sent a PROXY protocol header, which is not supported. Disable the PROXY protocol in "
+           "the load balancer.";
+  }
+  return std::nullopt;
+}
+
+Status ConnectionEnded() {
+  return absl::UnavailableError("The connection failed or ended inside a request.");
+}
+
+// All connections of a thread share this buffer. Its content is copied out before the next suspension.
+thread_local std::array<char, kReadChunkBytes> t_chunk;
+
+}  // namespace
+
+Frame::Frame(Frame&& other) noexcept
+    : data_(std::move(other.data_)),
+      size_(std::exchange(other.size_, 0)),
+      charged_bytes_(std::exchange(other.charged_bytes_, 0)),
+      account_(other.account_) {}
+
+Frame& Frame::operator=(Frame&& other) noexcept {
+  std::swap(data_, other.data_);
+  std::swap(size_, other.size_);
+  std::swap(charged_bytes_, other.charged_bytes_);
+  std::swap(account_, other.account_);
+  return *this;
+}
+
+void Frame::Grow(size_t bytes) {
+  size_ += bytes;
+  charged_bytes_ += bytes;
+  // For a large buffer, realloc remaps the pages instead of copying them.
+  char* const grown = static_cast<char*>(std::realloc(data_.release(), size_));
+  DOHLE_CHECK(grown != nullptr);
+  data_.reset(grown);
+}
+
+void Frame::Free(size_t kept_bytes) {
+  data_ = nullptr;
+  size_ = 0;
+  if (kept_bytes >= charged_bytes_) return;
+  account_->Release(std::exchange(charged_bytes_, kept_bytes) - kept_bytes);
+}
+
+FrameReader::FrameReader(env::Connection& connection, size_t max_frame_bytes, MemoryAccount& account,
+                         std::string received)
+    : connection_(connection),
+      max_frame_bytes_(max_frame_bytes),
+      account_(account),
+      buffered_(std::move(received)) {}
+
+void FrameReader::Consume(size_t bytes) {
+  consumed_ += bytes;
+  if (consumed_ < buffered_.size()) return;
+  // An idle connection holds no buffer. Assigning an empty string would keep the capacity.
+  std::string().swap(buffered_);
+  consumed_ = 0;
+  UpdateBufferCharge();
+}
+
+void FrameReader::UpdateBufferCharge() {
+  const size_t now = buffered_.empty() ? 0 : buffered_.capacity();
+  const size_t before = std::exchange(buffer_charge_bytes_, now);
+  if (now > before) account_.Charge(now - before);
+  if (now < before) account_.Release(before - now);
+}
+
+std::optional<Frame> FrameReader::TakeWhole(std::string_view bytes) {
+  if (bytes.size() <= kSizeBytes) return std::nullopt;
+  const std::string_view request = bytes.substr(kSizeBytes);
+  const bool whole = ReadSize(bytes.data()) == static_cast<int64_t>(request.size());
+  if (!whole || request.size() > max_frame_bytes_ || !account_.TryChargeAhead(request.size()))
+    return std::nullopt;
+  Frame frame(account_);
+  frame.Grow(request.size());
+  request.copy(frame.writable().data(), request.size());
+  return frame;
+}
+
+Status FrameReader::InvalidSize(int32_t size) const {
+  if (const auto explanation = ExplainOtherProtocol(unconsumed().substr(0, kSizeBytes)))
+    return Status(StatusCode::kUnimplemented, std::string(*explanation));
+  return MakeStatus(StatusCode::kInvalidArgument,
+                    "The client announced a request of {} bytes, but the size must be between 1 and {} "
+                    "(socket.request.max.bytes).",
+                    size, max_frame_bytes_);
+}
+
+env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {
+  const size_t buffered_bytes = std::min(size, unconsumed().size() - kSizeBytes);
+  Frame frame(account_);
+  if (size <= kMaxMediumRequestBytes && account_.TryChargeAhead(size)) frame.Grow(size);
+  size_t filled = 0;
+  bool buffer_consumed = false;
+  while (filled < size) {
+    if (filled == frame.bytes().size()) {
+      const size_t step = std::min(size - filled, std::max({filled, buffered_bytes, kMinReadBytes}));
+      const bool charged = co_await account_.ChargeForRequest(step, size, size - filled);
+      if (!charged) co_return ConnectionEnded();
+      frame.Grow(step);
+    }
+    if (!std::exchange(buffer_consumed, true)) {
+      filled = unconsumed().copy(frame.writable().data(), buffered_bytes, kSizeBytes);
+      Consume(kSizeBytes + buffered_bytes);
+      continue;
+    }
+    const std::span<char> space = frame.writable().subspan(filled);
+    const env::IoResult got = connection_.TryRead(space.data(), space.size());
+    if (got.kind == env::IoResult::Kind::kWouldBlock) {
+      account_.BeginWait(MemoryAccount::Wait::kInput);
+      co_await env::Readable{&connection_};
+      continue;
+    }
+    if (got.kind != env::IoResult::Kind::kDone) co_return ConnectionEnded();
+    filled += got.bytes;
+    account_.AddProgress(MemoryAccount::Wait::kInput, got.bytes);
+  }
+  co_return std::move(frame);
+}
+
+env::Task<StatusOr<Frame>> FrameReader::Next() {
+  while (unconsumed().size() < kSizeBytes) {
+    const size_t max_bytes = account_.memory_is_short() ? kMinReadBytes : t_chunk.size();
+    const env::IoResult got = connection_.TryRead(t_chunk.data(), max_bytes);
+    if (got.kind == env::IoResult::Kind::kWouldBlock) {
+      waited_ = true;
+      if (!buffered_.empty()) account_.BeginWait(MemoryAccount::Wait::kInput);
+      co_await env::Readable{&connection_};
+      continue;
+    }
+    if (got.kind == env::IoResult::Kind::kEndOfStream && buffered_.empty())
+      co_return absl::OutOfRangeError("The client closed the connection.");
+    if (got.kind != env::IoResult::Kind::kDone) co_return ConnectionEnded();
+    if (buffered_.empty()) {
+      std::optional<Frame> whole = TakeWhole({t_chunk.data(), got.bytes});
+      if (whole) co_return *std::move(whole);
+    }
+    buffered_.erase(0, std::exchange(consumed_, 0));
+    buffered_.append(t_chunk.data(), got.bytes);
+    UpdateBufferCharge();
+  }
+  const int32_t size = ReadSize(unconsumed().data());
+  if (size <= 0 || static_cast<size_t>(size) > max_frame_bytes_) co_return InvalidSize(size);
+  StatusOr<Frame> frame = co_await ReadFrame(static_cast<size_t>(size));
+  account_.EndRequest();
+  co_return std::move(frame);
+}
+
+}  // namespace dohle::server

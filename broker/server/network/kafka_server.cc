@@ -1,0 +1,393 @@
+#include "broker/server/network/kafka_server.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/server/network/eviction_policy.h"
+#include "broker/server/network/follower_greeting.h"
+#include "lib/base/check.h"
+#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
+#include "lib/env/one_shot.h"
+
+namespace dohle::server {
+namespace {
+
+// The minimum interval between checks for idle connections. Otherwise the interval is a tenth of
+// connections.max.idle.ms, which is precise enough.
+constexpr absl::Duration kMinMaintenanceInterval = absl::Milliseconds(100);
+
+// Choosing victims visits all connections of an event loop, so this fraction of them is closed at a time.
+constexpr size_t kEvictedFraction = 64;
+
+// The interval at which the admission of waiting connections is retried.
+constexpr absl::Duration kAdmissionCheckInterval = absl::Milliseconds(100);
+constexpr absl::Duration kBetweenWarnings = absl::Seconds(30);
+
+// Returns the index of the inter-broker listener, or nullopt if this server does not have it.
+std::optional<size_t> InterBroker(const KafkaServerOptions& options) {
+  for (size_t i = 0; i < options.listeners.size(); ++i) {
+    if (options.listeners[i].name == options.inter_broker_listener) return i;
+  }
+  return std::nullopt;
+}
+
+std::shared_ptr<MemoryBudget> MakeBudget(int64_t limit_bytes, const KafkaServerOptions& options) {
+  return std::make_shared<MemoryBudget>(limit_bytes, static_cast<int64_t>(options.max_frame_bytes));
+}
+
+OpenConnection Describe(const ClientConnection& connection) {
+  OpenConnection described{connection.info().client_host, OpenConnection::Kind::kClient,
+                           connection.last_active()};
+  if (!connection.has_sent_request()) described.kind = OpenConnection::Kind::kSilent;
+  if (connection.is_node()) described.kind = OpenConnection::Kind::kNode;
+  return described;
+}
+
+}  // namespace
+
+KafkaServer::KafkaServer(env::Env& env, KafkaServerOptions options)
+    : env_(env),
+      options_(std::move(options)),
+      client_budget_(MakeBudget(options_.memory_budget_bytes, options_)),
+      inter_broker_budget_(MakeBudget(options_.memory_budget_bytes, options_)),
+      node_budget_(MakeBudget(kNodeMemoryBudgetBytes, options_)),
+      quotas_(options_.listeners.size(), InterBroker(options_)) {
+  for (env::Executor* executor : env_.executors) {
+    shards_.push_back(std::make_unique<Shard>());
+    Shard& shard = *shards_.back();
+    shard.executor = executor;
+    const auto number = static_cast<int>(shards_.size()) - 1;
+    for (const ListenerOptions& listener : options_.listeners) {
+      auto& by_listener = shard.listeners.emplace_back();
+      if (options_.metrics == nullptr) continue;
+      by_listener.metrics = options_.metrics->ForListener(listener.name, number);
+    }
+  }
+}
+
+KafkaServer::~KafkaServer() = default;
+
+Status KafkaServer::Start() {
+  for (size_t i = 0; i < options_.listeners.size(); ++i) {
+    const ListenerOptions& listener = options_.listeners[i];
+    auto accept = [this, i](std::unique_ptr<env::Connection> stream) { Accept(i, std::move(stream)); };
+    auto listening = env_.transport.Listen(listener.endpoint, env_.executors, accept);
+    if (!listening.ok()) {
+      for (auto& other : listeners_) other->Stop();
+      listeners_.clear();
+      return MakeStatus(listening.status().code(), "Failed to start listener {} on {}: {}", listener.name,
+                        ToString(listener.endpoint), Message(listening.status()));
+    }
+    listeners_.push_back(std::move(*listening));
+  }
+  for (auto& shard : shards_) {
+    Shard* it = shard.get();
+    it->executor->Post([this, it] { RunMaintenance(*it); });
+  }
+  return OkStatus();
+}
+
+void KafkaServer::Serve(Services& services, const Dispatcher& dispatcher) {
+  services_ = &services;
+  dispatcher_ = &dispatcher;
+  for (auto& shard : shards_) {
+    Shard* it = shard.get();
+    it->executor->Post([this, it] {
+      it->serving = true;
+      AdmitPending(*it);
+    });
+  }
+}
+
+std::vector<ListenerOptions> KafkaServer::local_listeners() const {
+  std::vector<ListenerOptions> local;
+  for (size_t i = 0; i < listeners_.size(); ++i) {
+    local.push_back({options_.listeners[i].name, listeners_[i]->local()});
+  }
+  return local;
+}
+
+KafkaServer::Shard& KafkaServer::ShardOf(env::Executor& executor) {
+  for (auto& shard : shards_) {
+    if (shard->executor == &executor) return *shard;
+  }
+  DOHLE_CHECK(false);
+}
+
+ConnectionLimits KafkaServer::Limits() const {
+  return options_.connection_limits ? options_.connection_limits() : ConnectionLimits();
+}
+
+void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> stream) {
+  Shard& shard = ShardOf(stream->executor());
+  if (shard.stopping) return;
+  const auto waiting_on_all_shards = static_cast<int64_t>(shard.waiting.size() * shards_.size());
+  if (!shard.serving && waiting_on_all_shards >= options_.max_descriptors) {
+    shard.listeners[listener].metrics.CountClose(CloseReason::kConnectionLimit);
+    return;
+  }
+  shard.waiting.push_back({listener, std::move(stream), shard.executor->clock().Now(), std::nullopt, ""});
+  if (shard.serving) AdmitPending(shard);
+}
+
+void KafkaServer::AdmitPending(Shard& shard) {
+  if (shard.waiting.empty()) return;
+  const ConnectionLimits limits = Limits();
+  const env::MonotonicTime now = shard.executor->clock().Now();
+  std::vector<size_t> waiting_of_listener(options_.listeners.size());
+  std::vector<bool> too_fast(options_.listeners.size());
+  for (PendingConnection& incoming : std::exchange(shard.waiting, {})) {
+    size_t& before = waiting_of_listener[incoming.listener];
+    if (before == 0) {
+      if (TryAdmit(shard, incoming, limits, now)) continue;
+      too_fast[incoming.listener] = *incoming.turn > now;
+    } else if (too_fast[incoming.listener] && now - incoming.came > kMaxThrottledConnectionWait) {
+      shard.listeners[incoming.listener].metrics.CountClose(CloseReason::kConnectionLimit);
+      continue;
+    }
+    if (!too_fast[incoming.listener] && TryAdmitFollower(shard, incoming, limits)) continue;
+    if (++before > kMaxWaitingConnections) {
+      shard.listeners[incoming.listener].metrics.CountClose(CloseReason::kConnectionLimit);
+      if (too_fast[incoming.listener]) continue;
+      // The oldest connection gives way, because the newest may be a follower whose request is on its way.
+      shard.waiting.erase(
+          std::find_if(shard.waiting.begin(), shard.waiting.end(),
+                       [&](const PendingConnection& other) { return other.listener == incoming.listener; }));
+    }
+    shard.waiting.push_back(std::move(incoming));
+  }
+  if (quotas_.Exceeded(limits)) {
+    for (auto& other : shards_) {
+      Shard* it = other.get();
+      it->executor->Post([this, it] { CloseExcess(*it); });
+    }
+  }
+  if (shard.admission_timer != env::kNoTimer)
+    shard.executor->Cancel(std::exchange(shard.admission_timer, env::kNoTimer));
+  if (shard.waiting.empty()) return;
+  WarnAboutWaitingConnections(shard, now);
+  absl::Duration until_next_check = kAdmissionCheckInterval;
+  for (const PendingConnection& incoming : shard.waiting) {
+    if (incoming.turn > now) until_next_check = std::min(until_next_check, *incoming.turn - now);
+  }
+  shard.admission_timer = shard.executor->RunAfter(until_next_check, [this, &shard] {
+    shard.admission_timer = env::kNoTimer;
+    AdmitPending(shard);
+  });
+}
+
+bool KafkaServer::TryAdmit(Shard& shard, PendingConnection& incoming, const ConnectionLimits& limits,
+                           env::MonotonicTime now) {
+  if (!incoming.turn) incoming.turn = quotas_.ReserveAdmissionTime(incoming.listener, limits, now);
+  if (*incoming.turn > now) return false;
+  const env::Endpoint& peer = incoming.stream->peer();
+  switch (quotas_.Admit(incoming.listener, peer.host, limits)) {
+    case ConnectionQuotas::Admission::kMustWait:
+      return false;
+    case ConnectionQuotas::Admission::kAddressLimitReached:
+      log::LimitedWarning("server",
+                          "Refused the connection from {}. Its address already has as many connections as "
+                          "max.connections.per.ip allows.",
+                          ToString(peer));
+      shard.listeners[incoming.listener].metrics.CountClose(CloseReason::kConnectionLimit);
+      return true;
+    case ConnectionQuotas::Admission::kAdmitted:
+      break;
+  }
+  MakeRoom(shard, incoming.listener, limits);
+  Begin(shard, incoming);
+  return true;
+}
+
+bool KafkaServer::TryAdmitFollower(Shard& shard, PendingConnection& incoming,
+                                   const ConnectionLimits& limits) {
+  if (incoming.listener != InterBroker(options_) || quotas_.IsExempt(incoming.listener)) return false;
+  char bytes[kFollowerRequestPrefixBytes];
+  if (const size_t missing = sizeof(bytes) - incoming.received.size(); missing > 0) {
+    const env::IoResult got = incoming.stream->TryRead(bytes, missing);
+    if (got.kind == env::IoResult::Kind::kDone) incoming.received.append(bytes, got.bytes);
+  }
+  if (!StartsWithFollowerRequest(incoming.received)) return false;
+  // CloseExcess() restores the limit afterwards by closing the connection of a client.
+  ConnectionLimits relaxed = limits;
+  relaxed.all = INT32_MAX;
+  const auto admission = quotas_.Admit(incoming.listener, incoming.stream->peer().host, relaxed);
+  if (admission != ConnectionQuotas::Admission::kAdmitted) return false;
+  MakeRoom(shard, incoming.listener, limits);
+  Begin(shard, incoming);
+  return true;
+}
+
+void KafkaServer::MakeRoom(Shard& shard, size_t listener, const ConnectionLimits& limits) {
+  const bool exempt = quotas_.IsExempt(listener);
+  int64_t max_connections = options_.max_descriptors / (quotas_.has_exempt_listener() ? 2 : 1);
+  if (limits.all == INT32_MAX) max_connections = std::min(max_connections, kDefaultMaxOpenConnections);
+  if (quotas_.ConnectionsInListenerGroup(listener) <= max_connections) return;
+  std::vector<Client*> clients;
+  std::vector<OpenConnection> connections;
+  for (auto& [number, client] : shard.clients) {
+    if (!client.counted || quotas_.IsExempt(client.listener) != exempt) continue;
+    clients.push_back(&client);
+    connections.push_back(Describe(*client.connection));
+  }
+  for (const size_t index : ChooseConnectionVictims(connections, 1 + clients.size() / kEvictedFraction)) {
+    Client& victim = *clients[index];
+    const std::string& host = victim.connection->info().client_host;
+    log::LimitedWarning(
+        "server",
+        "Closing a connection from {} to make room for a new one, because {} connections are "
+        "open. To allow more, raise the limit of open files (ulimit -n) and set max.connections.",
+        host, max_connections);
+    quotas_.Leave(victim.listener, host);
+    Evict(victim);
+  }
+}
+
+void KafkaServer::Evict(Client& client) {
+  client.counted = false;
+  client.connection->Close(CloseReason::kConnectionLimit);
+}
+
+void KafkaServer::WarnAboutWaitingConnections(Shard& shard, env::MonotonicTime now) {
+  if (shard.warned != env::MonotonicTime() && now - shard.warned < kBetweenWarnings) return;
+  shard.warned = now;
+  const bool too_fast = std::any_of(shard.waiting.begin(), shard.waiting.end(),
+                                    [&](const PendingConnection& incoming) { return incoming.turn > now; });
+  if (too_fast) {
+    log::Warning("server",
+                 "New connections are being delayed, because clients connect faster than "
+                 "max.connection.creation.rate allows.");
+  } else {
+    log::Warning(
+        "server",
+        "New connections must wait, because {} connections are open and max.connections has been reached.",
+        quotas_.all());
+  }
+}
+
+void KafkaServer::Begin(Shard& shard, PendingConnection& incoming) {
+  const size_t listener = incoming.listener;
+  Shard::ListenerState& by_listener = shard.listeners[listener];
+  incoming.stream->SetBufferBytes(options_.send_buffer_bytes, options_.receive_buffer_bytes);
+  const ClientConnection::Options options{options_.max_frame_bytes,
+                                          options_.listeners[listener].name,
+                                          &by_listener.metrics,
+                                          &by_listener.responses_waiting,
+                                          quotas_.IsExempt(listener) ? inter_broker_budget_ : client_budget_,
+                                          node_budget_,
+                                          options_.max_idle_time,
+                                          env_.background_executor};
+  auto connection = std::make_shared<ClientConnection>(
+      std::move(incoming.stream), std::move(incoming.received), *dispatcher_, *services_, options);
+  const uint64_t number = shard.accepted++;
+  shard.clients.emplace(number, Client{connection, listener});
+  ++by_listener.connections;
+  connection->Start([this, &shard, number] { End(shard, number); });
+}
+
+void KafkaServer::End(Shard& shard, uint64_t number) {
+  const auto client = shard.clients.find(number);
+  const size_t listener = client->second.listener;
+  if (client->second.counted) quotas_.Leave(listener, client->second.connection->info().client_host);
+  --shard.listeners[listener].connections;
+  shard.clients.erase(client);
+}
+
+std::vector<MemoryPoolSample> KafkaServer::MemoryPools() const {
+  std::vector<MemoryPoolSample> pools;
+  const auto add = [&](const char* name, const MemoryBudget& budget) {
+    pools.push_back({name, budget.used_bytes(), budget.limit_bytes()});
+  };
+  const bool controller = options_.role == ListenerRole::kController;
+  add(controller ? "controller" : "clients", *client_budget_);
+  add(controller ? "quorum" : "followers", *node_budget_);
+  if (quotas_.has_exempt_listener()) add("inter_broker", *inter_broker_budget_);
+  return pools;
+}
+
+uint64_t KafkaServer::request_bytes_in_memory() const {
+  return static_cast<uint64_t>(client_budget_->used_bytes() + inter_broker_budget_->used_bytes() +
+                               node_budget_->used_bytes());
+}
+
+int64_t KafkaServer::requests_waiting() const {
+  return client_budget_->waiting_requests() + inter_broker_budget_->waiting_requests() +
+         node_budget_->waiting_requests();
+}
+
+int64_t KafkaServer::responses_waiting() const {
+  int64_t waiting = 0;
+  for (const auto& shard : shards_) {
+    for (const Shard::ListenerState& listener : shard->listeners)
+      waiting += listener.responses_waiting.load();
+  }
+  return waiting;
+}
+
+std::vector<KafkaServer::Count> KafkaServer::ConnectionCounts() const {
+  std::vector<Count> counts;
+  for (size_t executor = 0; executor < shards_.size(); ++executor) {
+    for (size_t i = 0; i < options_.listeners.size(); ++i) {
+      counts.push_back({options_.listeners[i].name, static_cast<int>(executor),
+                        shards_[executor]->listeners[i].connections.load()});
+    }
+  }
+  return counts;
+}
+
+void KafkaServer::RunMaintenance(Shard& shard) {
+  if (shard.stopping) return;
+  absl::Duration interval = kProgressCheckInterval;
+  if (options_.max_idle_time >= absl::ZeroDuration())
+    interval = std::clamp(options_.max_idle_time / 10, kMinMaintenanceInterval, kProgressCheckInterval);
+  const env::MonotonicTime now = shard.executor->clock().Now();
+  // A connection that is closed here leaves the map in a later turn of the event loop.
+  for (const auto& [number, client] : shard.clients) client.connection->CheckProgress(now);
+  CloseExcess(shard);
+  log::ReportSuppressedLines(now);
+  shard.upkeep = shard.executor->RunAfter(interval, [this, &shard] { RunMaintenance(shard); });
+}
+
+void KafkaServer::CloseExcess(Shard& shard) {
+  const ConnectionLimits limits = Limits();
+  if (!quotas_.Exceeded(limits)) return;
+  std::vector<Client*> clients;
+  for (auto& [number, client] : shard.clients) {
+    if (client.counted && !quotas_.IsExempt(client.listener)) clients.push_back(&client);
+  }
+  std::sort(clients.begin(), clients.end(), [](const Client* a, const Client* b) {
+    return std::pair(a->connection->is_node(), a->connection->last_active()) <
+           std::pair(b->connection->is_node(), b->connection->last_active());
+  });
+  for (Client* client : clients) {
+    const ConnectionInfo& info = client->connection->info();
+    if (!quotas_.ReleaseIfExceeded(client->listener, info.client_host, limits)) return;
+    log::LimitedWarning("server",
+                        "Closing a connection from {}, because there are more than max.connections allows.",
+                        info.client_host);
+    Evict(*client);
+  }
+}
+
+env::Task<void> KafkaServer::Stop() {
+  for (auto& listener : listeners_) listener->Stop();
+  for (auto& shard : shards_) {
+    auto closed = std::make_shared<env::OneShot<bool>>();
+    Shard* it = shard.get();
+    it->executor->Post([it, closed] {
+      it->stopping = true;
+      it->waiting.clear();
+      for (env::TimerId* timer : {&it->upkeep, &it->admission_timer}) {
+        if (*timer != env::kNoTimer) it->executor->Cancel(std::exchange(*timer, env::kNoTimer));
+      }
+      const auto clients = it->clients;
+      for (const auto& [number, client] : clients) client.connection->Close(CloseReason::kShutdown);
+      closed->Set(true);
+    });
+    co_await closed->WaitForever();
+  }
+  listeners_.clear();
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,139 @@
+// RequestContext gives a handler the header fields, the connection and the services of a request. The handler
+// also uses it to control how the response is sent.
+//
+// A context exists from the arrival of the request until its response has been encoded. It is not
+// thread-safe, and must be used on the executor on which the handler runs.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/server/metrics/close_reason.h"
+#include "broker/server/metrics/request_metrics_table.h"
+#include "lib/env/clock.h"
+
+namespace dohle::server {
+
+class Dispatcher;
+class Frame;
+struct Services;
+
+// The state that all requests of a connection share. It must be used on the executor of the handler.
+struct ConnectionInfo {
+  std::string client_host;  // The peer's IP address, without the port.
+  // The same address in Java's format ("/127.0.0.1"), which descriptions of group members use.
+  std::string client_address;
+  std::string listener_name;  // The listener that accepted the connection.
+  // The client's software name and version, which an ApiVersions request sets (KIP-511).
+  std::string software_name;
+  std::string software_version;
+  std::function<void()> on_end;  // If set, it is called once when the connection has ended.
+  bool closed = false;           // A handler must not start a long poll once this is true.
+  // Adds `bytes` to the memory that the connection holds, or releases memory if `bytes` is negative. Returns
+  // false if memory is exhausted. The function is empty in tests of handlers.
+  std::function<bool(int64_t bytes)> charge_memory;
+  // Moves the connection to the resources that are reserved for other nodes. It is empty once that has
+  // happened. It must be called before RequestContext::AllowNext().
+  std::function<void()> mark_as_node;
+};
+
+class RequestContext {
+ public:
+  RequestContext(Services& all_services, ConnectionInfo& info, std::span<char> frame, env::MonotonicTime now)
+      : services(all_services), connection(info), received_at(now), frame_(frame) {}
+  // Like the constructor above, but FreeFrame() can release `frame`. The frame must outlive the context, and
+  // must not be moved.
+  RequestContext(Services& all_services, ConnectionInfo& info, Frame& frame, env::MonotonicTime now);
+  RequestContext(const RequestContext&) = delete;
+  RequestContext& operator=(const RequestContext&) = delete;
+  ~RequestContext() { ReleaseMemory(); }
+
+  Services& services;
+  ConnectionInfo& connection;
+  const env::MonotonicTime received_at;
+  int16_t api_version = 0;
+  int32_t correlation_id = 0;
+  std::string_view client_id;              // Empty if the client sent no id.
+  const Dispatcher* dispatcher = nullptr;  // Set once the API has been identified.
+
+  // The metrics of the request's API. Null until the API has been identified, and if metrics are disabled.
+  const ApiMetrics* metrics = nullptr;
+  bool tally_errors = false;  // If true, `errors` is filled even when `metrics` is null.
+  // The error codes in the response.
+  ErrorTally errors;
+  // How long the request waited for replicas, records or group members, in microseconds.
+  int64_t remote_us = 0;
+
+  // Additionally counts a decoded Fetch request under FetchFollower or FetchConsumer, depending on
+  // `replica_id`.
+  void CountFetchBy(int32_t replica_id) {
+    if (metrics != nullptr) metrics = &metrics->CountFetchByRole(replica_id >= 0, api_version, frame_.size());
+  }
+
+  // Allows the connection to start its next request before this one has completed. A handler calls this when
+  // its effects no longer need to be ordered before those of later requests. Responses are still sent in
+  // request order. Safe to call more than once.
+  void AllowNext() {
+    if (std::exchange(next_allowed_, true)) return;
+    if (on_next_allowed_) on_next_allowed_();
+  }
+  bool next_allowed() const { return next_allowed_; }
+  // Sets a callback that the first call of AllowNext() runs.
+  void OnNextAllowed(std::function<void()> tell) { on_next_allowed_ = std::move(tell); }
+
+  // Suppresses the response, for example for a Produce request with acks=0.
+  void Unanswered() { unanswered_ = true; }
+  bool unanswered() const { return unanswered_; }
+
+  // Closes the connection after this request. The responses to earlier requests are sent first.
+  void CloseConnection(CloseReason reason = CloseReason::kRequestFailed) { close_reason_ = reason; }
+  bool close_connection() const { return close_reason_.has_value(); }
+  std::optional<CloseReason> close_reason() const { return close_reason_; }
+
+  // Charges memory that the request needs besides its frame to the connection, until the request is answered.
+  // If memory is exhausted, the function closes the connection and returns false. The handler must then
+  // return at once.
+  [[nodiscard]] bool ChargeMemory(size_t bytes);
+  // Releases everything that ChargeMemory() has charged.
+  void ReleaseMemory();
+  size_t charged_bytes() const { return charged_bytes_; }
+
+  // A handler sets this function while it waits in a long poll. The connection calls it to end the wait
+  // early, for example because the client has disconnected. It must not resume the handler inline.
+  std::function<void()> end_long_poll;
+
+  // Frees the frame and the decoded request, which must not be used afterwards. The function is set only for
+  // JoinGroup and SyncGroup, which wait for other members for as long as those members like.
+  std::function<void()> discard_request;
+
+  // Returns the bytes of the request, including its header.
+  std::string_view frame() const { return {frame_.data(), frame_.size()}; }
+  // Keeps `what` alive for as long as this context, so that the response may borrow from it.
+  void Keep(std::shared_ptr<const void> what) { kept_.push_back(std::move(what)); }
+  // Returns a writable view of `part`, which must lie inside the request. This allows offsets to be assigned
+  // to a record batch without copying it.
+  std::span<char> Writable(std::string_view part) const;
+  // Frees the request's buffer, so that other requests can use the memory while this one waits. At most
+  // `kept` bytes remain charged, to account for data that was derived from the request. Afterwards, the
+  // handler must not use anything that borrows from the request, including names in its response.
+  void FreeFrame(size_t kept);
+
+ private:
+  std::span<char> frame_;
+  Frame* freeable_ = nullptr;
+  bool next_allowed_ = false;
+  std::function<void()> on_next_allowed_;
+  bool unanswered_ = false;
+  std::optional<CloseReason> close_reason_;
+  size_t charged_bytes_ = 0;
+  std::vector<std::shared_ptr<const void>> kept_;
+};
+
+}  // namespace dohle::server

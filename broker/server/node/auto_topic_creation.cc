@@ -1,0 +1,102 @@
+#include "broker/server/node/auto_topic_creation.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "broker/server/api/controller_call.h"
+#include "broker/server/api/services.h"
+#include "broker/server/config/broker_config.h"
+#include "broker/server/dynamic_config/live_config.h"
+#include "broker/server/handlers/metadata_lookup.h"
+#include "broker/server/node/controller_channel.h"
+#include "lib/env/limited_log.h"
+#include "lib/kafka/messages/create_topics_request.h"
+#include "lib/kafka/messages/create_topics_response.h"
+
+namespace dohle::server {
+namespace {
+
+using kafka::CreateTopicsRequest;
+
+constexpr int32_t kBrokerDefault = -1;
+// The timeout can be short, because clients retry.
+constexpr absl::Duration kCreationTimeout = absl::Seconds(5);
+// The controller refuses a whole request that needs more than 10,000 records. This limit is much lower, so
+// that the brokers can create the logs before the client's request times out.
+constexpr int64_t kMaxPartitionsPerRequest = 1000;
+// A request that the controller refuses as too large is repeated with this many times fewer topics.
+constexpr size_t kShrinkFactor = 10;
+
+void AddConfig(std::string_view name, std::string value, CreateTopicsRequest::CreatableTopic* topic) {
+  CreateTopicsRequest::CreatableTopicConfig config;
+  config.name = name;
+  config.value = kafka::Text(std::move(value));
+  topic->configs.push_back(std::move(config));
+}
+
+// Applies Apache Kafka's settings for __consumer_offsets (GroupCoordinatorService.groupMetadataTopicConfigs).
+void MakeOffsetsTopic(const InternalTopicConfig& config, CreateTopicsRequest::CreatableTopic* topic) {
+  topic->num_partitions = config.num_partitions;
+  topic->replication_factor = config.replication_factor;
+  AddConfig("cleanup.policy", "compact", topic);
+  AddConfig("segment.bytes", std::to_string(config.segment_bytes), topic);
+  AddConfig("compression.type", "producer", topic);
+}
+
+bool IsRefusedAsTooLarge(const kafka::CreateTopicsResponse& response) {
+  return std::ranges::all_of(response.topics, [](const auto& result) {
+    return static_cast<kafka::ErrorCode>(result.error_code) == kafka::ErrorCode::kPolicyViolation;
+  });
+}
+
+}  // namespace
+
+env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& services,
+                                                                 std::vector<std::string> names) {
+  CreateTopicsRequest request;
+  int64_t partitions = 0;
+  for (const std::string& name : names) {
+    CreateTopicsRequest::CreatableTopic topic;
+    topic.name = name;
+    // As in Apache Kafka, a value that is set on this broker overrides the controller's default.
+    const EffectiveValues& values = services.live_config.startup_config().values;
+    topic.num_partitions = values.Set("num.partitions") ? services.config.num_partitions : kBrokerDefault;
+    topic.replication_factor = static_cast<int16_t>(values.Set("default.replication.factor")
+                                                        ? services.config.default_replication_factor
+                                                        : kBrokerDefault);
+    if (name == kConsumerOffsetsTopic) MakeOffsetsTopic(services.config.groups.offsets_topic, &topic);
+    partitions += std::max(1, topic.num_partitions);
+    if (partitions > kMaxPartitionsPerRequest && !request.topics.empty()) break;
+    request.topics.push_back(std::move(topic));
+  }
+  StringMap<kafka::ErrorCode> failed;
+  auto created =
+      co_await services.controller_channel.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
+  // This broker does not know the controller's default number of partitions, so it finds a size by trial.
+  while (created.ok() && request.topics.size() > 1 && IsRefusedAsTooLarge(created->message)) {
+    request.topics.resize(std::max<size_t>(1, request.topics.size() / kShrinkFactor));
+    created =
+        co_await services.controller_channel.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
+  }
+  if (!created.ok()) {
+    for (const std::string& name : names) failed.emplace(name, ControllerError(created.status()));
+    co_return failed;
+  }
+  for (const auto& result : created->message.topics) {
+    const auto error = static_cast<kafka::ErrorCode>(result.error_code);
+    if (error == kafka::ErrorCode::kNone || error == kafka::ErrorCode::kTopicAlreadyExists) continue;
+    // One line is enough, because the topics of a request usually fail for the same reason.
+    if (failed.empty()) {
+      log::LimitedWarning("server", "Failed to create topic {} automatically: {} {}", result.name.view(),
+                          kafka::Name(error),
+                          result.error_message ? result.error_message->view() : std::string_view());
+    }
+    failed.emplace(std::string(result.name.view()), error);
+  }
+  for (size_t i = request.topics.size(); i < names.size(); ++i)
+    failed.emplace(names[i], kafka::ErrorCode::kUnknownTopicOrPartition);
+  co_return failed;
+}
+
+}  // namespace dohle::server

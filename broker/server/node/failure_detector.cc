@@ -1,0 +1,104 @@
+#include "broker/server/node/failure_detector.h"
+
+#include <memory>
+
+#include "broker/controller/controller.h"
+#include "broker/server/network/request_context.h"
+#include "lib/base/log.h"
+
+namespace dohle::server {
+namespace {
+
+constexpr absl::Duration kConnectTimeout = absl::Seconds(1);
+// A dying process may still accept a connection and then drop it. A connection must stay open for this long
+// to prove that the broker is alive.
+constexpr absl::Duration kProofOfLife = absl::Milliseconds(200);
+constexpr int kMaxProbeAttempts = 5;
+
+// Returns whether the peer keeps the connection open for kProofOfLife.
+env::Task<bool> StaysOpen(env::Connection& connection) {
+  env::Connection* raw = &connection;
+  bool over = false;
+  env::Executor& executor = connection.executor();
+  const env::TimerId timer = executor.RunAfter(kProofOfLife, [raw, &over] {
+    over = true;
+    raw->Close();
+  });
+  char byte = 0;
+  (void)co_await env::ReadSome(connection, &byte, 1);
+  if (!over) executor.Cancel(timer);
+  co_return over;
+}
+
+}  // namespace
+
+void FailureDetector::Heard(NodeId broker, ConnectionInfo& connection) {
+  if (connection.on_end) return;
+  connection.on_end = [this, broker] { env::Spawn(*env_.executors.front(), Lost(broker)); };
+  env::Spawn(*env_.executors.front(), Connected(broker));
+}
+
+env::Task<void> FailureDetector::Connected(NodeId broker) {
+  ++connections_[broker];
+  lost_.erase(broker);
+  co_return;
+}
+
+env::Task<void> FailureDetector::Lost(NodeId broker) {
+  if (--connections_[broker] > 0) co_return;
+  connections_.erase(broker);
+  lost_.insert(broker);
+  co_await ProbeBroker(broker);
+}
+
+env::Task<bool> FailureDetector::FenceIfDisconnected(NodeId broker) {
+  auto fenced = std::make_shared<env::OneShot<bool>>();
+  env::Spawn(*env_.executors.front(), Fence(broker, fenced));
+  const std::optional<bool> done = co_await fenced->WaitForever();
+  co_return done.value_or(false);
+}
+
+env::Task<void> FailureDetector::Fence(NodeId broker, std::shared_ptr<env::OneShot<bool>> fenced) {
+  const metadata::ImagePtr image = metadata_.Current();
+  const metadata::BrokerRegistration* registration = image->cluster.Broker(broker);
+  if (registration == nullptr || !lost_.contains(broker)) {
+    fenced->Set(false);
+    co_return;
+  }
+  Status done = co_await controller_.FenceBroker(broker, registration->epoch);
+  fenced->Set(done.ok());
+}
+
+void FailureDetector::LookAtAll() {
+  const metadata::ImagePtr image = metadata_.Current();
+  for (const auto& [id, registration] : image->cluster.brokers) {
+    if (id != own_id_ && !registration.fenced) env::Spawn(*env_.executors.front(), ProbeBroker(id));
+  }
+}
+
+env::Task<void> FailureDetector::ProbeBroker(NodeId broker) {
+  for (int attempt = 0; attempt < kMaxProbeAttempts; ++attempt) {
+    const metadata::ImagePtr image = metadata_.Current();
+    const metadata::BrokerRegistration* registration = image->cluster.Broker(broker);
+    if (!controller_.is_active() || registration == nullptr || registration->fenced) co_return;
+    if (registration->endpoints.empty()) co_return;
+    const metadata::ListenerEndpoint* listener = registration->Endpoint(listener_);
+    if (listener == nullptr) listener = &registration->endpoints.front();
+    env::Endpoint endpoint{listener->host, listener->port};
+    auto connection =
+        co_await env_.transport.Connect(*env_.executors.front(), std::move(endpoint), kConnectTimeout);
+    if (env::IsRefused(connection.status())) {
+      log::Warning("server", "Fencing broker {}, because it is no longer running: {}", broker.value(),
+                   Message(connection.status()));
+      Status fenced = co_await controller_.FenceBroker(broker, registration->epoch);
+      if (!fenced.ok())
+        log::Warning("server", "Failed to fence broker {}: {}", broker.value(), Message(fenced));
+      co_return;
+    }
+    if (!connection.ok()) co_return;
+    const bool alive = co_await StaysOpen(**connection);
+    if (alive) co_return;
+  }
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,44 @@
+// Pure functions that convert a node's configuration to the options of its components.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "broker/controller/controller.h"
+#include "broker/coordinator/group_config.h"
+#include "broker/metadata/metadata_log.h"
+#include "broker/replica/maintenance.h"
+#include "broker/replica/replica_fetcher.h"
+#include "broker/replica/replica_set.h"
+#include "broker/server/config/broker_config.h"
+#include "broker/server/network/kafka_server.h"
+#include "broker/server/node/controller_channel.h"
+
+namespace dohle {
+
+std::vector<metadata::ListenerEndpoint> ToEndpoints(const std::vector<server::ListenerConfig>& listeners);
+
+// The caller must add the environment, the cluster id, the directory id and the metrics.
+metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& config,
+                                                  const std::vector<metadata::ListenerEndpoint>& endpoints);
+// The caller must add the cluster id and the incarnation id.
+controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& config,
+                                                std::vector<metadata::ListenerEndpoint> endpoints);
+server::ControllerChannelOptions ToChannelOptions(const server::BrokerConfig& config);
+coordinator::GroupConfig ToGroupConfig(const server::BrokerConfig& config);
+// `executors` is the number of executors, which is the minimum number of recovery threads.
+replica::ReplicaSetOptions ToReplicaSetOptions(const server::BrokerConfig& config, size_t executors);
+// Returns the memory budget of one compaction.
+uint64_t CleanerMemoryBytes(const server::BrokerConfig& config);
+// The caller must add the callbacks that depend on the metadata, the registration and the replicas.
+replica::FetcherOptions ToFetcherOptions(const server::BrokerConfig& config);
+replica::MaintenanceOptions ToMaintenanceOptions(const server::BrokerConfig& config);
+// The caller must add the metrics and the limits.
+server::KafkaServerOptions ToServerOptions(const server::LoadedConfig& config,
+                                           const std::vector<server::ListenerConfig>& listeners);
+// Returns the limits that the current `config` sets for a server with these listeners.
+server::ConnectionLimits ToConnectionLimits(const server::BrokerConfig& config,
+                                            const std::vector<server::ListenerConfig>& listeners);
+
+}  // namespace dohle
