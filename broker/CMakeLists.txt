@@ -7,13 +7,15 @@ add_subdirectory(metadata)
 add_subdirectory(controller)
 add_subdirectory(replica)
 add_subdirectory(server)
+add_subdirectory(format)
+add_subdirectory(startup)
 
 configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/broker/version.h @ONLY)
 
 # The library that assembles a broker from its components, the command-line library, and the program.
 dohle_library(broker
-  SRCS broker.cc format/auto_format.cc format/initial_controllers.cc startup/listeners.cc format/metadata_directory.cc startup/component_options.cc
-  DEPS broker_server)
+  SRCS broker.cc
+  DEPS broker_startup)
 
 dohle_library(broker_command_line SRCS command_line.cc DEPS base_command_line)
 
@@ -23,10 +25,6 @@ dohle_test(broker_command_line_test
   SRCS command_line_test.cc
   DEPS broker_command_line)
 
-dohle_test(broker_part_options_test
-  SRCS startup/component_options_test.cc
-  DEPS broker)
-
-dohle_test(broker_first_format_test
-  SRCS format/auto_format_test.cc
+dohle_test(broker_served_apis_test
+  SRCS broker_test.cc
   DEPS broker env_sim)

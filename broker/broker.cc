@@ -4,42 +4,42 @@
 #include <atomic>
 #include <utility>
 
-#include "broker/controller/controller.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/format/auto_format.h"
 #include "broker/format/metadata_directory.h"
-#include "broker/metadata/endpoint_of.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/replica/log_scrubber.h"
-#include "broker/replica/maintenance.h"
-#include "broker/replica/replica_fetchers.h"
-#include "broker/replica/replica_repairer.h"
-#include "broker/replica/replica_set.h"
 #include "broker/server/adapters/group_partitions.h"
-#include "broker/server/adapters/replication_context.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/api/record_workers.h"
-#include "broker/server/api/services.h"
 #include "broker/server/config/cordoned_log_dirs.h"
-#include "broker/server/dynamic_config/config_validator.h"
 #include "broker/server/dynamic_config/live_config.h"
-#include "broker/server/dynamic_config/topic_log_config.h"
-#include "broker/server/fetch/fetch_session.h"
+#include "broker/server/fetch/fetch_session_cache.h"
+#include "broker/server/handlers/alter_config_apis.h"
+#include "broker/server/handlers/client_quota_apis.h"
+#include "broker/server/handlers/cluster_apis.h"
+#include "broker/server/handlers/controller_apis.h"
+#include "broker/server/handlers/describe_config_apis.h"
+#include "broker/server/handlers/fetch.h"
+#include "broker/server/handlers/group_apis.h"
+#include "broker/server/handlers/log_dir_apis.h"
+#include "broker/server/handlers/log_offset_apis.h"
+#include "broker/server/handlers/metadata.h"
+#include "broker/server/handlers/produce.h"
+#include "broker/server/handlers/producer_apis.h"
+#include "broker/server/handlers/quorum_apis.h"
+#include "broker/server/handlers/security_apis.h"
+#include "broker/server/handlers/topic_apis.h"
+#include "broker/server/handlers/transaction_apis.h"
 #include "broker/server/metrics/metrics_scraper.h"
 #include "broker/server/metrics/request_metrics_table.h"
 #include "broker/server/monitoring/admin_endpoint.h"
 #include "broker/server/monitoring/broker_metrics_source.h"
-#include "broker/server/node/alter_partition_sender.h"
-#include "broker/server/node/awaited_heartbeats.h"
-#include "broker/server/node/controller_channel.h"
-#include "broker/server/node/controller_lifecycle.h"
 #include "broker/server/node/departed_brokers.h"
-#include "broker/server/node/failure_detector.h"
-#include "broker/server/node/own_broker_epoch.h"
-#include "broker/server/node/producer_id_allocator.h"
 #include "broker/server/node/registration.h"
 #include "broker/server/node/suspected_brokers.h"
 #include "broker/startup/component_options.h"
+#include "broker/startup/control_plane.h"
+#include "broker/startup/data_plane.h"
 #include "broker/startup/descriptor_shares.h"
 #include "broker/startup/listeners.h"
 #include "broker/storage/log_registry.h"
@@ -59,12 +59,12 @@ constexpr absl::Duration kLostLeaderMaxWait = absl::Seconds(1);
 constexpr absl::Duration kFirstWaitLogDelay = absl::Seconds(2);
 constexpr absl::Duration kWaitLogInterval = absl::Seconds(10);
 
-// Periodically logs that the node is waiting for `what`, until `there` is signalled.
-env::Task<void> LogWhileWaiting(std::shared_ptr<env::StopSignal> there, std::string_view what) {
-  bool over = co_await there->SleepFor(kFirstWaitLogDelay);
+// Periodically logs that the node is waiting for `what`, until `done` is signalled.
+env::Task<void> LogWhileWaiting(std::shared_ptr<env::StopSignal> done, std::string_view what) {
+  bool over = co_await done->SleepFor(kFirstWaitLogDelay);
   while (!over) {
     log::Info("broker", "Waiting for {}.", what);
-    over = co_await there->SleepFor(kWaitLogInterval);
+    over = co_await done->SleepFor(kWaitLogInterval);
   }
 }
 
@@ -79,30 +79,28 @@ struct Broker::Parts {
         departed_brokers(env.clock, absl::Milliseconds(this->config().controller.broker_session_timeout_ms)),
         suspected_brokers(env.clock, kLostLeaderMaxWait),
         host_name(std::move(name)),
-        listeners(env, live_config, server_metrics, request_metrics, host_name),
-        validator(live_config) {}
+        controller_listeners(server::ListenerRole::kController, env, live_config, host_name),
+        broker_listeners(server::ListenerRole::kBroker, env, live_config, host_name) {}
 
   const server::BrokerConfig& config() const { return live_config.startup_config().config; }
 
   env::Task<Status> Start();
   Status ListenForAdmin();
   Status OpenStorage();
-  void MakeController();
-  void MakeReplicas();
-  void MakeMaintenance();
-  void MakeFetchers();
-  void MakeGroups();
-  void MakeServices();
-  env::Task<Status> JoinQuorum();
+  void MakeComponents();
+  // Returns the table of all APIs. Each group of handlers receives the components that it uses.
+  server::ApiTable MakeApiTable();
+  env::Task<Status> JoinQuorum(const server::ApiTable& apis);
   env::Task<Status> WaitForMetadata();
   env::Task<Status> Register();
   void ServeMetrics();
-  env::Task<replica::LogsHealth> CheckLogs();
 
   env::Task<void> Stop();
   env::Task<Status> CloseLogs();
   // Returns whether another active broker exists that could take over this broker's leaderships.
   bool HasOtherBrokers() const;
+  // Returns the servers that have bound their sockets.
+  std::vector<const server::KafkaServer*> Servers() const;
 
   env::Env& env;
   const OnFailure on_failure;
@@ -118,33 +116,19 @@ struct Broker::Parts {
   server::WaitingRequests waiting;
   server::RecordWorkers record_workers{env.blocking_pool, config().dohle.io_threads};
   std::unique_ptr<server::AdminEndpoint> admin;
-  Listeners listeners;
+  Listeners controller_listeners;
+  Listeners broker_listeners;
   std::unique_ptr<storage::LogRegistry> logs;
   MetadataDirectory metadata_directory;
   Uuid incarnation_id;  // Identifies this broker process. It is set before any metadata is applied.
   std::unique_ptr<metadata::MetadataLog> metadata_log;
-  server::ServerConfigValidator validator;
-  std::unique_ptr<controller::Controller> controller;
-  std::unique_ptr<server::ControllerChannel> channel;
-  std::unique_ptr<server::AwaitedHeartbeats> awaited_heartbeats;
-  std::unique_ptr<server::FailureDetector> failures;
-  std::unique_ptr<server::ControllerLifecycle> duties;
-  server::OwnBrokerEpoch broker_epoch;
-  std::unique_ptr<server::AlterPartitionSender> isr_updates;
-  replica::ReplicationContext replication;
-  replica::PartitionRegistry partitions;
-  std::unique_ptr<replica::ReplicaSet> replicas;
-  std::unique_ptr<replica::ReplicaFetchers> fetchers;
-  std::unique_ptr<replica::ReplicaRepairer> repairer;
-  std::unique_ptr<replica::LogScrubber> scrubber;
-  std::unique_ptr<replica::Maintenance> maintenance;
+  std::unique_ptr<ControlPlane> control;
+  std::unique_ptr<DataPlane> data;
   std::unique_ptr<server::GroupPartitionLog> group_log;
   std::unique_ptr<server::ImageTopicLookup> topic_lookup;
   std::unique_ptr<coordinator::GroupCoordinator> groups;
   std::unique_ptr<server::GroupPublisher> group_publisher;
-  std::unique_ptr<server::ProducerIdAllocator> producer_ids;
   std::unique_ptr<server::FetchSessionCache> fetch_sessions;
-  std::unique_ptr<server::Services> services;
   std::unique_ptr<server::Registration> registration;
   std::unique_ptr<server::BrokerMetricsSource> metrics_source;
   std::unique_ptr<server::MetricsScraper> scraper;
@@ -179,7 +163,8 @@ Status Broker::Parts::OpenStorage() {
                          storage::LogRegistry::Open(env.file_system, env.random, config().logs.log_dirs));
   const storage::MetaProperties& properties = metadata_directory.properties;
   cluster_id = properties.cluster_id;
-  metadata::MetadataLogOptions options = ToMetadataLogOptions(config(), listeners.ControllerEndpoints());
+  metadata::MetadataLogOptions options =
+      ToMetadataLogOptions(config(), controller_listeners.AdvertisedEndpoints());
   options.file_system = &env.file_system;
   options.clock = &env.clock;
   options.blocking_pool = &env.blocking_pool;
@@ -198,162 +183,92 @@ Status Broker::Parts::OpenStorage() {
   return OkStatus();
 }
 
-// Every node has a controller object. On a node that is only a broker, it never becomes active.
-void Broker::Parts::MakeController() {
-  controller::ControllerConfig options = ToControllerConfig(config(), listeners.ControllerEndpoints());
+void Broker::Parts::MakeComponents() {
+  incarnation_id = logs->unacknowledged_incarnation();
+  if (incarnation_id.is_zero()) incarnation_id = env.random.NextUuid();
+
+  controller::ControllerConfig options =
+      ToControllerConfig(config(), controller_listeners.AdvertisedEndpoints());
   options.cluster_id = cluster_id;
   options.incarnation_id = env.random.NextUuid();
-  controller = std::make_unique<controller::Controller>(std::move(options), *metadata_log, validator, env);
-  channel = std::make_unique<server::ControllerChannel>(
-      ToChannelOptions(config()), config().controller_role ? controller.get() : nullptr, env);
-  awaited_heartbeats = std::make_unique<server::AwaitedHeartbeats>(config().node_id, *channel);
-  failures = std::make_unique<server::FailureDetector>(
-      config().node_id, config().listeners.inter_broker_listener, *controller, metadata_log->cache(), env);
-  duties = std::make_unique<server::ControllerLifecycle>(*controller, *failures, *channel,
-                                                         metadata_log->cache(), server_metrics, env);
-  isr_updates = std::make_unique<server::AlterPartitionSender>(config().node_id, broker_epoch, *channel, env);
-  producer_ids = std::make_unique<server::ProducerIdAllocator>(config().node_id, broker_epoch, *channel);
-}
+  control =
+      std::make_unique<ControlPlane>(std::move(options), live_config, *metadata_log, server_metrics, env);
+  data = std::make_unique<DataPlane>(
+      env,
+      DataPlane::Components{live_config, metadata_log->cache(), *logs, control->isr_updates,
+                            control->broker_epoch, suspected_brokers, server_metrics},
+      incarnation_id);
 
-void Broker::Parts::MakeReplicas() {
-  replica::ReplicaSetOptions options = ToReplicaSetOptions(config(), env.executors.size());
-  replication =
-      server::MakeReplicationContext(env, config(), metadata_log->cache(), server_metrics, isr_updates.get());
-  options.incarnation_id = incarnation_id;
-  options.replication = &replication;
-  options.flush_times = {&env.clock, server_metrics.log_flush_time_us};
-  options.cordoned = [this] {
-    std::vector<std::string> cordoned = config().logs.log_dirs;
-    const std::shared_ptr<const server::LoadedConfig> now = live_config.Current();
-    std::erase_if(cordoned, [&](const std::string& path) { return !server::IsCordoned(now->config, path); });
-    return cordoned;
-  };
-  options.cleaner_memory_bytes = [this] { return CleanerMemoryBytes(live_config.Current()->config); };
-  options.cleaner_rate = [this] {
-    return live_config.Current()->config.logs.log_cleaner_io_max_bytes_per_second;
-  };
-  replicas = std::make_unique<replica::ReplicaSet>(
-      std::move(options), env, *logs, partitions,
-      [this](const metadata::MetadataImage& image, std::string_view topic) {
-        return server::LogConfigOf(*live_config.Current(), image, topic);
-      });
-}
-
-void Broker::Parts::MakeMaintenance() {
-  replica::PeerReaderOptions peers;
-  peers.node_id = config().node_id;
-  peers.max_batch_bytes = static_cast<uint64_t>(config().network.socket_request_max_bytes);
-  peers.endpoint_of = [this](NodeId peer) {
-    return metadata::EndpointOf(*metadata_log->cache().Current(), peer,
-                                config().listeners.inter_broker_listener);
-  };
-  repairer = std::make_unique<replica::ReplicaRepairer>(config().node_id, env, partitions, [this, peers] {
-    return replica::MakePeerReader(peers, env.transport, *env.executors.front());
-  });
-  scrubber = std::make_unique<replica::LogScrubber>(env, partitions, [this] {
-    return static_cast<double>(live_config.Current()->values.Int("dohle.log.scrub.bytes.per.second"));
-  });
-  replica::MaintenanceOptions upkeep = ToMaintenanceOptions(config());
-  upkeep.cleaning_interval = [this] {
-    return absl::Milliseconds(live_config.Current()->config.logs.log_cleaner_backoff_ms);
-  };
-  maintenance = std::make_unique<replica::Maintenance>(std::move(upkeep), *replicas, *repairer, *scrubber);
-}
-
-void Broker::Parts::MakeFetchers() {
-  replica::FetcherOptions options = ToFetcherOptions(config());
-  options.endpoint_of = [this](NodeId leader) {
-    return metadata::EndpointOf(*metadata_log->cache().Current(), leader,
-                                config().listeners.inter_broker_listener);
-  };
-  options.broker_epoch = [this] { return broker_epoch.Get(); };
-  options.metadata_version = [this] { return metadata_log->cache().Current()->features.metadata_version(); };
-  options.on_leader_lost = [this](NodeId leader) { suspected_brokers.Lost(leader); };
-  options.on_leader_response = [this](NodeId leader) { suspected_brokers.Heard(leader); };
-  options.write_checkpoints = [this](DirectoryId directory) { return replicas->WriteCheckpoints(directory); };
-  replica::FetcherCounters counters;
-  counters.bytes = server_metrics.replication_bytes_in;
-  counters.reassignment_bytes = server_metrics.reassignment_bytes_in;
-  fetchers = std::make_unique<replica::ReplicaFetchers>(std::move(options), env, counters,
-                                                        &replicas->follower_quota());
-  replicas->SetFetchers(fetchers.get());
-}
-
-void Broker::Parts::MakeGroups() {
-  group_log =
-      std::make_unique<server::GroupPartitionLog>(partitions, topic_metrics, env.clock, env.blocking_pool);
+  group_log = std::make_unique<server::GroupPartitionLog>(data->partitions(), topic_metrics, env.clock,
+                                                          env.blocking_pool);
   topic_lookup = std::make_unique<server::ImageTopicLookup>(metadata_log->cache());
   groups = std::make_unique<coordinator::GroupCoordinator>(
       ToGroupConfig(config()),
       coordinator::GroupCoordinator::Parts{env.clock, env.random, env.blocking_pool, *group_log,
                                            *topic_lookup, env.executors});
   group_publisher = std::make_unique<server::GroupPublisher>(config().node_id, incarnation_id, *groups);
-}
 
-void Broker::Parts::MakeServices() {
-  incarnation_id = logs->unacknowledged_incarnation();
-  if (incarnation_id.is_zero()) incarnation_id = env.random.NextUuid();
-  MakeController();
-  MakeReplicas();
-  MakeMaintenance();
-  MakeFetchers();
-  MakeGroups();
   fetch_sessions = std::make_unique<server::FetchSessionCache>(
       static_cast<size_t>(config().network.max_incremental_fetch_session_cache_slots), env.clock, env.random,
       server_metrics.fetch_session_evictions);
-  services = std::make_unique<server::Services>(
-      server::Services{env,
-                       config().node_id,
-                       cluster_id,
-                       config(),
-                       live_config,
-                       server::RequestLimits{config().network.fetch_max_bytes},
-                       metadata_log->cache(),
-                       *metadata_log,
-                       *controller,
-                       *channel,
-                       *failures,
-                       departed_brokers,
-                       suspected_brokers,
-                       partitions,
-                       *replicas,
-                       replicas->leader_quota(),
-                       *groups,
-                       record_workers,
-                       *producer_ids,
-                       *fetch_sessions,
-                       server_metrics,
-                       topic_metrics,
-                       waiting});
 }
 
-env::Task<Status> Broker::Parts::JoinQuorum() {
+server::ApiTable Broker::Parts::MakeApiTable() {
+  const server::LoadedConfig& startup_config = live_config.startup_config();
+  const metadata::MetadataCache& cache = metadata_log->cache();
+  const server::LocalPartitions partitions(config().node_id, data->partitions(), cache);
+  const server::Forwarder forwarder(control->channel, record_workers, env.clock);
+  server::ApiTable table(record_workers, forwarder, data->partitions());
+
+  server::AddProduceApi(
+      table, {partitions, cache, record_workers, server_metrics, topic_metrics, waiting, env.clock});
+  server::AddFetchApi(table, {config(), partitions, cache, *fetch_sessions, data->replicas().leader_quota(),
+                              server_metrics, topic_metrics, waiting, env.clock});
+  server::AddLogOffsetApis(table, partitions, record_workers, env.clock);
+  server::AddLogDirApis(table, data->replicas(), live_config, cache);
+  server::AddProducerApis(table, control->producer_ids, partitions);
+  server::AddTransactionApis(table, partitions, config(), env.clock);
+  server::AddGroupApis(table, *groups, cache, startup_config, control->channel, env.clock);
+  server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
+                                 departed_brokers, suspected_brokers});
+  server::AddClusterApis(table, config(), cluster_id, *metadata_log);
+  server::AddTopicApis(table, control->controller, live_config, cache);
+  server::AddDescribeConfigApis(table, live_config, cache);
+  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache);
+  server::AddClientQuotaApis(table, control->controller, cache, record_workers);
+  server::AddSecurityApis(table, control->controller, cache, record_workers);
+  server::AddControllerApis(table, control->controller, control->failures, cache);
+  server::AddQuorumApis(table, *metadata_log);
+  return table;
+}
+
+env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   // This publisher comes first. As soon as the metadata shows a broker as fenced, the broker must already be
   // recorded as recently departed.
   metadata_log->AddPublisher(&departed_brokers);
   metadata_log->AddPublisher(&suspected_brokers);
   metadata_log->AddPublisher(&live_config);
   if (config().broker_role) {
-    metadata_log->AddPublisher(replicas.get());
+    metadata_log->AddPublisher(&data->replicas());
     metadata_log->AddPublisher(group_publisher.get());
-    metadata_log->AddPublisher(awaited_heartbeats.get());
+    metadata_log->AddPublisher(&control->awaited_heartbeats);
   }
   if (config().controller_role) {
-    metadata_log->AddPublisher(duties.get());
-    metadata_log->AddQuorumListener(duties.get());
+    metadata_log->AddPublisher(&control->lifecycle);
+    metadata_log->AddQuorumListener(&control->lifecycle);
   }
-  metadata_log->AddQuorumListener(channel.get());
+  metadata_log->AddQuorumListener(&control->channel);
   // Serve the controller listeners now, because electing a leader requires Vote requests.
-  listeners.ServeControllers(*services);
+  controller_listeners.Serve(apis, request_metrics);
   co_return co_await metadata_log->Start();
 }
 
 env::Task<Status> Broker::Parts::WaitForMetadata() {
-  const auto there = std::make_shared<env::StopSignal>();
-  env::Spawn(*env.executors.front(), LogWhileWaiting(there, "the leader of the metadata quorum"));
+  const auto done = std::make_shared<env::StopSignal>();
+  env::Spawn(*env.executors.front(), LogWhileWaiting(done, "the leader of the metadata quorum"));
   Status caught_up = co_await metadata_log->WaitUntilCaughtUp();
-  there->Stop();
-  if (caught_up.ok() && metadata_log->leader()->is_local) co_return duties->activated();
+  done->Stop();
+  if (caught_up.ok() && metadata_log->leader()->is_local) co_return control->lifecycle.activated();
   co_return caught_up;
 }
 
@@ -362,7 +277,7 @@ env::Task<Status> Broker::Parts::Register() {
   options.node_id = config().node_id;
   options.cluster_id = cluster_id;
   options.rack = config().rack;
-  options.endpoints = listeners.BrokerEndpoints();
+  options.endpoints = broker_listeners.AdvertisedEndpoints();
   options.previous_broker_epoch = logs->previous_broker_epoch();
   options.incarnation_id = incarnation_id;
   for (const auto& directory : logs->directories()) {
@@ -381,29 +296,27 @@ env::Task<Status> Broker::Parts::Register() {
   options.registration_timeout =
       absl::Milliseconds(config().controller.initial_broker_registration_timeout_ms);
   options.controlled_shutdown = config().controller.controlled_shutdown_enable;
-  options.on_registered = [this] { env::Spawn(*env.executors.front(), fetchers->WakeAll()); };
-  options.replicas = replicas.get();
-  registration =
-      std::make_unique<server::Registration>(std::move(options), broker_epoch, *channel, *metadata_log, env);
+  options.on_registered = [this] { env::Spawn(*env.executors.front(), data->fetchers().WakeAll()); };
+  options.replicas = &data->replicas();
+  registration = std::make_unique<server::Registration>(std::move(options), control->broker_epoch,
+                                                        control->channel, *metadata_log, env);
   Status registered = co_await registration->Register();
   if (registered.ok()) registration->StartHeartbeats();
   co_return registered;
 }
 
-env::Task<replica::LogsHealth> Broker::Parts::CheckLogs() {
-  replica::LogsHealth health = co_await replicas->CheckHealth();
-  health.damaged_replicas = repairer->CountDamagedReplicas();
-  health.damage_found = repairer->damage_found();
-  health.repairs = repairer->repairs();
-  health.scrubbed_bytes = scrubber->verified_bytes();
-  health.scrub_passes = scrubber->completed_passes();
-  co_return health;
+std::vector<const server::KafkaServer*> Broker::Parts::Servers() const {
+  std::vector servers = {broker_listeners.kafka_server(), controller_listeners.kafka_server()};
+  std::erase(servers, nullptr);
+  return servers;
 }
 
 void Broker::Parts::ServeMetrics() {
   if (admin == nullptr) return;
-  metrics_source = std::make_unique<server::BrokerMetricsSource>(*services, listeners.servers(),
-                                                                 [this] { return CheckLogs(); });
+  metrics_source = std::make_unique<server::BrokerMetricsSource>(
+      env, server::BrokerMetricsSource::Components{live_config, *metadata_log, control->controller,
+                                                   data->partitions(), *groups, *fetch_sessions, waiting,
+                                                   Servers(), [this] { return data->CheckLogs(); }});
   scraper = std::make_unique<server::MetricsScraper>(env, registry, *metrics_source);
   admin->Ready(scraper.get());
 }
@@ -411,21 +324,22 @@ void Broker::Parts::ServeMetrics() {
 env::Task<Status> Broker::Parts::Start() {
   // Start the admin endpoint first, because readiness probes arrive while the logs are being recovered.
   DOHLE_CO_RETURN_IF_ERROR(ListenForAdmin());
-  DOHLE_CO_RETURN_IF_ERROR(listeners.BindControllers());
+  DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics));
   auto open = [this] { return OpenStorage(); };
   Status status = co_await env::RunBlocking<Status>(env.blocking_pool, open);
   if (!status.ok()) co_return status;
-  MakeServices();
-  status = co_await JoinQuorum();
+  MakeComponents();
+  const server::ApiTable apis = MakeApiTable();
+  status = co_await JoinQuorum(apis);
   if (!status.ok()) co_return status;
   if (config().broker_role) {
     status = co_await WaitForMetadata();
     if (!status.ok()) co_return status;
-    DOHLE_CO_RETURN_IF_ERROR(listeners.BindBrokers());
+    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics));
     status = co_await Register();
     if (!status.ok()) co_return status;
-    maintenance->Start(*env.executors.front());
-    listeners.ServeBrokers(*services);
+    data->maintenance().Start(*env.executors.front());
+    broker_listeners.Serve(apis, request_metrics);
   }
   ServeMetrics();
   co_return OkStatus();
@@ -454,10 +368,11 @@ bool Broker::Parts::HasOtherBrokers() const {
 // and as possibly having lost data (KIP-966). The controller may have accepted a registration whose response
 // never arrived, so the marker also stores the incarnation id for the next process to reuse.
 env::Task<Status> Broker::Parts::CloseLogs() {
-  if (replicas != nullptr && registration != nullptr) {
-    const BrokerEpoch epoch = broker_epoch.Get();
-    if (epoch > BrokerEpoch(-1)) co_return co_await replicas->ShutDown(epoch);
-    co_return co_await replicas->ShutDown(logs->previous_broker_epoch(), registration->incarnation_id());
+  if (registration != nullptr) {
+    const BrokerEpoch epoch = control->broker_epoch.Get();
+    if (epoch > BrokerEpoch(-1)) co_return co_await data->replicas().ShutDown(epoch);
+    co_return co_await data->replicas().ShutDown(logs->previous_broker_epoch(),
+                                                 registration->incarnation_id());
   }
   if (logs == nullptr) co_return OkStatus();
   auto mark = [this]() -> Status {
@@ -477,27 +392,29 @@ env::Task<void> Broker::Parts::Stop() {
   if (start_ended != nullptr && !start_ended->settled()) {
     // Start() can only be blocked on the quorum or on a controller. Stopping these components unblocks it.
     if (registration != nullptr) co_await registration->Stop();
-    if (channel != nullptr) channel->Stop();
+    if (control != nullptr) control->channel.Stop();
     if (metadata_log != nullptr) (void)co_await metadata_log->Stop();
     co_await start_ended->WaitForever();
   }
   // Normally the controlled shutdown moves the leaderships away while this broker still serves clients. That
   // is pointless if there is no other broker. If the metadata log has failed, this broker would not learn
   // about the new leaders and would keep acting as a leader, so the clients must be disconnected first.
-  const bool serves_on = registration != nullptr && HasOtherBrokers() && !metadata_log->Describe().failed;
-  if (serves_on) co_await registration->Stop();
-  co_await listeners.StopBrokers();
+  const bool keeps_serving = registration != nullptr && HasOtherBrokers() && !metadata_log->Describe().failed;
+  if (keeps_serving) co_await registration->Stop();
+  co_await broker_listeners.Stop();
   if (registration != nullptr) co_await registration->Stop();
-  if (maintenance != nullptr) co_await maintenance->Stop();
-  if (isr_updates != nullptr) isr_updates->Stop();
-  if (duties != nullptr) duties->Stop();
-  if (channel != nullptr) channel->Stop();
+  if (data != nullptr) co_await data->maintenance().Stop();
+  if (control != nullptr) {
+    control->isr_updates.Stop();
+    control->lifecycle.Stop();
+    control->channel.Stop();
+  }
   if (metadata_log != nullptr) {
     Status closed = co_await metadata_log->Stop();
     if (!closed.ok()) log::Error("broker", "Failed to close the metadata log: {}", Message(closed));
   }
-  co_await listeners.StopControllers();
-  if (fetchers != nullptr) co_await fetchers->Stop();
+  co_await controller_listeners.Stop();
+  if (data != nullptr) co_await data->fetchers().Stop();
   Status closed = co_await CloseLogs();
   if (!closed.ok()) log::Error("broker", "Failed to close the partition logs cleanly: {}", Message(closed));
   if (metrics_source != nullptr) metrics_source->Stop();
@@ -515,7 +432,15 @@ env::Task<void> Broker::StopAsync() {
   co_await parts.Stop();
 }
 
-std::vector<std::string> Broker::ListenerUrls() const { return parts_->listeners.Urls(); }
+std::vector<std::string> Broker::ListenerUrls() const {
+  std::vector<std::string> urls;
+  for (const server::KafkaServer* server : parts_->Servers()) {
+    for (const server::ListenerOptions& listener : server->local_listeners()) {
+      urls.push_back(fmt::format("{}://{}", listener.name, ToString(listener.endpoint)));
+    }
+  }
+  return urls;
+}
 
 std::string Broker::MetricsUrl() const {
   return parts_->admin == nullptr ? "" : parts_->admin->metrics_url();

@@ -1,5 +1,5 @@
-// Listeners owns the Kafka protocol sockets of a node. Controller listeners serve the other quorum members
-// and the brokers. Broker listeners serve clients and other brokers. Each kind has its own set of APIs.
+// Listeners owns a node's Kafka protocol sockets of one role. Controller listeners serve the other quorum
+// members and the brokers. Broker listeners serve clients and other brokers. Each role has its own APIs.
 //
 // The class is not thread-safe. It must be used on the first executor.
 #pragma once
@@ -9,11 +9,9 @@
 #include <vector>
 
 #include "broker/metadata/image.h"
-#include "broker/server/config/broker_config.h"
+#include "broker/server/api/api_table.h"
 #include "broker/server/dynamic_config/live_config.h"
-#include "broker/server/network/dispatcher.h"
 #include "broker/server/network/kafka_server.h"
-#include "lib/base/status.h"
 #include "lib/env/env.h"
 
 namespace dohle {
@@ -22,42 +20,33 @@ class Listeners {
  public:
   // All reference arguments must outlive this object. `host_name` replaces an empty host. The connection
   // limits follow dynamic changes of `config`, and all other settings keep their startup values.
-  Listeners(env::Env& env, const server::LiveConfig& config, const server::ServerMetrics& metrics,
-            server::RequestMetricsTable& requests, std::string host_name);
-  ~Listeners();
+  Listeners(server::ListenerRole role, env::Env& env, const server::LiveConfig& config,
+            std::string host_name);
 
-  // Bind the sockets. Clients that connect have to wait until the matching Serve method is called. The
-  // methods do nothing if the node has no listeners of that kind.
-  Status BindControllers();
-  Status BindBrokers();
-  void ServeControllers(server::Services& services);
-  void ServeBrokers(server::Services& services);
-  env::Task<void> StopControllers();
-  env::Task<void> StopBrokers();
+  // Binds the sockets. Clients that connect have to wait until Serve() is called. Does nothing if the node
+  // has no listeners of this role. `metrics` must outlive this object.
+  Status Bind(const server::ServerMetrics& metrics);
+  // Starts serving the APIs of this role. `request_metrics` must outlive this object.
+  void Serve(const server::ApiTable& apis, server::RequestMetricsTable& request_metrics);
+  // Closes the sockets and all connections.
+  env::Task<void> Stop();
 
-  // Return the advertised endpoints for the node's registration. Port 0 is replaced by the port that was
+  // Returns the advertised endpoints for the node's registration. Port 0 is replaced by the port that was
   // bound.
-  std::vector<metadata::ListenerEndpoint> ControllerEndpoints() const;
-  std::vector<metadata::ListenerEndpoint> BrokerEndpoints() const;
-  // Returns the bound listeners, such as "PLAINTEXT://localhost:9092".
-  std::vector<std::string> Urls() const;
-  std::vector<const server::KafkaServer*> servers() const;
+  std::vector<metadata::ListenerEndpoint> AdvertisedEndpoints() const;
+  // Returns the server, or null if no socket is bound.
+  const server::KafkaServer* kafka_server() const { return server_.get(); }
 
  private:
-  Status Bind(const std::vector<server::ListenerConfig>& listeners, server::ListenerRole role,
-              std::unique_ptr<server::KafkaServer>* server);
-  std::vector<metadata::ListenerEndpoint> Advertised(const std::vector<server::ListenerConfig>& listeners,
-                                                     const server::KafkaServer* server) const;
+  bool for_controller() const { return role_ == server::ListenerRole::kController; }
 
+  const server::ListenerRole role_;
   env::Env& env_;
   const server::LiveConfig& live_config_;
   const server::LoadedConfig& config_;
-  const server::ServerMetrics& metrics_;
   const std::string host_name_;
-  const server::Dispatcher controller_apis_;
-  const server::Dispatcher broker_apis_;
-  std::unique_ptr<server::KafkaServer> controllers_;
-  std::unique_ptr<server::KafkaServer> brokers_;
+  std::unique_ptr<const server::Dispatcher> dispatcher_;
+  std::unique_ptr<server::KafkaServer> server_;
 };
 
 }  // namespace dohle

@@ -24,8 +24,8 @@ TEST(LiveConfigTest, MatchesDynamicBrokerKeys) {
   for (const server::ConfigKey& key : server::KeysOf(server::ConfigResource::kBroker)) {
     const bool live =
         key.mode == server::UpdateMode::kClusterWide && key.treatment != server::Treatment::kRefused;
-    const bool needs_restart = !server::WhyStaticSettingIsIgnored(key.name) &&
-                               server::WhyStoredSettingIsIgnored(server::ConfigResource::kBroker, key.name);
+    const bool needs_restart = !server::IgnoredStaticSettingReason(key.name) &&
+                               server::IgnoredStoredSettingReason(server::ConfigResource::kBroker, key.name);
     if (live && !needs_restart && !IsThrottle(key.name)) expected.emplace_back(key.name);
   }
   std::sort(expected.begin(), expected.end());

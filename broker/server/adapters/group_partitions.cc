@@ -10,13 +10,13 @@
 #include "broker/replica/log_verification.h"
 #include "broker/replica/partition_registry.h"
 #include "broker/server/adapters/topic_metrics.h"
-#include "broker/server/handlers/metadata_lookup.h"
+#include "broker/server/config/internal_topics.h"
 #include "lib/kafka/record_batch.h"
 
 namespace dohle::server {
 namespace {
 
-Status NoLongerHere() {
+Status NotLeader() {
   return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not the leader of the partition of {}",
                     kConsumerOffsetsTopic);
 }
@@ -25,7 +25,7 @@ Status NoLongerHere() {
 
 env::Task<StatusOr<Offset>> GroupPartitionLog::Append(PartitionIndex index, std::string batch) {
   const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
-  if (partition == nullptr) co_return NoLongerHere();
+  if (partition == nullptr) co_return NotLeader();
   if (batch.size() > static_cast<size_t>(partition->config()->max_message_bytes)) {
     co_return MakeStatus(StatusCode::kResourceExhausted, "the batch of {} bytes exceeds max.message.bytes",
                          batch.size());
@@ -73,12 +73,12 @@ size_t GroupPartitionLog::MaxBatchBytes(PartitionIndex index) const {
 env::Task<StatusOr<coordinator::PartitionLog::Chunk>> GroupPartitionLog::Read(PartitionIndex index,
                                                                               Offset from, size_t max_bytes) {
   const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
-  if (partition == nullptr) co_return NoLongerHere();
+  if (partition == nullptr) co_return NotLeader();
   const Status verified = co_await replica::VerifyBeforeLoading(*partition, pool_, from, max_bytes);
   if (!verified.ok()) co_return verified;
   env::FileSlice slice;
   Offset end;
-  auto look = [&](storage::Log& log, Offset) -> Status {
+  auto locate_batches = [&](storage::Log& log, Offset) -> Status {
     storage::ReadOptions read;
     read.offset = std::max(from, log.log_start_offset());
     read.max_bytes = max_bytes;
@@ -88,8 +88,8 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> GroupPartitionLog::Read(Pa
     end = log.log_end_offset();
     return OkStatus();
   };
-  Status looked = co_await partition->SearchLog(look);
-  if (!looked.ok()) co_return looked;
+  Status located = co_await partition->SearchLog(locate_batches);
+  if (!located.ok()) co_return located;
   Chunk chunk;
   chunk.next_offset = std::max(from, end);
   chunk.at_end = slice.length == 0;
@@ -136,8 +136,8 @@ std::optional<std::string> ImageTopicLookup::NameOf(const Uuid& id) const {
 env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) {
   const metadata::TopicImage* after = update.after->topics.Find(kConsumerOffsetsTopic);
   const metadata::TopicImage* before = update.before->topics.Find(kConsumerOffsetsTopic);
-  const bool led_before = life_.begun();
-  const bool begins = life_.ObserveImage(*update.after);
+  const bool led_before = own_registration_.begun();
+  const bool begins = own_registration_.ObserveImage(*update.after);
   const auto leads = [&](const metadata::TopicImage* topic,
                          PartitionIndex index) -> std::optional<LeaderEpoch> {
     const auto* registration = topic == nullptr ? nullptr : topic->Partition(index);
@@ -150,15 +150,16 @@ env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) 
                        (after != nullptr && update.changes.partitions.contains(after->id)) ||
                        (before != nullptr && update.changes.deleted_topics.contains(before->id));
   const TopicId now = after == nullptr ? TopicId() : after->id;
-  const bool another = touched && now != topic_;
+  const bool topic_replaced = touched && now != topic_;
   // If the topic was deleted or recreated, the coordinator must drop the groups of the previous topic.
-  for (PartitionIndex index(0); another && index < PartitionIndex(count); ++index) groups_.OnDeleted(index);
-  if (another && after != nullptr && after->partition_count() > 0)
+  for (PartitionIndex index(0); topic_replaced && index < PartitionIndex(count); ++index)
+    groups_.OnDeleted(index);
+  if (topic_replaced && after != nullptr && after->partition_count() > 0)
     groups_.OnTopicFound(after->partition_count());
   if (touched) topic_ = now;
   for (PartitionIndex index(0); touched && index < PartitionIndex(count); ++index) {
-    const auto was = led_before && !another ? leads(before, index) : std::nullopt;
-    const auto is = life_.begun() ? leads(after, index) : std::nullopt;
+    const auto was = led_before && !topic_replaced ? leads(before, index) : std::nullopt;
+    const auto is = own_registration_.begun() ? leads(after, index) : std::nullopt;
     if (is && was != is) groups_.OnElected(index, *is);
     if (!is && was) groups_.OnResigned(index, *was);
   }

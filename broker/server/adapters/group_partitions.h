@@ -64,14 +64,14 @@ class GroupPublisher : public metadata::MetadataPublisher {
   // `incarnation` is the incarnation id with which this process registers. Leaderships are ignored until the
   // metadata contains that registration. `groups` must outlive this object.
   GroupPublisher(NodeId node_id, const Uuid& incarnation, coordinator::GroupCoordinator& groups)
-      : node_id_(node_id), life_(node_id, incarnation), groups_(groups) {}
+      : node_id_(node_id), own_registration_(node_id, incarnation), groups_(groups) {}
 
   std::string_view name() const override { return "groups"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
 
  private:
   const NodeId node_id_;
-  metadata::OwnRegistration life_;
+  metadata::OwnRegistration own_registration_;
   TopicId topic_;  // The id of __consumer_offsets in the last update, or zero if the topic did not exist.
   coordinator::GroupCoordinator& groups_;
 };

@@ -12,7 +12,7 @@
 #include "broker/replica/partition.h"
 #include "broker/replica/partition_registry.h"
 #include "broker/server/adapters/topic_metrics.h"
-#include "broker/server/handlers/metadata_lookup.h"
+#include "broker/server/config/internal_topics.h"
 #include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/error_code.h"

@@ -43,8 +43,6 @@ class TopicMetricsTable {
     return there == nullptr ? nullptr : &static_cast<const MetricsAttachment*>(there)->traffic;
   }
 
-  const ServerMetrics& server() const { return server_; }
-
  private:
   struct MetricsAttachment : replica::Attachment {
     std::shared_ptr<const TopicMetrics> metrics;

@@ -1,9 +1,11 @@
-// Maps the absl::Status values of the lower layers to the Kafka error codes that handlers return.
+// Maps the errors of the lower layers to the Kafka error codes that handlers return. The functions are pure.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
+#include "broker/replica/partition.h"
 #include "lib/base/status.h"
 #include "lib/kafka/error_code.h"
 
@@ -20,6 +22,18 @@ inline constexpr std::string_view kInvalidRequestMessage =
 
 // Returns the value of `error` as it is encoded in the Kafka protocol.
 inline int16_t Code(kafka::ErrorCode error) { return static_cast<int16_t>(error); }
+
+// Returns the Kafka error code for a failed call to the controller. Such a failure applies to the whole
+// request, so handlers repeat it for every item of the response. kUnavailable means that this node is not the
+// active controller or that its metadata log has failed. It maps to NOT_CONTROLLER, which clients retry.
+kafka::ErrorCode ControllerError(const Status& status);
+// Returns the error message that accompanies ControllerError().
+inline std::string ControllerMessage(const Status& status) { return std::string(Message(status)); }
+
+// Returns the Kafka error code for the result of a leader epoch check (KIP-320).
+kafka::ErrorCode EpochError(replica::FetchError problem);
+// Returns the Kafka error code for the result of reading a partition.
+kafka::ErrorCode ReadError(const replica::FetchedPartition& fetched);
 
 // Returns the Kafka error code for the result of an operation on a partition. Status codes that are not in
 // this table map to UNKNOWN_SERVER_ERROR, and kOk maps to NONE.

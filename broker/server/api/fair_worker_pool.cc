@@ -1,4 +1,5 @@
 #include "broker/server/api/fair_worker_pool.h"
+#include "lib/base/check.h"
 
 #include <utility>
 
@@ -19,6 +20,7 @@ FairWorkerPool::Turn FairWorkerPool::ReleaseSlot() {
     ++free_slots_;
     return nullptr;
   }
+  DOHLE_CHECK(free_slots_ == 0 && rotation_.size() == waiting_.size());
   const auto next = waiting_.find(rotation_.front());
   rotation_.pop_front();
   Turn turn = std::move(next->second.front());

@@ -1,7 +1,7 @@
 // Forwards client requests that only the active controller can serve. The request travels unchanged inside an
 // Envelope request (KIP-590), and the controller's response is returned to the client unchanged.
 //
-// The functions run on the executor of the request's connection.
+// The methods run on the executor of the request's connection.
 #pragma once
 
 #include <memory>
@@ -10,8 +10,10 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/server/api/record_workers.h"
 #include "broker/server/network/dispatcher.h"
 #include "broker/server/network/request_context.h"
+#include "broker/server/node/controller_channel.h"
 #include "lib/base/status.h"
 #include "lib/env/task.h"
 #include "lib/kafka/codec.h"
@@ -26,33 +28,52 @@ namespace dohle::server {
 // the request timeout of most clients.
 inline constexpr absl::Duration kForwardTimeout = absl::Seconds(25);
 
-// Decides whether to retry a request that has just been served locally. Returns true, after a short wait, if
-// `context.errors` contains NOT_CONTROLLER, this node is not the active controller, and kForwardTimeout has
-// not elapsed.
-env::Task<bool> WaitForRetry(RequestContext& context);
+// Returns whether `body` is a valid request. If it is not, the function must close the connection.
+using AcceptFunction = bool (*)(RequestContext& context, std::string_view body);
 
-// Calls `serve` if this node is the active controller, and otherwise forwards the request. If no controller
-// becomes active within kForwardTimeout, `serve` is called and reports the error. If `serve` responds with
-// NOT_CONTROLLER, the request is tried again, so `serve` can run several times.
-//
-// `accept` runs first, so that a malformed request is never forwarded. It must close the connection if it
-// returns false. `body` must outlive the task. Returns nothing if the connection is to be closed.
-env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(
-    RequestContext& context, std::string_view body, bool (*accept)(RequestContext&, std::string_view body),
-    ServeFunction serve);
+// This class is immutable and cheap to copy. The object and all arguments of a method must outlive its task.
+class Forwarder {
+ public:
+  // All arguments must outlive this object and its copies.
+  Forwarder(ControllerChannel& channel, RecordWorkers& workers, const env::Clock& clock)
+      : channel_(channel), workers_(workers), clock_(clock) {}
 
-// Forwards the request in `frame`, and returns the controller's response. Both consist of a header and a
-// body, without the size prefix. `frame` must outlive the task.
-//
-// Returns kInternal if the controller rejected the envelope. Other errors come from
-// ControllerChannel::Call(). In particular, kAborted means that this node is the active controller, and
-// kUnavailable means that there is none.
-env::Task<StatusOr<std::string>> ForwardFrame(RequestContext& context, std::string_view frame);
+  // Returns whether this node is the active controller, so that nothing needs to be forwarded.
+  bool is_local() const { return channel_.is_local(); }
 
-// Like ForwardFrame(), but forwards `request`, which the handler has built from a part of the client's
-// request, and decodes the response. The response borrows from a buffer that `context` keeps alive.
+  // Calls `serve` if this node is the active controller, and otherwise forwards the request. If no controller
+  // becomes active within kForwardTimeout, `serve` is called and reports the error. If `serve` responds with
+  // NOT_CONTROLLER, the request is tried again, so `serve` can run several times.
+  //
+  // `accept` runs first, so that a malformed request is never forwarded. Returns nothing if the connection is
+  // to be closed.
+  env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(RequestContext& context,
+                                                                          std::string_view body,
+                                                                          AcceptFunction accept,
+                                                                          const ServeFunction& serve) const;
+
+  // Forwards `request`, which the handler has built from a part of the client's request, and decodes the
+  // response. The response borrows from a buffer that `context` keeps alive.
+  //
+  // Returns kInternal if the controller rejected the envelope. Other errors come from
+  // ControllerChannel::Call(). In particular, kAborted means that this node is the active controller, and
+  // kUnavailable means that there is none.
+  template <typename Response, typename Request>
+  env::Task<StatusOr<Response>> ForwardPart(RequestContext& context, const Request& request) const;
+
+ private:
+  // Forwards the request in `frame`, and returns the controller's response. Both consist of a header and a
+  // body, without the size prefix. The errors are those of ForwardPart().
+  env::Task<StatusOr<std::string>> ForwardFrame(RequestContext& context, std::string_view frame) const;
+  absl::Duration TimeLeft(const RequestContext& context) const;
+
+  ControllerChannel& channel_;
+  RecordWorkers& workers_;
+  const env::Clock& clock_;
+};
+
 template <typename Response, typename Request>
-env::Task<StatusOr<Response>> ForwardPart(RequestContext& context, const Request& request) {
+env::Task<StatusOr<Response>> Forwarder::ForwardPart(RequestContext& context, const Request& request) const {
   kafka::RequestHeader header;
   header.request_api_key = static_cast<int16_t>(Request::kApiKey);
   header.request_api_version = context.api_version;
@@ -66,9 +87,9 @@ env::Task<StatusOr<Response>> ForwardPart(RequestContext& context, const Request
   const auto bytes = std::make_shared<const std::string>(std::move(*received));
   context.Keep(bytes);
   kafka::Reader reader(*bytes);
-  kafka::ResponseHeader answer_header;
+  kafka::ResponseHeader response_header;
   Status decoded =
-      Decode(reader, kafka::ResponseHeaderVersion(Request::kApiKey, context.api_version), &answer_header);
+      Decode(reader, kafka::ResponseHeaderVersion(Request::kApiKey, context.api_version), &response_header);
   Response response;
   if (decoded.ok()) decoded = Decode(reader, context.api_version, &response);
   if (!decoded.ok()) co_return decoded;

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "broker/server/node/controller_channel.h"
-#include "broker/server/testing/test_services.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/error_code.h"
@@ -34,7 +33,8 @@ class ForwardingTest : public testing::Test {
         host_(world_.AddNode("controller")),
         controller_(host_, 9093),
         channel_(ControllerChannelOptions{"2", {"CONTROLLER"}}, nullptr, node_.env()),
-        services_({.env = &node_.env(), .node_id = NodeId(2), .controller_channel = &channel_}) {
+        workers_(node_.env().blocking_pool, /*io_threads=*/0),
+        forwarder_(channel_, workers_, node_.env().clock) {
     world_.network().set_partial_io(false);
     controller_.On<EnvelopeRequest, EnvelopeResponse>([this](const EnvelopeRequest& request, int16_t) {
       data_ = request.request_data.view();
@@ -43,13 +43,13 @@ class ForwardingTest : public testing::Test {
       EnvelopeResponse response;
       response.error_code = error_;
       response.response_data.reset();
-      if (error_ == 0) response.response_data = kafka::Text::Copy(answer_);
+      if (error_ == 0) response.response_data = kafka::Text::Copy(response_);
       return std::optional(response);
     });
     metadata::QuorumLeader leader;
     leader.id = NodeId(1);
     leader.endpoints = {{"CONTROLLER", "controller", 9093}};
-    env::Spawn(executor(), Tell(&channel_, std::move(leader)));
+    env::Spawn(executor(), ReportLeader(&channel_, std::move(leader)));
     connection_.client_host = "10.1.2.3";
   }
   ~ForwardingTest() override {
@@ -58,7 +58,7 @@ class ForwardingTest : public testing::Test {
   }
 
   env::Executor& executor() { return *node_.env().executors.front(); }
-  static env::Task<void> Tell(ControllerChannel* channel, metadata::QuorumLeader leader) {
+  static env::Task<void> ReportLeader(ControllerChannel* channel, metadata::QuorumLeader leader) {
     co_await channel->OnLeaderChange(std::move(leader));
   }
   template <typename T>
@@ -73,7 +73,7 @@ class ForwardingTest : public testing::Test {
   // Serves the request with a local handler whose response is "local".
   std::optional<kafka::EncodedMessage> Serve(RequestContext& context) {
     const auto accept = [](RequestContext&, std::string_view) { return true; };
-    return Run(ServeOnActiveController(context, context.frame(), accept, &ServeLocally));
+    return Run(forwarder_.ServeOnActiveController(context, context.frame(), accept, &ServeLocally));
   }
 
   env::SimWorld world_;
@@ -81,43 +81,44 @@ class ForwardingTest : public testing::Test {
   env::SimNode& host_;
   kafka::client::TestBroker controller_;
   ControllerChannel channel_;
-  TestServices services_;
+  RecordWorkers workers_;
+  const Forwarder forwarder_;
   ConnectionInfo connection_;
   std::string data_, principal_, host_bytes_;  // The fields of the most recent Envelope request.
-  std::string answer_;
+  std::string response_;
   int16_t error_ = 0;
 };
 
 TEST_F(ForwardingTest, ForwardsRequestUnchanged) {
   std::string frame = "header and body";
-  answer_ = "header and answer";
-  RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
+  response_ = "header and answer";
+  RequestContext context(connection_, frame, node_.env().clock.Now());
   const std::optional<kafka::EncodedMessage> response = Serve(context);
   ASSERT_TRUE(response);
-  EXPECT_EQ(response->bytes, std::string("\0\0\0\x11", 4) + answer_);
+  EXPECT_EQ(response->bytes, std::string("\0\0\0\x11", 4) + response_);
   EXPECT_EQ(data_, frame);
   EXPECT_EQ(host_bytes_, "\x0a\x01\x02\x03");
   kafka::DefaultPrincipalData principal;
   ASSERT_TRUE(kafka::DecodeVersionPrefixed(principal_, &principal).ok());
   EXPECT_EQ(principal.type.view(), "User");
   EXPECT_EQ(principal.name.view(), "ANONYMOUS");
-  EXPECT_FALSE(context.close_connection());
+  EXPECT_FALSE(context.close_reason().has_value());
 }
 
 TEST_F(ForwardingTest, ClosesConnectionWhenControllerRejectsEnvelope) {
   std::string frame = "x";
   error_ = static_cast<int16_t>(kafka::ErrorCode::kUnsupportedVersion);
-  RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
+  RequestContext context(connection_, frame, node_.env().clock.Now());
   const std::optional<kafka::EncodedMessage> response = Serve(context);
   EXPECT_FALSE(response);
-  EXPECT_TRUE(context.close_connection());
+  EXPECT_TRUE(context.close_reason().has_value());
 }
 
 // If no controller becomes active in time, the local handler must report the error.
 TEST_F(ForwardingTest, ServesLocallyWhenNoControllerBecomesActive) {
   std::string frame = "x";
   error_ = static_cast<int16_t>(kafka::ErrorCode::kNotController);
-  RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
+  RequestContext context(connection_, frame, node_.env().clock.Now());
   const env::MonotonicTime before = node_.env().clock.Now();
   const std::optional<kafka::EncodedMessage> response = Serve(context);
   ASSERT_TRUE(response);
@@ -130,17 +131,17 @@ TEST_F(ForwardingTest, ForwardsPartOfRequest) {
   header.correlation_id = 9;
   kafka::CreatePartitionsResponse response;
   response.results.emplace_back().name = "moved";
-  answer_ =
+  response_ =
       kafka::EncodeToBytes(header, kafka::ResponseHeaderVersion(kafka::ApiKey::kCreatePartitions, kVersion)) +
       kafka::EncodeToBytes(response, kVersion);
   std::string frame = "the whole";
-  RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
+  RequestContext context(connection_, frame, node_.env().clock.Now());
   context.api_version = kVersion;
   context.correlation_id = 9;
   context.client_id = "me";
   kafka::CreatePartitionsRequest part;
   part.timeout_ms = 77;
-  auto forwarded = Run(ForwardPart<kafka::CreatePartitionsResponse>(context, part));
+  auto forwarded = Run(forwarder_.ForwardPart<kafka::CreatePartitionsResponse>(context, part));
   ASSERT_TRUE(forwarded.ok()) << forwarded.status();
   ASSERT_EQ(forwarded->results.size(), 1u);
   EXPECT_EQ(forwarded->results[0].name.view(), "moved");

@@ -1,4 +1,5 @@
-// The workers that decompress and compress the record batches that are too expensive for an event loop.
+// The workers for jobs that are too expensive for an event loop. They decompress and compress record batches,
+// decode large requests and encode large responses.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +13,8 @@ namespace dohle::server {
 // the light pool, and is repeated in the heavy pool if it exceeds kMaxLightBytes. As a result, an ordinary
 // batch never waits for a decompression bomb, and only one large zstd window is in memory at a time.
 //
-// This struct is thread-safe.
+// This struct is thread-safe. A job must not use the memory account of a connection, which belongs to the
+// event loop.
 struct RecordWorkers {
   static constexpr size_t kMaxLightBytes = size_t{16} << 20;
 

@@ -1,7 +1,6 @@
 #include "broker/server/api/request_entries.h"
 
-#include "broker/replica/partition_registry.h"
-#include "broker/server/api/services.h"
+#include "broker/server/network/dispatcher.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::server {
@@ -16,13 +15,14 @@ constexpr size_t kBytesPerEntry = 128;
 
 bool AdmitEntries(RequestContext& context, size_t entries) {
   if (entries <= kMaxUnchargedEntries) return true;
-  const size_t limit = std::max(kMaxRequestEntries, 2 * context.services.partitions.size());
+  const size_t replicas = context.dispatcher == nullptr ? 0 : context.dispatcher->CountReplicas();
+  const size_t limit = std::max(kMaxRequestEntries, 2 * replicas);
   if (entries <= limit) return context.ChargeMemory(entries * kBytesPerEntry);
   log::LimitedWarning("server",
                       "Closing the connection from {}. Its request names {} partitions, topics or keys, but "
                       "at most {} are allowed. The client must send smaller requests.",
                       context.connection.client_host, entries, limit);
-  context.Unanswered();
+  context.SuppressResponse();
   context.CloseConnection(CloseReason::kInvalidRequest);
   return false;
 }

@@ -31,7 +31,7 @@ class ResponseCharge {
     // ChargeMemory() never refuses an amount within the allowance, so small steps are combined.
     if (response_bytes <= charged_bytes_ + kMemoryAllowanceBytes) return true;
     if (context_.connection.closed) {
-      context_.Unanswered();
+      context_.SuppressResponse();
       return false;
     }
     return context_.ChargeMemory(response_bytes - std::exchange(charged_bytes_, response_bytes));

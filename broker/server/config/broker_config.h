@@ -37,7 +37,6 @@ struct NetworkConfig {
   int32_t max_incremental_fetch_session_cache_slots = 0;
   int32_t max_request_partition_size_limit = 0;
   int32_t request_timeout_ms = 0;
-  int64_t socket_connection_setup_timeout_ms = 0;
 };
 
 struct LogsConfig {
@@ -46,16 +45,11 @@ struct LogsConfig {
   int32_t num_recovery_threads_per_data_dir = 0;
   int64_t log_retention_check_interval_ms = 0;
   int32_t log_flush_offset_checkpoint_interval_ms = 0;
-  int32_t log_flush_start_offset_checkpoint_interval_ms = 0;
-  int64_t log_flush_scheduler_interval_ms = 0;
   int64_t log_initial_task_delay_ms = 0;
-  int64_t log_dir_failure_timeout_ms = 0;
   bool log_cleaner_enable = true;
   int32_t log_cleaner_threads = 0;
   int64_t log_cleaner_backoff_ms = 0;
   int64_t log_cleaner_dedupe_buffer_size = 0;
-  int32_t log_cleaner_io_buffer_size = 0;
-  double log_cleaner_io_buffer_load_factor = 0;
   double log_cleaner_io_max_bytes_per_second = 0;
 };
 
@@ -66,12 +60,9 @@ struct ReplicationConfig {
   int32_t replica_fetch_min_bytes = 0;
   int32_t replica_fetch_response_max_bytes = 0;
   int32_t replica_fetch_wait_max_ms = 0;
-  int64_t replica_high_watermark_checkpoint_interval_ms = 0;
   int64_t replica_lag_time_max_ms = 0;
   int32_t replica_socket_timeout_ms = 0;
   bool rack_aware_replica_selector = false;  // True if replica.selector.class selects it.
-  int64_t leader_throttled_rate = INT64_MAX;
-  int64_t follower_throttled_rate = INT64_MAX;
 };
 
 struct QuorumVoter {
@@ -90,9 +81,6 @@ struct QuorumConfig {
   int32_t election_timeout_ms = 0;
   int32_t election_backoff_max_ms = 0;
   int32_t fetch_timeout_ms = 0;
-  int32_t fetch_max_bytes = 0;
-  int32_t fetch_snapshot_max_bytes = 0;
-  int32_t append_linger_ms = 0;
   int32_t request_timeout_ms = 0;
   int32_t retry_backoff_ms = 0;
 };
@@ -106,8 +94,6 @@ struct MetadataLogConfig {
   int32_t max_idle_interval_ms = 0;
   int64_t max_retention_bytes = 0;
   int64_t max_retention_ms = 0;
-  int64_t delete_delay_ms = 0;
-  int32_t max_batch_size_in_bytes = 0;
 };
 
 struct ControllerConfig {
@@ -138,35 +124,11 @@ struct GroupsConfig {
   int32_t min_session_timeout_ms = 0;
   int32_t max_session_timeout_ms = 0;
   int32_t max_size = 0;
-  int32_t coordinator_append_linger_ms = 0;
-  // The protocols that group.coordinator.rebalance.protocols enables.
-  bool classic_protocol = true;
-  bool consumer_protocol = true;
-  int32_t consumer_session_timeout_ms = 0;
-  int32_t consumer_min_session_timeout_ms = 0;
-  int32_t consumer_max_session_timeout_ms = 0;
-  int32_t consumer_heartbeat_interval_ms = 0;
-  int32_t consumer_min_heartbeat_interval_ms = 0;
-  int32_t consumer_max_heartbeat_interval_ms = 0;
-  int32_t consumer_assignment_interval_ms = 0;
-  int32_t consumer_max_size = 0;
-  int32_t consumer_regex_refresh_interval_ms = 0;
-  std::vector<std::string> consumer_assignors;  // The first assignor is the default.
-  std::string consumer_migration_policy;        // The value is converted to upper case.
 };
 
 struct TransactionsConfig {
-  InternalTopicConfig state_log;
-  int32_t state_log_min_isr = 0;
-  int32_t max_timeout_ms = 0;
-  int32_t transactional_id_expiration_ms = 0;
-  int32_t abort_timed_out_cleanup_interval_ms = 0;
-  int32_t remove_expired_cleanup_interval_ms = 0;
-  bool partition_verification_enable = true;
   int32_t producer_id_expiration_ms = 0;
   int32_t producer_id_expiration_check_interval_ms = 0;
-  int32_t add_partitions_retry_backoff_ms = 0;
-  int32_t add_partitions_retry_backoff_max_ms = 0;
 };
 
 struct QuotaWindow {
@@ -176,8 +138,6 @@ struct QuotaWindow {
 
 struct QuotasConfig {
   QuotaWindow client;
-  QuotaWindow controller;
-  QuotaWindow replication;
 };
 
 // The settings that are specific to Dohle.

@@ -35,7 +35,7 @@ TEST(BrokerConfig, StartsWithoutAnyFile) {
   EXPECT_EQ(config.listeners.inter_broker_listener, "PLAINTEXT");
   EXPECT_EQ(config.groups.offsets_topic.replication_factor, 1);
   EXPECT_EQ(config.groups.offsets_topic.num_partitions, 50);
-  EXPECT_EQ(config.transactions.state_log_min_isr, 1);
+  EXPECT_EQ(loaded->values.Int("transaction.state.log.min.isr"), 1);
   EXPECT_EQ(config.topic_defaults, TopicConfig());
   EXPECT_EQ(config.dohle.metrics_port, 9404);
   EXPECT_EQ(loaded->static_values.at("broker.id"), "1");

@@ -15,24 +15,10 @@ namespace dohle::server {
 namespace {
 
 ConfigError InvalidConfig(std::string message) {
-  return {ConfigErrorCode::kInvalidConfig, std::move(message)};
+  return {kafka::ErrorCode::kInvalidConfig, std::move(message)};
 }
 ConfigError InvalidRequest(std::string message) {
-  return {ConfigErrorCode::kInvalidRequest, std::move(message)};
-}
-
-std::string_view Name(AlterOp op) {
-  switch (op) {
-    case AlterOp::kSet:
-      return "SET";
-    case AlterOp::kDelete:
-      return "DELETE";
-    case AlterOp::kAppend:
-      return "APPEND";
-    case AlterOp::kSubtract:
-      return "SUBTRACT";
-  }
-  return "UNKNOWN";
+  return {kafka::ErrorCode::kInvalidRequest, std::move(message)};
 }
 
 // Returns the list that results from an APPEND or SUBTRACT operation. Lists are split like Java's
@@ -271,21 +257,6 @@ ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource
     return InvalidRequest(
         fmt::format("Unexpected broker id, expected {}, but received {}", node_id, resource_name));
   }
-  return {};
-}
-
-ConfigError ApplyChanges(ConfigResource resource, std::span<const ConfigChange> changes,
-                         ConfigMap& overrides) {
-  ConfigMap changed = overrides;
-  for (const ConfigChange& change : changes) {
-    const ConfigKey* key = FindKey(resource, change.name);
-    if (IsListChange(change) && (key == nullptr || key->type != ConfigType::kList)) {
-      return InvalidConfig(
-          fmt::format("Can't {} to key {} because its type is not LIST.", Name(change.op), change.name));
-    }
-    ApplyOne(key, change, changed);
-  }
-  overrides = std::move(changed);
   return {};
 }
 

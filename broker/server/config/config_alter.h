@@ -1,4 +1,4 @@
-// Applies and validates the configuration changes of AlterConfigs, IncrementalAlterConfigs and CreateTopics,
+// Validates the configuration changes of AlterConfigs, IncrementalAlterConfigs and CreateTopics,
 // with Apache Kafka's error codes and messages.
 //
 // As in Apache Kafka, validation happens in two places. The broker that receives the request calls
@@ -13,6 +13,7 @@
 #include <string>
 
 #include "broker/server/config/config_view.h"
+#include "lib/kafka/error_code.h"
 
 namespace dohle::server {
 
@@ -25,13 +26,11 @@ struct ConfigChange {
   std::optional<std::string> value;  // nullopt represents a null value in the request.
 };
 
-// The subset of Kafka's error codes that the functions in this file return.
-enum class ConfigErrorCode : int16_t { kNone = 0, kInvalidConfig = 40, kInvalidRequest = 42 };
-
+// The result of a validation. A failure has the code INVALID_CONFIG or INVALID_REQUEST.
 struct ConfigError {
-  ConfigErrorCode code = ConfigErrorCode::kNone;
+  kafka::ErrorCode code = kafka::ErrorCode::kNone;
   std::string message;
-  bool ok() const { return code == ConfigErrorCode::kNone; }
+  bool ok() const { return code == kafka::ErrorCode::kNone; }
 };
 
 // Returns whether `changes` only requests or returns a restart permit. Any broker forwards such a change for
@@ -43,12 +42,6 @@ bool IsRestartPermit(std::span<const ConfigChange> changes);
 // `node_id`. A BROKER resource may have an empty name, and a restart permit may name any node.
 ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource_name, int32_t node_id,
                               std::span<const ConfigChange> changes);
-
-// Applies `changes` to `overrides`, the stored settings of a resource. As in Apache Kafka's
-// ConfigurationControlManager, APPEND and SUBTRACT start from the stored list, or from the key's default if
-// nothing is stored. On error, `overrides` is unchanged.
-ConfigError ApplyChanges(ConfigResource resource, std::span<const ConfigChange> changes,
-                         ConfigMap& overrides);
 
 // Validates the complete set of stored settings that a resource would have. `broker` holds the configuration
 // of the controller's own node. For a BROKER resource, only the name is checked, because the receiving broker

@@ -24,22 +24,22 @@ class ConfigAlter : public ::testing::Test {
  protected:
   ConfigAlter() : view_(LoadBrokerConfig({})->static_values, {}, {}) {}
 
-  std::string OnController(ConfigResource resource, AlterOp op, std::string name, std::string value) {
-    const ConfigChange change{std::move(name), op, std::move(value)};
+  // Validates the stored settings together with a new one, and stores that if they are valid.
+  std::string OnController(ConfigResource resource, const std::string& name, std::string value) {
     ConfigMap overrides = stored_;
-    ConfigError error = ApplyChanges(resource, {&change, 1}, overrides);
-    if (error.ok()) error = ValidateOverrides(resource, "x", overrides, view_.values());
+    overrides[name] = std::move(value);
+    const ConfigError error = ValidateOverrides(resource, "x", overrides, view_.values());
     if (error.ok()) stored_ = std::move(overrides);
     return Text(error);
   }
-  std::string Topic(AlterOp op, std::string name, std::string value) {
-    return OnController(ConfigResource::kTopic, op, std::move(name), std::move(value));
+  std::string Topic(std::string name, std::string value) {
+    return OnController(ConfigResource::kTopic, std::move(name), std::move(value));
   }
   std::string Group(std::string name, std::string value) {
-    return OnController(ConfigResource::kGroup, kSet, std::move(name), std::move(value));
+    return OnController(ConfigResource::kGroup, std::move(name), std::move(value));
   }
   std::string Metrics(std::string name, std::string value) {
-    return OnController(ConfigResource::kClientMetrics, kSet, std::move(name), std::move(value));
+    return OnController(ConfigResource::kClientMetrics, std::move(name), std::move(value));
   }
   std::string Broker(bool cluster, AlterOp op, std::string name, std::string value) {
     const ConfigChange change{std::move(name), op, std::move(value)};
@@ -51,31 +51,20 @@ class ConfigAlter : public ::testing::Test {
 };
 
 TEST_F(ConfigAlter, TopicLists) {
-  stored_ = {{"cleanup.policy", "compact,delete"}};
-  EXPECT_EQ(Topic(kAppend, "cleanup.policy", "compact"), "OK");
-  EXPECT_EQ(stored_["cleanup.policy"], "compact,delete");
-  EXPECT_EQ(Topic(kSubtract, "cleanup.policy", "compact"), "OK");
-  EXPECT_EQ(stored_["cleanup.policy"], "delete");
-  EXPECT_EQ(Topic(kSubtract, "cleanup.policy", "delete"), "OK");
-  EXPECT_EQ(stored_["cleanup.policy"], "");
-  EXPECT_EQ(Topic(kAppend, "cleanup.policy", "foo"),
+  EXPECT_EQ(Topic("cleanup.policy", "compact,delete"), "OK");
+  EXPECT_EQ(Topic("cleanup.policy", "delete"), "OK");
+  EXPECT_EQ(Topic("cleanup.policy", ""), "OK");
+  EXPECT_EQ(Topic("cleanup.policy", "foo"),
             "40: Invalid value foo for configuration cleanup.policy: String must be one of: compact, delete");
-  EXPECT_EQ(Topic(kDelete, "cleanup.policy", ""), "OK");
-  EXPECT_TRUE(stored_.empty());
-  EXPECT_EQ(Topic(kAppend, "cleanup.policy", "compact"), "OK");
-  EXPECT_EQ(stored_["cleanup.policy"], "delete,compact");
-  EXPECT_EQ(Topic(kAppend, "leader.replication.throttled.replicas", "0:1"), "OK");
+  EXPECT_EQ(Topic("leader.replication.throttled.replicas", "0:1"), "OK");
 }
 
 TEST_F(ConfigAlter, TopicMessages) {
-  EXPECT_EQ(Topic(kAppend, "retention.ms", "3"),
-            "40: Can't APPEND to key retention.ms because its type is not LIST.");
-  EXPECT_EQ(Topic(kAppend, "foo", "abc"), "40: Can't APPEND to key foo because its type is not LIST.");
-  EXPECT_EQ(Topic(kSet, "foo", "abc"), "40: Unknown topic config name: foo");
-  EXPECT_EQ(Topic(kSet, "retention.ms", "abc"),
+  EXPECT_EQ(Topic("foo", "abc"), "40: Unknown topic config name: foo");
+  EXPECT_EQ(Topic("retention.ms", "abc"),
             "40: Invalid value abc for configuration retention.ms: Not a number of type LONG");
-  EXPECT_EQ(Topic(kSet, "max.compaction.lag.ms", "5"), "OK");
-  EXPECT_EQ(Topic(kSet, "min.compaction.lag.ms", "50"),
+  EXPECT_EQ(Topic("max.compaction.lag.ms", "5"), "OK");
+  EXPECT_EQ(Topic("min.compaction.lag.ms", "50"),
             "40: conflict topic config setting min.compaction.lag.ms (50) > max.compaction.lag.ms (5)");
   EXPECT_EQ(Text(ValidateOverrides(ConfigResource::kTopic, "", {}, view_.values())),
             "42: Default topic resources are not allowed.");

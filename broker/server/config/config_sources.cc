@@ -116,7 +116,7 @@ StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources) {
                       fmt::join(texts, "\n  "));
   }
   for (const auto& [key, value] : settings.values()) {
-    if (auto reason = WhyStaticSettingIsIgnored(key))
+    if (auto reason = IgnoredStaticSettingReason(key))
       warnings.push_back(settings.Locate({{key}, std::move(*reason)}));
   }
   checked.loaded.warnings = InOrderOfPlaces(std::move(warnings));

@@ -51,7 +51,7 @@ std::string CanonicalOrRaw(const ConfigKey& key, const std::string& value) {
 ConfigMap Allowed(const ConfigMap& dynamic) {
   ConfigMap allowed;
   for (const auto& [name, value] : dynamic) {
-    if (!WhyStoredSettingIsInvalid(ConfigResource::kBroker, name, value)) allowed.emplace(name, value);
+    if (!StoredSettingError(ConfigResource::kBroker, name, value)) allowed.emplace(name, value);
   }
   return allowed;
 }

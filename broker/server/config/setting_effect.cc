@@ -27,7 +27,7 @@ constexpr std::string_view kStoredOnlyKeys[] = {
 constexpr std::string_view kPerListenerKeys[] = {"max.connection.creation.rate", "max.connections"};
 
 // Returns the reason if `name` has no effect wherever it is set.
-std::optional<std::string> WhyKeyIsIgnored(ConfigResource resource, std::string_view name) {
+std::optional<std::string> IgnoredKeyReason(ConfigResource resource, std::string_view name) {
   const auto base = resource == ConfigResource::kBroker ? ListenerOverrideOf(name) : std::nullopt;
   if (base) {
     if (std::ranges::count(kPerListenerKeys, *base) > 0) return std::nullopt;
@@ -41,15 +41,15 @@ std::optional<std::string> WhyKeyIsIgnored(ConfigResource resource, std::string_
 
 }  // namespace
 
-std::optional<std::string> WhyStaticSettingIsIgnored(std::string_view name) {
+std::optional<std::string> IgnoredStaticSettingReason(std::string_view name) {
   if (std::ranges::count(kStoredOnlyKeys, name) > 0) {
     return fmt::format("{} is ignored, because it can only be set dynamically.", name);
   }
-  return WhyKeyIsIgnored(ConfigResource::kBroker, name);
+  return IgnoredKeyReason(ConfigResource::kBroker, name);
 }
 
-std::optional<std::string> WhyStoredSettingIsIgnored(ConfigResource resource, std::string_view name) {
-  if (auto reason = WhyKeyIsIgnored(resource, name)) return reason;
+std::optional<std::string> IgnoredStoredSettingReason(ConfigResource resource, std::string_view name) {
+  if (auto reason = IgnoredKeyReason(resource, name)) return reason;
   const bool broker = resource == ConfigResource::kBroker;
   if ((broker ? FindBrokerKey(name) : FindKey(resource, name)) == nullptr) {
     return fmt::format("{} is ignored, because it is not a configuration key.", name);
@@ -63,8 +63,8 @@ std::optional<std::string> WhyStoredSettingIsIgnored(ConfigResource resource, st
   return std::nullopt;
 }
 
-std::optional<std::string> WhyStoredSettingIsInvalid(ConfigResource resource, std::string_view name,
-                                                     std::string_view value) {
+std::optional<std::string> StoredSettingError(ConfigResource resource, std::string_view name,
+                                              std::string_view value) {
   const bool broker = resource == ConfigResource::kBroker;
   const ConfigKey* key = broker ? FindBrokerKey(name) : FindKey(resource, name);
   if (key == nullptr) return std::nullopt;
@@ -93,14 +93,14 @@ bool IsRetentionKey(ConfigResource resource, std::string_view name) {
 bool MustKeepAllRecords(const ConfigMap& topic, const ConfigMap& this_broker, const ConfigMap& all_brokers) {
   return std::ranges::any_of(kRetentionTopicKeys, [&](std::string_view topic_key) {
     if (const auto found = topic.find(topic_key); found != topic.end()) {
-      return WhyStoredSettingIsInvalid(ConfigResource::kTopic, topic_key, found->second).has_value();
+      return StoredSettingError(ConfigResource::kTopic, topic_key, found->second).has_value();
     }
     for (const ConfigMap* defaults : {&this_broker, &all_brokers}) {
       if (defaults->empty()) continue;
       for (const std::string_view broker_key : BrokerSynonymsOfTopicKey(topic_key)) {
         const auto found = defaults->find(broker_key);
         if (found == defaults->end()) continue;
-        return WhyStoredSettingIsInvalid(ConfigResource::kBroker, broker_key, found->second).has_value();
+        return StoredSettingError(ConfigResource::kBroker, broker_key, found->second).has_value();
       }
     }
     return false;

@@ -14,14 +14,14 @@
 namespace dohle::server {
 
 // Returns a sentence for the log if `name` is a known broker key that has no effect in server.properties.
-std::optional<std::string> WhyStaticSettingIsIgnored(std::string_view name);
+std::optional<std::string> IgnoredStaticSettingReason(std::string_view name);
 
 // Returns a sentence for the log if the key `name` has no effect when it is stored in the metadata.
-std::optional<std::string> WhyStoredSettingIsIgnored(ConfigResource resource, std::string_view name);
+std::optional<std::string> IgnoredStoredSettingReason(ConfigResource resource, std::string_view name);
 
 // Returns the reason if a stored value cannot be used. Unknown keys are ignored, but they are not invalid.
-std::optional<std::string> WhyStoredSettingIsInvalid(ConfigResource resource, std::string_view name,
-                                                     std::string_view value);
+std::optional<std::string> StoredSettingError(ConfigResource resource, std::string_view name,
+                                              std::string_view value);
 
 // Returns whether the topic or broker key `name` decides when records are deleted or compacted.
 bool IsRetentionKey(ConfigResource resource, std::string_view name);

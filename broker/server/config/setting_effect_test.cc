@@ -40,13 +40,13 @@ TEST(SettingEffect, AWellFormedRetentionThatCannotBeAppliedKeepsTheRecords) {
 
 TEST(SettingEffect, ReportsIgnoredSettings) {
   constexpr auto kBroker = ConfigResource::kBroker;
-  EXPECT_FALSE(WhyStaticSettingIsIgnored("num.replica.fetchers"));
-  EXPECT_TRUE(WhyStoredSettingIsIgnored(kBroker, "num.replica.fetchers"));
-  EXPECT_FALSE(WhyStoredSettingIsIgnored(kBroker, "listener.name.a.max.connections"));
-  EXPECT_TRUE(WhyStoredSettingIsIgnored(kBroker, "listener.name.a.max.connections.per.ip"));
-  EXPECT_TRUE(WhyStoredSettingIsIgnored(kBroker, "no.such.key"));
-  EXPECT_TRUE(WhyStoredSettingIsIgnored(ConfigResource::kTopic, "preallocate"));
-  EXPECT_FALSE(WhyStoredSettingIsIgnored(ConfigResource::kTopic, "retention.ms"));
+  EXPECT_FALSE(IgnoredStaticSettingReason("num.replica.fetchers"));
+  EXPECT_TRUE(IgnoredStoredSettingReason(kBroker, "num.replica.fetchers"));
+  EXPECT_FALSE(IgnoredStoredSettingReason(kBroker, "listener.name.a.max.connections"));
+  EXPECT_TRUE(IgnoredStoredSettingReason(kBroker, "listener.name.a.max.connections.per.ip"));
+  EXPECT_TRUE(IgnoredStoredSettingReason(kBroker, "no.such.key"));
+  EXPECT_TRUE(IgnoredStoredSettingReason(ConfigResource::kTopic, "preallocate"));
+  EXPECT_FALSE(IgnoredStoredSettingReason(ConfigResource::kTopic, "retention.ms"));
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ controller::ApiError ServerConfigValidator::Validate(const metadata::ConfigResou
   const auto current = live_.Current();
   const ConfigError error = ValidateOverrides(type, resource.name, checked, current->values);
   if (error.ok()) return controller::ApiError();
-  return controller::ApiError(static_cast<kafka::ErrorCode>(error.code), Abbreviate(error.message));
+  return controller::ApiError(error.code, Abbreviate(error.message));
 }
 
 bool ServerConfigValidator::IsList(metadata::ConfigResourceType type, std::string_view name) const {

@@ -15,6 +15,13 @@ LiveConfig::LiveConfig(LoadedConfig startup_config)
   current_.Set(startup_config_);
 }
 
+ConfigView LiveConfig::ViewOf(const metadata::MetadataImage& image) const {
+  constexpr auto kBroker = metadata::ConfigResourceType::kBroker;
+  return ConfigView(startup_config_->static_values,
+                    image.configs.Find(kBroker, std::to_string(startup_config_->config.node_id.value())),
+                    image.configs.Find(kBroker, ""));
+}
+
 env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
   using metadata::ConfigResource;
   using metadata::ConfigResourceType;

@@ -10,6 +10,7 @@
 
 #include "broker/metadata/publisher.h"
 #include "broker/server/config/broker_config.h"
+#include "broker/server/config/config_view.h"
 #include "broker/server/dynamic_config/stored_config_monitor.h"
 
 namespace dohle::server {
@@ -23,6 +24,9 @@ class LiveConfig : public metadata::MetadataPublisher {
   std::shared_ptr<const LoadedConfig> Current() const { return current_.Current(); }
   // Returns the static configuration with which the broker started.
   const LoadedConfig& startup_config() const { return *startup_config_; }
+  // Returns a view that combines the static configuration with the dynamic per-broker and cluster-wide
+  // settings in `image`. It shows the source of each value, as DescribeConfigs reports it.
+  ConfigView ViewOf(const metadata::MetadataImage& image) const;
   // Returns the number of metadata updates whose dynamic settings conflicted and could not be fully applied.
   int64_t errors() const { return errors_; }
   // Returns the number of stored values that this node cannot use.

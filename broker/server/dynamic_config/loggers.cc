@@ -31,19 +31,19 @@ const NamedLevel* FindLevel(std::string_view name) {
 
 ConfigError CheckOne(const ConfigChange& change) {
   if (change.op == AlterOp::kAppend || change.op == AlterOp::kSubtract) {
-    return {ConfigErrorCode::kInvalidRequest,
+    return {kafka::ErrorCode::kInvalidRequest,
             fmt::format("{} operation is not allowed for the BROKER_LOGGER resource",
                         change.op == AlterOp::kAppend ? "APPEND" : "SUBTRACT")};
   }
   if (change.name != kRoot) {
-    return {ConfigErrorCode::kInvalidConfig, fmt::format("Logger {} does not exist!", change.name)};
+    return {kafka::ErrorCode::kInvalidConfig, fmt::format("Logger {} does not exist!", change.name)};
   }
   if (change.op == AlterOp::kDelete) {
-    return {ConfigErrorCode::kInvalidRequest,
+    return {kafka::ErrorCode::kInvalidRequest,
             fmt::format("Removing the log level of the {} logger is not allowed", kRoot)};
   }
   if (FindLevel(change.value.value_or("")) == nullptr) {
-    return {ConfigErrorCode::kInvalidConfig,
+    return {kafka::ErrorCode::kInvalidConfig,
             fmt::format("Cannot set the log level of {} to {} as it is not a supported log level. Valid log "
                         "levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN",
                         change.name, change.value.value_or(""))};

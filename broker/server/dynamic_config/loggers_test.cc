@@ -16,8 +16,8 @@ std::vector<ConfigChange> One(std::string name, AlterOp op, std::string value) {
 // The messages are those of Kafka's LoggingController.
 TEST(LoggersTest, RejectsInvalidChangesLikeKafka) {
   EXPECT_EQ(CheckLoggerChanges(One("org.x", AlterOp::kSet, "INFO")).message, "Logger org.x does not exist!");
-  EXPECT_EQ(CheckLoggerChanges(One("root", AlterOp::kSet, "LOUD")).code, ConfigErrorCode::kInvalidConfig);
-  EXPECT_EQ(CheckLoggerChanges(One("root", AlterOp::kDelete, "")).code, ConfigErrorCode::kInvalidRequest);
+  EXPECT_EQ(CheckLoggerChanges(One("root", AlterOp::kSet, "LOUD")).code, kafka::ErrorCode::kInvalidConfig);
+  EXPECT_EQ(CheckLoggerChanges(One("root", AlterOp::kDelete, "")).code, kafka::ErrorCode::kInvalidRequest);
   EXPECT_EQ(CheckLoggerChanges(One("root", AlterOp::kAppend, "INFO")).message,
             "APPEND operation is not allowed for the BROKER_LOGGER resource");
   EXPECT_TRUE(CheckLoggerChanges(One("root", AlterOp::kSet, "FATAL")).ok());

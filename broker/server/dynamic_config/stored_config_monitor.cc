@@ -68,7 +68,7 @@ void StoredConfigMonitor::Examine(const metadata::ConfigResource& resource,
   const metadata::ConfigMap& before = update.before->configs.Find(resource.type, resource.name);
   int64_t invalid = 0;
   for (const auto& [name, value] : update.after->configs.Find(resource.type, resource.name)) {
-    const auto error = WhyStoredSettingIsInvalid(type, name, value);
+    const auto error = StoredSettingError(type, name, value);
     invalid += error.has_value();
     if (const auto old = before.find(name); old != before.end() && old->second == value) continue;
     if (error) {
@@ -77,7 +77,7 @@ void StoredConfigMonitor::Examine(const metadata::ConfigResource& resource,
                  DescribeResource(resource), Abbreviate(*error),
                  IsRetentionKey(type, name) ? "Records to which it applies are neither deleted nor compacted."
                                             : "The default is used instead.");
-    } else if (const auto reason = WhyStoredSettingIsIgnored(type, name)) {
+    } else if (const auto reason = IgnoredStoredSettingReason(type, name)) {
       if (++reports->ignored > kMaxReportsPerUpdate) continue;
       log::Warning("config", "In the configuration of {}, {}", DescribeResource(resource),
                    Abbreviate(*reason));

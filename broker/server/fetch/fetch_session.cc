@@ -1,22 +1,11 @@
 #include "broker/server/fetch/fetch_session.h"
+#include "lib/base/check.h"
 
 #include <algorithm>
 #include <limits>
 #include <utility>
 
-#include "broker/server/network/limits.h"
-
 namespace dohle::server {
-namespace {
-
-// The value of MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS in Apache Kafka.
-constexpr absl::Duration kEvictableAfter = absl::Minutes(2);
-
-int64_t MaxBytesOfAllSessions(bool privileged) {
-  return privileged ? kMaxFetchSessionsBytes : kMaxConsumerFetchSessionsBytes;
-}
-
-}  // namespace
 
 int64_t FetchSession::PartitionBytes(std::string_view topic) {
   // This covers the links of the list, the allocator's header and the unused slots of the hash table.
@@ -26,7 +15,8 @@ int64_t FetchSession::PartitionBytes(std::string_view topic) {
 }
 
 void FetchSession::AddBytes(int64_t bytes) {
-  used_bytes_ += bytes;
+  const int64_t used = used_bytes_ += bytes;
+  DOHLE_CHECK(used >= 0);
   if (all_bytes_ != nullptr) *all_bytes_ += bytes;
 }
 
@@ -56,6 +46,7 @@ void FetchSession::Update(std::vector<FetchPartitionRequest> requests) {
     const auto entry = std::prev(order_.end());
     by_key_.emplace(entry->request.key, entry);
   }
+  DOHLE_CHECK(by_key_.size() == order_.size() + idle_.size());
 }
 
 void FetchSession::Forget(const FetchPartitionKey& key) {
@@ -75,19 +66,21 @@ void FetchSession::Forget(const FetchPartitionKey& key) {
 
 void FetchSession::MarkIdle(const FetchPartitionKey& key, ChangeCounter changes, uint64_t seen) {
   const auto found = by_key_.find(key);
-  if (found == by_key_.end() || found->second->resting != kAwake) return;
-  found->second->resting = idle_entries_.size();
+  if (found == by_key_.end() || found->second->idle_index != kAwake) return;
+  found->second->idle_index = idle_entries_.size();
   idle_entries_.push_back({std::move(changes), seen, found->second});
   idle_.splice(idle_.end(), order_, found->second);
+  DOHLE_CHECK(idle_.size() == idle_entries_.size());
 }
 
 void FetchSession::Wake(Entries::iterator entry) {
-  const size_t place = std::exchange(entry->resting, kAwake);
+  const size_t place = std::exchange(entry->idle_index, kAwake);
   if (place == kAwake) return;
+  DOHLE_CHECK(place < idle_entries_.size() && idle_entries_[place].entry == entry);
   order_.splice(order_.end(), idle_, entry);
   if (place + 1 < idle_entries_.size()) {
     idle_entries_[place] = std::move(idle_entries_.back());
-    idle_entries_[place].entry->resting = place;
+    idle_entries_[place].entry->idle_index = place;
   }
   idle_entries_.pop_back();
 }
@@ -140,96 +133,5 @@ bool FetchSession::RecordResponse(const FetchPartitionKey& key, const FetchParti
 }
 
 void FetchSession::AdvanceEpoch() { epoch_ = epoch_ == std::numeric_limits<int32_t>::max() ? 1 : epoch_ + 1; }
-
-env::Task<std::shared_ptr<FetchSession>> FetchSessionCache::Find(int32_t id) {
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  const auto found = sessions_.find(id);
-  if (found == sessions_.end()) co_return nullptr;
-  found->second->last_used = clock_.Now();
-  co_return found->second;
-}
-
-bool FetchSessionCache::MakeRoom(bool privileged) {
-  if (sessions_.size() < max_sessions_) return true;
-  const env::MonotonicTime now = clock_.Now();
-  if (!privileged && now < full_until_) return false;
-  const auto evictable = [&](const FetchSession& session) {
-    return (privileged && !session.privileged()) || now - session.last_used >= kEvictableAfter;
-  };
-  auto oldest = sessions_.end();
-  env::MonotonicTime next = now + kEvictableAfter;
-  for (auto one = sessions_.begin(); one != sessions_.end(); ++one) {
-    next = std::min(next, one->second->last_used + kEvictableAfter);
-    if (!evictable(*one->second)) continue;
-    if (oldest == sessions_.end() || one->second->last_used < oldest->second->last_used) oldest = one;
-  }
-  if (oldest == sessions_.end()) {
-    full_until_ = next;
-    return false;
-  }
-  sessions_.erase(oldest);
-  evictions_.Increment();
-  return true;
-}
-
-bool FetchSessionCache::MakeRoomInMemory(bool privileged, int64_t bytes) {
-  if (bytes > kMaxFetchSessionBytes) return false;
-  const env::MonotonicTime now = clock_.Now();
-  // An evicted session keeps its memory until its current request has been answered.
-  int64_t missing_bytes = used_bytes() + bytes - MaxBytesOfAllSessions(privileged);
-  while (missing_bytes > 0) {
-    const FetchSession* largest = nullptr;
-    for (const auto& [id, session] : sessions_) {
-      const bool unused = now - session->last_used >= kEvictableAfter;
-      const bool outranked =
-          privileged == session->privileged() ? session->used_bytes() > 2 * bytes : privileged;
-      if (!unused && !outranked) continue;
-      if (largest == nullptr ||
-          std::pair(session->used_bytes(), id) > std::pair(largest->used_bytes(), largest->id())) {
-        largest = session.get();
-      }
-    }
-    if (largest == nullptr) return false;
-    missing_bytes -= largest->used_bytes();
-    sessions_.erase(largest->id());
-    evictions_.Increment();
-  }
-  return true;
-}
-
-env::Task<std::shared_ptr<FetchSession>> FetchSessionCache::Create(bool uses_topic_ids, SessionOwner owner,
-                                                                   int64_t expected_bytes) {
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  const bool privileged = owner.follower != kNoNode;
-  if (privileged)
-    absl::erase_if(sessions_, [&](const auto& session) { return session.second->ReplacedBy(owner); });
-  if (!MakeRoomInMemory(privileged, expected_bytes) || !MakeRoom(privileged)) co_return nullptr;
-  int32_t id = kNoFetchSession;
-  while (id == kNoFetchSession || sessions_.contains(id)) {
-    id = static_cast<int32_t>(random_.Below(std::numeric_limits<int32_t>::max()));
-  }
-  auto session = std::make_shared<FetchSession>(id, uses_topic_ids, std::move(owner), used_bytes_);
-  session->last_used = clock_.Now();
-  sessions_.emplace(id, session);
-  co_return session;
-}
-
-env::Task<void> FetchSessionCache::Remove(int32_t id) {
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  sessions_.erase(id);
-}
-
-env::Task<size_t> FetchSessionCache::size() {
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  co_return sessions_.size();
-}
-
-env::Task<std::vector<std::shared_ptr<FetchSession>>> FetchSessionCache::All() {
-  std::vector<std::shared_ptr<FetchSession>> all;
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  all.reserve(sessions_.size());
-  for (const auto& [id, session] : sessions_) all.push_back(session);
-  co_return all;
-}
 
 }  // namespace dohle::server

@@ -6,7 +6,6 @@
 // changes.
 //
 // A FetchSession may only be used inside its `lane`, except for its immutable properties and used_bytes().
-// FetchSessionCache is thread-safe.
 #pragma once
 
 #include <atomic>
@@ -21,10 +20,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/replica/fetch_waiter.h"
 #include "lib/base/ids.h"
-#include "lib/base/metrics.h"
 #include "lib/env/clock.h"
 #include "lib/env/lane.h"
-#include "lib/env/random.h"
 #include "lib/env/task.h"
 
 namespace dohle::server {
@@ -32,6 +29,17 @@ namespace dohle::server {
 inline constexpr int32_t kNoFetchSession = 0;
 inline constexpr int32_t kInitialFetchEpoch = 0;  // The request creates a new session.
 inline constexpr int32_t kFinalFetchEpoch = -1;   // The request uses no session, and closes an existing one.
+
+// These limits apply to one fetch session, to all sessions if a consumer asks for more memory, and to all
+// sessions if a follower asks for more. A client whose session does not fit sends full Fetch requests.
+inline constexpr int64_t kMaxFetchSessionBytes = int64_t{32} << 20;
+inline constexpr int64_t kMaxConsumerFetchSessionsBytes = int64_t{64} << 20;
+inline constexpr int64_t kMaxFetchSessionsBytes = int64_t{96} << 20;
+
+// Returns the limit for all sessions that applies to a follower (`privileged`) or to a consumer.
+inline int64_t MaxBytesOfAllSessions(bool privileged) {
+  return privileged ? kMaxFetchSessionsBytes : kMaxConsumerFetchSessionsBytes;
+}
 
 // Identifies a partition in a Fetch request. Versions below 13 set `topic`, and later ones set `topic_id`.
 struct FetchPartitionKey {
@@ -152,7 +160,7 @@ class FetchSession {
   struct Entry {
     FetchPartitionRequest request;
     FetchPartitionSummary last;
-    size_t resting = kAwake;  // The index in `idle_entries_`, or kAwake if the partition is active.
+    size_t idle_index = kAwake;  // The index in `idle_entries_`, or kAwake if the partition is active.
   };
   using Entries = std::list<Entry>;
   struct IdleEntry {
@@ -178,50 +186,6 @@ class FetchSession {
   std::vector<IdleEntry> idle_entries_;
   absl::flat_hash_map<FetchPartitionKey, Entries::iterator> by_key_;
   std::shared_ptr<replica::SessionListener> listener_;
-};
-
-// Holds the fetch sessions of a broker, and evicts sessions when it runs out of slots or memory.
-class FetchSessionCache {
- public:
-  // `max_sessions` is the value of max.incremental.fetch.session.cache.slots. `clock` and `random` must
-  // outlive this object.
-  FetchSessionCache(size_t max_sessions, const env::Clock& clock, env::Random& random,
-                    metrics::Counter evictions = {})
-      : max_sessions_(max_sessions), clock_(clock), random_(random), evictions_(std::move(evictions)) {}
-
-  // Returns the session and marks it as used, or returns null if it does not exist.
-  env::Task<std::shared_ptr<FetchSession>> Find(int32_t id);
-  // Creates a session, and removes the sessions that it makes obsolete. Returns null if the cache is full and
-  // no session can be evicted. The client then continues with full Fetch requests. `expected_bytes` is the
-  // memory that the session's first partitions need.
-  env::Task<std::shared_ptr<FetchSession>> Create(bool uses_topic_ids, SessionOwner owner = {},
-                                                  int64_t expected_bytes = 0);
-  // Returns the estimated memory of all sessions.
-  int64_t used_bytes() const { return used_bytes_->load(std::memory_order_relaxed); }
-  env::Task<void> Remove(int32_t id);
-  env::Task<size_t> size();
-  // Returns a snapshot of all sessions, in no particular order.
-  env::Task<std::vector<std::shared_ptr<FetchSession>>> All();
-
- private:
-  // Returns whether a slot is free, after evicting the least recently used evictable session if necessary. A
-  // session is evictable if it has been unused for two minutes. A follower (`privileged`) may also evict any
-  // consumer's session (KIP-227).
-  bool MakeRoom(bool privileged);
-  // Returns whether `bytes` more fit. If necessary, the function first evicts the largest of the sessions
-  // that are long unused or more than twice that size. A consumer evicts only unused sessions of followers.
-  bool MakeRoomInMemory(bool privileged, int64_t bytes);
-
-  const size_t max_sessions_;
-  const env::Clock& clock_;
-  env::Random& random_;
-  const metrics::Counter evictions_;
-  const SessionMemoryCounter used_bytes_ = std::make_shared<std::atomic<int64_t>>(0);
-  env::Lane lane_;
-  absl::flat_hash_map<int32_t, std::shared_ptr<FetchSession>> sessions_;
-  // No session becomes evictable by age before this time. Clients without a session ask for one in every
-  // fetch, so the cache avoids repeating the scan until then.
-  env::MonotonicTime full_until_;
 };
 
 }  // namespace dohle::server

@@ -42,17 +42,17 @@ std::vector<FetchPartitionRequest> Requested(const FetchRequest& request) {
 
 // Connects `poll` to the session's listener. This must happen before the session is scanned for changed
 // partitions, so that no change is missed.
-void ListenAs(const FetchReader& reader, const FetchRequest& request, FetchSession* session,
-              FetchPoll* poll) {
+void ConnectPollToSession(const FetchReader& reader, const FetchRequest& request, FetchSession* session,
+                          FetchPoll* poll) {
   // The isolation level and the choice of a read replica can change the response for an idle partition.
   session->SetIsolationLevel(request.isolation_level);
   if (!reader.rack.empty()) session->WakeAll();
   const auto& before = session->listener();
   // If the follower has a new broker epoch, every partition must record that epoch (KIP-903). A new listener
   // causes all of them to be read.
-  const bool goes_on = before != nullptr && before->broker_epoch() == reader.broker_epoch &&
-                       before->Begin(poll->waiter, poll->began_ms);
-  if (!goes_on) {
+  const bool keeps_listener = before != nullptr && before->broker_epoch() == reader.broker_epoch &&
+                              before->Begin(poll->waiter, poll->began_ms);
+  if (!keeps_listener) {
     auto listener = std::make_shared<replica::SessionListener>(reader.follower, reader.broker_epoch);
     DOHLE_CHECK(listener->Begin(poll->waiter, poll->began_ms));
     session->SetListener(std::move(listener));
@@ -61,6 +61,11 @@ void ListenAs(const FetchReader& reader, const FetchRequest& request, FetchSessi
 }
 
 }  // namespace
+
+int32_t ReplicaIdOf(const FetchRequest& request, int16_t version) {
+  return version >= kFirstFetchVersionWithReplicaState ? request.replica_state.replica_id
+                                                       : request.replica_id;
+}
 
 env::Task<FetchSessionContext> OpenSession(FetchSessionCache& cache, const FetchRequest& request,
                                            const FetchReader& reader) {
@@ -111,7 +116,7 @@ env::Task<std::vector<FetchPartitionRequest>> ApplyRequestToSession(FetchSession
       co_return std::vector<FetchPartitionRequest>();
     }
   }
-  ListenAs(reader, request, use.session.get(), poll);
+  ConnectPollToSession(reader, request, use.session.get(), poll);
   use.session->Update(std::move(requested));
   use.session->WakeChanged(nullptr);
   co_return use.session->Partitions();

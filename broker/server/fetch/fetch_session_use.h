@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/replica/fetch_waiter.h"
-#include "broker/server/fetch/fetch_session.h"
+#include "broker/server/fetch/fetch_session_cache.h"
 #include "lib/base/ids.h"
 #include "lib/env/task.h"
 #include "lib/kafka/error_code.h"
@@ -18,6 +18,13 @@ struct FetchRequest;
 }  // namespace dohle::kafka
 
 namespace dohle::server {
+
+// From this version on, a Fetch request also carries the broker epoch of a follower (KIP-903).
+inline constexpr int16_t kFirstFetchVersionWithReplicaState = 15;
+
+// Returns the replica id of a Fetch request, whose location depends on `version`. It is the broker id of a
+// follower, -1 for a consumer, or kafka::kDebuggingReplicaId.
+int32_t ReplicaIdOf(const kafka::FetchRequest& request, int16_t version);
 
 // Describes the sender of a Fetch request. The strings borrow from the request.
 struct FetchReader {

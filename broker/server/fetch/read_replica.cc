@@ -2,8 +2,6 @@
 
 #include <tuple>
 
-#include "broker/server/handlers/metadata_lookup.h"
-
 namespace dohle::server {
 
 NodeId ChooseReadReplica(const metadata::ClusterImage& cluster, std::string_view rack,
@@ -17,7 +15,7 @@ NodeId ChooseReadReplica(const metadata::ClusterImage& cluster, std::string_view
   for (const replica::ReadReplica& one : replicas) {
     const metadata::BrokerRegistration* broker = cluster.Broker(one.id);
     if (broker == nullptr || broker->fenced || broker->rack != rack) continue;
-    if (EndpointFor(*broker, listener) == nullptr) continue;
+    if (broker->Endpoint(listener) == nullptr) continue;
     if (one.id == leader) return leader;
     if (best == nullptr || rank(one) > rank(*best)) best = &one;
   }

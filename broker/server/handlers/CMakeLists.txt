@@ -1,11 +1,10 @@
-# Each API has its own file, and all.cc lists them.
-file(GLOB handler_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc)
-list(FILTER handler_sources EXCLUDE REGEX "^all\\.cc$|_test\\.cc$")
+# The handlers of the Kafka APIs. Each file adds the rows for its APIs to the ApiTable.
 dohle_library(broker_handlers
-  SRCS ${handler_sources}
-  LARGE_SRCS all.cc
-  DEPS broker_services broker_connections)
+  SRCS alter_config_apis.cc client_quota_apis.cc cluster_apis.cc controller_apis.cc describe_config_apis.cc fetch.cc
+       group_apis.cc log_dir_apis.cc log_offset_apis.cc metadata.cc metadata_lookup.cc produce.cc produce_validator.cc
+       producer_apis.cc quorum_apis.cc security_apis.cc stored_records.cc topic_apis.cc transaction_apis.cc
+  DEPS broker_api broker_adapters broker_dynamic_config broker_fetch)
 
 dohle_test(broker_handlers_test
-  SRCS all_test.cc metadata_test.cc replication_test.cc served_replication_test.cc throttled_fetch_test.cc
+  SRCS metadata_test.cc replication_test.cc served_replication_test.cc throttled_fetch_test.cc
   DEPS broker_handlers env_sim)

@@ -2,28 +2,20 @@
 
 #include <algorithm>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/replica/fetch_waiter.h"
-#include "broker/replica/partition_registry.h"
-#include "broker/replica/replication_quota.h"
-#include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
-#include "broker/server/api/services.h"
-#include "broker/server/config/broker_config.h"
+#include "broker/server/fetch/fetch_item.h"
 #include "broker/server/fetch/fetch_session.h"
 #include "broker/server/fetch/fetch_session_use.h"
 #include "broker/server/fetch/read_replica.h"
-#include "broker/server/handlers/leader_hint.h"
 #include "broker/server/handlers/metadata_lookup.h"
-#include "broker/server/network/request_context.h"
-#include "lib/env/env.h"
 #include "lib/env/time_slice.h"
-#include "lib/kafka/messages/fetch_request.h"
-#include "lib/kafka/messages/fetch_response.h"
 #include "lib/kafka/replica_id.h"
 
 namespace dohle::server {
@@ -32,50 +24,40 @@ namespace {
 using kafka::ErrorCode;
 using kafka::FetchRequest;
 using kafka::FetchResponse;
-using replica::FetchedPartition;
 using replica::FetchError;
 
 constexpr int16_t kFirstVersionWithReadReplicas = 11;
-constexpr int16_t kFirstVersionWithTopicIds = 13;
-constexpr int16_t kFirstVersionWithReplicaState = 15;
+constexpr int16_t kFirstFetchVersionWithTopicIds = 13;
 constexpr int16_t kFirstVersionWithNodeEndpoints = 16;
 constexpr int8_t kReadCommitted = 1;
 
-// The state of one partition while a Fetch request is served.
-struct Item {
-  FetchPartitionRequest request;
-  std::shared_ptr<replica::Partition> partition;
-  ErrorCode error = ErrorCode::kNone;
-  FetchedPartition fetched;
-  NodeId read_from = kNoNode;  // The preferred read replica, if it is another broker.
-};
-
 // Returns the monotonic time in milliseconds, which replication quotas and partitions use.
-int64_t MonotonicMs(const RequestContext& context) {
-  return context.services.env.clock.Now().nanoseconds() / 1'000'000;
+int64_t MonotonicMs(const FetchComponents& components) {
+  return components.clock.Now().nanoseconds() / 1'000'000;
 }
 
-FetchReader ReaderOf(const RequestContext& context, const FetchRequest& request) {
+FetchReader ReaderOf(const RequestContext& context, const FetchComponents& components,
+                     const FetchRequest& request) {
   FetchReader reader;
   reader.client_id = context.client_id;
-  reader.uses_topic_ids = context.api_version >= kFirstVersionWithTopicIds;
+  reader.uses_topic_ids = context.api_version >= kFirstFetchVersionWithTopicIds;
   const int32_t id = ReplicaIdOf(request, context.api_version);
   if (id >= 0) {
     reader.follower = NodeId(id);
-    if (context.api_version >= kFirstVersionWithReplicaState)
+    if (context.api_version >= kFirstFetchVersionWithReplicaState)
       reader.broker_epoch = BrokerEpoch(request.replica_state.replica_epoch);
     return reader;
   }
   reader.only_from_leader = context.api_version < kFirstVersionWithReadReplicas;
-  const bool chooses = context.services.config.replication.rack_aware_replica_selector;
+  const bool chooses = components.config.replication.rack_aware_replica_selector;
   if (chooses && !reader.only_from_leader) reader.rack = request.rack_id.view();
   return reader;
 }
 
 // Records the current leader of a partition that has no replica on this broker, for the leader hint
 // (KIP-951).
-void NoteLeader(const metadata::MetadataImage& image, Item* item, const FetchPartitionKey& key,
-                bool uses_topic_ids) {
+void RecordLeader(const metadata::MetadataImage& image, FetchItem* item, const FetchPartitionKey& key,
+                  bool uses_topic_ids) {
   const metadata::TopicImage* topic =
       uses_topic_ids ? image.topics.Find(key.topic_id) : image.topics.Find(key.topic);
   const auto* registration = topic == nullptr ? nullptr : topic->Partition(key.partition);
@@ -84,9 +66,9 @@ void NoteLeader(const metadata::MetadataImage& image, Item* item, const FetchPar
   item->fetched.leader_epoch = registration->leader_epoch;
 }
 
-std::shared_ptr<replica::Partition> Find(const RequestContext& context, const FetchPartitionKey& key,
-                                         bool uses_topic_ids) {
-  const replica::PartitionRegistry& partitions = context.services.partitions;
+std::shared_ptr<replica::Partition> FindReplica(const FetchComponents& components,
+                                                const FetchPartitionKey& key, bool uses_topic_ids) {
+  const LocalPartitions& partitions = components.partitions;
   return uses_topic_ids ? partitions.Find(key.topic_id, key.partition)
                         : partitions.Find(key.topic, key.partition);
 }
@@ -114,19 +96,19 @@ env::Task<void> MergeRepeatedPartitions(std::vector<FetchPartitionRequest>& requ
 }
 
 // Appends one item for each requested partition to `items`.
-env::Task<void> Resolve(const RequestContext& context, std::vector<FetchPartitionRequest> requested,
-                        bool uses_topic_ids, std::vector<Item>& items) {
+env::Task<void> Resolve(const FetchComponents& components, std::vector<FetchPartitionRequest> requested,
+                        bool uses_topic_ids, std::vector<FetchItem>& items) {
   items.reserve(items.size() + requested.size());
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (FetchPartitionRequest& one : requested) {
     if (slice.IsOver()) co_await slice.Pause();
-    Item item;
+    FetchItem item;
     const FetchPartitionKey& key = one.key;
-    item.partition = Find(context, key, uses_topic_ids);
+    item.partition = FindReplica(components, key, uses_topic_ids);
     if (item.partition == nullptr) {
-      item.error = uses_topic_ids ? MissingPartitionError(context.services, key.topic_id, key.partition)
-                                  : MissingPartitionError(context.services, key.topic, key.partition);
-      NoteLeader(*context.services.metadata.Current(), &item, one.key, uses_topic_ids);
+      item.error = uses_topic_ids ? components.partitions.MissingError(key.topic_id, key.partition)
+                                  : components.partitions.MissingError(key.topic, key.partition);
+      RecordLeader(*components.metadata.Current(), &item, one.key, uses_topic_ids);
     }
     item.request = std::move(one);
     items.push_back(std::move(item));
@@ -135,49 +117,17 @@ env::Task<void> Resolve(const RequestContext& context, std::vector<FetchPartitio
 
 // Unregisters `listener` from the partitions that the request removes from its session, so that they no
 // longer wake its long polls.
-env::Task<void> RemoveListener(const RequestContext& context, const FetchRequest& request,
+env::Task<void> RemoveListener(const FetchComponents& components, const FetchRequest& request,
                                bool uses_topic_ids, std::shared_ptr<replica::FetchListener> listener) {
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const auto& topic : request.forgotten_topics_data) {
     for (const int32_t index : topic.partitions) {
       if (slice.IsOver()) co_await slice.Pause();
       const FetchPartitionKey key{std::string(topic.topic), topic.topic_id, PartitionIndex(index)};
-      const auto partition = Find(context, key, uses_topic_ids);
+      const auto partition = FindReplica(components, key, uses_topic_ids);
       if (partition != nullptr) co_await partition->RemoveListener(listener);
     }
   }
-}
-
-// Adds the aborted transactions that a read_committed consumer must skip.
-void AddAborted(const FetchedPartition& fetched, FetchResponse::PartitionData* data) {
-  data->aborted_transactions.emplace();
-  for (const storage::AbortedTransaction& aborted : fetched.aborted) {
-    FetchResponse::AbortedTransaction transaction;
-    transaction.producer_id = aborted.producer_id.value();
-    transaction.first_offset = aborted.first_offset.value();
-    data->aborted_transactions->push_back(transaction);
-  }
-}
-
-ErrorCode ErrorOf(const FetchedPartition& fetched) {
-  switch (fetched.problem) {
-    case FetchError::kNone:
-      return ErrorCode::kNone;
-    case FetchError::kNotLeader:
-      return ErrorCode::kNotLeaderOrFollower;
-    case FetchError::kFencedLeaderEpoch:
-      return ErrorCode::kFencedLeaderEpoch;
-    case FetchError::kUnknownLeaderEpoch:
-      return ErrorCode::kUnknownLeaderEpoch;
-    case FetchError::kOffsetOutOfRange:
-      return ErrorCode::kOffsetOutOfRange;
-    case FetchError::kStorage:
-      // The disk works but the data is corrupt. CORRUPT_MESSAGE shows the client that a retry will not help.
-      if (absl::IsDataLoss(fetched.storage_status) && !env::IsDeviceFailure(fetched.storage_status))
-        return ErrorCode::kCorruptMessage;
-      return PartitionError(fetched.storage_status);
-  }
-  return ErrorCode::kUnknownServerError;
 }
 
 // The result of one pass over the partitions.
@@ -188,17 +138,18 @@ struct ReadPassResult {
 };
 
 // Redirects a consumer to a replica in its rack (KIP-392). Redirected partitions are not read here.
-env::Task<void> ChooseReplicas(RequestContext& context, const FetchReader& reader, std::vector<Item>& items) {
-  const metadata::ImagePtr image = context.services.metadata.Current();
+env::Task<void> ChooseReplicas(RequestContext& context, const FetchComponents& components,
+                               const FetchReader& reader, std::vector<FetchItem>& items) {
+  const metadata::ImagePtr image = components.metadata.Current();
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  for (Item& item : items) {
+  for (FetchItem& item : items) {
     if (slice.IsOver()) co_await slice.Pause();
     if (item.partition == nullptr) continue;
     const std::vector<replica::ReadReplica> replicas =
         co_await item.partition->ReadReplicas(item.request.fetch_offset);
     const NodeId chosen =
         ChooseReadReplica(image->cluster, reader.rack, context.connection.listener_name, replicas);
-    if (chosen == kNoNode || chosen == context.services.node_id) continue;
+    if (chosen == kNoNode || chosen == components.config.node_id) continue;
     const replica::EpochCheck check =
         co_await item.partition->CheckEpochAndBounds(item.request.current_leader_epoch);
     if (check.problem != FetchError::kNone) continue;  // The subsequent read reports the error.
@@ -218,12 +169,8 @@ struct ReadPassOptions {
   std::shared_ptr<replica::FetchListener> listener;
 };
 
-// Returns whether reading the partition again could give a different result.
-bool MayHaveChanged(const Item& item) {
-  return item.fetched.withheld_by_quota || item.fetched.changes != item.partition->changes();
-}
-
-replica::FetchOptions OptionsFor(const RequestContext& context, const Item& item, const FetchRequest& request,
+replica::FetchOptions OptionsFor(const RequestContext& context, const FetchComponents& components,
+                                 const FetchItem& item, const FetchRequest& request,
                                  const FetchReader& reader, int64_t bytes_left, bool first_pass) {
   replica::FetchOptions options;
   options.offset = item.request.fetch_offset;
@@ -240,17 +187,17 @@ replica::FetchOptions OptionsFor(const RequestContext& context, const Item& item
     follower.fetch.broker_epoch = reader.broker_epoch;
     follower.fetch.log_start_offset = item.request.log_start_offset;
     follower.update_follower_state = first_pass;
-    follower.throttled = context.services.leader_quota.MustWait(item.partition->name(), MonotonicMs(context));
+    follower.throttled = components.leader_quota.MustWait(item.partition->name(), MonotonicMs(components));
   }
   return options;
 }
 
-env::Task<ReadPassResult> ReadAll(const RequestContext& context, std::vector<Item>& items,
-                                  const FetchRequest& request, const FetchReader& reader,
-                                  ReadPassOptions pass_options) {
+env::Task<ReadPassResult> ReadAll(const RequestContext& context, const FetchComponents& components,
+                                  std::vector<FetchItem>& items, const FetchRequest& request,
+                                  const FetchReader& reader, ReadPassOptions pass_options) {
   ReadPassResult pass;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  for (Item& item : items) {
+  for (FetchItem& item : items) {
     if (slice.IsOver()) co_await slice.Pause();
     if (item.partition == nullptr || item.read_from != kNoNode) {
       pass.respond_now = true;
@@ -258,10 +205,11 @@ env::Task<ReadPassResult> ReadAll(const RequestContext& context, std::vector<Ite
     }
     if (pass_options.first || MayHaveChanged(item)) {
       const int64_t left = std::max<int64_t>(0, pass_options.max_bytes - pass.bytes);
-      replica::FetchOptions options = OptionsFor(context, item, request, reader, left, pass_options.first);
+      replica::FetchOptions options =
+          OptionsFor(context, components, item, request, reader, left, pass_options.first);
       options.min_one_batch = pass.bytes == 0;
       item.fetched = co_await item.partition->Fetch(std::move(options), pass_options.listener);
-      item.error = ErrorOf(item.fetched);
+      item.error = ReadError(item.fetched);
     }
     pass.bytes += static_cast<int64_t>(item.fetched.records.length);
     if (item.error != ErrorCode::kNone || item.fetched.diverging_epoch) pass.respond_now = true;
@@ -280,138 +228,90 @@ env::Task<ReadPassResult> ReadAll(const RequestContext& context, std::vector<Ite
 
 // Returns the timeout of the long poll. For a throttled follower, the poll ends when quota is available
 // again.
-absl::Duration PollTimeout(const RequestContext& context, const FetchRequest& request,
+absl::Duration PollTimeout(const FetchComponents& components, const FetchRequest& request,
                            const ReadPassResult& pass) {
   int64_t wait_ms = request.max_wait_ms;
   if (pass.withheld_by_quota) {
-    const int64_t free_in_ms = context.services.leader_quota.free_at_ms() - MonotonicMs(context);
+    const int64_t free_in_ms = components.leader_quota.free_at_ms() - MonotonicMs(components);
     wait_ms = std::min(wait_ms, std::max<int64_t>(1, free_in_ms));
   }
   return absl::Milliseconds(wait_ms);
 }
 
-int64_t MaxResponseBytes(const RequestContext& context, const FetchRequest& request) {
-  return std::min<int64_t>(request.max_bytes, context.services.limits.fetch_max_bytes);
+int64_t MaxResponseBytes(const FetchComponents& components, const FetchRequest& request) {
+  return std::min<int64_t>(request.max_bytes, components.config.network.fetch_max_bytes);
 }
 
-int64_t MinResponseBytes(const RequestContext& context, const FetchRequest& request) {
-  return std::min<int64_t>(request.min_bytes, MaxResponseBytes(context, request));
+int64_t MinResponseBytes(const FetchComponents& components, const FetchRequest& request) {
+  return std::min<int64_t>(request.min_bytes, MaxResponseBytes(components, request));
 }
 
 // Creates the long poll. It must exist before the first read, so that no later append is missed.
-FetchPoll BeginPoll(const RequestContext& context, const FetchRequest& request) {
+FetchPoll BeginPoll(const FetchComponents& components, const FetchRequest& request) {
   FetchPoll poll;
   if (request.max_wait_ms > 0) {
-    const int64_t least = std::max<int64_t>(1, MinResponseBytes(context, request));
+    const int64_t least = std::max<int64_t>(1, MinResponseBytes(components, request));
     poll.waiter = std::make_shared<replica::FetchWaiter>(least);
   }
   poll.listener = poll.waiter;
-  poll.began_ms = MonotonicMs(context);
+  poll.began_ms = MonotonicMs(components);
   return poll;
 }
 
 // Appends items for the session's idle partitions that have changed during the long poll.
-env::Task<void> AddChanged(const RequestContext& context, FetchSession& session, std::vector<Item>& items) {
+env::Task<void> AddChanged(const FetchComponents& components, FetchSession& session,
+                           std::vector<FetchItem>& items) {
   std::vector<FetchPartitionRequest> changed;
   {
     env::LaneGuard in_lane = co_await session.lane.Enter();
     session.WakeChanged(&changed);
   }
-  if (!changed.empty()) co_await Resolve(context, std::move(changed), session.uses_topic_ids(), items);
+  if (!changed.empty()) co_await Resolve(components, std::move(changed), session.uses_topic_ids(), items);
 }
 
-env::Task<void> ReadOrWait(RequestContext& context, const FetchRequest& request, const FetchReader& reader,
-                           const FetchPoll& poll, FetchSession* session, std::vector<Item>& items) {
-  const int64_t max_bytes = MaxResponseBytes(context, request);
-  const int64_t min_bytes = MinResponseBytes(context, request);
+env::Task<void> ReadOrWait(RequestContext& context, const FetchComponents& components,
+                           const FetchRequest& request, const FetchReader& reader, const FetchPoll& poll,
+                           FetchSession* session, std::vector<FetchItem>& items) {
+  const int64_t max_bytes = MaxResponseBytes(components, request);
+  const int64_t min_bytes = MinResponseBytes(components, request);
   const std::shared_ptr<replica::FetchWaiter>& waiter = poll.waiter;
-  if (!reader.rack.empty()) co_await ChooseReplicas(context, reader, items);
+  if (!reader.rack.empty()) co_await ChooseReplicas(context, components, reader, items);
   ReadPassOptions options{max_bytes, true, poll.listener};
-  const ReadPassResult pass = co_await ReadAll(context, items, request, reader, options);
+  const ReadPassResult pass = co_await ReadAll(context, components, items, request, reader, options);
   context.AllowNext();
   if (pass.respond_now || pass.bytes >= min_bytes || waiter == nullptr) co_return;
   if (items.empty() && request.session_id == kNoFetchSession) co_return;
   waiter->AddReadable(pass.bytes);
-  const env::Clock& clock = context.services.env.clock;
+  const env::Clock& clock = components.clock;
   const env::MonotonicTime began = clock.Now();
-  ++context.services.waiting.fetches;
+  ++components.waiting.fetches;
   context.end_long_poll = [poll_waiter = waiter.get()] { poll_waiter->Wake(); };
-  if (!context.connection.closed) co_await waiter->WaitFor(PollTimeout(context, request, pass));
+  if (!context.connection.closed) co_await waiter->WaitFor(PollTimeout(components, request, pass));
   context.end_long_poll = nullptr;
-  --context.services.waiting.fetches;
+  --components.waiting.fetches;
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
-  const ServerMetrics& metrics = context.services.metrics;
+  const ServerMetrics& metrics = components.metrics;
   if (!waiter->woken()) {
     (reader.follows() ? metrics.expired_follower_fetches : metrics.expired_consumer_fetches).Increment();
   }
-  if (session != nullptr) co_await AddChanged(context, *session, items);
+  if (session != nullptr) co_await AddChanged(components, *session, items);
   // A throttled replica may have joined the ISR during the wait, so its session must be registered for later
   // changes.
   options = {max_bytes, false, session != nullptr ? poll.listener : nullptr};
-  co_await ReadAll(context, items, request, reader, options);
+  co_await ReadAll(context, components, items, request, reader, options);
 }
 
-FetchResponse::PartitionData ToResponse(Item& item, bool read_committed) {
-  FetchResponse::PartitionData data;
-  data.partition_index = item.request.key.partition.value();
-  data.error_code = Code(item.error);
-  data.records.emplace();
-  FetchedPartition& fetched = item.fetched;
-  if (item.partition != nullptr) data.aborted_transactions.reset();
-  if (item.error != ErrorCode::kNone) {
-    data.high_watermark = -1;
-    if (item.error == ErrorCode::kNotLeaderOrFollower || item.error == ErrorCode::kFencedLeaderEpoch) {
-      data.current_leader.leader_id = fetched.leader.value();
-      data.current_leader.leader_epoch = fetched.leader_epoch.value();
-    }
-    return data;
-  }
-  data.high_watermark = fetched.high_watermark.value();
-  data.last_stable_offset = fetched.last_stable_offset.value();
-  data.log_start_offset = fetched.log_start_offset.value();
-  data.preferred_read_replica = item.read_from.value();
-  if (fetched.diverging_epoch) {
-    data.diverging_epoch.epoch = fetched.diverging_epoch->epoch.value();
-    data.diverging_epoch.end_offset = fetched.diverging_epoch->end_offset.value();
-  }
-  if (read_committed) AddAborted(fetched, &data);
-  if (fetched.records.length > 0) data.records->Append(std::move(fetched.records));
-  return data;
-}
-
-// Returns whether the session may treat the partition as idle until it changes. This is not allowed for
-// rack-aware consumers, because their preferred read replica depends on the state of other brokers.
-bool MayBecomeIdle(const Item& item, const FetchReader& reader) {
-  const FetchedPartition& fetched = item.fetched;
-  return reader.rack.empty() && item.partition != nullptr && item.error == ErrorCode::kNone &&
-         fetched.at_end && !fetched.diverging_epoch && !fetched.catching_up &&
-         fetched.high_watermark <= item.request.high_watermark;
-}
-
-FetchPartitionSummary Noted(const Item& item) {
-  FetchPartitionSummary result;
-  result.has_error = item.error != ErrorCode::kNone;
-  if (!result.has_error) {
-    result.high_watermark = item.fetched.high_watermark;
-    result.log_start_offset = item.fetched.log_start_offset;
-  }
-  // A redirect counts as records, because an incremental response must always include both.
-  result.has_records = item.fetched.records.length > 0 || item.read_from != kNoNode;
-  result.diverging = item.fetched.diverging_epoch.has_value();
-  return result;
-}
-
-void Count(const RequestContext& context, const Item& item, const FetchReader& reader) {
+void CountFetch(const FetchComponents& components, const FetchItem& item, const FetchReader& reader) {
   if (item.partition == nullptr) return;
-  const Services& services = context.services;
-  const TopicMetrics& topic = services.topic_metrics.Of(*item.partition);
+  const TopicMetrics& topic = components.topic_metrics.Of(*item.partition);
   topic.FetchRequest();
   const uint64_t bytes = item.fetched.records.length;
   if (reader.follows()) {
-    services.metrics.replication_bytes_out.Increment(bytes);
-    if (item.fetched.reassigning) services.metrics.reassignment_bytes_out.Increment(bytes);
-    if (item.fetched.catching_up && bytes > 0 && services.leader_quota.IsThrottled(item.partition->name())) {
-      services.leader_quota.Record(bytes, MonotonicMs(context));
+    components.metrics.replication_bytes_out.Increment(bytes);
+    if (item.fetched.reassigning) components.metrics.reassignment_bytes_out.Increment(bytes);
+    if (item.fetched.catching_up && bytes > 0 &&
+        components.leader_quota.IsThrottled(item.partition->name())) {
+      components.leader_quota.Record(bytes, MonotonicMs(components));
     }
   } else if (bytes > 0) {
     topic.BytesOut(bytes);
@@ -422,104 +322,97 @@ void Count(const RequestContext& context, const Item& item, const FetchReader& r
 }
 
 // Adds the endpoints of the new leaders that the response names (KIP-951).
-void AddLeaderHints(const RequestContext& context, FetchResponse* response) {
+void AddLeaderEndpoints(const RequestContext& context, const FetchComponents& components,
+                        FetchResponse* response) {
   metadata::ImagePtr image;
   for (const auto& topic : response->responses) {
     for (const auto& partition : topic.partitions) {
       if (partition.current_leader.leader_id < 0) continue;
-      if (image == nullptr) image = context.services.metadata.Current();
+      if (image == nullptr) image = components.metadata.Current();
       AddNodeEndpoint(*image, context.connection.listener_name, NodeId(partition.current_leader.leader_id),
                       &response->node_endpoints);
     }
   }
 }
 
-void AddToResponse(Item& item, bool read_committed, FetchResponse* response) {
-  const FetchPartitionKey& key = item.request.key;
-  const bool same = !response->responses.empty() && response->responses.back().topic.view() == key.topic &&
-                    response->responses.back().topic_id == key.topic_id;
-  if (!same) {
-    FetchResponse::FetchableTopicResponse topic;
-    topic.topic = kafka::Text::Copy(key.topic);
-    topic.topic_id = key.topic_id;
-    response->responses.push_back(std::move(topic));
-  }
-  response->responses.back().partitions.push_back(ToResponse(item, read_committed));
-}
-
 // Moves the connection to the reserved resources if the reader is a registered broker.
-void RecognizeFollower(RequestContext& context, const FetchReader& reader) {
+void RecognizeFollower(RequestContext& context, const FetchComponents& components,
+                       const FetchReader& reader) {
   if (!reader.follows() || !context.connection.mark_as_node) return;
-  const metadata::ImagePtr image = context.services.metadata.Current();
+  const metadata::ImagePtr image = components.metadata.Current();
   const metadata::BrokerRegistration* broker = image->cluster.Broker(reader.follower);
-  if (broker == nullptr || reader.follower == context.services.node_id) return;
+  if (broker == nullptr || reader.follower == components.config.node_id) return;
   // Requests before version 15 do not carry the broker epoch.
-  if (context.api_version >= kFirstVersionWithReplicaState && reader.broker_epoch != broker->epoch) return;
+  if (context.api_version >= kFirstFetchVersionWithReplicaState && reader.broker_epoch != broker->epoch)
+    return;
   std::exchange(context.connection.mark_as_node, nullptr)();
 }
 
 size_t MemoryOfItems(const std::vector<FetchPartitionRequest>& requested) {
-  size_t bytes = requested.size() * sizeof(Item);
+  size_t bytes = requested.size() * sizeof(FetchItem);
   for (const FetchPartitionRequest& one : requested) bytes += one.key.topic.size();
   return bytes;
 }
 
 }  // namespace
 
-int32_t ReplicaIdOf(const FetchRequest& request, int16_t version) {
-  return version >= kFirstVersionWithReplicaState ? request.replica_state.replica_id : request.replica_id;
-}
-
-env::Task<FetchResponse> FetchHandler::Handle(RequestContext& context, const FetchRequest& request) {
+env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest& request,
+                                     FetchComponents components) {
   FetchResponse response;
   if (!AdmitEntries(context, CountFetchEntries(request))) co_return response;
   const int32_t replica_id = ReplicaIdOf(request, context.api_version);
   // The reads that measure lag or probe a broker are not the traffic of a consumer.
   const bool counted = replica_id != kafka::kDebuggingReplicaId;
   if (counted) context.CountFetchBy(replica_id);
-  const FetchReader reader = ReaderOf(context, request);
-  RecognizeFollower(context, reader);
-  FetchSessionContext use = co_await OpenSession(context.services.fetch_sessions, request, reader);
+  const FetchReader reader = ReaderOf(context, components, request);
+  RecognizeFollower(context, components, reader);
+  FetchSessionContext use = co_await OpenSession(components.sessions, request, reader);
   std::vector<FetchPartitionRequest> requested;
-  FetchPoll poll = BeginPoll(context, request);
+  FetchPoll poll = BeginPoll(components, request);
   if (use.error == ErrorCode::kNone) requested = co_await ApplyRequestToSession(use, request, reader, &poll);
   if (use.error != ErrorCode::kNone) {
     if (use.error == ErrorCode::kFetchSessionIdNotFound && use.session != nullptr)
-      co_await context.services.fetch_sessions.Remove(use.session->id());
+      co_await components.sessions.Remove(use.session->id());
     response.error_code = Code(use.error);
     co_return response;
   }
   if (!context.ChargeMemory(MemoryOfItems(requested))) co_return response;
   if (use.session != nullptr && !request.forgotten_topics_data.empty())
-    co_await RemoveListener(context, request, reader.uses_topic_ids, poll.listener);
+    co_await RemoveListener(components, request, reader.uses_topic_ids, poll.listener);
   if (use.session == nullptr && requested.size() > 1) co_await MergeRepeatedPartitions(requested);
-  std::vector<Item> items;
-  co_await Resolve(context, std::move(requested), reader.uses_topic_ids, items);
-  co_await ReadOrWait(context, request, reader, poll, use.session.get(), items);
+  std::vector<FetchItem> items;
+  co_await Resolve(components, std::move(requested), reader.uses_topic_ids, items);
+  co_await ReadOrWait(context, components, request, reader, poll, use.session.get(), items);
   if (counted) {
-    for (const Item& item : items) Count(context, item, reader);
+    for (const FetchItem& item : items) CountFetch(components, item, reader);
   }
   const bool read_committed = request.isolation_level == kReadCommitted;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   if (use.session == nullptr) {
-    for (Item& item : items) {
+    for (FetchItem& item : items) {
       if (slice.IsOver()) co_await slice.Pause();
       AddToResponse(item, read_committed, &response);
     }
   } else {
     response.session_id = use.session->id();
     env::LaneGuard in_lane = co_await use.session->lane.Enter();
-    for (Item& item : items) {
+    for (FetchItem& item : items) {
       if (slice.IsOver()) co_await slice.Pause();
-      const bool news = use.session->RecordResponse(item.request.key, Noted(item));
-      const bool rests = MayBecomeIdle(item, reader);
-      if (news || !use.incremental) AddToResponse(item, read_committed, &response);
-      if (rests)
+      const bool changed = use.session->RecordResponse(item.request.key, Summarize(item));
+      const bool idle = MayBecomeIdle(item, reader);
+      if (changed || !use.incremental) AddToResponse(item, read_committed, &response);
+      if (idle)
         use.session->MarkIdle(item.request.key, item.partition->change_counter(), item.fetched.changes);
     }
   }
-  if (context.api_version >= kFirstVersionWithNodeEndpoints) AddLeaderHints(context, &response);
+  if (context.api_version >= kFirstVersionWithNodeEndpoints)
+    AddLeaderEndpoints(context, components, &response);
   co_return response;
+}
+
+void AddFetchApi(ApiTable& table, FetchComponents components) {
+  // On controller listeners, Fetch replicates the metadata log instead. See quorum_apis.h.
+  table.Add(Route::kLocal, {4, 18}, &HandleFetch, components).listeners = kafka::kOnBroker;
 }
 
 }  // namespace dohle::server

@@ -2,27 +2,36 @@
 // supports long polling and incremental fetch sessions (KIP-227).
 #pragma once
 
-#include "lib/env/task.h"
-#include "lib/kafka/version_range.h"
-
-namespace dohle::kafka {
-struct FetchRequest;
-struct FetchResponse;
-}  // namespace dohle::kafka
+#include "broker/metadata/publisher.h"
+#include "broker/replica/replication_quota.h"
+#include "broker/server/adapters/topic_metrics.h"
+#include "broker/server/api/api_table.h"
+#include "broker/server/api/local_partitions.h"
+#include "broker/server/config/broker_config.h"
+#include "broker/server/fetch/fetch_session_cache.h"
+#include "lib/env/clock.h"
+#include "lib/kafka/messages/fetch_request.h"
+#include "lib/kafka/messages/fetch_response.h"
 
 namespace dohle::server {
 
-class RequestContext;
-
-// Returns the replica id of a Fetch request, whose location depends on `version`. It is the broker id of a
-// follower, -1 for a consumer, or kafka::kDebuggingReplicaId.
-int32_t ReplicaIdOf(const kafka::FetchRequest& request, int16_t version);
-
-struct FetchHandler {
-  using Request = kafka::FetchRequest;
-  using Response = kafka::FetchResponse;
-  static constexpr kafka::VersionRange kVersions{4, 18};
-  static env::Task<Response> Handle(RequestContext& context, const Request& request);
+// The components that the handler uses. They must outlive all requests.
+struct FetchComponents {
+  const BrokerConfig& config;  // The configuration at startup.
+  LocalPartitions partitions;
+  const metadata::MetadataCache& metadata;
+  FetchSessionCache& sessions;
+  replica::ReplicationQuota& leader_quota;
+  const ServerMetrics& metrics;
+  TopicMetricsTable& topic_metrics;
+  WaitingRequests& waiting;
+  const env::Clock& clock;
 };
+
+env::Task<kafka::FetchResponse> HandleFetch(RequestContext& context, const kafka::FetchRequest& request,
+                                            FetchComponents components);
+
+// Adds the API to `table`.
+void AddFetchApi(ApiTable& table, FetchComponents components);
 
 }  // namespace dohle::server

@@ -1,7 +1,6 @@
 #include "broker/server/handlers/metadata.h"
 
 #include <algorithm>
-#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -13,18 +12,12 @@
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"
-#include "broker/server/api/services.h"
-#include "broker/server/config/broker_config.h"
+#include "broker/server/config/internal_topics.h"
 #include "broker/server/handlers/metadata_lookup.h"
-#include "broker/server/network/request_context.h"
 #include "broker/server/node/auto_topic_creation.h"
-#include "broker/server/node/departed_brokers.h"
-#include "broker/server/node/suspected_brokers.h"
 #include "lib/base/string_map.h"
 #include "lib/env/time_slice.h"
 #include "lib/env/yield.h"
-#include "lib/kafka/messages/metadata_request.h"
-#include "lib/kafka/messages/metadata_response.h"
 
 namespace dohle::server {
 namespace {
@@ -39,7 +32,7 @@ constexpr int16_t kFirstVersionWithAutoCreationFlag = 4;
 constexpr int16_t kFirstVersionWithListenerNotFound = 6;
 // Versions 10 and 11 have a topic id field, but Apache Kafka does not support lookups by id in them
 // (KAFKA-10774).
-constexpr int16_t kFirstVersionWithTopicIds = 12;
+constexpr int16_t kFirstVersionWithLookupById = 12;
 // The handler yields after this many partitions. Describing 100,000 partitions at once would block the event
 // loop for tens of milliseconds.
 constexpr size_t kMaxPartitionsAtOnce = 1000;
@@ -70,19 +63,12 @@ env::Task<DistinctTopics> RemoveRepeatedTopics(const MetadataRequest& request) {
   co_return topics;
 }
 
-std::vector<int32_t> Plain(const metadata::Replicas& nodes) {
-  std::vector<int32_t> plain;
-  plain.reserve(nodes.size());
-  for (const NodeId node : nodes) plain.push_back(node.value());
-  return plain;
-}
-
 // Removes the unavailable replicas from `partition`, as version 0 of the API requires.
 void KeepReachable(const MetadataImage& image, std::string_view listener,
                    MetadataResponse::MetadataResponsePartition* partition) {
   const auto unreachable = [&](int32_t node) {
     const metadata::BrokerRegistration* broker = image.cluster.Broker(NodeId(node));
-    return broker == nullptr || broker->fenced || EndpointFor(*broker, listener) == nullptr;
+    return broker == nullptr || broker->fenced || broker->Endpoint(listener) == nullptr;
   };
   const size_t left_out =
       std::erase_if(partition->replica_nodes, unreachable) + std::erase_if(partition->isr_nodes, unreachable);
@@ -91,29 +77,32 @@ void KeepReachable(const MetadataImage& image, std::string_view listener,
   }
 }
 
-MetadataResponse::MetadataResponsePartition Describe(const RequestContext& context,
-                                                     const MetadataImage& image, PartitionIndex index,
-                                                     const metadata::PartitionRegistration& registration) {
+MetadataResponse::MetadataResponsePartition DescribeMetadata(
+    const RequestContext& context, const MetadataImage& image, PartitionIndex index,
+    const metadata::PartitionRegistration& registration) {
   const std::string& listener = context.connection.listener_name;
   MetadataResponse::MetadataResponsePartition partition;
   partition.partition_index = index.value();
   partition.leader_id = registration.leader.value();
   partition.leader_epoch = registration.leader_epoch.value();
-  partition.replica_nodes = Plain(registration.replicas);
-  partition.isr_nodes = Plain(registration.isr);
+  partition.replica_nodes = NodeNumbers(registration.replicas);
+  partition.isr_nodes = NodeNumbers(registration.isr);
   partition.offline_replicas = OfflineReplicas(image, registration, listener);
   const metadata::BrokerRegistration* leader = image.cluster.Broker(registration.leader);
-  if (leader == nullptr || EndpointFor(*leader, listener) == nullptr) {
-    const bool says_so = leader != nullptr && context.api_version >= kFirstVersionWithListenerNotFound;
-    partition.error_code = Code(says_so ? ErrorCode::kListenerNotFound : ErrorCode::kLeaderNotAvailable);
+  if (leader == nullptr || leader->Endpoint(listener) == nullptr) {
+    const bool reports_listener =
+        leader != nullptr && context.api_version >= kFirstVersionWithListenerNotFound;
+    partition.error_code =
+        Code(reports_listener ? ErrorCode::kListenerNotFound : ErrorCode::kLeaderNotAvailable);
     partition.leader_id = kNoNode.value();
   }
   if (context.api_version == 0) KeepReachable(image, listener, &partition);
   return partition;
 }
 
-MetadataResponse::MetadataResponseTopic Describe(const RequestContext& context, const MetadataImage& image,
-                                                 const metadata::TopicImage& topic, bool operations) {
+MetadataResponse::MetadataResponseTopic DescribeMetadata(const RequestContext& context,
+                                                         const MetadataImage& image,
+                                                         const metadata::TopicImage& topic, bool operations) {
   MetadataResponse::MetadataResponseTopic described;
   described.name = kafka::Text::Copy(topic.name);
   described.topic_id = topic.id;
@@ -124,7 +113,7 @@ MetadataResponse::MetadataResponseTopic Describe(const RequestContext& context, 
   for (PartitionIndex index(0); index < PartitionIndex(count); ++index) {
     const metadata::PartitionRegistration* registration = topic.Partition(index);
     if (registration == nullptr) continue;
-    described.partitions.push_back(Describe(context, image, index, *registration));
+    described.partitions.push_back(DescribeMetadata(context, image, index, *registration));
   }
   return described;
 }
@@ -137,7 +126,7 @@ size_t DescriptionBytes(const MetadataResponse::MetadataResponseTopic& topic) {
          topic.partitions.size() * (sizeof(MetadataResponse::MetadataResponsePartition) + kReplicaListBytes);
 }
 
-MetadataResponse::MetadataResponseTopic Refuse(std::string_view name, ErrorCode error) {
+MetadataResponse::MetadataResponseTopic FailedTopic(std::string_view name, ErrorCode error) {
   MetadataResponse::MetadataResponseTopic refused;
   refused.name = kafka::Text::Copy(name);
   refused.error_code = Code(error);
@@ -145,10 +134,11 @@ MetadataResponse::MetadataResponseTopic Refuse(std::string_view name, ErrorCode 
   return refused;
 }
 
-void AddBrokers(const RequestContext& context, const MetadataImage& image, MetadataResponse* response) {
+void AddReachableBrokers(const RequestContext& context, const DepartedBrokers& departed_brokers,
+                         const MetadataImage& image, MetadataResponse* response) {
   for (const auto& [id, registration] : image.cluster.brokers) {
-    const metadata::ListenerEndpoint* endpoint = EndpointFor(registration, context.connection.listener_name);
-    const bool there = !registration.fenced || context.services.departed_brokers.DepartedRecently(id);
+    const metadata::ListenerEndpoint* endpoint = registration.Endpoint(context.connection.listener_name);
+    const bool there = !registration.fenced || departed_brokers.DepartedRecently(id);
     if (!there || endpoint == nullptr) continue;
     MetadataResponse::MetadataResponseBroker broker;
     broker.node_id = id.value();
@@ -178,12 +168,13 @@ bool IsLedBy(NodeId broker, const DistinctTopics& topics, const MetadataImage& i
 }
 
 // Returns the requested names that do not exist and may be created.
-env::Task<std::vector<std::string>> ToCreate(const RequestContext& context, const MetadataRequest& request,
-                                             const DistinctTopics& topics, const MetadataImage& image) {
+env::Task<std::vector<std::string>> ToCreate(const RequestContext& context, const BrokerConfig& config,
+                                             const MetadataRequest& request, const DistinctTopics& topics,
+                                             const MetadataImage& image) {
   std::vector<std::string> missing;
   const bool allowed =
       context.api_version < kFirstVersionWithAutoCreationFlag || request.allow_auto_topic_creation;
-  if (!allowed || !context.services.config.auto_create_topics_enable) co_return missing;
+  if (!allowed || !config.auto_create_topics_enable) co_return missing;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const auto* topic : topics) {
     if (slice.IsOver()) co_await slice.Pause();
@@ -196,18 +187,18 @@ env::Task<std::vector<std::string>> ToCreate(const RequestContext& context, cons
   co_return missing;
 }
 
-bool AsksForMoreThanItsVersionHas(int16_t version, const MetadataRequest& request) {
-  if (version >= kFirstVersionWithTopicIds || !request.topics) return false;
+bool UsesTopicIdsTooEarly(int16_t version, const MetadataRequest& request) {
+  if (version >= kFirstVersionWithLookupById || !request.topics) return false;
   return std::any_of(request.topics->begin(), request.topics->end(),
                      [](const auto& topic) { return !topic.name || topic.topic_id != TopicId(); });
 }
 
 // Builds the response that Apache Kafka sends when it rejects the whole request.
-MetadataResponse RefuseAll(const MetadataRequest& request) {
+MetadataResponse RefuseRequest(const MetadataRequest& request) {
   MetadataResponse response;
   response.cluster_id.reset();
   for (const auto& requested : *request.topics) {
-    auto refused = Refuse(requested.name ? requested.name->view() : "", ErrorCode::kInvalidRequest);
+    auto refused = FailedTopic(requested.name ? requested.name->view() : "", ErrorCode::kInvalidRequest);
     refused.topic_id = requested.topic_id;
     refused.is_internal = false;
     response.topics.push_back(std::move(refused));
@@ -220,26 +211,25 @@ MetadataResponse::MetadataResponseTopic DescribeOneTopic(
     const MetadataRequest::MetadataRequestTopic& requested, bool operations) {
   if (IsRequestedById(requested)) {
     const metadata::TopicImage* topic = image.topics.Find(requested.topic_id);
-    if (topic != nullptr) return Describe(context, image, *topic, operations);
-    auto refused = Refuse("", ErrorCode::kUnknownTopicId);
+    if (topic != nullptr) return DescribeMetadata(context, image, *topic, operations);
+    auto refused = FailedTopic("", ErrorCode::kUnknownTopicId);
     refused.name.reset();
     refused.topic_id = requested.topic_id;
     return refused;
   }
   const std::string_view name = requested.name->view();
   if (const metadata::TopicImage* topic = image.topics.Find(name))
-    return Describe(context, image, *topic, operations);
-  if (metadata::TopicNameProblem(name)) return Refuse(name, ErrorCode::kInvalidTopicException);
+    return DescribeMetadata(context, image, *topic, operations);
+  if (metadata::TopicNameProblem(name)) return FailedTopic(name, ErrorCode::kInvalidTopicException);
   // This error is also used if automatic creation has just failed, because most clients do not retry after
   // other errors.
-  return Refuse(name, ErrorCode::kUnknownTopicOrPartition);
+  return FailedTopic(name, ErrorCode::kUnknownTopicOrPartition);
 }
 
 // Waits while a suspected broker leads a requested topic, so that the response can name the new leader. See
 // SuspectedBrokers.
-env::Task<void> AwaitVerdicts(RequestContext& context, const DistinctTopics& topics,
-                              const MetadataImage& image) {
-  SuspectedBrokers& suspected = context.services.suspected_brokers;
+env::Task<void> WaitForSuspectedLeaders(RequestContext& context, SuspectedBrokers& suspected,
+                                        const DistinctTopics& topics, const MetadataImage& image) {
   for (const auto& [id, registration] : image.cluster.brokers) {
     if (!suspected.Suspects(id) || !IsLedBy(id, topics, image)) continue;
     context.AllowNext();
@@ -249,24 +239,28 @@ env::Task<void> AwaitVerdicts(RequestContext& context, const DistinctTopics& top
 
 }  // namespace
 
-env::Task<MetadataResponse> MetadataHandler::Handle(RequestContext& context, const MetadataRequest& request) {
+env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const MetadataRequest& request,
+                                           MetadataComponents components) {
   MetadataResponse response;
   if (request.topics && !AdmitEntries(context, request.topics->size())) co_return response;
-  if (AsksForMoreThanItsVersionHas(context.api_version, request)) co_return RefuseAll(request);
+  if (UsesTopicIdsTooEarly(context.api_version, request)) co_return RefuseRequest(request);
+  const BrokerConfig& config = components.startup_config.config;
+  const metadata::MetadataCache& metadata = components.metadata_log.cache();
   const DistinctTopics topics = co_await RemoveRepeatedTopics(request);
-  metadata::ImagePtr image = context.services.metadata.Current();
-  const std::vector<std::string> to_create = co_await ToCreate(context, request, topics, *image);
+  metadata::ImagePtr image = metadata.Current();
+  const std::vector<std::string> to_create = co_await ToCreate(context, config, request, topics, *image);
   if (!to_create.empty()) {
     context.AllowNext();
-    (void)co_await CreateTopicsAutomatically(context.services, to_create);
-    image = context.services.metadata.Current();
+    co_await CreateTopicsAutomatically(components.startup_config, components.controller, to_create);
+    image = metadata.Current();
   }
-  co_await AwaitVerdicts(context, topics, *image);
-  image = context.services.metadata.Current();
-  AddBrokers(context, *image, &response);
-  response.cluster_id = kafka::Text::Copy(context.services.cluster_id);
-  response.controller_id =
-      ControllerForClients(context.services, *image, context.connection.listener_name).value();
+  co_await WaitForSuspectedLeaders(context, components.suspected_brokers, topics, *image);
+  image = metadata.Current();
+  AddReachableBrokers(context, components.departed_brokers, *image, &response);
+  response.cluster_id = kafka::Text::Copy(components.cluster_id);
+  response.controller_id = ControllerForClients(*image, context.connection.listener_name,
+                                                components.metadata_log.leader()->id, config.node_id)
+                               .value();
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = kAllClusterOperations;
   const bool operations = request.include_topic_authorized_operations;
@@ -277,7 +271,7 @@ env::Task<MetadataResponse> MetadataHandler::Handle(RequestContext& context, con
   size_t response_bytes = 0;
   if (all) {
     for (const auto& [id, topic] : image->topics.by_id) {
-      response.topics.push_back(Describe(context, *image, topic, operations));
+      response.topics.push_back(DescribeMetadata(context, *image, topic, operations));
       response_bytes += DescriptionBytes(response.topics.back());
       if (!pace.IsPauseDue(1 + response.topics.back().partitions.size())) continue;
       if (!charge.GrowTo(response_bytes)) co_return MetadataResponse();
@@ -293,6 +287,10 @@ env::Task<MetadataResponse> MetadataHandler::Handle(RequestContext& context, con
     co_await env::Yield();
   }
   co_return response;
+}
+
+void AddMetadataApi(ApiTable& table, MetadataComponents components) {
+  table.Add(Route::kLocal, {0, 13}, &HandleMetadata, components);
 }
 
 }  // namespace dohle::server

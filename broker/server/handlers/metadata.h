@@ -2,23 +2,33 @@
 // if both the request and auto.create.topics.enable allow that.
 #pragma once
 
-#include "lib/env/task.h"
-#include "lib/kafka/version_range.h"
+#include <string>
 
-namespace dohle::kafka {
-struct MetadataRequest;
-struct MetadataResponse;
-}  // namespace dohle::kafka
+#include "broker/metadata/metadata_log.h"
+#include "broker/server/api/api_table.h"
+#include "broker/server/config/broker_config.h"
+#include "broker/server/node/departed_brokers.h"
+#include "broker/server/node/suspected_brokers.h"
+#include "lib/kafka/messages/metadata_request.h"
+#include "lib/kafka/messages/metadata_response.h"
 
 namespace dohle::server {
 
-class RequestContext;
-
-struct MetadataHandler {
-  using Request = kafka::MetadataRequest;
-  using Response = kafka::MetadataResponse;
-  static constexpr kafka::VersionRange kVersions{0, 13};
-  static env::Task<Response> Handle(RequestContext& context, const Request& request);
+// The components that the handler uses. They must outlive all requests.
+struct MetadataComponents {
+  const LoadedConfig& startup_config;
+  const std::string& cluster_id;
+  const metadata::MetadataLog& metadata_log;
+  ControllerChannel& controller;
+  const DepartedBrokers& departed_brokers;
+  SuspectedBrokers& suspected_brokers;
 };
+
+env::Task<kafka::MetadataResponse> HandleMetadata(RequestContext& context,
+                                                  const kafka::MetadataRequest& request,
+                                                  MetadataComponents components);
+
+// Adds the API to `table`.
+void AddMetadataApi(ApiTable& table, MetadataComponents components);
 
 }  // namespace dohle::server

@@ -14,7 +14,6 @@
 #include "broker/server/network/request_context.h"
 #include "broker/server/node/departed_brokers.h"
 #include "broker/server/node/suspected_brokers.h"
-#include "broker/server/testing/test_services.h"
 #include "lib/env/env.h"
 #include "lib/env/sim/sim_world.h"
 #include "lib/kafka/messages/metadata_request.h"
@@ -38,12 +37,7 @@ class MetadataHandlerTest : public testing::Test {
         live_config_(*LoadBrokerConfig({})),
         departed_(env_.clock, kLinger),
         suspected_(env_.clock, kTestTimeout),
-        services_({.env = &env_,
-                   .node_id = kSelf,
-                   .live_config = &live_config_,
-                   .metadata_log = &metadata_log_,
-                   .departed_brokers = &departed_,
-                   .suspected_brokers = &suspected_}) {
+        channel_({}, nullptr, env_) {
     connection_.listener_name = "PLAINTEXT";
     Publish(kDead, false);
   }
@@ -84,13 +78,12 @@ class MetadataHandlerTest : public testing::Test {
     auto call = std::make_shared<Call>();
     call->request = std::move(request);
     call->request.allow_auto_topic_creation = false;
-    call->context =
-        std::make_unique<RequestContext>(*services_, connection_, std::span<char>(), env_.clock.Now());
+    call->context = std::make_unique<RequestContext>(connection_, std::span<char>(), env_.clock.Now());
     call->context->api_version = 12;
-    env::Spawn(*env_.executors.front(), Answer(call));
+    env::Spawn(*env_.executors.front(), Serve(call));
     return call;
   }
-  std::shared_ptr<Call> Ask(const char* topic) {
+  std::shared_ptr<Call> RequestTopic(const char* topic) {
     MetadataRequest request;
     request.topics.emplace().emplace_back().name = kafka::Text::Copy(topic);
     auto call = Begin(std::move(request));
@@ -109,8 +102,10 @@ class MetadataHandlerTest : public testing::Test {
     }
     metadata_log_.SetImage(std::move(image));
   }
-  static env::Task<void> Answer(std::shared_ptr<Call> call) {
-    call->response.emplace(co_await MetadataHandler::Handle(*call->context, call->request));
+  env::Task<void> Serve(std::shared_ptr<Call> call) {
+    const MetadataComponents components{
+        live_config_.startup_config(), cluster_id_, metadata_log_, channel_, departed_, suspected_};
+    call->response.emplace(co_await HandleMetadata(*call->context, call->request, components));
   }
   static NodeId LeaderIn(const Call& call) {
     return NodeId(call.response->topics.front().partitions.front().leader_id);
@@ -122,25 +117,26 @@ class MetadataHandlerTest : public testing::Test {
   metadata::FakeMetadataLog metadata_log_;
   DepartedBrokers departed_;
   SuspectedBrokers suspected_;
-  TestServices services_;
+  ControllerChannel channel_;
+  const std::string cluster_id_ = "cluster";
   ConnectionInfo connection_;
 };
 
 TEST_F(MetadataHandlerTest, ListsFailedBrokerUntilLingerExpires) {
   Publish(kNext, true);
-  const auto soon = Ask("t");
+  const auto soon = RequestTopic("t");
   ASSERT_TRUE(soon->response);
   EXPECT_EQ(LeaderIn(*soon), kNext);
   EXPECT_EQ(soon->response->brokers.size(), 3U);
   world_.RunFor(kLinger);
-  const auto later = Ask("t");
+  const auto later = RequestTopic("t");
   ASSERT_TRUE(later->response);
   EXPECT_EQ(later->response->brokers.size(), 2U);
 }
 
 TEST_F(MetadataHandlerTest, WaitsForNewLeaderWhenLeaderIsSuspected) {
-  suspected_.Lost(kDead);
-  const auto call = Ask("t");
+  suspected_.OnConnectionLost(kDead);
+  const auto call = RequestTopic("t");
   EXPECT_FALSE(call->response);
   EXPECT_TRUE(call->context->next_allowed());
   Publish(kNext, true);
@@ -150,8 +146,8 @@ TEST_F(MetadataHandlerTest, WaitsForNewLeaderWhenLeaderIsSuspected) {
 }
 
 TEST_F(MetadataHandlerTest, ReturnsOldLeaderAfterSuspicionTimeout) {
-  suspected_.Lost(kDead);
-  const auto call = Ask("t");
+  suspected_.OnConnectionLost(kDead);
+  const auto call = RequestTopic("t");
   world_.RunFor(kTestTimeout);
   ASSERT_TRUE(call->response);
   EXPECT_EQ(LeaderIn(*call), kDead);
@@ -178,9 +174,9 @@ TEST_F(MetadataHandlerTest, YieldsWhileDescribingManyTopics) {
 
 TEST_F(MetadataHandlerTest, DoesNotWaitForTopicsOfOtherLeaders) {
   Publish(kNext, false);
-  suspected_.Lost(kDead);
-  EXPECT_TRUE(Ask("t")->response);
-  EXPECT_TRUE(Ask("unknown")->response);
+  suspected_.OnConnectionLost(kDead);
+  EXPECT_TRUE(RequestTopic("t")->response);
+  EXPECT_TRUE(RequestTopic("unknown")->response);
 }
 
 }  // namespace

@@ -6,22 +6,15 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replica/partition_registry.h"
-#include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
-#include "broker/server/api/services.h"
-#include "broker/server/handlers/leader_hint.h"
+#include "broker/server/config/internal_topics.h"
 #include "broker/server/handlers/metadata_lookup.h"
 #include "broker/server/handlers/produce_validator.h"
-#include "broker/server/network/request_context.h"
 #include "broker/storage/batch_validator.h"
 #include "lib/base/log.h"
-#include "lib/env/env.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
-#include "lib/kafka/messages/produce_request.h"
-#include "lib/kafka/messages/produce_response.h"
 #include "lib/kafka/record_batch.h"
 
 namespace dohle::server {
@@ -32,6 +25,7 @@ using kafka::ProduceRequest;
 using kafka::ProduceResponse;
 using storage::AppendRejection;
 using storage::ValidationError;
+
 using RequestedPartition = ProduceRequest::PartitionProduceData;
 using PartitionResult = ProduceResponse::PartitionProduceResponse;
 
@@ -48,7 +42,7 @@ constexpr int kMaxExplainedRejections = 100;
 
 // The state that the partitions of one request share.
 struct ProduceProgress {
-  explicit ProduceProgress(RequestContext& context) : validator(context) {}
+  ProduceProgress(RequestContext& context, RecordWorkers& workers) : validator(context, workers) {}
   bool MayExplainRejection() { return ++rejections <= kMaxExplainedRejections; }
 
   ProduceValidator validator;
@@ -110,7 +104,7 @@ bool CountsAsFailed(ErrorCode error) {
          error != ErrorCode::kRecordListTooLarge && error != ErrorCode::kKafkaStorageError;
 }
 
-void CountRefusal(const Services& services, const TopicMetrics& topic, const PartitionResult& reply,
+void CountRefusal(const ServerMetrics& metrics, const TopicMetrics& topic, const PartitionResult& reply,
                   std::string_view bytes) {
   const ErrorCode error = kafka::ErrorFromCode(reply.error_code);
   if (CountsAsFailed(error)) topic.FailedProduceRequest();
@@ -118,7 +112,7 @@ void CountRefusal(const Services& services, const TopicMetrics& topic, const Par
     topic.BytesRejected(bytes.size());
   }
   if (error == ErrorCode::kOutOfOrderSequenceNumber) {
-    services.metrics.invalid_offset_or_sequence_records.Increment();
+    metrics.invalid_offset_or_sequence_records.Increment();
   }
 }
 
@@ -138,22 +132,23 @@ struct AppendedTo {
 };
 
 // Appends the records of one partition.
-env::Task<PartitionResult> AppendOne(RequestContext& context, std::shared_ptr<replica::Partition> partition,
+env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceComponents& components,
+                                     std::shared_ptr<replica::Partition> partition,
                                      const RequestedPartition& requested, bool acks_all,
                                      ProduceProgress& progress, AppendedTo* to) {
   PartitionResult reply;
   reply.index = requested.index;
   reply.base_offset = -1;
   replica::AppendOptions options;
-  options.now_ms = context.services.env.clock.WallTimeMs();
+  options.now_ms = components.clock.WallTimeMs();
   options.acks_all = acks_all;
-  const TopicMetrics& topic = context.services.topic_metrics.Of(*partition);
+  const TopicMetrics& topic = components.topic_metrics.Of(*partition);
   topic.ProduceRequest();
   const std::string_view bytes = requested.records ? requested.records->contiguous() : std::string_view();
   if (progress.validator.exhausted()) {
     // The producer retries, and its next request gets a new allowance.
     Refuse(ErrorCode::kRequestTimedOut, "", &reply);
-    CountRefusal(context.services, topic, reply, bytes);
+    CountRefusal(components.metrics, topic, reply, bytes);
     co_return reply;
   }
   const std::shared_ptr<const storage::LogConfig> config = partition->config();
@@ -162,7 +157,7 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, std::shared_ptr<re
   if (!validation) {
     validation = co_await progress.validator.ValidateOnWorker(batch);
     // Otherwise LogAppendTime would go backwards, because other batches were appended in the meantime.
-    options.now_ms = context.services.env.clock.WallTimeMs();
+    options.now_ms = components.clock.WallTimeMs();
   }
   storage::ValidationResult& valid = *validation;
   if (!valid.ok()) {
@@ -171,15 +166,15 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, std::shared_ptr<re
     if (valid.include_log_start_in_response) {
       reply.log_start_offset = (co_await partition->Summarize()).log_start_offset.value();
     }
-    CountInvalidRecords(context.services.metrics, valid);
+    CountInvalidRecords(components.metrics, valid);
     RefuseRecords(valid, progress.MayExplainRejection(), &reply);
-    CountRefusal(context.services, topic, reply, bytes);
+    CountRefusal(components.metrics, topic, reply, bytes);
     co_return reply;
   }
   auto appended = co_await partition->Append(valid.batch, options);
   if (!appended.ok()) {
     Refuse(PartitionError(appended.status()), "", &reply);
-    CountRefusal(context.services, topic, reply, bytes);
+    CountRefusal(components.metrics, topic, reply, bytes);
     co_return reply;
   }
   replica::Appended& result = *appended;
@@ -191,7 +186,7 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, std::shared_ptr<re
     // Like Apache Kafka, the response includes the log start offset but not the reason.
     reply.log_start_offset = result.log_start_offset.value();
     Refuse(RejectionError(result.rejection), "", &reply);
-    CountRefusal(context.services, topic, reply, bytes);
+    CountRefusal(components.metrics, topic, reply, bytes);
     co_return reply;
   }
   reply.base_offset = result.first_offset.value();
@@ -220,11 +215,12 @@ void FreeRecords(RequestContext& context, const ProduceRequest& request, Produce
   context.FreeFrame(rest);
 }
 
-env::Task<void> WaitUntilCommitted(RequestContext& context, absl::Duration timeout,
-                                   const std::vector<Pending>& pending, ProduceResponse* response) {
-  const env::Clock& clock = context.services.env.clock;
+env::Task<void> WaitUntilCommitted(RequestContext& context, const ProduceComponents& components,
+                                   absl::Duration timeout, const std::vector<Pending>& pending,
+                                   ProduceResponse* response) {
+  const env::Clock& clock = components.clock;
   const env::MonotonicTime began = clock.Now();
-  ++context.services.waiting.produces;
+  ++components.waiting.produces;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const Pending& one : pending) {
     if (slice.IsOver()) co_await slice.Pause();
@@ -232,27 +228,29 @@ env::Task<void> WaitUntilCommitted(RequestContext& context, absl::Duration timeo
     const absl::Duration left = timeout - spent;
     Status committed = co_await one.partition->WaitUntilCommitted(one.end, one.leader_epoch, left);
     if (committed.ok()) continue;
-    if (absl::IsDeadlineExceeded(committed)) context.services.metrics.expired_produces.Increment();
+    if (absl::IsDeadlineExceeded(committed)) components.metrics.expired_produces.Increment();
     // The response keeps the base offset despite the error, as in Apache Kafka.
     PartitionResult& reply = response->responses[one.topic].partition_responses[one.index];
     reply.error_code = Code(PartitionError(committed));
   }
-  --context.services.waiting.produces;
+  --components.waiting.produces;
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
 }
 
 // Adds the current leader and its endpoint to each partition that failed with NOT_LEADER_OR_FOLLOWER
 // (KIP-951).
-void AddLeaderHints(const RequestContext& context, ProduceResponse* response) {
+void AddLeaderHints(const RequestContext& context, const metadata::MetadataCache& metadata,
+                    ProduceResponse* response) {
   const bool by_id = context.api_version >= kFirstVersionWithTopicIds;
   metadata::ImagePtr image;
-  for (auto& answered : response->responses) {
+  for (auto& topic_result : response->responses) {
     const metadata::TopicImage* topic = nullptr;
-    for (PartitionResult& reply : answered.partition_responses) {
+    for (PartitionResult& reply : topic_result.partition_responses) {
       if (reply.error_code != Code(ErrorCode::kNotLeaderOrFollower)) continue;
-      if (image == nullptr) image = context.services.metadata.Current();
+      if (image == nullptr) image = metadata.Current();
       if (topic == nullptr) {
-        topic = by_id ? image->topics.Find(answered.topic_id) : image->topics.Find(answered.name.view());
+        topic =
+            by_id ? image->topics.Find(topic_result.topic_id) : image->topics.Find(topic_result.name.view());
       }
       const auto* known = topic == nullptr ? nullptr : topic->Partition(PartitionIndex(reply.index));
       if (known == nullptr) continue;
@@ -281,7 +279,7 @@ ProduceResponse RefuseAll(RequestContext& context, const ProduceRequest& request
     response.responses.push_back(std::move(refused));
   }
   if (request.acks == kNoAcks) {
-    context.Unanswered();
+    context.SuppressResponse();
     context.CloseConnection();
   }
   return response;
@@ -309,7 +307,8 @@ bool AnyFailed(const ProduceResponse& response) {
 
 }  // namespace
 
-env::Task<ProduceResponse> ProduceHandler::Handle(RequestContext& context, const ProduceRequest& request) {
+env::Task<ProduceResponse> HandleProduce(RequestContext& context, const ProduceRequest& request,
+                                         ProduceComponents components) {
   ProduceResponse response;
   using Topic = ProduceRequest::TopicProduceData;
   if (!AdmitEntries(context, CountPartitionEntries(request.topic_data, &Topic::name, &Topic::partition_data)))
@@ -325,54 +324,63 @@ env::Task<ProduceResponse> ProduceHandler::Handle(RequestContext& context, const
     co_return RefuseAll(context, request, ErrorCode::kInvalidTxnState,
                         "This broker does not support transactions.");
   }
-  ProduceProgress progress(context);
+  ProduceProgress progress(context, components.workers);
   env::TimeSlice slice;
   const bool by_id = context.api_version >= kFirstVersionWithTopicIds;
   std::vector<Pending> pending;
   for (const auto& topic : request.topic_data) {
-    ProduceResponse::TopicProduceResponse answered;
-    answered.name = topic.name;
-    answered.topic_id = topic.topic_id;
-    answered.partition_responses.reserve(topic.partition_data.size());
+    ProduceResponse::TopicProduceResponse topic_result;
+    topic_result.name = topic.name;
+    topic_result.topic_id = topic.topic_id;
+    topic_result.partition_responses.reserve(topic.partition_data.size());
     for (const RequestedPartition& requested : topic.partition_data) {
       if (slice.IsOver()) co_await slice.Pause();
       const PartitionIndex index(requested.index);
-      auto partition = by_id ? context.services.partitions.Find(topic.topic_id, index)
-                             : context.services.partitions.Find(topic.name.view(), index);
+      auto partition = by_id ? components.partitions.Find(topic.topic_id, index)
+                             : components.partitions.Find(topic.name.view(), index);
       PartitionResult reply;
       AppendedTo to;
       if (partition == nullptr) {
         reply.index = requested.index;
-        Refuse(by_id ? MissingPartitionError(context.services, topic.topic_id, index)
-                     : MissingPartitionError(context.services, topic.name.view(), index),
+        Refuse(by_id ? components.partitions.MissingError(topic.topic_id, index)
+                     : components.partitions.MissingError(topic.name.view(), index),
                "", &reply);
       } else if (IsInternalTopic(partition->name().topic) && context.client_id != kAdminClientId) {
         reply.index = requested.index;
         Refuse(ErrorCode::kInvalidTopicException, "", &reply);
       } else {
-        reply = co_await AppendOne(context, partition, requested, request.acks == kAcksAll, progress, &to);
+        reply = co_await AppendOne(context, components, partition, requested, request.acks == kAcksAll,
+                                   progress, &to);
       }
       if (to.end != kNoOffset && request.acks == kAcksAll) {
         pending.push_back({partition, to.end, to.leader_epoch, response.responses.size(),
-                           answered.partition_responses.size()});
+                           topic_result.partition_responses.size()});
       }
-      answered.partition_responses.push_back(std::move(reply));
+      topic_result.partition_responses.push_back(std::move(reply));
     }
-    response.responses.push_back(std::move(answered));
+    response.responses.push_back(std::move(topic_result));
   }
   context.AllowNext();
   if (request.acks == kNoAcks) {
-    context.Unanswered();
+    context.SuppressResponse();
     // Closing the connection is the only way to report a failure to a producer with acks=0.
     if (AnyFailed(response)) context.CloseConnection();
     co_return response;
   }
   if (!pending.empty()) {
     FreeRecords(context, request, &response);
-    co_await WaitUntilCommitted(context, absl::Milliseconds(request.timeout_ms), pending, &response);
+    co_await WaitUntilCommitted(context, components, absl::Milliseconds(request.timeout_ms), pending,
+                                &response);
   }
-  if (context.api_version >= kFirstVersionWithLeaderHints) AddLeaderHints(context, &response);
+  if (context.api_version >= kFirstVersionWithLeaderHints)
+    AddLeaderHints(context, components.metadata, &response);
   co_return response;
+}
+
+void AddProduceApi(ApiTable& table, ProduceComponents components) {
+  // librdkafka assumes that a broker lacks compression support unless it reports Produce version 0
+  // (KAFKA-18659). Like Apache Kafka, Dohle therefore reports versions that it does not serve.
+  table.Add(Route::kLocal, {3, 13}, &HandleProduce, components).api.announced_versions.min = 0;
 }
 
 }  // namespace dohle::server

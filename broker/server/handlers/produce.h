@@ -2,23 +2,32 @@
 // batches are rejected.
 #pragma once
 
-#include "lib/env/task.h"
-#include "lib/kafka/version_range.h"
-
-namespace dohle::kafka {
-struct ProduceRequest;
-struct ProduceResponse;
-}  // namespace dohle::kafka
+#include "broker/metadata/publisher.h"
+#include "broker/server/adapters/topic_metrics.h"
+#include "broker/server/api/api_table.h"
+#include "broker/server/api/local_partitions.h"
+#include "broker/server/api/record_workers.h"
+#include "lib/env/clock.h"
+#include "lib/kafka/messages/produce_request.h"
+#include "lib/kafka/messages/produce_response.h"
 
 namespace dohle::server {
 
-class RequestContext;
-
-struct ProduceHandler {
-  using Request = kafka::ProduceRequest;
-  using Response = kafka::ProduceResponse;
-  static constexpr kafka::VersionRange kVersions{3, 13};
-  static env::Task<Response> Handle(RequestContext& context, const Request& request);
+// The components that the handler uses. They must outlive all requests.
+struct ProduceComponents {
+  LocalPartitions partitions;
+  const metadata::MetadataCache& metadata;
+  RecordWorkers& workers;
+  const ServerMetrics& metrics;
+  TopicMetricsTable& topic_metrics;
+  WaitingRequests& waiting;
+  const env::Clock& clock;
 };
+
+env::Task<kafka::ProduceResponse> HandleProduce(RequestContext& context, const kafka::ProduceRequest& request,
+                                                ProduceComponents components);
+
+// Adds the API to `table`.
+void AddProduceApi(ApiTable& table, ProduceComponents components);
 
 }  // namespace dohle::server

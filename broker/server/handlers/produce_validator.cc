@@ -2,9 +2,7 @@
 
 #include <string_view>
 
-#include "broker/server/api/record_workers.h"
-#include "broker/server/api/services.h"
-#include "broker/server/handlers/metadata_lookup.h"
+#include "broker/server/config/internal_topics.h"
 #include "lib/kafka/record_batch.h"
 
 namespace dohle::server {
@@ -57,15 +55,14 @@ std::optional<storage::ValidationResult> ProduceValidator::TryValidateInline(con
 }
 
 env::Task<storage::ValidationResult> ProduceValidator::ValidateOnWorker(const Batch& batch) {
-  RecordWorkers& workers = context_.services.record_workers;
   storage::ValidationResult result;
   size_t limit_bytes = RecordWorkers::kMaxLightBytes / PlanValidation(batch).cost_factor;
   auto validate = [&] { result = Validate(batch, limit_bytes); };
-  co_await workers.light.Run(context_.connection.client_host, validate);
+  co_await workers_.light.Run(context_.connection.client_host, validate);
   // Several partitions of an internal topic are loaded at the same time, and each holds a whole record.
   if (result.exceeded_decompression_limit && !IsInternalTopic(batch.partition.topic)) {
     limit_bytes = storage::kMaxProducedBatchBytes;
-    co_await workers.heavy.Run(context_.connection.client_host, validate);
+    co_await workers_.heavy.Run(context_.connection.client_host, validate);
   }
   // Only the last attempt counts. Each earlier attempt decompressed less than the next one.
   decompressed_bytes_ += result.decompressed_bytes;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 
+#include "broker/server/api/record_workers.h"
 #include "broker/server/network/request_context.h"
 #include "broker/storage/batch_validator.h"
 #include "lib/env/task.h"
@@ -28,9 +29,10 @@ class ProduceValidator {
     int64_t now_ms;
   };
 
-  // `context` must outlive this object.
-  explicit ProduceValidator(RequestContext& context)
+  // `context` and `workers` must outlive this object.
+  ProduceValidator(RequestContext& context, RecordWorkers& workers)
       : context_(context),
+        workers_(workers),
         allowance_bytes_(kBaseAllowanceBytes + kAllowancePerRequestByte * context.frame().size()) {}
 
   // Returns whether the request has used up its allowance. The caller should reject the remaining batches
@@ -45,6 +47,7 @@ class ProduceValidator {
   storage::ValidationResult Validate(const Batch& batch, size_t max_decompressed_bytes);
 
   RequestContext& context_;
+  RecordWorkers& workers_;
   const uint64_t allowance_bytes_;
   uint64_t decompressed_bytes_ = 0;
 };

@@ -8,8 +8,7 @@
 #include <vector>
 
 #include "broker/server/api/error_mapping.h"
-#include "broker/server/handlers/delete_records.h"
-#include "broker/server/handlers/list_offsets.h"
+#include "broker/server/handlers/log_offset_apis.h"
 #include "broker/server/handlers/testing/test_replication.h"
 #include "lib/kafka/messages/delete_records_request.h"
 #include "lib/kafka/messages/delete_records_response.h"
@@ -30,12 +29,12 @@ TEST_F(ReplicationHandlersTest, ProducesOfOneConnectionWaitForReplicasTogether) 
   Settle();
   EXPECT_FALSE(second->response);
   EXPECT_TRUE(second->context->next_allowed());
-  EXPECT_EQ(services_.waiting().produces, 2);
+  EXPECT_EQ(waiting_.produces, 2);
   Fetch(NewFollowerFetch(2, 3));
   EXPECT_FALSE(first->response);
   Fetch(NewFollowerFetch(3, 3));
   ASSERT_TRUE(first->response && second->response) << "One fetch completes both requests.";
-  EXPECT_EQ(services_.waiting().produces, 0);
+  EXPECT_EQ(waiting_.produces, 0);
   EXPECT_EQ(Only(*first).error_code, 0);
   EXPECT_EQ(Only(*first).base_offset, 0);
   EXPECT_EQ(Only(*second).error_code, 0);
@@ -125,7 +124,7 @@ TEST_F(ReplicationHandlersTest, DeleteRecordsProcessesPartitionsConcurrently) {
   auto& topic = call->request.topics.emplace_back();
   topic.name = std::string_view("t");
   for (const int64_t offset : {1, 2}) topic.partitions.emplace_back().offset = offset;
-  Begin<DeleteRecordsHandler>(call, 2);
+  Begin(call, 2, &HandleDeleteRecords, local_partitions_, env_.clock);
   Settle();
   EXPECT_FALSE(call->response) << "The followers have not seen the new log start offset.";
   EXPECT_EQ(Only(*Fetch(NewFetch(3))).log_start_offset, 2)
@@ -362,7 +361,7 @@ TEST_F(ReplicationHandlersTest, NewLeaderWithholdsLatestOffsetUntilHighWatermark
     auto& topic = call->request.topics.emplace_back();
     topic.name = kafka::Text::Copy("t");
     topic.partitions.emplace_back().timestamp = timestamp;
-    Begin<ListOffsetsHandler>(call, 7);
+    Begin(call, 7, &HandleListOffsets, local_partitions_, workers_);
     Settle();
     return call->response->topics.front().partitions.front();
   };
@@ -387,7 +386,7 @@ TEST_F(ReplicationHandlersTest, TimestampSearchRunsOnIoThread) {
     auto& topic = call->request.topics.emplace_back();
     topic.name = kafka::Text::Copy("t");
     topic.partitions.emplace_back().timestamp = timestamp;
-    Begin<ListOffsetsHandler>(call, 8);
+    Begin(call, 8, &HandleListOffsets, local_partitions_, workers_);
     Settle();
     const bool search = timestamp == -3 || timestamp == 0;
     EXPECT_EQ(call->response.has_value(), !search) << timestamp;
@@ -406,7 +405,7 @@ TEST_F(ReplicationHandlersTest, DeleteRecordsWaitsForFollowersOrTimesOut) {
     auto& topic = call->request.topics.emplace_back();
     topic.name = kafka::Text::Copy("t");
     topic.partitions.emplace_back().offset = offset;
-    return Begin<DeleteRecordsHandler>(call, 2);
+    return Begin(call, 2, &HandleDeleteRecords, local_partitions_, env_.clock);
   };
   auto call = remove(2, 1000);
   world_.RunFor(absl::Seconds(2));

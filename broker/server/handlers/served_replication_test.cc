@@ -5,10 +5,11 @@
 #include <utility>
 #include <vector>
 
-#include "broker/server/handlers/all.h"
+#include "broker/server/api/api_table.h"
 #include "broker/server/handlers/testing/test_replication.h"
 #include "broker/server/network/dispatcher.h"
 #include "broker/server/network/kafka_server.h"
+#include "broker/server/network/testing/server_memory.h"
 #include "lib/kafka/client/connection.h"
 
 namespace dohle::server {
@@ -23,16 +24,18 @@ class ServedReplicationTest : public ReplicationHandlersTest {
   inline static const env::Endpoint kBroker{"node-1", 9092};
 
   ServedReplicationTest()
-      : clients_(world_.AddNode("clients")),
-        requests_(server_metrics_),
-        dispatcher_(ServedApis(ListenerRole::kBroker), &requests_) {
+      : clients_(world_.AddNode("clients")), requests_(server_metrics_), channel_({}, nullptr, env_) {
+    ApiTable table(workers_, Forwarder(channel_, workers_, env_.clock), partitions_);
+    AddProduceApi(table, produce_);
+    AddFetchApi(table, fetch_);
+    dispatcher_ = table.MakeDispatcher(ListenerRole::kBroker, &requests_);
     world_.network().set_partial_io(false);
     KafkaServerOptions options;
     options.listeners = {{"PLAINTEXT", {"", kBroker.port}}};
     options.memory_budget_bytes = kMemory;
     server_ = std::make_unique<KafkaServer>(env_, std::move(options));
     EXPECT_TRUE(server_->Start().ok());
-    server_->Serve(*services_, dispatcher_);
+    server_->Serve(*dispatcher_);
   }
   ~ServedReplicationTest() override {
     node_.Crash(env::SimNode::CrashKind::kProcess);
@@ -44,21 +47,22 @@ class ServedReplicationTest : public ReplicationHandlersTest {
   using Awaited = std::shared_ptr<std::optional<kafka::client::DecodedResponse<Response>>>;
 
   template <typename Response, typename Request>
-  static env::Task<void> Ask(env::Env* env, Request request, int16_t version, Awaited<Response> answered) {
+  static env::Task<void> Exchange(env::Env* env, Request request, int16_t version,
+                                  Awaited<Response> received) {
     kafka::client::ConnectionOptions options;
     auto connection =
         co_await BrokerConnection::Open(env->transport, *env->executors.front(), kBroker, std::move(options));
     EXPECT_TRUE(connection.ok()) << connection.status();
     if (!connection.ok()) co_return;
     auto response = co_await (*connection)->template Call<Response>(std::move(request), version);
-    if (response.ok()) answered->emplace(std::move(*response));
+    if (response.ok()) received->emplace(std::move(*response));
   }
   template <typename Response, typename Request>
   Awaited<Response> Send(Request request, int16_t version) {
-    auto answered = std::make_shared<std::optional<kafka::client::DecodedResponse<Response>>>();
+    auto received = std::make_shared<std::optional<kafka::client::DecodedResponse<Response>>>();
     env::Env& env = clients_.env();
-    env::Spawn(*env.executors.front(), Ask<Response>(&env, std::move(request), version, answered));
-    return answered;
+    env::Spawn(*env.executors.front(), Exchange<Response>(&env, std::move(request), version, received));
+    return received;
   }
 
   Awaited<kafka::ProduceResponse> SendProduce(size_t bytes) {
@@ -87,7 +91,8 @@ class ServedReplicationTest : public ReplicationHandlersTest {
 
   env::SimNode& clients_;
   RequestMetricsTable requests_;
-  const Dispatcher dispatcher_;
+  ControllerChannel channel_;
+  std::unique_ptr<const Dispatcher> dispatcher_;
   std::unique_ptr<KafkaServer> server_;
 };
 
@@ -97,7 +102,7 @@ TEST_F(ServedReplicationTest, WaitingProducesFreeMemoryForFollowerFetches) {
   for (int i = 0; i < kProduces; ++i) produces.push_back(SendProduce(kLarge));
   world_.RunFor(absl::Seconds(2));
   EXPECT_EQ(LogEnd(), Offset(kProduces));
-  EXPECT_LT(server_->request_bytes_in_memory(), kLarge);
+  EXPECT_LT(UsedMemoryBytes(*server_), kLarge);
   for (const auto& produce : produces) EXPECT_FALSE(produce->has_value());
   for (const int32_t follower : {2, 3}) SendFetch(NewFollowerFetch(follower, kProduces));
   world_.RunFor(absl::Seconds(1));
@@ -107,7 +112,7 @@ TEST_F(ServedReplicationTest, WaitingProducesFreeMemoryForFollowerFetches) {
     EXPECT_EQ(topic.name.view(), "t") << "The name must outlive the request that contained it.";
     EXPECT_EQ(topic.partition_responses.front().error_code, 0);
   }
-  EXPECT_EQ(server_->request_bytes_in_memory(), 0u);
+  EXPECT_EQ(UsedMemoryBytes(*server_), 0u);
 }
 
 TEST_F(ServedReplicationTest, CountsFollowerAndConsumerFetchesSeparately) {
@@ -139,7 +144,7 @@ TEST_F(ServedReplicationTest, FollowersDontQueueBehindLargeRequests) {
                }(&clients_.env(), &silent));
   }
   Settle();
-  EXPECT_EQ(server_->request_bytes_in_memory(), 0u);
+  EXPECT_EQ(UsedMemoryBytes(*server_), 0u);
   const auto fetch = SendFetch(NewFollowerFetch(2, 0));
   Settle();
   EXPECT_TRUE(fetch->has_value());

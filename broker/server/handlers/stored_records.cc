@@ -1,19 +1,17 @@
 #include "broker/server/handlers/stored_records.h"
 
-#include "broker/server/api/large_requests.h"
-#include "broker/server/api/services.h"
-
 namespace dohle::server {
 
-env::Task<void> DescribeStoredRecords(RequestContext& context,
+env::Task<void> DescribeStoredRecords(RequestContext& context, const metadata::MetadataCache& metadata,
+                                      RecordWorkers& workers,
                                       absl::FunctionRef<void(const metadata::MetadataImage&)> describe) {
   // This estimates the memory of one record's description, whose text is borrowed from the image.
   constexpr size_t kDescriptionBytes = 256;
-  const metadata::ImagePtr image = context.services.metadata.Current();
+  const metadata::ImagePtr image = metadata.Current();
   context.Keep(image);
   if (!context.ChargeMemory(image->others.size() * kDescriptionBytes)) co_return;
   const auto step = [&] { describe(*image); };
-  co_await RunOnWorker(context, step);
+  co_await workers.light.Run(context.connection.client_host, step);
 }
 
 }  // namespace dohle::server

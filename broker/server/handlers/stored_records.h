@@ -8,6 +8,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "broker/metadata/image.h"
+#include "broker/metadata/publisher.h"
+#include "broker/server/api/record_workers.h"
 #include "broker/server/network/request_context.h"
 #include "lib/env/task.h"
 #include "lib/kafka/messages/metadata_record.h"
@@ -31,7 +33,8 @@ std::vector<Record> StoredRecords(const metadata::MetadataImage& image) {
 // Calls `describe` with the current image, and keeps that image alive until the response has been encoded.
 // The call runs on a worker thread, because clients decide how many records there are. If memory is
 // exhausted, the function closes the connection instead.
-env::Task<void> DescribeStoredRecords(RequestContext& context,
+env::Task<void> DescribeStoredRecords(RequestContext& context, const metadata::MetadataCache& metadata,
+                                      RecordWorkers& workers,
                                       absl::FunctionRef<void(const metadata::MetadataImage&)> describe);
 
 }  // namespace dohle::server

@@ -27,7 +27,7 @@ class ThrottledFetchTest : public ReplicationHandlersTest {
     metadata::MetadataUpdate update;
     update.before = update.after = std::make_shared<const metadata::MetadataImage>(image_);
     update.changes.configs = {{ConfigResourceType::kBroker, ""}, {ConfigResourceType::kTopic, "t"}};
-    services_.leader_quota().Update(update);
+    leader_quota_.Update(update);
   }
   // Sends consecutive fetches as follower 3 until it has reached `end`. Returns the number of fetches.
   int CopyUpTo(int64_t end) {
@@ -36,7 +36,7 @@ class ThrottledFetchTest : public ReplicationHandlersTest {
       auto fetch = NewFollowerFetch(3, offset, 500);
       // Each fetch returns one batch.
       fetch->request.topics.front().partitions.front().partition_max_bytes = 1;
-      Begin<FetchHandler>(fetch, 17);
+      Begin(fetch, 17, &HandleFetch, fetch_);
       EXPECT_TRUE(world_.RunUntil([&] { return fetch->response.has_value(); }, absl::Seconds(10)));
       if (!fetch->response) break;
       EXPECT_EQ(Only(*fetch).error_code, 0);
@@ -73,19 +73,19 @@ TEST_F(ThrottledFetchTest, InSyncFollowerIsNeitherThrottledNorCounted) {
   auto copied = Fetch(NewFollowerFetch(3, 0));
   ASSERT_TRUE(copied->response);
   EXPECT_GT(Only(*copied).records->size(), 0u) << "Copied bytes are charged to the throttle afterwards.";
-  const int64_t free_at_ms = services_.leader_quota().free_at_ms();
+  const int64_t free_at_ms = leader_quota_.free_at_ms();
   EXPECT_GT(free_at_ms, 0);
   Produce(1, 1);
   Settle();
   auto in_sync = Fetch(NewFollowerFetch(2, 0));
   ASSERT_TRUE(in_sync->response);
   EXPECT_GT(Only(*in_sync).records->size(), 0u);
-  EXPECT_EQ(services_.leader_quota().free_at_ms(), free_at_ms);
+  EXPECT_EQ(leader_quota_.free_at_ms(), free_at_ms);
   auto withheld_by_quota = Fetch(NewFollowerFetch(3, 1));
   ASSERT_TRUE(withheld_by_quota->response);
   EXPECT_EQ(Only(*withheld_by_quota).error_code, 0);
   EXPECT_EQ(Only(*withheld_by_quota).records->size(), 0u);
-  EXPECT_EQ(services_.leader_quota().free_at_ms(), free_at_ms);
+  EXPECT_EQ(leader_quota_.free_at_ms(), free_at_ms);
 }
 
 TEST_F(ThrottledFetchTest, ThrottledFollowerIsNotWokenByAppends) {

@@ -8,6 +8,7 @@
 //   api.Request(version, bytes);  …  api.RecordTimes(times);
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstdint>
@@ -21,6 +22,7 @@
 #include <vector>
 
 #include "broker/server/metrics/server_metrics.h"
+#include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/api_keys.h"
 
 namespace dohle::server {
@@ -45,6 +47,10 @@ struct ErrorTally {
     } else {
       others.push_back(code);
     }
+  }
+  // Returns whether `error`, which must not be kNone, has been added.
+  bool Contains(kafka::ErrorCode error) const {
+    return std::ranges::count(others, static_cast<int16_t>(error)) > 0;
   }
 };
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -67,6 +68,12 @@ struct ListenerMetrics {
   std::array<metrics::Counter, kCloseReasonNames.size()> closed_by_reason;
 
   void CountClose(CloseReason reason) const { closed_by_reason[static_cast<size_t>(reason)].Increment(); }
+};
+
+// The numbers of Fetch requests in a long poll and of Produce requests that wait for replication.
+struct WaitingRequests {
+  std::atomic<int64_t> fetches{0};
+  std::atomic<int64_t> produces{0};
 };
 
 struct ServerMetrics {

@@ -15,8 +15,7 @@ http::HttpResponse Text(int status, std::string body) {
   return response;
 }
 
-env::Task<http::HttpResponse> Alive() { co_return Text(200, "alive\n"); }
-env::Task<http::HttpResponse> Say(std::string line) { co_return Text(200, std::move(line)); }
+env::Task<http::HttpResponse> RespondWith(std::string line) { co_return Text(200, std::move(line)); }
 
 }  // namespace
 
@@ -26,9 +25,9 @@ StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, co
   AdminEndpoint* self = made.get();
   std::vector<http::HttpRoute> routes;
   routes.push_back({"/metrics", [self] { return self->Metrics(); }, http::RouteCost::kExpensive});
-  routes.push_back({"/healthz", [] { return Alive(); }});
+  routes.push_back({"/healthz", [] { return RespondWith("alive\n"); }});
   routes.push_back({"/readyz", [self] { return self->Readiness(); }});
-  routes.push_back({"/version", [line = std::move(version) + "\n"] { return Say(line); }});
+  routes.push_back({"/version", [line = std::move(version) + "\n"] { return RespondWith(line); }});
   auto http = http::HttpServer::Listen(env, endpoint, std::move(routes), limits);
   if (!http.ok()) {
     return MakeStatus(http.status().code(),

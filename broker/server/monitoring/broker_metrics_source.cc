@@ -13,13 +13,11 @@
 #include "broker/replica/partition_registry.h"
 #include "broker/replica/replica_set.h"
 #include "broker/server/adapters/topic_metrics.h"
-#include "broker/server/api/services.h"
 #include "broker/server/config/broker_config.h"
+#include "broker/server/config/internal_topics.h"
 #include "broker/server/dynamic_config/live_config.h"
-#include "broker/server/fetch/fetch_session.h"
-#include "broker/server/handlers/metadata_lookup.h"
+#include "broker/server/fetch/fetch_session_cache.h"
 #include "broker/server/network/kafka_server.h"
-#include "broker/server/network/limits.h"
 #include "lib/base/java_text.h"
 #include "lib/env/env.h"
 
@@ -88,28 +86,27 @@ ControllerSample CountCluster(const metadata::MetadataImage& image) {
 
 }  // namespace
 
-BrokerMetricsSource::BrokerMetricsSource(Services& services, std::vector<const KafkaServer*> servers,
-                                         CheckLogs check_logs)
-    : services_(services),
-      servers_(std::move(servers)),
-      check_logs_(std::move(check_logs)),
-      lag_monitor_(services) {
-  idle_since_ = rate_since_ = services_.env.clock.Now();
+BrokerMetricsSource::BrokerMetricsSource(env::Env& env, Components components)
+    : env_(env),
+      components_(std::move(components)),
+      config_(components_.live_config.startup_config().config),
+      lag_monitor_(env, config_, components_.metadata_log.cache(), components_.partitions) {
+  idle_since_ = rate_since_ = env_.clock.Now();
 }
 
 env::Task<void> BrokerMetricsSource::BeginScrape() {
-  image_ = services_.metadata.Current();
+  image_ = components_.metadata_log.cache().Current();
   idle_ratio_ = TakeIdleRatio();
-  auto list = [this] { return services_.partitions.All(); };
-  partitions_ = co_await env::RunBlocking<std::vector<std::shared_ptr<replica::Partition>>>(
-      services_.env.blocking_pool, list);
+  auto list = [this] { return components_.partitions.All(); };
+  partitions_ =
+      co_await env::RunBlocking<std::vector<std::shared_ptr<replica::Partition>>>(env_.blocking_pool, list);
 }
 
 double BrokerMetricsSource::TakeIdleRatio() {
   absl::Duration busy;
-  for (const env::Executor* executor : services_.env.executors) busy += executor->BusyTime();
-  const env::MonotonicTime now = services_.env.clock.Now();
-  const absl::Duration all = (now - idle_since_) * static_cast<int64_t>(services_.env.executors.size());
+  for (const env::Executor* executor : env_.executors) busy += executor->BusyTime();
+  const env::MonotonicTime now = env_.clock.Now();
+  const absl::Duration all = (now - idle_since_) * static_cast<int64_t>(env_.executors.size());
   const double ratio = all <= absl::ZeroDuration() ? 1 : 1 - absl::FDivDuration(busy - busy_before_, all);
   idle_since_ = now;
   busy_before_ = busy;
@@ -174,7 +171,7 @@ int32_t BrokerMetricsSource::MinInsyncReplicas(std::string_view topic) const {
   const auto found = overrides.find("min.insync.replicas");
   const auto number = found == overrides.end() ? std::nullopt : ParseJavaInt(JavaTrim(found->second));
   if (number) return *number;
-  return services_.live_config.Current()->config.topic_defaults.min_insync_replicas;
+  return components_.live_config.Current()->config.topic_defaults.min_insync_replicas;
 }
 
 env::Task<GroupsSample> BrokerMetricsSource::CollectGroups() {
@@ -183,30 +180,30 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups() {
   // an error. The filter keeps the response empty.
   kafka::ListGroupsRequest request;
   request.states_filter.emplace_back("Dead");
-  const kafka::ListGroupsResponse listed = co_await services_.groups.ListGroups(request);
+  const kafka::ListGroupsResponse listed = co_await components_.groups.ListGroups(request);
   std::vector<kafka::lag::ConsumerGroup> groups;
   coordinator::GroupCoordinator::GroupVisitor visit = [&](PartitionIndex,
                                                           const coordinator::GroupView& view) {
     CountGroup(view, &sample.counts);
     if (view.group.Is(coordinator::GroupState::kDead)) return;
-    groups.push_back(ToConsumerGroup(view, *services_.metadata.Current()));
+    groups.push_back(ToConsumerGroup(view, *components_.metadata_log.cache().Current()));
   };
-  co_await services_.groups.VisitGroups(std::move(visit));
-  const coordinator::CoordinatorStats stats = services_.groups.Stats();
+  co_await components_.groups.VisitGroups(std::move(visit));
+  const coordinator::CoordinatorStats stats = components_.groups.Stats();
   sample.memory_bytes = static_cast<int64_t>(stats.memory_bytes);
   sample.memory_limit_bytes = static_cast<int64_t>(stats.memory_limit_bytes);
   sample.memory_refusals = static_cast<int64_t>(stats.memory_refusals);
   sample.unreadable_records = static_cast<int64_t>(stats.unreadable_records);
   // This image is at least as new as the groups, so it contains every partition that they have committed.
-  metadata::ImagePtr image = services_.metadata.Current();
+  metadata::ImagePtr image = components_.metadata_log.cache().Current();
   const metadata::TopicImage* offsets = image->topics.Find(kConsumerOffsetsTopic);
   const metadata::TopicImage* offsets_before = image_->topics.Find(kConsumerOffsetsTopic);
   if (offsets != nullptr) sample.offsets_partitions = offsets->partition_count();
   if (offsets != nullptr && offsets_before != nullptr && listed.error_code == 0) {
     for (const auto& [index, partition] : offsets->partitions) {
       const metadata::PartitionRegistration* before = offsets_before->Partition(index);
-      const bool led_before = before != nullptr && before->leader == services_.node_id;
-      if (led_before && partition.leader == services_.node_id)
+      const bool led_before = before != nullptr && before->leader == config_.node_id;
+      if (led_before && partition.leader == config_.node_id)
         sample.loaded_partitions.push_back(index.value());
     }
   }
@@ -215,28 +212,28 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups() {
 }
 
 env::Task<std::optional<ControllerSample>> BrokerMetricsSource::CollectController() {
-  if (!services_.config.controller_role) co_return std::nullopt;
+  if (!config_.controller_role) co_return std::nullopt;
   auto count = [this] { return CountCluster(*image_); };
-  ControllerSample sample = co_await env::RunBlocking<ControllerSample>(services_.env.blocking_pool, count);
-  const metadata::QuorumDescription quorum = services_.metadata_log.Describe();
-  sample.active = quorum.leader_id == services_.node_id;
-  sample.timed_out_broker_heartbeats = services_.controller.timed_out_sessions();
+  ControllerSample sample = co_await env::RunBlocking<ControllerSample>(env_.blocking_pool, count);
+  const metadata::QuorumDescription quorum = components_.metadata_log.Describe();
+  sample.active = quorum.leader_id == config_.node_id;
+  sample.timed_out_broker_heartbeats = components_.controller.timed_out_sessions();
   sample.new_active_controllers = quorum.leader_epoch.value();
   sample.last_committed_offset = quorum.high_watermark.value() - 1;
   sample.idle_ratio = idle_ratio_;
-  sample.metadata_errors = services_.live_config.errors() + (quorum.failed ? 1 : 0);
+  sample.metadata_errors = components_.live_config.errors() + (quorum.failed ? 1 : 0);
   if (!sample.active) {
-    sample.last_applied_lag_ms = services_.env.clock.WallTimeMs() - sample.last_applied_timestamp_ms;
+    sample.last_applied_lag_ms = env_.clock.WallTimeMs() - sample.last_applied_timestamp_ms;
   }
   co_return sample;
 }
 
 env::Task<RaftSample> BrokerMetricsSource::CollectRaft() {
-  const metadata::QuorumDescription quorum = services_.metadata_log.Describe();
+  const metadata::QuorumDescription quorum = components_.metadata_log.Describe();
   RaftSample sample;
-  const bool leads = quorum.leader_id == services_.node_id;
+  const bool leads = quorum.leader_id == config_.node_id;
   sample.state = leads ? "leader" : quorum.leader_id == kNoNode ? "unattached" : "follower";
-  if (!services_.config.controller_role) sample.state = "observer";
+  if (!config_.controller_role) sample.state = "observer";
   sample.leader = quorum.leader_id.value();
   sample.epoch = quorum.leader_epoch.value();
   sample.vote = quorum.voted_id.value();
@@ -245,7 +242,7 @@ env::Task<RaftSample> BrokerMetricsSource::CollectRaft() {
   sample.log_end_epoch = quorum.log_end_epoch.value();
   sample.voters = static_cast<int64_t>(quorum.voters.size());
   sample.observers = static_cast<int64_t>(quorum.observers.size());
-  const env::MonotonicTime now = services_.env.clock.Now();
+  const env::MonotonicTime now = env_.clock.Now();
   const double seconds = absl::ToDoubleSeconds(now - rate_since_);
   if (leads && metadata_end_before_ > 0 && seconds > 0) {
     sample.append_records_rate = static_cast<double>(sample.log_end_offset - metadata_end_before_) / seconds;
@@ -263,16 +260,16 @@ env::Task<ServerSample> BrokerMetricsSource::CollectServer() {
   ServerSample sample;
   sample.broker_state = kRunning;  // Metrics are only served while the broker is running.
   for (const auto& [id, broker] : image_->cluster.brokers) sample.cluster_brokers += !broker.fenced;
-  const metadata::BrokerRegistration* self = image_->cluster.Broker(services_.node_id);
+  const metadata::BrokerRegistration* self = image_->cluster.Broker(config_.node_id);
   if (self != nullptr && !self->endpoints.empty()) {
-    sample.broker_id = services_.node_id.value();
+    sample.broker_id = config_.node_id.value();
     sample.broker_address =
         ToString(env::Endpoint{self->endpoints.front().host, self->endpoints.front().port});
   }
-  sample.invalid_settings = services_.live_config.invalid_settings();
+  sample.invalid_settings = components_.live_config.invalid_settings();
   sample.metadata_version = image_->features.metadata_version();
   sample.network_idle_ratio = sample.handler_idle_ratio = idle_ratio_;
-  for (const KafkaServer* server : servers_) {
+  for (const KafkaServer* server : components_.servers) {
     for (MemoryPoolSample& pool : server->MemoryPools()) {
       sample.memory_used_bytes += pool.used_bytes;
       sample.memory_available_bytes += std::max<int64_t>(0, pool.limit_bytes - pool.used_bytes);
@@ -285,16 +282,16 @@ env::Task<ServerSample> BrokerMetricsSource::CollectServer() {
     }
   }
   sample.memory_pools.push_back(
-      {"fetch_sessions", services_.fetch_sessions.used_bytes(), kMaxFetchSessionsBytes});
-  const auto sessions = co_await services_.fetch_sessions.All();
+      {"fetch_sessions", components_.fetch_sessions.used_bytes(), kMaxFetchSessionsBytes});
+  const auto sessions = co_await components_.fetch_sessions.All();
   sample.fetch_sessions = static_cast<int64_t>(sessions.size());
   for (const auto& session : sessions) {
     env::LaneGuard in_lane = co_await session->lane.Enter();
     sample.fetch_session_partitions += static_cast<int64_t>(session->size());
   }
-  sample.waiting_fetches = services_.waiting.fetches.load();
-  sample.waiting_produces = services_.waiting.produces.load();
-  replica::LogsHealth logs = co_await check_logs_();
+  sample.waiting_fetches = components_.waiting.fetches.load();
+  sample.waiting_produces = components_.waiting.produces.load();
+  replica::LogsHealth logs = co_await components_.check_logs();
   for (replica::FetcherView& fetcher : logs.fetchers.fetchers) {
     sample.fetchers.push_back(
         {fmt::format("ReplicaFetcherThread-{}-{}", fetcher.index, fetcher.leader.value()), fetcher.requests,

@@ -23,26 +23,45 @@
 #include "lib/base/ids.h"
 #include "lib/env/clock.h"
 
+namespace dohle::controller {
+class Controller;
+}
+namespace dohle::coordinator {
+class GroupCoordinator;
+}
 namespace dohle::metadata {
-struct PartitionRegistration;
+class MetadataLog;
 }
 namespace dohle::replica {
-class Partition;
 struct LogsHealth;
 }  // namespace dohle::replica
 
 namespace dohle::server {
 
-struct Services;
+class FetchSessionCache;
 class KafkaServer;
+class LiveConfig;
+struct WaitingRequests;
 
 class BrokerMetricsSource : public MetricsSource {
  public:
   using CheckLogs = std::function<env::Task<replica::LogsHealth>()>;
 
-  // `servers` provides the connection and memory metrics, and may be empty. `check_logs` calls
-  // ReplicaSet::CheckHealth(). `services` and the servers must outlive this object.
-  BrokerMetricsSource(Services& services, std::vector<const KafkaServer*> servers, CheckLogs check_logs);
+  // The components whose state is reported. They must outlive the source.
+  struct Components {
+    const LiveConfig& live_config;
+    const metadata::MetadataLog& metadata_log;
+    const controller::Controller& controller;
+    const replica::PartitionRegistry& partitions;
+    coordinator::GroupCoordinator& groups;
+    FetchSessionCache& fetch_sessions;
+    const WaitingRequests& waiting;
+    std::vector<const KafkaServer*> servers;  // They provide the connection and memory metrics.
+    CheckLogs check_logs;                     // It reports the state of the logs and the replica fetchers.
+  };
+
+  // `env` must outlive this object.
+  BrokerMetricsSource(env::Env& env, Components components);
 
   env::Task<std::vector<PartitionSample>> CollectPartitions(size_t from, size_t max) override;
   env::Task<GroupsSample> CollectGroups() override;
@@ -61,9 +80,9 @@ class BrokerMetricsSource : public MetricsSource {
   // Returns the fraction of time that the event loops were idle since the previous call.
   double TakeIdleRatio();
 
-  Services& services_;
-  const std::vector<const KafkaServer*> servers_;
-  const CheckLogs check_logs_;
+  env::Env& env_;
+  const Components components_;
+  const BrokerConfig& config_;  // The configuration at startup.
   GroupLagMonitor lag_monitor_;
 
   // The state of the scrape in progress.

@@ -18,8 +18,7 @@
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/dynamic_config/config_validator.h"
 #include "broker/server/dynamic_config/live_config.h"
-#include "broker/server/fetch/fetch_session.h"
-#include "broker/server/testing/test_services.h"
+#include "broker/server/fetch/fetch_session_cache.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_directory.h"
 #include "lib/env/posix/posix_env.h"
@@ -75,17 +74,7 @@ class BrokerMetricsSourceTest : public ::testing::Test {
                                                      posix_.env().executors}),
         sessions_(10, posix_.env().clock, posix_.env().random),
         server_metrics_(registry_),
-        topic_metrics_(server_metrics_),
-        services_({.env = &posix_.env(),
-                   .node_id = kNode,
-                   .live_config = &live_config_,
-                   .metadata_log = &metadata_log_,
-                   .controller = &controller_,
-                   .partitions = &partitions_,
-                   .groups = &groups_,
-                   .fetch_sessions = &sessions_,
-                   .metrics = &server_metrics_,
-                   .topic_metrics = &topic_metrics_}) {
+        topic_metrics_(server_metrics_) {
     posix_.Start();
     metadata_log_.description.leader_id = kNode;
     metadata_log_.description.leader_epoch = LeaderEpoch(3);
@@ -95,8 +84,16 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     for (int i = 0; i < groups_.partition_count(); ++i) {
       groups_.OnElected(PartitionIndex(i), LeaderEpoch(0));
     }
-    source_ = std::make_unique<BrokerMetricsSource>(*services_, std::vector<const KafkaServer*>(),
-                                                    [] { return CheckLogs(); });
+    source_ =
+        std::make_unique<BrokerMetricsSource>(posix_.env(), BrokerMetricsSource::Components{live_config_,
+                                                                                            metadata_log_,
+                                                                                            controller_,
+                                                                                            partitions_,
+                                                                                            groups_,
+                                                                                            sessions_,
+                                                                                            waiting_,
+                                                                                            {},
+                                                                                            &CheckLogs});
   }
   ~BrokerMetricsSourceTest() override { posix_.Stop(); }
 
@@ -204,7 +201,7 @@ class BrokerMetricsSourceTest : public ::testing::Test {
   ServerMetrics server_metrics_;
   TopicMetricsTable topic_metrics_;
   replica::PartitionRegistry partitions_;
-  TestServices services_;
+  WaitingRequests waiting_;
   std::unique_ptr<BrokerMetricsSource> source_;
 };
 
@@ -280,7 +277,7 @@ TEST_F(BrokerMetricsSourceTest, ReportsControllerQuorumAndServerMetrics) {
   EXPECT_EQ(raft.state, "leader");
   EXPECT_EQ(raft.epoch, 3);
   EXPECT_EQ(raft.log_end_offset, 51);
-  services_.waiting().produces = 3;
+  waiting_.produces = 3;
   const ServerSample server = Run(source_->CollectServer());
   EXPECT_EQ(server.waiting_produces, 3);
   EXPECT_THAT(server.log_directories,

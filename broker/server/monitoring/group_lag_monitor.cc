@@ -7,9 +7,6 @@
 #include <utility>
 
 #include "broker/metadata/endpoint_of.h"
-#include "broker/replica/partition_registry.h"
-#include "broker/server/api/services.h"
-#include "broker/server/config/broker_config.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/env.h"
 #include "lib/env/yield.h"
@@ -65,19 +62,21 @@ std::vector<std::optional<std::string>> ReadSlices(const std::vector<std::option
 // Reads this broker's partitions directly, because its advertised address may not be reachable from itself.
 class GroupLagMonitor::Reader : public kafka::lag::LogReader {
  public:
-  explicit Reader(Services& services) : services_(services) {}
+  Reader(env::Env& env, const BrokerConfig& config, const metadata::MetadataCache& metadata,
+         const replica::PartitionRegistry& partitions)
+      : env_(env), config_(config), metadata_(metadata), partitions_(partitions) {}
 
   env::Task<std::vector<std::optional<LogBounds>>> ReadBounds(
       NodeId leader, std::vector<TopicPartition> partitions) override {
     std::vector<std::optional<LogBounds>> bounds(partitions.size());
-    if (leader != services_.node_id) {
+    if (leader != config_.node_id) {
       std::optional<kafka::lag::RemoteLogReader> remote = RemoteReader(leader);
       if (remote) bounds = co_await remote->ReadBounds(leader, std::move(partitions));
       co_return bounds;
     }
     for (size_t i = 0; i < partitions.size(); ++i) {
       if (i % kBoundsBetweenYields == 0) co_await env::Yield();
-      const auto partition = services_.partitions.Find(partitions[i].topic, partitions[i].partition);
+      const auto partition = partitions_.Find(partitions[i].topic, partitions[i].partition);
       if (partition == nullptr) continue;
       const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(kNoLeaderEpoch);
       // The high watermark of a new leader may be lower than offsets that consumers have read (KIP-207).
@@ -89,7 +88,7 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
 
   env::Task<std::vector<std::optional<std::string>>> ReadBatches(
       NodeId leader, std::vector<BatchRequest> requests) override {
-    if (leader != services_.node_id) {
+    if (leader != config_.node_id) {
       std::optional<kafka::lag::RemoteLogReader> remote = RemoteReader(leader);
       if (!remote) co_return std::vector<std::optional<std::string>>(requests.size());
       co_return co_await remote->ReadBatches(leader, std::move(requests));
@@ -98,7 +97,7 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
     bool has_records = false;
     for (size_t i = 0; i < requests.size(); ++i) {
       const TopicPartition& name = requests[i].partition;
-      const auto partition = services_.partitions.Find(name.topic, name.partition);
+      const auto partition = partitions_.Find(name.topic, name.partition);
       if (partition == nullptr) continue;
       replica::FetchOptions options;
       options.offset = Offset(requests[i].offset);
@@ -110,8 +109,7 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       slices[i] = std::move(fetched.records);
     }
     auto read = [&slices] { return ReadSlices(slices); };
-    co_return co_await env::RunBlocking<std::vector<std::optional<std::string>>>(services_.env.blocking_pool,
-                                                                                 read);
+    co_return co_await env::RunBlocking<std::vector<std::optional<std::string>>>(env_.blocking_pool, read);
   }
 
   void Stop() {
@@ -128,8 +126,8 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
 
   // Returns nothing if the address of `leader` is unknown, or after Stop().
   std::optional<kafka::lag::RemoteLogReader> RemoteReader(NodeId leader) {
-    const std::optional<env::Endpoint> endpoint = metadata::EndpointOf(
-        *services_.metadata.Current(), leader, services_.config.listeners.inter_broker_listener);
+    const std::optional<env::Endpoint> endpoint =
+        metadata::EndpointOf(*metadata_.Current(), leader, config_.listeners.inter_broker_listener);
     if (stopped_ || !endpoint) return std::nullopt;
     Peer& peer = peers_[leader];
     if (peer.client == nullptr || peer.address != env::ToString(*endpoint)) {
@@ -139,25 +137,28 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       options.max_backoff = kLagReconnectPause;
       peer.address = env::ToString(*endpoint);
       peer.client = std::make_shared<kafka::client::ClusterClient>(
-          services_.env.transport, *services_.env.executors.front(), std::vector{*endpoint},
-          std::move(options));
+          env_.transport, *env_.executors.front(), std::vector{*endpoint}, std::move(options));
     }
     return kafka::lag::RemoteLogReader(peer.client);
   }
 
-  Services& services_;
+  env::Env& env_;
+  const BrokerConfig& config_;
+  const metadata::MetadataCache& metadata_;
+  const replica::PartitionRegistry& partitions_;
   std::map<NodeId, Peer> peers_;
   bool stopped_ = false;
 };
 
-GroupLagMonitor::GroupLagMonitor(Services& services)
-    : services_(services), reader_(std::make_shared<Reader>(services)), meter_(services.env.clock) {}
+GroupLagMonitor::GroupLagMonitor(env::Env& env, const BrokerConfig& config,
+                                 const metadata::MetadataCache& metadata,
+                                 const replica::PartitionRegistry& partitions)
+    : env_(env), reader_(std::make_shared<Reader>(env, config, metadata, partitions)), meter_(env.clock) {}
 
 env::Task<GroupLagMonitor::Snapshot> GroupLagMonitor::Measure(metadata::ImagePtr image,
                                                               std::vector<kafka::lag::ConsumerGroup> groups) {
   const auto result = std::make_shared<env::OneShot<Snapshot>>();
-  env::Spawn(*services_.env.executors.front(),
-             MeasureOnFirstExecutor(std::move(image), std::move(groups), result));
+  env::Spawn(*env_.executors.front(), MeasureOnFirstExecutor(std::move(image), std::move(groups), result));
   std::optional<Snapshot> snapshot = co_await result->WaitForever();
   co_return *std::move(snapshot);
 }

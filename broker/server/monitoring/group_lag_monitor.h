@@ -9,20 +9,23 @@
 #include <vector>
 
 #include "broker/metadata/image.h"
+#include "broker/metadata/publisher.h"
+#include "broker/replica/partition_registry.h"
+#include "broker/server/config/broker_config.h"
+#include "lib/env/env.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/task.h"
 #include "lib/kafka/lag/lag_meter.h"
 
 namespace dohle::server {
 
-struct Services;
-
 class GroupLagMonitor {
  public:
   using Snapshot = std::shared_ptr<const kafka::lag::LagSnapshot>;
 
-  // `services` must outlive the monitor, and the monitor must outlive the environment's Stop().
-  explicit GroupLagMonitor(Services& services);
+  // All arguments must outlive the monitor, and the monitor must outlive the environment's Stop().
+  GroupLagMonitor(env::Env& env, const BrokerConfig& config, const metadata::MetadataCache& metadata,
+                  const replica::PartitionRegistry& partitions);
 
   // Returns the lag of `groups` in the topics of `image`. Waits for other brokers for half a second at most,
   // and then uses their last known values. Any executor may call it, but the calls must not overlap.
@@ -37,7 +40,7 @@ class GroupLagMonitor {
                                          std::vector<kafka::lag::ConsumerGroup> groups,
                                          std::shared_ptr<env::OneShot<Snapshot>> result);
 
-  Services& services_;
+  env::Env& env_;
   const std::shared_ptr<Reader> reader_;
   kafka::lag::LagMeter meter_;
 };

@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "broker/server/api/large_requests.h"
+#include "broker/server/network/limits.h"
 #include "lib/env/one_shot.h"
 #include "lib/kafka/reader.h"
 
@@ -22,7 +22,7 @@ struct BackgroundResult {
 env::Task<void> RunInBackground(const Dispatcher& dispatcher, RequestContext& outer, env::Executor& home,
                                 ConnectionInfo connection, std::span<char> frame,
                                 std::shared_ptr<env::OneShot<BackgroundResult>> done) {
-  RequestContext context(outer.services, connection, frame, outer.received_at);
+  RequestContext context(connection, frame, outer.received_at);
   context.OnNextAllowed([&home, &outer] { home.Post([&outer] { outer.AllowNext(); }); });
   BackgroundResult result;
   result.response = co_await dispatcher.Dispatch(context, context.frame());

@@ -50,10 +50,10 @@ struct Sent {
 }  // namespace
 
 ClientConnection::ClientConnection(std::unique_ptr<env::Connection> stream, std::string received,
-                                   const Dispatcher& dispatcher, Services& services, const Options& options)
+                                   const Dispatcher& dispatcher, const Options& options)
     : stream_(std::move(stream)),
       dispatcher_(dispatcher),
-      services_(services),
+
       max_idle_time_(options.max_idle_time < absl::ZeroDuration() ? absl::InfiniteDuration()
                                                                   : options.max_idle_time),
       metrics_(*options.metrics),
@@ -228,8 +228,7 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     last_active_ = clock.Now();
     if (frames_.TakeWaited()) turn_began = last_active_;
     metrics_.incoming_bytes.Increment(frame->bytes().size() + kSizeBytes);
-    exchanges_.push_back(
-        std::make_unique<InFlightRequest>(std::move(*frame), services_, info_, last_active_));
+    exchanges_.push_back(std::make_unique<InFlightRequest>(std::move(*frame), info_, last_active_));
     InFlightRequest* exchange = exchanges_.back().get();
     exchange->overhead_bytes = kRequestOverheadBytes;
     memory_.Charge(exchange->overhead_bytes);
@@ -238,7 +237,7 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     exchange->context.OnNextAllowed([this] { WakeReader(); });
     // The task runs inline until it first suspends. Most requests complete without suspending.
     env::Spawn(stream_->executor(), HandleRequest(self, exchange));
-    co_await GoOn{this};
+    co_await NextRequestAllowed{this};
   }
   Close(CloseReason::kClient);
   // A waiting request may keep this object alive for a long time.
@@ -251,9 +250,9 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
 env::Task<void> ClientConnection::HandleRequest(std::shared_ptr<ClientConnection> self,
                                                 InFlightRequest* exchange) {
   if (background_ != nullptr && BelongsInBackground(exchange->frame.bytes())) {
-    exchange->answer = co_await DispatchInBackground(*background_, dispatcher_, exchange->context, memory_);
+    exchange->response = co_await DispatchInBackground(*background_, dispatcher_, exchange->context, memory_);
   } else {
-    exchange->answer = co_await dispatcher_.Dispatch(exchange->context, exchange->frame.bytes());
+    exchange->response = co_await dispatcher_.Dispatch(exchange->context, exchange->frame.bytes());
   }
   exchange->done = true;
   last_active_ = stream_->executor().clock().Now();
@@ -265,8 +264,8 @@ env::Task<void> ClientConnection::HandleRequest(std::shared_ptr<ClientConnection
     DiscardFinishedExchanges();
     co_return;
   }
-  if (exchange->answer) {
-    exchange->response_bytes = MemoryOf(*exchange->answer);
+  if (exchange->response) {
+    exchange->response_bytes = MemoryOf(*exchange->response);
     memory_.Charge(exchange->response_bytes);
     const bool must_queue = writing_ || exchange != exchanges_.front().get();
     if (must_queue && exchange->response_bytes > kMemoryAllowanceBytes && memory_.must_not_keep_memory())
@@ -280,10 +279,10 @@ env::Task<void> ClientConnection::WriteResponses([[maybe_unused]] std::shared_pt
   writing_ = true;
   env::MonotonicTime began = last_active_;
   while (!exchanges_.empty() && exchanges_.front()->done) {
-    Answers answers;
+    Responses responses;
     std::optional<CloseReason> close;
     size_t charged_bytes = 0;
-    int64_t answered = 0;
+    int64_t completed = 0;
     absl::InlinedVector<Sent, 4> sent;
     while (!exchanges_.empty() && exchanges_.front()->done && !close) {
       InFlightRequest& first = *exchanges_.front();
@@ -293,19 +292,19 @@ env::Task<void> ClientConnection::WriteResponses([[maybe_unused]] std::shared_pt
         sent.push_back(
             {first.context.metrics, first.context.received_at, first.done_at, first.context.remote_us});
       }
-      if (first.answer) answers.push_back(std::move(*first.answer));
+      if (first.response) responses.push_back(std::move(*first.response));
       exchanges_.pop_front();
-      ++answered;
+      ++completed;
     }
     UpdateHandlerWait();
     if (!close) WakeReader();  // The next request need not wait until the client has read these responses.
-    if (!answers.empty() && !stream_->closed()) {
-      Status written = co_await WriteBatch(answers);
+    if (!responses.empty() && !stream_->closed()) {
+      Status written = co_await WriteBatch(responses);
       if (!written.ok()) close = CloseReason::kClient;
     }
-    answers.clear();
+    responses.clear();
     memory_.Release(charged_bytes);
-    AddWaitingResponses(-answered);
+    AddWaitingResponses(-completed);
     const env::MonotonicTime ended = stream_->executor().clock().Now();
     for (const Sent& one : sent) one.Count(began, ended);
     began = ended;
@@ -391,9 +390,9 @@ void Advance(std::span<Piece> pieces, size_t* first, size_t bytes) {
 
 }  // namespace
 
-env::Task<Status> ClientConnection::WriteBatch(const Answers& answers) {
+env::Task<Status> ClientConnection::WriteBatch(const Responses& responses) {
   Pieces to_send(memory_);
-  for (const kafka::EncodedMessage& answer : answers) to_send.Add(answer);
+  for (const kafka::EncodedMessage& response : responses) to_send.Add(response);
   const std::span<Piece> pieces(to_send.all);
   size_t first = 0;
   while (first < pieces.size()) {

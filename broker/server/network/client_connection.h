@@ -30,8 +30,6 @@
 
 namespace dohle::server {
 
-struct Services;
-
 class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
  public:
   struct Options {
@@ -53,10 +51,9 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     env::Executor* background;
   };
 
-  // `received` holds bytes that the caller has already read from `stream`. `dispatcher` and `services` must
-  // outlive this object.
+  // `received` holds bytes that the caller has already read from `stream`. `dispatcher` must outlive this object.
   ClientConnection(std::unique_ptr<env::Connection> stream, std::string received,
-                   const Dispatcher& dispatcher, Services& services, const Options& options);
+                   const Dispatcher& dispatcher, const Options& options);
 
   // Starts serving requests in the background. Calls `on_end` after the client has disconnected or Close()
   // has been called.
@@ -77,11 +74,11 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
  private:
   // One request and its response. `exchanges_` holds them in order of arrival.
   struct InFlightRequest {
-    InFlightRequest(Frame&& f, Services& services, ConnectionInfo& info, env::MonotonicTime now)
-        : frame(std::move(f)), context(services, info, frame, now) {}
+    InFlightRequest(Frame&& f, ConnectionInfo& info, env::MonotonicTime now)
+        : frame(std::move(f)), context(info, frame, now) {}
     Frame frame;
     RequestContext context;
-    std::optional<kafka::EncodedMessage> answer;
+    std::optional<kafka::EncodedMessage> response;
     size_t response_bytes = 0;  // The memory that is charged for the response.
     size_t overhead_bytes = 0;  // The memory that is charged for this struct and its coroutines.
     bool done = false;
@@ -91,9 +88,9 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   env::Task<void> Serve(std::shared_ptr<ClientConnection> self);
   env::Task<void> HandleRequest(std::shared_ptr<ClientConnection> self, InFlightRequest* exchange);
   env::Task<void> WriteResponses(std::shared_ptr<ClientConnection> self);
-  using Answers = absl::InlinedVector<kafka::EncodedMessage, 2>;
-  // Writes the responses to the socket. `answers` must outlive the task.
-  env::Task<Status> WriteBatch(const Answers& answers);
+  using Responses = absl::InlinedVector<kafka::EncodedMessage, 2>;
+  // Writes the responses to the socket. `responses` must outlive the task.
+  env::Task<Status> WriteBatch(const Responses& responses);
   void CloseAfterReadError(const Status& error);
   void CloseForMemory();
   // Frees memory at the request of the budget. See MemoryBudget::Member::reclaim.
@@ -112,7 +109,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   }
 
   // An awaitable that suspends the read loop until CanReadNextRequest() returns true.
-  struct GoOn {
+  struct NextRequestAllowed {
     ClientConnection* connection;
     bool await_ready() const { return connection->CanReadNextRequest(); }
     void await_suspend(std::coroutine_handle<> reader) const { connection->reader_ = reader; }
@@ -121,7 +118,6 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
 
   const std::unique_ptr<env::Connection> stream_;
   const Dispatcher& dispatcher_;
-  Services& services_;
   const absl::Duration max_idle_time_;
   const ListenerMetrics& metrics_;
   std::atomic<int64_t>& responses_waiting_;
@@ -131,7 +127,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   ConnectionInfo info_;
   std::function<void()> on_end_;
   std::deque<std::unique_ptr<InFlightRequest>> exchanges_;
-  std::coroutine_handle<> reader_;  // The Serve() coroutine while it is suspended in GoOn.
+  std::coroutine_handle<> reader_;  // The Serve() coroutine while it is suspended in NextRequestAllowed.
   bool writing_ = false;
   bool has_sent_request_ = false;
   bool is_node_ = false;

@@ -12,10 +12,9 @@
 #include <thread>
 #include <vector>
 
-#include "broker/server/api/large_requests.h"
-#include "broker/server/api/services.h"
 #include "broker/server/network/kafka_server.h"
 #include "broker/server/network/limits.h"
+#include "broker/server/network/testing/server_memory.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/run_and_wait.h"
@@ -192,8 +191,7 @@ class ClientConnectionTest : public testing::Test {
     options.max_frame_bytes = 1 << 20;
     server_ = std::make_unique<KafkaServer>(posix_.env(), std::move(options));
     EXPECT_TRUE(server_->Start().ok());
-    // The handler in these tests does not use the services.
-    server_->Serve(*reinterpret_cast<Services*>(&no_services_), dispatcher_);
+    server_->Serve(dispatcher_);
     address_ = server_->local_listeners()[0].endpoint;
   }
   ~ClientConnectionTest() override {
@@ -236,7 +234,6 @@ class ClientConnectionTest : public testing::Test {
   Gates gates_;
   env::PosixEnv posix_;
   Dispatcher dispatcher_;
-  char no_services_[sizeof(Services)] = {};
   std::unique_ptr<KafkaServer> server_;
   env::Endpoint address_;
   std::vector<std::unique_ptr<std::promise<std::string>>> talks_;
@@ -271,10 +268,10 @@ TEST_F(ClientConnectionTest, LargeRequestCanChargeMemoryAndAllowTheNextRequest) 
   const std::string expected = Answers({{1, ""}, {2, "started"}});
   auto received = Send(LargeRequest(1, "charge") + Request(2, "open started"), expected.size());
   while (!gates_.IsOpen("started")) std::this_thread::yield();
-  EXPECT_GE(server_->request_bytes_in_memory(), 1u << 20);
+  EXPECT_GE(UsedMemoryBytes(*server_), 1u << 20);
   gates_.Open("end");
   EXPECT_EQ(received.get(), expected);
-  EXPECT_LT(server_->request_bytes_in_memory(), 1u << 20);
+  EXPECT_LT(UsedMemoryBytes(*server_), 1u << 20);
 }
 
 TEST_F(ClientConnectionTest, LargeRequestCanCloseTheConnection) {
@@ -392,7 +389,7 @@ TEST_F(ClientConnectionTest, StopClosesConnections) {
   StopServer();
   const std::string got = received.get();
   EXPECT_TRUE(got.empty() || got == expected) << got;
-  EXPECT_EQ(server_->request_bytes_in_memory(), 0U);
+  EXPECT_EQ(UsedMemoryBytes(*server_), 0U);
 }
 
 }  // namespace

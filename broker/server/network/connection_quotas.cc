@@ -56,6 +56,7 @@ void ConnectionQuotas::CountOut(size_t listener, std::string_view address) {
   const auto known = connections_by_address_.find(address);
   DOHLE_CHECK(known != connections_by_address_.end());
   if (--known->second == 0) connections_by_address_.erase(known);
+  DOHLE_CHECK(connections_by_listener_[listener] > 0 && connections_by_listener_[listener] <= all_);
   --all_;
   --connections_by_listener_[listener];
 }

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "broker/server/api/serve_api.h"
+#include "broker/server/network/message_codec.h"
 #include "lib/base/check.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/error_code.h"
@@ -35,22 +35,9 @@ bool IsNodeTraffic(kafka::ApiKey key) {
          key == kBrokerHeartbeat || key == kAlterPartition;
 }
 
-void RefuseMalformed(RequestContext& context, kafka::ApiKey key, std::string_view reason) {
-  log::LimitedWarning("server", "Closing the connection from {}. Its {} request (version {}) is invalid: {}",
-                      context.connection.client_host, kafka::ApiName(key), context.api_version, reason);
-  context.CloseConnection(CloseReason::kInvalidRequest);
-}
-
-void RefuseLargeResponse(RequestContext& context, kafka::ApiKey key, size_t bytes) {
-  log::LimitedWarning("server",
-                      "Closing the connection from {}. The response to its {} request would have {} bytes, "
-                      "which is too large. The client should ask for less in one request.",
-                      context.connection.client_host, kafka::ApiName(key), bytes);
-  context.CloseConnection(CloseReason::kResponseTooLarge);
-}
-
-Dispatcher::Dispatcher(std::vector<ServedApi> apis, RequestMetricsTable* metrics, ListenerRole role)
-    : apis_(std::move(apis)), metrics_(metrics), role_(role) {
+Dispatcher::Dispatcher(std::vector<ServedApi> apis, RequestMetricsTable* metrics, ListenerRole role,
+                       std::function<size_t()> count_replicas)
+    : apis_(std::move(apis)), metrics_(metrics), role_(role), count_replicas_(std::move(count_replicas)) {
   for (const ServedApi& api : apis_) {
     const auto index = static_cast<size_t>(api.key);
     DOHLE_CHECK(index < kMaxApiKeys && by_key_[index] == nullptr);

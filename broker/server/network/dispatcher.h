@@ -1,13 +1,16 @@
 // Turns the bytes of a request into the bytes of its response. The dispatcher decodes the request header,
 // checks the API key and the version, and calls the function that serves the API.
 //
-// ServedApis() in handlers/all.h defines which APIs are served, in which versions and on which listeners. One
-// dispatcher serves the listeners of one role. It is immutable after construction, and may be used on any
-// thread.
+// Every request passes through Dispatcher::Dispatch(), including the requests that a broker forwards inside
+// an Envelope. A check that applies to all APIs, such as authentication, therefore belongs there.
+//
+// ApiTable (broker/server/api/api_table.h) defines which APIs are served, and creates one dispatcher for the
+// listeners of each role. A dispatcher is immutable after construction, and may be used on any thread.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -23,8 +26,8 @@ namespace dohle::server {
 
 // Serves one API. The function decodes `body`, runs the handler, and returns the encoded response with its
 // size prefix and header. It returns nullopt if no response is to be sent.
-using ServeFunction = env::Task<std::optional<kafka::EncodedMessage>> (*)(RequestContext& context,
-                                                                          std::string_view body);
+using ServeFunction = std::function<env::Task<std::optional<kafka::EncodedMessage>>(RequestContext& context,
+                                                                                    std::string_view body)>;
 
 // The role of a listener. Broker listeners serve clients and replica fetchers. Controller listeners serve the
 // metadata quorum and the requests that brokers send to the active controller.
@@ -45,15 +48,20 @@ struct ServedApi {
 
 class Dispatcher {
  public:
-  // `apis` is the result of ServedApis(role), except in tests. It must have at most one entry for each key.
-  // `metrics` may be null. Otherwise it must outlive this object.
+  // `apis` must have at most one entry for each key. `metrics` may be null. Otherwise it must outlive this
+  // object. `count_replicas` implements CountReplicas(), and may be empty.
   explicit Dispatcher(std::vector<ServedApi> apis, RequestMetricsTable* metrics = nullptr,
-                      ListenerRole role = ListenerRole::kBroker);
+                      ListenerRole role = ListenerRole::kBroker,
+                      std::function<size_t()> count_replicas = nullptr);
+  Dispatcher(const Dispatcher&) = delete;
+  Dispatcher& operator=(const Dispatcher&) = delete;
 
   ListenerRole role() const { return role_; }
   std::span<const ServedApi> apis() const { return apis_; }
   // Returns the API with the given key, or null if it is not served.
   const ServedApi* Find(int16_t key) const;
+  // Returns the number of replicas on this node, which determines how many partitions a request may name.
+  size_t CountReplicas() const { return count_replicas_ ? count_replicas_() : 0; }
 
   // Serves the request in `frame`, which excludes the size prefix. Returns the encoded response, or nullopt
   // if there is none. If the request is malformed or unsupported, the function marks the connection for
@@ -65,6 +73,7 @@ class Dispatcher {
   std::vector<ServedApi> apis_;
   RequestMetricsTable* const metrics_;
   const ListenerRole role_;
+  const std::function<size_t()> count_replicas_;
   static constexpr size_t kMaxApiKeys = 128;
   std::array<const ServedApi*, kMaxApiKeys> by_key_{};
 };

@@ -44,11 +44,12 @@ std::vector<size_t> ChooseConnectionVictims(std::span<const OpenConnection> conn
     if (!spare_nodes || connections[i].kind != Kind::kNode) by_address[connections[i].address].push_back(i);
   }
   // If several addresses have the most connections, all of them contribute candidates.
-  size_t most = 0;
-  for (const auto& [address, indexes] : by_address) most = std::max(most, indexes.size());
+  size_t max_per_address = 0;
+  for (const auto& [address, indexes] : by_address)
+    max_per_address = std::max(max_per_address, indexes.size());
   std::vector<size_t> victims;
   for (const auto& [address, indexes] : by_address) {
-    if (indexes.size() == most) victims.insert(victims.end(), indexes.begin(), indexes.end());
+    if (indexes.size() == max_per_address) victims.insert(victims.end(), indexes.begin(), indexes.end());
   }
 
   const auto is_silent = [&](size_t i) { return connections[i].kind == Kind::kSilent; };

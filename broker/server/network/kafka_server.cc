@@ -88,8 +88,7 @@ Status KafkaServer::Start() {
   return OkStatus();
 }
 
-void KafkaServer::Serve(Services& services, const Dispatcher& dispatcher) {
-  services_ = &services;
+void KafkaServer::Serve(const Dispatcher& dispatcher) {
   dispatcher_ = &dispatcher;
   for (auto& shard : shards_) {
     Shard* it = shard.get();
@@ -142,7 +141,7 @@ void KafkaServer::AdmitPending(Shard& shard) {
     if (before == 0) {
       if (TryAdmit(shard, incoming, limits, now)) continue;
       too_fast[incoming.listener] = *incoming.turn > now;
-    } else if (too_fast[incoming.listener] && now - incoming.came > kMaxThrottledConnectionWait) {
+    } else if (too_fast[incoming.listener] && now - incoming.accepted_at > kMaxThrottledConnectionWait) {
       shard.listeners[incoming.listener].metrics.CountClose(CloseReason::kConnectionLimit);
       continue;
     }
@@ -250,8 +249,8 @@ void KafkaServer::Evict(Client& client) {
 }
 
 void KafkaServer::WarnAboutWaitingConnections(Shard& shard, env::MonotonicTime now) {
-  if (shard.warned != env::MonotonicTime() && now - shard.warned < kBetweenWarnings) return;
-  shard.warned = now;
+  if (shard.last_warning != env::MonotonicTime() && now - shard.last_warning < kBetweenWarnings) return;
+  shard.last_warning = now;
   const bool too_fast = std::any_of(shard.waiting.begin(), shard.waiting.end(),
                                     [&](const PendingConnection& incoming) { return incoming.turn > now; });
   if (too_fast) {
@@ -278,8 +277,8 @@ void KafkaServer::Begin(Shard& shard, PendingConnection& incoming) {
                                           node_budget_,
                                           options_.max_idle_time,
                                           env_.background_executor};
-  auto connection = std::make_shared<ClientConnection>(
-      std::move(incoming.stream), std::move(incoming.received), *dispatcher_, *services_, options);
+  auto connection = std::make_shared<ClientConnection>(std::move(incoming.stream),
+                                                       std::move(incoming.received), *dispatcher_, options);
   const uint64_t number = shard.accepted++;
   shard.clients.emplace(number, Client{connection, listener});
   ++by_listener.connections;
@@ -288,6 +287,7 @@ void KafkaServer::Begin(Shard& shard, PendingConnection& incoming) {
 
 void KafkaServer::End(Shard& shard, uint64_t number) {
   const auto client = shard.clients.find(number);
+  DOHLE_CHECK(client != shard.clients.end());
   const size_t listener = client->second.listener;
   if (client->second.counted) quotas_.Leave(listener, client->second.connection->info().client_host);
   --shard.listeners[listener].connections;
@@ -304,11 +304,6 @@ std::vector<MemoryPoolSample> KafkaServer::MemoryPools() const {
   add(controller ? "quorum" : "followers", *node_budget_);
   if (quotas_.has_exempt_listener()) add("inter_broker", *inter_broker_budget_);
   return pools;
-}
-
-uint64_t KafkaServer::request_bytes_in_memory() const {
-  return static_cast<uint64_t>(client_budget_->used_bytes() + inter_broker_budget_->used_bytes() +
-                               node_budget_->used_bytes());
 }
 
 int64_t KafkaServer::requests_waiting() const {
@@ -346,7 +341,7 @@ void KafkaServer::RunMaintenance(Shard& shard) {
   for (const auto& [number, client] : shard.clients) client.connection->CheckProgress(now);
   CloseExcess(shard);
   log::ReportSuppressedLines(now);
-  shard.upkeep = shard.executor->RunAfter(interval, [this, &shard] { RunMaintenance(shard); });
+  shard.maintenance_timer = shard.executor->RunAfter(interval, [this, &shard] { RunMaintenance(shard); });
 }
 
 void KafkaServer::CloseExcess(Shard& shard) {
@@ -378,7 +373,7 @@ env::Task<void> KafkaServer::Stop() {
     it->executor->Post([it, closed] {
       it->stopping = true;
       it->waiting.clear();
-      for (env::TimerId* timer : {&it->upkeep, &it->admission_timer}) {
+      for (env::TimerId* timer : {&it->maintenance_timer, &it->admission_timer}) {
         if (*timer != env::kNoTimer) it->executor->Cancel(std::exchange(*timer, env::kNoTimer));
       }
       const auto clients = it->clients;

@@ -32,8 +32,6 @@
 
 namespace dohle::server {
 
-struct Services;
-
 struct ListenerOptions {
   std::string name;  // The listener's name, for example "PLAINTEXT".
   env::Endpoint endpoint;
@@ -73,17 +71,16 @@ class KafkaServer {
   // Opens all listeners. Connections are accepted, but they are not served until Serve() is called. If any
   // listener fails, the function closes the others and returns the error.
   Status Start();
-  // Starts serving connections, beginning with those that are already waiting. Must be called only once. Both
-  // arguments must outlive this object.
-  void Serve(Services& services, const Dispatcher& dispatcher);
+  // Starts serving connections, beginning with those that are already waiting. Must be called only once.
+  // `dispatcher` must outlive this object.
+  void Serve(const Dispatcher& dispatcher);
   // Returns the bound endpoints in the order of the options, including ports that the system has chosen.
   std::vector<ListenerOptions> local_listeners() const;
   // Stops accepting connections and closes all existing ones. Returns when their sockets have been closed.
   env::Task<void> Stop();
 
   int64_t connection_count() const { return quotas_.all(); }
-  // Return the usage of all memory budgets together and of each one. Any thread may call them.
-  uint64_t request_bytes_in_memory() const;
+  // Returns the usage of each memory budget. May be called on any thread.
   std::vector<MemoryPoolSample> MemoryPools() const;
   // Returns the number of requests that are waiting for memory. May be called on any thread.
   int64_t requests_waiting() const;
@@ -110,7 +107,7 @@ class KafkaServer {
   struct PendingConnection {
     size_t listener;
     std::unique_ptr<env::Connection> stream;
-    env::MonotonicTime came;
+    env::MonotonicTime accepted_at;
     // The earliest admission time that the creation rate allows. It is set when the connection becomes the
     // first in its listener's queue.
     std::optional<env::MonotonicTime> turn;
@@ -124,7 +121,7 @@ class KafkaServer {
     // The connections that wait for Serve(), for a free slot or for the creation rate, in order of arrival.
     std::vector<PendingConnection> waiting;
     env::TimerId admission_timer = env::kNoTimer;  // The timer that retries the admission of `waiting`.
-    env::MonotonicTime warned;
+    env::MonotonicTime last_warning;
     struct ListenerState {
       ListenerMetrics metrics;
       std::atomic<int64_t> connections{0};
@@ -132,7 +129,7 @@ class KafkaServer {
     };
     std::deque<ListenerState> listeners;  // The state of each listener, in the order of the options.
     bool serving = false;
-    env::TimerId upkeep = env::kNoTimer;
+    env::TimerId maintenance_timer = env::kNoTimer;
     bool stopping = false;
   };
 
@@ -162,8 +159,7 @@ class KafkaServer {
 
   env::Env& env_;
   const KafkaServerOptions options_;
-  Services* services_ = nullptr;  // Null until Serve() is called.
-  const Dispatcher* dispatcher_ = nullptr;
+  const Dispatcher* dispatcher_ = nullptr;  // Null until Serve() is called.
   const std::shared_ptr<MemoryBudget> client_budget_;
   const std::shared_ptr<MemoryBudget> inter_broker_budget_;
   const std::shared_ptr<MemoryBudget> node_budget_;

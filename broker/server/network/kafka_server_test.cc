@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/server/api/services.h"
+#include "broker/server/network/testing/server_memory.h"
 #include "lib/env/address_bytes.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/sim/sim_world.h"
@@ -67,8 +67,7 @@ class KafkaServerTest : public testing::Test {
     options.connection_limits = [this] { return limits_; };
     server_ = std::make_unique<KafkaServer>(node_.env(), std::move(options));
     ASSERT_TRUE(server_->Start().ok());
-    // The handler in these tests does not use the services.
-    server_->Serve(*reinterpret_cast<Services*>(&no_services_), dispatcher_);
+    server_->Serve(dispatcher_);
   }
 
   struct Client {
@@ -143,7 +142,6 @@ class KafkaServerTest : public testing::Test {
   ConnectionLimits limits_;
   bool shared_listener_ = false;  // Clients and brokers use the same listener.
   const Dispatcher dispatcher_{{{kafka::ApiKey::kHeartbeat, {3, 3}, {3, 3}, &ServeAnything}}};
-  alignas(Services) char no_services_[sizeof(Services)] = {};
   std::unique_ptr<KafkaServer> server_;
   std::deque<Client> clients_;
 };
@@ -289,17 +287,17 @@ TEST_F(KafkaServerTest, ARequestThatTricklesIsClosed) {
     EXPECT_TRUE(!client.ended || second >= 29) << "The connection was closed after " << second << " seconds.";
   }
   EXPECT_TRUE(client.ended);
-  EXPECT_EQ(server_->request_bytes_in_memory(), 0u);
+  EXPECT_EQ(UsedMemoryBytes(*server_), 0u);
 }
 
 TEST_F(KafkaServerTest, AnUnreadResponseIsChargedUntilItsConnectionIsClosed) {
   Start({});
   ConnectAndWrite(HeartbeatFrame("large"), false);
   world_.RunFor(absl::Seconds(25));
-  EXPECT_GT(server_->request_bytes_in_memory(), 2u << 20);
+  EXPECT_GT(UsedMemoryBytes(*server_), 2u << 20);
   world_.RunFor(absl::Seconds(15));
   EXPECT_EQ(server_->connection_count(), 0);
-  EXPECT_EQ(server_->request_bytes_in_memory(), 0u);
+  EXPECT_EQ(UsedMemoryBytes(*server_), 0u);
 }
 
 TEST_F(KafkaServerTest, UnreadResponsesStayWithinTheBudget) {
@@ -307,7 +305,7 @@ TEST_F(KafkaServerTest, UnreadResponsesStayWithinTheBudget) {
   for (int i = 0; i < 20; ++i) {
     ConnectAndWrite(HeartbeatFrame("large") + HeartbeatFrame("large"), false);
     world_.RunFor(absl::Milliseconds(20));
-    EXPECT_LT(server_->request_bytes_in_memory(), 11u << 20);
+    EXPECT_LT(UsedMemoryBytes(*server_), 11u << 20);
   }
   Client& ordinary = ConnectAndWrite(HeartbeatFrame("", 1 << 20));
   world_.RunFor(absl::Seconds(3));
@@ -337,10 +335,10 @@ TEST_F(KafkaServerTest, LongPollsEndWhenTheirClientDisconnects) {
     for (size_t i = 0; i < polls; ++i) requests += HeartbeatFrame("poll");
     Client& client = ConnectAndWrite(requests);
     world_.RunFor(absl::Seconds(1));
-    EXPECT_GT(server_->request_bytes_in_memory(), 0u);
+    EXPECT_GT(UsedMemoryBytes(*server_), 0u);
     client.stream->Close();
     world_.RunFor(absl::Seconds(polls == 1 ? 1 : 30));
-    EXPECT_EQ(server_->request_bytes_in_memory(), 0u);
+    EXPECT_EQ(UsedMemoryBytes(*server_), 0u);
     EXPECT_EQ(server_->connection_count(), 0);
   }
 }

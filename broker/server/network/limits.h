@@ -91,13 +91,10 @@ inline constexpr absl::Duration kProgressCheckInterval = absl::Seconds(5);
 // memory of the connections themselves and of their allowances.
 inline constexpr int64_t kDefaultMaxOpenConnections = 32'768;
 
-// These limits apply to one fetch session, to all sessions if a consumer asks for more memory, and to all
-// sessions if a follower asks for more. A client whose session does not fit sends full Fetch requests.
-inline constexpr int64_t kMaxFetchSessionBytes = int64_t{32} << 20;
-inline constexpr int64_t kMaxConsumerFetchSessionsBytes = int64_t{64} << 20;
-inline constexpr int64_t kMaxFetchSessionsBytes = int64_t{96} << 20;
-
-// The client software name and version are truncated to this length before the connection stores them.
-inline constexpr size_t kMaxClientSoftwareChars = 100;
+// A request of this size can have so many elements that decoding it takes about a millisecond. It is
+// therefore kept away from the event loops that serve connections.
+inline constexpr size_t kMinLargeRequestBytes = size_t{32} << 10;
+// A response counts as large if its handler has charged this much memory, however small the request was.
+inline constexpr size_t kMinLargeResponseBytes = size_t{512} << 10;
 
 }  // namespace dohle::server

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/server/network/limits.h"
+#include "lib/base/check.h"
 
 namespace dohle::server {
 
@@ -19,6 +20,7 @@ MemoryAccount::MemoryAccount(std::shared_ptr<MemoryBudget> budget, std::string a
 MemoryAccount::~MemoryAccount() { budget_->Leave(member_); }
 
 void MemoryAccount::MoveTo(std::shared_ptr<MemoryBudget> budget) {
+  DOHLE_CHECK(!waits_for_memory_);
   budget_->Leave(member_);
   budget_ = std::move(budget);
   budget_->Join(member_);
@@ -44,6 +46,7 @@ void MemoryAccount::Charge(size_t bytes) {
 }
 
 void MemoryAccount::Release(size_t bytes) {
+  DOHLE_CHECK(bytes <= used_bytes_);
   used_bytes_ -= bytes;
   UpdateCharge();
 }
@@ -57,6 +60,7 @@ bool MemoryAccount::TryChargeAhead(size_t bytes) {
 }
 
 env::Task<bool> MemoryAccount::ChargeForRequest(size_t bytes, size_t request_bytes, size_t missing_bytes) {
+  DOHLE_CHECK(bytes <= missing_bytes && missing_bytes <= request_bytes);
   const int64_t increase = ChargeIncrease(bytes);
   if (increase > 0 && !budget_->TryAdd(member_, increase, static_cast<int64_t>(request_bytes))) {
     // The client is not to blame for the time that the request waits for memory.

@@ -5,6 +5,7 @@
 
 #include "broker/server/network/eviction_policy.h"
 #include "broker/server/network/limits.h"
+#include "lib/base/check.h"
 
 namespace dohle::server {
 namespace {
@@ -63,9 +64,13 @@ void MemoryBudget::Leave(Member& member) {
   EndRequest(member);
   const std::lock_guard<std::mutex> lock(mutex_);
   Count(member, -member.bytes_.load());
-  members_.erase(member.id_);
+  const bool was_member = members_.erase(member.id_) == 1;
+  DOHLE_CHECK(was_member);
   const auto address = addresses_.find(member.address);
-  if (--address->second.members == 0) addresses_.erase(address);
+  if (--address->second.members == 0) {
+    DOHLE_CHECK(address->second.bytes == 0 && address->second.waiting_bytes == 0);
+    addresses_.erase(address);
+  }
   Grant();
 }
 
@@ -81,7 +86,8 @@ bool MemoryBudget::Fits(const Member& member, int64_t bytes, int64_t level_bytes
 }
 
 int64_t MemoryBudget::Count(Member& member, int64_t bytes) {
-  member.bytes_ += bytes;
+  const int64_t member_bytes = member.bytes_ += bytes;
+  DOHLE_CHECK(member_bytes >= 0);
   *member.address_bytes_ += bytes;
   return used_bytes_ += bytes;
 }

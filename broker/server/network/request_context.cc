@@ -7,9 +7,8 @@
 
 namespace dohle::server {
 
-RequestContext::RequestContext(Services& all_services, ConnectionInfo& info, Frame& frame,
-                               env::MonotonicTime now)
-    : RequestContext(all_services, info, frame.writable(), now) {
+RequestContext::RequestContext(ConnectionInfo& info, Frame& frame, env::MonotonicTime now)
+    : RequestContext(info, frame.writable(), now) {
   freeable_ = &frame;
 }
 
@@ -28,7 +27,7 @@ bool RequestContext::ChargeMemory(size_t bytes) {
                       "Closing the connection from {}. Its request needs {} more bytes, but the memory for "
                       "requests (queued.max.request.bytes) is exhausted.",
                       connection.client_host, bytes);
-  Unanswered();
+  SuppressResponse();
   CloseConnection(CloseReason::kMemory);
   return false;
 }

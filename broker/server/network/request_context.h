@@ -1,5 +1,5 @@
-// RequestContext gives a handler the header fields, the connection and the services of a request. The handler
-// also uses it to control how the response is sent.
+// RequestContext gives a handler the header fields and the connection of a request. The handler also uses it
+// to control how the response is sent.
 //
 // A context exists from the arrival of the request until its response has been encoded. It is not
 // thread-safe, and must be used on the executor on which the handler runs.
@@ -23,17 +23,13 @@ namespace dohle::server {
 
 class Dispatcher;
 class Frame;
-struct Services;
 
 // The state that all requests of a connection share. It must be used on the executor of the handler.
 struct ConnectionInfo {
   std::string client_host;  // The peer's IP address, without the port.
   // The same address in Java's format ("/127.0.0.1"), which descriptions of group members use.
   std::string client_address;
-  std::string listener_name;  // The listener that accepted the connection.
-  // The client's software name and version, which an ApiVersions request sets (KIP-511).
-  std::string software_name;
-  std::string software_version;
+  std::string listener_name;     // The listener that accepted the connection.
   std::function<void()> on_end;  // If set, it is called once when the connection has ended.
   bool closed = false;           // A handler must not start a long poll once this is true.
   // Adds `bytes` to the memory that the connection holds, or releases memory if `bytes` is negative. Returns
@@ -46,16 +42,15 @@ struct ConnectionInfo {
 
 class RequestContext {
  public:
-  RequestContext(Services& all_services, ConnectionInfo& info, std::span<char> frame, env::MonotonicTime now)
-      : services(all_services), connection(info), received_at(now), frame_(frame) {}
+  RequestContext(ConnectionInfo& info, std::span<char> frame, env::MonotonicTime now)
+      : connection(info), received_at(now), frame_(frame) {}
   // Like the constructor above, but FreeFrame() can release `frame`. The frame must outlive the context, and
   // must not be moved.
-  RequestContext(Services& all_services, ConnectionInfo& info, Frame& frame, env::MonotonicTime now);
+  RequestContext(ConnectionInfo& info, Frame& frame, env::MonotonicTime now);
   RequestContext(const RequestContext&) = delete;
   RequestContext& operator=(const RequestContext&) = delete;
   ~RequestContext() { ReleaseMemory(); }
 
-  Services& services;
   ConnectionInfo& connection;
   const env::MonotonicTime received_at;
   int16_t api_version = 0;
@@ -86,15 +81,14 @@ class RequestContext {
   }
   bool next_allowed() const { return next_allowed_; }
   // Sets a callback that the first call of AllowNext() runs.
-  void OnNextAllowed(std::function<void()> tell) { on_next_allowed_ = std::move(tell); }
+  void OnNextAllowed(std::function<void()> callback) { on_next_allowed_ = std::move(callback); }
 
   // Suppresses the response, for example for a Produce request with acks=0.
-  void Unanswered() { unanswered_ = true; }
-  bool unanswered() const { return unanswered_; }
+  void SuppressResponse() { response_suppressed_ = true; }
+  bool response_suppressed() const { return response_suppressed_; }
 
   // Closes the connection after this request. The responses to earlier requests are sent first.
   void CloseConnection(CloseReason reason = CloseReason::kRequestFailed) { close_reason_ = reason; }
-  bool close_connection() const { return close_reason_.has_value(); }
   std::optional<CloseReason> close_reason() const { return close_reason_; }
 
   // Charges memory that the request needs besides its frame to the connection, until the request is answered.
@@ -130,7 +124,7 @@ class RequestContext {
   Frame* freeable_ = nullptr;
   bool next_allowed_ = false;
   std::function<void()> on_next_allowed_;
-  bool unanswered_ = false;
+  bool response_suppressed_ = false;
   std::optional<CloseReason> close_reason_;
   size_t charged_bytes_ = 0;
   std::vector<std::shared_ptr<const void>> kept_;

@@ -40,15 +40,15 @@ AlterPartitionRequest::PartitionData ToData(const IsrProposal& proposal) {
   return data;
 }
 
-IsrUpdateResult ToVerdict(const AlterPartitionResponse::PartitionData& data) {
-  IsrUpdateResult verdict;
-  verdict.error = static_cast<kafka::ErrorCode>(data.error_code);
-  verdict.leader = NodeId(data.leader_id);
-  verdict.leader_epoch = LeaderEpoch(data.leader_epoch);
-  verdict.partition_epoch = PartitionEpoch(data.partition_epoch);
-  for (const int32_t id : data.isr) verdict.in_sync_replicas.push_back(NodeId(id));
-  verdict.recovered = data.leader_recovery_state == 0;
-  return verdict;
+IsrUpdateResult ToResult(const AlterPartitionResponse::PartitionData& data) {
+  IsrUpdateResult outcome;
+  outcome.error = static_cast<kafka::ErrorCode>(data.error_code);
+  outcome.leader = NodeId(data.leader_id);
+  outcome.leader_epoch = LeaderEpoch(data.leader_epoch);
+  outcome.partition_epoch = PartitionEpoch(data.partition_epoch);
+  for (const int32_t id : data.isr) outcome.in_sync_replicas.push_back(NodeId(id));
+  outcome.recovered = data.leader_recovery_state == 0;
+  return outcome;
 }
 
 Status Stopped() { return MakeStatus(StatusCode::kCancelled, "this node is stopping"); }
@@ -56,16 +56,16 @@ Status Stopped() { return MakeStatus(StatusCode::kCancelled, "this node is stopp
 }  // namespace
 
 env::Task<StatusOr<IsrUpdateResult>> AlterPartitionSender::Propose(IsrProposal proposal) {
-  auto verdict = std::make_shared<env::OneShot<StatusOr<IsrUpdateResult>>>();
-  PendingProposal waiting{std::move(proposal), verdict};
+  auto outcome = std::make_shared<env::OneShot<StatusOr<IsrUpdateResult>>>();
+  PendingProposal waiting{std::move(proposal), outcome};
   env::Spawn(*env_.executors.front(), Add(std::move(waiting)));
-  std::optional<StatusOr<IsrUpdateResult>> told = co_await verdict->WaitForever();
-  co_return std::move(*told);
+  std::optional<StatusOr<IsrUpdateResult>> result = co_await outcome->WaitForever();
+  co_return std::move(*result);
 }
 
 env::Task<void> AlterPartitionSender::Add(PendingProposal waiting) {
   if (stopped_) {
-    waiting.verdict->Set(Stopped());
+    waiting.outcome->Set(Stopped());
     co_return;
   }
   waiting_.push_back(std::move(waiting));
@@ -126,24 +126,24 @@ env::Task<void> AlterPartitionSender::SendAll() {
 
 void AlterPartitionSender::CompleteBatch(std::vector<PendingProposal> batch,
                                          const AlterPartitionResponse& response) {
-  std::map<PartitionKey, const AlterPartitionResponse::PartitionData*> answers;
+  std::map<PartitionKey, const AlterPartitionResponse::PartitionData*> results;
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) {
-      answers.emplace(PartitionKey(topic.topic_id, PartitionIndex(partition.partition_index)), &partition);
+      results.emplace(PartitionKey(topic.topic_id, PartitionIndex(partition.partition_index)), &partition);
     }
   }
   for (PendingProposal& waiting : batch) {
-    const auto found = answers.find(KeyOf(waiting.proposal));
-    if (found == answers.end()) {
+    const auto found = results.find(KeyOf(waiting.proposal));
+    if (found == results.end()) {
       waiting_.push_back(std::move(waiting));
     } else {
-      waiting.verdict->Set(ToVerdict(*found->second));
+      waiting.outcome->Set(ToResult(*found->second));
     }
   }
 }
 
 void AlterPartitionSender::CancelAll() {
-  for (const PendingProposal& waiting : std::exchange(waiting_, {})) waiting.verdict->Set(Stopped());
+  for (const PendingProposal& waiting : std::exchange(waiting_, {})) waiting.outcome->Set(Stopped());
 }
 
 void AlterPartitionSender::Stop() {

@@ -41,7 +41,7 @@ class AlterPartitionSender : public replica::IsrUpdates {
  private:
   struct PendingProposal {
     replica::IsrProposal proposal;
-    std::shared_ptr<env::OneShot<StatusOr<replica::IsrUpdateResult>>> verdict;
+    std::shared_ptr<env::OneShot<StatusOr<replica::IsrUpdateResult>>> outcome;
   };
 
   env::Task<void> Add(PendingProposal waiting);

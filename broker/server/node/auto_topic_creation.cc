@@ -4,13 +4,9 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/server/api/controller_call.h"
-#include "broker/server/api/services.h"
-#include "broker/server/config/broker_config.h"
-#include "broker/server/dynamic_config/live_config.h"
-#include "broker/server/handlers/metadata_lookup.h"
-#include "broker/server/node/controller_channel.h"
+#include "broker/server/config/internal_topics.h"
 #include "lib/env/limited_log.h"
+#include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
 
@@ -52,51 +48,40 @@ bool IsRefusedAsTooLarge(const kafka::CreateTopicsResponse& response) {
 
 }  // namespace
 
-env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& services,
-                                                                 std::vector<std::string> names) {
+env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, ControllerChannel& controller,
+                                          std::vector<std::string> names) {
+  const BrokerConfig& config = startup_config.config;
   CreateTopicsRequest request;
   int64_t partitions = 0;
   for (const std::string& name : names) {
     CreateTopicsRequest::CreatableTopic topic;
     topic.name = name;
     // As in Apache Kafka, a value that is set on this broker overrides the controller's default.
-    const EffectiveValues& values = services.live_config.startup_config().values;
-    topic.num_partitions = values.Set("num.partitions") ? services.config.num_partitions : kBrokerDefault;
-    topic.replication_factor = static_cast<int16_t>(values.Set("default.replication.factor")
-                                                        ? services.config.default_replication_factor
-                                                        : kBrokerDefault);
-    if (name == kConsumerOffsetsTopic) MakeOffsetsTopic(services.config.groups.offsets_topic, &topic);
+    const EffectiveValues& values = startup_config.values;
+    topic.num_partitions = values.Set("num.partitions") ? config.num_partitions : kBrokerDefault;
+    topic.replication_factor = static_cast<int16_t>(
+        values.Set("default.replication.factor") ? config.default_replication_factor : kBrokerDefault);
+    if (name == kConsumerOffsetsTopic) MakeOffsetsTopic(config.groups.offsets_topic, &topic);
     partitions += std::max(1, topic.num_partitions);
     if (partitions > kMaxPartitionsPerRequest && !request.topics.empty()) break;
     request.topics.push_back(std::move(topic));
   }
-  StringMap<kafka::ErrorCode> failed;
-  auto created =
-      co_await services.controller_channel.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
+  auto created = co_await controller.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
   // This broker does not know the controller's default number of partitions, so it finds a size by trial.
   while (created.ok() && request.topics.size() > 1 && IsRefusedAsTooLarge(created->message)) {
     request.topics.resize(std::max<size_t>(1, request.topics.size() / kShrinkFactor));
-    created =
-        co_await services.controller_channel.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
+    created = co_await controller.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
   }
-  if (!created.ok()) {
-    for (const std::string& name : names) failed.emplace(name, ControllerError(created.status()));
-    co_return failed;
-  }
+  if (!created.ok()) co_return;
   for (const auto& result : created->message.topics) {
     const auto error = static_cast<kafka::ErrorCode>(result.error_code);
     if (error == kafka::ErrorCode::kNone || error == kafka::ErrorCode::kTopicAlreadyExists) continue;
     // One line is enough, because the topics of a request usually fail for the same reason.
-    if (failed.empty()) {
-      log::LimitedWarning("server", "Failed to create topic {} automatically: {} {}", result.name.view(),
-                          kafka::Name(error),
-                          result.error_message ? result.error_message->view() : std::string_view());
-    }
-    failed.emplace(std::string(result.name.view()), error);
+    log::LimitedWarning("server", "Failed to create topic {} automatically: {} {}", result.name.view(),
+                        kafka::Name(error),
+                        result.error_message ? result.error_message->view() : std::string_view());
+    break;
   }
-  for (size_t i = request.topics.size(); i < names.size(); ++i)
-    failed.emplace(names[i], kafka::ErrorCode::kUnknownTopicOrPartition);
-  co_return failed;
 }
 
 }  // namespace dohle::server

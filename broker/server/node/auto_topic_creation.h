@@ -5,21 +5,19 @@
 #include <string>
 #include <vector>
 
-#include "lib/base/string_map.h"
+#include "broker/server/config/broker_config.h"
+#include "broker/server/node/controller_channel.h"
 #include "lib/env/task.h"
-#include "lib/kafka/error_code.h"
 
 namespace dohle::server {
 
-struct Services;
-
-// Creates the topics with the broker's defaults and waits for the active controller's response.
-// __consumer_offsets is created with its own settings. Returns the error code of each topic that could not be
-// created. A topic that already exists does not count as a failure.
+// Creates the topics with the defaults in `startup_config`, and waits for the active controller's response.
+// __consumer_offsets is created with its own settings. The caller finds out from the metadata which topics
+// exist afterwards. If the controller rejects a topic, the function logs the reason.
 //
-// One call creates a limited number of partitions, but it always attempts the first topic. The topics that
-// it leaves out fail with UNKNOWN_TOPIC_OR_PARTITION, and a later call can create them.
-env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& services,
-                                                                 std::vector<std::string> names);
+// One call creates a limited number of partitions, but it always attempts the first topic. A later call can
+// create the topics that it leaves out. The references must outlive the task.
+env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, ControllerChannel& controller,
+                                          std::vector<std::string> names);
 
 }  // namespace dohle::server

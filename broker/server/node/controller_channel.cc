@@ -45,22 +45,27 @@ Status TimedOut() {
 Status NoLeader() { return MakeStatus(StatusCode::kUnavailable, "no active controller is known"); }
 
 // These overloads call the local controller. They are used while this node is the active controller.
-auto Ask(controller::Controller& c, const kafka::AllocateProducerIdsRequest& r) {
+auto CallLocally(controller::Controller& c, const kafka::AllocateProducerIdsRequest& r) {
   return c.AllocateProducerIds(r);
 }
-auto Ask(controller::Controller& c, const kafka::AlterPartitionRequest& r) {
+auto CallLocally(controller::Controller& c, const kafka::AlterPartitionRequest& r) {
   return c.AlterPartition(r, kafka::AlterPartitionRequest::kVersions.max);
 }
-auto Ask(controller::Controller& c, const kafka::AssignReplicasToDirsRequest& r) {
+auto CallLocally(controller::Controller& c, const kafka::AssignReplicasToDirsRequest& r) {
   return c.AssignReplicasToDirs(r);
 }
-auto Ask(controller::Controller& c, const kafka::BrokerHeartbeatRequest& r) { return c.BrokerHeartbeat(r); }
-auto Ask(controller::Controller& c, const kafka::BrokerRegistrationRequest& r) { return c.RegisterBroker(r); }
-auto Ask(controller::Controller& c, const kafka::ControllerRegistrationRequest& r) {
+auto CallLocally(controller::Controller& c, const kafka::BrokerHeartbeatRequest& r) {
+  return c.BrokerHeartbeat(r);
+}
+auto CallLocally(controller::Controller& c, const kafka::BrokerRegistrationRequest& r) {
+  return c.RegisterBroker(r);
+}
+auto CallLocally(controller::Controller& c, const kafka::ControllerRegistrationRequest& r) {
   return c.RegisterController(r);
 }
-auto Ask(controller::Controller& c, const kafka::CreateTopicsRequest& r) { return c.CreateTopics(r); }
-env::Task<StatusOr<kafka::EnvelopeResponse>> Ask(controller::Controller&, const kafka::EnvelopeRequest&) {
+auto CallLocally(controller::Controller& c, const kafka::CreateTopicsRequest& r) { return c.CreateTopics(r); }
+env::Task<StatusOr<kafka::EnvelopeResponse>> CallLocally(controller::Controller&,
+                                                         const kafka::EnvelopeRequest&) {
   co_return MakeStatus(StatusCode::kAborted, "this node is the active controller");
 }
 
@@ -75,8 +80,7 @@ template <typename Response>
 bool HasNotControllerError(const Response& response) {
   ErrorTally tally;
   TallyErrors(response, tally);
-  const auto not_controller = static_cast<int16_t>(kafka::ErrorCode::kNotController);
-  return std::find(tally.others.begin(), tally.others.end(), not_controller) != tally.others.end();
+  return tally.Contains(kafka::ErrorCode::kNotController);
 }
 
 bool IsOnBehalfOfClient(kafka::ApiKey key) {
@@ -98,7 +102,9 @@ class WaitingRequest {
   const int position_;
 };
 
-bool MayPass(const Status& status) { return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status); }
+bool IsTransient(const Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+}
 
 }  // namespace
 
@@ -207,13 +213,13 @@ env::Task<void> ControllerChannel::Exchange(AnyRequest request, absl::Duration a
   }
   const std::shared_ptr<BrokerConnection> connection = (*link)->connection;
   env::Executor& executor = *env_.executors.front();
-  env::TimerId silence = env::kNoTimer;
+  env::TimerId attempt_timer = env::kNoTimer;
   if (attempt_timeout != absl::InfiniteDuration())
-    silence = executor.RunAfter(attempt_timeout, [done] { done->Set(TimedOut()); });
+    attempt_timer = executor.RunAfter(attempt_timeout, [done] { done->Set(TimedOut()); });
   // The caller may have timed out and the channel may have been destroyed when this call returns, so no
   // member may be used afterwards.
   done->Set(co_await connection->CallRaw(std::move(request), version));
-  if (silence != env::kNoTimer) executor.Cancel(silence);
+  if (attempt_timer != env::kNoTimer) executor.Cancel(attempt_timer);
 }
 
 env::Task<StatusOr<RawResponse>> ControllerChannel::CallRemotely(AnyRequest request,
@@ -239,7 +245,7 @@ env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Req
     const bool was_local = is_local();
     StatusOr<DecodedResponse<Response>> result;
     if (was_local) {
-      result = ToResponse(co_await Ask(*controller_, request));
+      result = ToResponse(co_await CallLocally(*controller_, request));
     } else {
       AnyRequest copy(request);
       result =
@@ -251,7 +257,7 @@ env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Req
     if (stopped_) co_return MakeStatus(StatusCode::kCancelled, "this node is stopping");
     // If the local controller is still active but cannot serve the request, its metadata log has failed and a
     // retry would not help.
-    if (!MayPass(reason) || (was_local && is_local())) co_return reason;
+    if (!IsTransient(reason) || (was_local && is_local())) co_return reason;
     const absl::Duration left = give_up - env_.clock.Now();
     if (left <= absl::ZeroDuration()) co_return reason;
     co_await WaitForChange(std::min(left, pause));
@@ -259,9 +265,9 @@ env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Req
   }
 }
 
-env::Task<bool> ControllerChannel::WaitForChange(absl::Duration most) {
+env::Task<bool> ControllerChannel::WaitForChange(absl::Duration timeout) {
   const std::shared_ptr<env::StopSignal> change = change_.load();
-  co_await change->SleepFor(most);
+  co_await change->SleepFor(timeout);
   co_return !stopped_;
 }
 

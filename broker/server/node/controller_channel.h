@@ -5,7 +5,7 @@
 // Requests on behalf of clients (Envelope and automatic topic creation) have a connection of their own.
 // Responses arrive in order, so a slow client request would otherwise delay heartbeats and ISR changes.
 //
-//   auto answer = co_await channel.Call<kafka::BrokerHeartbeatResponse>(request, absl::Seconds(5));
+//   auto response = co_await channel.Call<kafka::BrokerHeartbeatResponse>(request, absl::Seconds(5));
 //
 // Call(), WaitForChange() and Wake() may be called on any executor, but Call() must not be called inside a
 // lane. The remaining state belongs to the environment's first executor, on which the metadata log reports
@@ -77,9 +77,9 @@ class ControllerChannel : public metadata::QuorumListener {
       const Request& request, absl::Duration timeout,
       absl::Duration attempt_timeout = absl::InfiniteDuration());
 
-  // Waits until the quorum's leader changes, Wake() or Stop() is called, or `most` has elapsed. Returns false
+  // Waits until the quorum's leader changes, Wake() or Stop() is called, or `timeout` has elapsed. Returns false
   // if the channel has been stopped.
-  env::Task<bool> WaitForChange(absl::Duration most);
+  env::Task<bool> WaitForChange(absl::Duration timeout);
   // Wakes all callers that are blocked in WaitForChange(). May be called on any thread.
   void Wake();
 

@@ -36,7 +36,7 @@ env::Task<void> ControllerLifecycle::OnLeaderChange(metadata::QuorumLeader leade
     log::Error("server", "This controller cannot become the active controller: {}", Message(activated_));
     co_return;
   }
-  failures_.LookAtAll();
+  failures_.ProbeAllBrokers();
   env::Spawn(*env_.executors.front(), RunPeriodicTasks(term));
 }
 

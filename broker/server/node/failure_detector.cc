@@ -3,7 +3,6 @@
 #include <memory>
 
 #include "broker/controller/controller.h"
-#include "broker/server/network/request_context.h"
 #include "lib/base/log.h"
 
 namespace dohle::server {
@@ -32,19 +31,19 @@ env::Task<bool> StaysOpen(env::Connection& connection) {
 
 }  // namespace
 
-void FailureDetector::Heard(NodeId broker, ConnectionInfo& connection) {
-  if (connection.on_end) return;
-  connection.on_end = [this, broker] { env::Spawn(*env_.executors.front(), Lost(broker)); };
-  env::Spawn(*env_.executors.front(), Connected(broker));
+void FailureDetector::WatchConnection(NodeId broker, std::function<void()>& on_end) {
+  if (on_end) return;
+  on_end = [this, broker] { env::Spawn(*env_.executors.front(), OnDisconnected(broker)); };
+  env::Spawn(*env_.executors.front(), OnConnected(broker));
 }
 
-env::Task<void> FailureDetector::Connected(NodeId broker) {
+env::Task<void> FailureDetector::OnConnected(NodeId broker) {
   ++connections_[broker];
   lost_.erase(broker);
   co_return;
 }
 
-env::Task<void> FailureDetector::Lost(NodeId broker) {
+env::Task<void> FailureDetector::OnDisconnected(NodeId broker) {
   if (--connections_[broker] > 0) co_return;
   connections_.erase(broker);
   lost_.insert(broker);
@@ -69,7 +68,7 @@ env::Task<void> FailureDetector::Fence(NodeId broker, std::shared_ptr<env::OneSh
   fenced->Set(done.ok());
 }
 
-void FailureDetector::LookAtAll() {
+void FailureDetector::ProbeAllBrokers() {
   const metadata::ImagePtr image = metadata_.Current();
   for (const auto& [id, registration] : image->cluster.brokers) {
     if (id != own_id_ && !registration.fenced) env::Spawn(*env_.executors.front(), ProbeBroker(id));

@@ -9,6 +9,7 @@
 // The state belongs to the environment's first executor. Each function documents where it may be called.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -27,15 +28,13 @@ class Controller;
 
 namespace dohle::server {
 
-struct ConnectionInfo;
-
 class FailureDetector {
  public:
-  // `own_id` is this node's id, which LookAtAll() skips. `listener` is the name of the broker listener to
+  // `own_id` is this node's id, which ProbeAllBrokers() skips. `listener` is the name of the broker listener to
   // probe. A broker that lacks this listener is probed on its first one.
   //
   // `controller`, `metadata` and `env` must outlive this object, which must outlive all connections that are
-  // passed to Heard().
+  // passed to WatchConnection().
   FailureDetector(NodeId own_id, std::string listener, controller::Controller& controller,
                   const metadata::MetadataCache& metadata, env::Env& env)
       : own_id_(own_id),
@@ -44,12 +43,12 @@ class FailureDetector {
         metadata_(metadata),
         env_(env) {}
 
-  // Records that `connection` has carried a heartbeat of `broker`, and sets `connection.on_end` to detect its
-  // closure. Must be called on the connection's executor.
-  void Heard(NodeId broker, ConnectionInfo& connection);
+  // Records that a connection has carried a heartbeat of `broker`. Sets `on_end`, which the connection must
+  // call when it closes. Does nothing if `on_end` is already set. Must be called on the connection's executor.
+  void WatchConnection(NodeId broker, std::function<void()>& on_end);
   // Probes all unfenced brokers in the background. Must be called on the first executor when the local
   // controller has become active.
-  void LookAtAll();
+  void ProbeAllBrokers();
   // Fences `broker` if all of its heartbeat connections have closed, and returns whether it did. The caller
   // uses this when a new process registers with the same id, so that the new process need not wait for the
   // old session to expire. May be called on any executor.
@@ -58,8 +57,8 @@ class FailureDetector {
  private:
   // Probes the listener of `broker`, and fences the broker if the connection is refused.
   env::Task<void> ProbeBroker(NodeId broker);
-  env::Task<void> Connected(NodeId broker);
-  env::Task<void> Lost(NodeId broker);
+  env::Task<void> OnConnected(NodeId broker);
+  env::Task<void> OnDisconnected(NodeId broker);
   env::Task<void> Fence(NodeId broker, std::shared_ptr<env::OneShot<bool>> fenced);
 
   const NodeId own_id_;

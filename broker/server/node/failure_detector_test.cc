@@ -2,17 +2,21 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "broker/controller/testing/test_node.h"
-#include "broker/server/network/request_context.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/error_code.h"
 
 namespace dohle::server {
 namespace {
+
+struct HeartbeatConnection {
+  std::function<void()> on_end;
+};
 
 using controller::testing::TestNode;
 
@@ -82,11 +86,11 @@ class FailureDetectorTest : public testing::Test {
   }
 
   // These helpers are coroutines, so that they run on the executor's thread as real connections do.
-  static env::Task<bool> Hear(FailureDetector* detector, ConnectionInfo* connection) {
-    detector->Heard(kOther, *connection);
+  static env::Task<bool> Watch(FailureDetector* detector, HeartbeatConnection* connection) {
+    detector->WatchConnection(kOther, connection->on_end);
     co_return true;
   }
-  static env::Task<bool> End(ConnectionInfo* connection) {
+  static env::Task<bool> End(HeartbeatConnection* connection) {
     std::exchange(connection->on_end, nullptr)();
     co_return true;
   }
@@ -107,8 +111,8 @@ class FailureDetectorTest : public testing::Test {
 };
 
 TEST_F(FailureDetectorTest, FencesBrokerThatDisconnectsAndRefusesConnections) {
-  ConnectionInfo connection;
-  node_.Await(Hear(detector_.get(), &connection));
+  HeartbeatConnection connection;
+  node_.Await(Watch(detector_.get(), &connection));
   ASSERT_TRUE(connection.on_end);
   listener_->Stop();
   node_.Await(End(&connection));
@@ -116,8 +120,8 @@ TEST_F(FailureDetectorTest, FencesBrokerThatDisconnectsAndRefusesConnections) {
 }
 
 TEST_F(FailureDetectorTest, DoesNotFenceBrokerThatStillListens) {
-  ConnectionInfo connection;
-  node_.Await(Hear(detector_.get(), &connection));
+  HeartbeatConnection connection;
+  node_.Await(Watch(detector_.get(), &connection));
   node_.Await(End(&connection));
   // This is long enough for the probe, and much shorter than the session timeout.
   EXPECT_FALSE(Fenced(500));
@@ -128,22 +132,22 @@ TEST_F(FailureDetectorTest, DoesNotFenceBrokerThatStillListens) {
 }
 
 TEST_F(FailureDetectorTest, DoesNotFenceBrokerWithRemainingConnection) {
-  ConnectionInfo first;
-  ConnectionInfo second;
-  node_.Await(Hear(detector_.get(), &first));
-  node_.Await(Hear(detector_.get(), &second));
+  HeartbeatConnection first;
+  HeartbeatConnection second;
+  node_.Await(Watch(detector_.get(), &first));
+  node_.Await(Watch(detector_.get(), &second));
   node_.Await(End(&first));
   EXPECT_FALSE(node_.Await(detector_->FenceIfDisconnected(kOther)));
 }
 
-env::Task<bool> LookAtAll(FailureDetector* detector) {
-  detector->LookAtAll();
+env::Task<bool> ProbeAllBrokers(FailureDetector* detector) {
+  detector->ProbeAllBrokers();
   co_return true;
 }
 
 TEST_F(FailureDetectorTest, NewActiveControllerProbesAllBrokers) {
   listener_->Stop();
-  node_.Await(LookAtAll(detector_.get()));
+  node_.Await(ProbeAllBrokers(detector_.get()));
   EXPECT_TRUE(Fenced(kTimeoutMs));
 }
 

@@ -133,7 +133,7 @@ env::Task<Status> Registration::RegisterOnce() {
 
 env::Task<Status> Registration::Register() {
   const env::MonotonicTime give_up = env_.clock.Now() + options_.registration_timeout;
-  env::MonotonicTime say = env_.clock.Now();
+  env::MonotonicTime next_warning = env_.clock.Now();
   bool registered = false;
   while (!stopped_) {
     Status problem;
@@ -160,8 +160,8 @@ env::Task<Status> Registration::Register() {
     const bool wait = IsControllerUnreachable(problem) || absl::IsAborted(problem) ||
                       (absl::IsResourceExhausted(problem) && env_.clock.Now() < give_up);
     if (!problem.ok() && !wait) co_return problem;
-    if (env_.clock.Now() >= say) {
-      say = env_.clock.Now() + kWaitLogInterval;
+    if (env_.clock.Now() >= next_warning) {
+      next_warning = env_.clock.Now() + kWaitLogInterval;
       if (!problem.ok())
         log::Warning("server", "This broker is still waiting to register with the controller: {}",
                      Message(problem));

@@ -7,13 +7,13 @@
 
 namespace dohle::server {
 
-void SuspectedBrokers::Lost(NodeId broker) {
+void SuspectedBrokers::OnConnectionLost(NodeId broker) {
   const std::lock_guard<std::mutex> lock(mutex_);
   suspicions_.try_emplace(broker, Suspicion{clock_.Now(), {}});
   count_ = suspicions_.size();
 }
 
-void SuspectedBrokers::Heard(NodeId broker) {
+void SuspectedBrokers::OnResponse(NodeId broker) {
   if (count_ != 0) Clear(broker);
 }
 
@@ -30,7 +30,7 @@ void SuspectedBrokers::Clear(NodeId broker) {
   for (const auto& waiter : waiting) waiter->Set(true);
 }
 
-absl::Duration SuspectedBrokers::Left(NodeId broker) const {
+absl::Duration SuspectedBrokers::RemainingTime(NodeId broker) const {
   const auto it = suspicions_.find(broker);
   if (it == suspicions_.end()) return absl::ZeroDuration();
   return std::max(absl::ZeroDuration(), timeout_ - (clock_.Now() - it->second.since));
@@ -40,18 +40,18 @@ bool SuspectedBrokers::Suspects(NodeId broker) const {
   if (count_ == 0) [[likely]]
     return false;
   const std::lock_guard<std::mutex> lock(mutex_);
-  return Left(broker) > absl::ZeroDuration();
+  return RemainingTime(broker) > absl::ZeroDuration();
 }
 
 env::Task<void> SuspectedBrokers::WaitWhileSuspected(NodeId broker) {
-  const auto verdict = std::make_shared<env::OneShot<bool>>();
+  const auto cleared = std::make_shared<env::OneShot<bool>>();
   absl::Duration left;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    left = Left(broker);
-    if (left > absl::ZeroDuration()) suspicions_.find(broker)->second.waiting.push_back(verdict);
+    left = RemainingTime(broker);
+    if (left > absl::ZeroDuration()) suspicions_.find(broker)->second.waiting.push_back(cleared);
   }
-  if (left > absl::ZeroDuration()) co_await verdict->WaitFor(left);
+  if (left > absl::ZeroDuration()) co_await cleared->WaitFor(left);
 }
 
 void SuspectedBrokers::RecordChanges(const metadata::MetadataUpdate& update) {

@@ -32,9 +32,9 @@ class SuspectedBrokers : public metadata::MetadataPublisher {
 
   // Reports that the connection to `broker` was lost. Further calls are ignored until the broker responds or
   // is fenced. A broker that is unreachable only from this node therefore delays responses only once.
-  void Lost(NodeId broker);
+  void OnConnectionLost(NodeId broker);
   // Reports that `broker` has responded, which ends the suspicion.
-  void Heard(NodeId broker);
+  void OnResponse(NodeId broker);
 
   // Returns whether `broker` is currently suspected. The function takes no lock if no loss is recorded.
   bool Suspects(NodeId broker) const;
@@ -57,7 +57,7 @@ class SuspectedBrokers : public metadata::MetadataPublisher {
   };
   void Clear(NodeId broker);
   // Returns how much longer `broker` is suspected, or zero if it is not. Requires the mutex.
-  absl::Duration Left(NodeId broker) const;
+  absl::Duration RemainingTime(NodeId broker) const;
 
   const env::Clock& clock_;
   const absl::Duration timeout_;

@@ -52,7 +52,7 @@ TEST_F(SuspectedBrokersTest, DoesNotWaitWithoutLostConnection) {
 }
 
 TEST_F(SuspectedBrokersTest, WakesAllWaitersWhenBrokerIsFenced) {
-  suspected_.Lost(kBroker);
+  suspected_.OnConnectionLost(kBroker);
   EXPECT_TRUE(suspected_.Suspects(kBroker));
   EXPECT_FALSE(suspected_.Suspects(NodeId(3)));
   const auto first = BeginToWait();
@@ -69,25 +69,25 @@ TEST_F(SuspectedBrokersTest, WakesAllWaitersWhenBrokerIsFenced) {
 }
 
 TEST_F(SuspectedBrokersTest, SuspicionEndsWhenBrokerResponds) {
-  suspected_.Lost(kBroker);
+  suspected_.OnConnectionLost(kBroker);
   const auto wait = BeginToWait();
   world_.RunFor(absl::Milliseconds(20));
-  suspected_.Heard(kBroker);
+  suspected_.OnResponse(kBroker);
   world_.RunFor(absl::Milliseconds(1));
   EXPECT_LE(*wait, absl::Milliseconds(21));
 }
 
 TEST_F(SuspectedBrokersTest, RepeatedLossDoesNotRestartTimeout) {
-  suspected_.Lost(kBroker);
+  suspected_.OnConnectionLost(kBroker);
   world_.RunFor(absl::Milliseconds(400));
   const auto wait = BeginToWait();
   world_.RunFor(kTestTimeout);
   EXPECT_EQ(*wait, kTestTimeout - absl::Milliseconds(400));
-  suspected_.Lost(kBroker);
+  suspected_.OnConnectionLost(kBroker);
   EXPECT_FALSE(suspected_.Suspects(kBroker))
       << "The controller can reach the broker, although this node cannot.";
-  suspected_.Heard(kBroker);
-  suspected_.Lost(kBroker);
+  suspected_.OnResponse(kBroker);
+  suspected_.OnConnectionLost(kBroker);
   EXPECT_TRUE(suspected_.Suspects(kBroker));
 }
 

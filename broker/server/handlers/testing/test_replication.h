@@ -15,11 +15,9 @@
 #include "broker/server/adapters/replication_context.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/dynamic_config/live_config.h"
-#include "broker/server/fetch/fetch_session.h"
 #include "broker/server/handlers/fetch.h"
 #include "broker/server/handlers/produce.h"
 #include "broker/server/network/request_context.h"
-#include "broker/server/testing/test_services.h"
 #include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/messages/fetch_request.h"
@@ -54,14 +52,21 @@ class ReplicationHandlersTest : public ::testing::Test {
         topic_metrics_(server_metrics_),
         context_(MakeReplicationContext(env_, live_config_.startup_config().config, metadata_log_.cache(),
                                         server_metrics_)),
-        services_({.env = &env_,
-                   .node_id = kNode,
-                   .live_config = &live_config_,
-                   .metadata_log = &metadata_log_,
-                   .partitions = &partitions_,
-                   .fetch_sessions = &sessions_,
-                   .metrics = &server_metrics_,
-                   .topic_metrics = &topic_metrics_}) {
+        leader_quota_(replica::ReplicationQuota::Side::kLeader, kNode),
+        workers_(env_.blocking_pool, /*io_threads=*/0),
+        local_partitions_(kNode, partitions_, metadata_log_.cache()),
+        produce_{local_partitions_, metadata_log_.cache(), workers_,
+                 server_metrics_,   topic_metrics_,        waiting_,
+                 env_.clock},
+        fetch_{live_config_.startup_config().config,
+               local_partitions_,
+               metadata_log_.cache(),
+               sessions_,
+               leader_quota_,
+               server_metrics_,
+               topic_metrics_,
+               waiting_,
+               env_.clock} {
     connection_.listener_name = "PLAINTEXT";
     for (const int32_t id : {1, 2, 3}) AddBroker(id);
     partition_ = AddPartition(0);
@@ -125,19 +130,23 @@ class ReplicationHandlersTest : public ::testing::Test {
     }
   }
 
-  template <typename Handler, typename Request = typename Handler::Request,
-            typename Response = typename Handler::Response>
+  // Starts `handler` for the request of `call`. `arguments` are the components that the handler takes.
+  template <typename Request, typename Response, typename... Components, typename... Arguments>
   std::shared_ptr<Call<Request, Response>> Begin(std::shared_ptr<Call<Request, Response>> call,
-                                                 int16_t version) {
+                                                 int16_t version,
+                                                 Handler<Request, Response, Components...> handler,
+                                                 Arguments&... arguments) {
     const std::span<char> frame(call->frame.data(), call->frame.size());
-    call->context = std::make_unique<RequestContext>(*services_, connection_, frame, env_.clock.Now());
+    call->context = std::make_unique<RequestContext>(connection_, frame, env_.clock.Now());
     call->context->api_version = version;
-    env::Spawn(*env_.executors.front(), Answer<Handler, Request, Response>(call));
+    env::Spawn(*env_.executors.front(),
+               StoreResponse(call, handler(*call->context, call->request, arguments...)));
     return call;
   }
-  template <typename Handler, typename Request, typename Response>
-  static env::Task<void> Answer(std::shared_ptr<Call<Request, Response>> call) {
-    call->response.emplace(co_await Handler::Handle(*call->context, call->request));
+  template <typename Request, typename Response>
+  static env::Task<void> StoreResponse(std::shared_ptr<Call<Request, Response>> call,
+                                       env::Task<Response> handling) {
+    call->response.emplace(co_await std::move(handling));
   }
 
   using ProduceCall = Call<kafka::ProduceRequest, kafka::ProduceResponse>;
@@ -153,7 +162,7 @@ class ReplicationHandlersTest : public ::testing::Test {
     auto& partition = topic.partition_data.emplace_back();
     partition.index = index;
     partition.records.emplace(std::string_view(call->frame));
-    return Begin<ProduceHandler>(std::move(call), version);
+    return Begin(std::move(call), version, &HandleProduce, produce_);
   }
   static const auto& Only(const ProduceCall& call) {
     return call.response->responses.front().partition_responses.front();
@@ -181,7 +190,7 @@ class ReplicationHandlersTest : public ::testing::Test {
     return call;
   }
   std::shared_ptr<FetchCall> Fetch(std::shared_ptr<FetchCall> call, int16_t version = 17) {
-    Begin<FetchHandler>(call, version);
+    Begin(call, version, &HandleFetch, fetch_);
     Settle();
     return call;
   }
@@ -204,7 +213,12 @@ class ReplicationHandlersTest : public ::testing::Test {
   ServerMetrics server_metrics_;
   TopicMetricsTable topic_metrics_;
   replica::ReplicationContext context_;
-  TestServices services_;
+  replica::ReplicationQuota leader_quota_;
+  RecordWorkers workers_;
+  WaitingRequests waiting_;
+  const LocalPartitions local_partitions_;
+  const ProduceComponents produce_;
+  const FetchComponents fetch_;
   ConnectionInfo connection_;
   std::shared_ptr<replica::Partition> partition_;
 };

@@ -1,0 +1,8 @@
+# The table of APIs, and what all handlers share: forwarding, error codes, limits and worker threads.
+dohle_library(broker_api
+  SRCS api_table.cc error_mapping.cc fair_worker_pool.cc forwarding.cc request_entries.cc
+  DEPS broker_network broker_node)
+
+dohle_test(broker_api_test
+  SRCS api_table_test.cc fair_worker_pool_test.cc forwarding_test.cc
+  DEPS broker_api env_sim)

@@ -1,0 +1,88 @@
+// The table of the APIs that a node serves. An API that is not in the table is neither served nor reported
+// by ApiVersions. Each file in broker/server/handlers adds the rows for its handlers:
+//
+//   env::Task<kafka::HeartbeatResponse> HandleHeartbeat(RequestContext& context,
+//                                                       const kafka::HeartbeatRequest& request,
+//                                                       GroupCoordinator& groups);
+//
+//   table.Add(Route::kLocal, {0, 4}, &HandleHeartbeat, groups);
+//
+// The table is filled once at startup, and it is not thread-safe.
+#pragma once
+
+#include <memory>
+#include <type_traits>
+#include <vector>
+
+#include "broker/replica/partition_registry.h"
+#include "broker/server/api/forwarding.h"
+#include "broker/server/api/record_workers.h"
+#include "broker/server/api/serve_api.h"
+#include "broker/server/network/dispatcher.h"
+
+namespace dohle::server {
+
+// Determines the node on which the handler of an API runs.
+enum class Route {
+  // The handler runs on the node that receives the request.
+  kLocal,
+  // The handler runs on the active controller, to which brokers forward the request (KIP-590).
+  kActiveController,
+  // Like kLocal, but a controller also accepts the request inside an Envelope. The handler itself forwards
+  // the parts that the controller must serve.
+  kLocalOrEnvelope,
+};
+
+class ApiTable {
+ public:
+  struct Row {
+    ServedApi api;
+    Route route;
+    // A bit set of kafka::kOnBroker and kafka::kOnController. Add() sets the listeners of Apache Kafka.
+    uint8_t listeners;
+    AcceptFunction accept;
+  };
+
+  // The number of replicas in `partitions` determines how large a request may be. The references must outlive
+  // the dispatchers.
+  ApiTable(RecordWorkers& workers, Forwarder forwarder, const replica::PartitionRegistry& partitions)
+      : workers_(workers), forwarder_(forwarder), partitions_(partitions) {}
+
+  // Adds the API of `handler`. `versions` must name exactly the versions that work.
+  //
+  // Each call of the handler receives `arguments` after its context and request. The row stores a copy of an
+  // argument that the handler takes by value. An argument that the handler takes by reference must outlive
+  // the dispatchers. The caller may adjust the returned row until it adds the next one.
+  template <typename Request, typename Response, typename... Components, typename... Arguments>
+  Row& Add(Route route, kafka::VersionRange versions, Handler<Request, Response, Components...> handler,
+           Arguments&&... arguments) {
+    static_assert(((std::is_lvalue_reference_v<Arguments> || !std::is_reference_v<Components>) && ...),
+                  "The handler must take a temporary argument by value.");
+    auto serve = [&workers = workers_, handler, ... bound = Bound<Components>{arguments}](
+                     RequestContext& context, std::string_view body) {
+      return ServeApi<Request, Response, Components...>(context, body, workers, handler, bound.value...);
+    };
+    return AddRow(Request::kApiKey, route, versions, serve, &AcceptRequest<Request>);
+  }
+
+  // Returns a dispatcher for the listeners of `role`, which may outlive the table. `metrics` may be null.
+  // Otherwise it must outlive the dispatcher.
+  std::unique_ptr<const Dispatcher> MakeDispatcher(ListenerRole role, RequestMetricsTable* metrics) const;
+
+ private:
+  // Holds a reference if T is a reference type, and otherwise a copy.
+  template <typename T>
+  struct Bound {
+    T value;
+  };
+
+  Row& AddRow(kafka::ApiKey key, Route route, kafka::VersionRange versions, ServeFunction serve,
+              AcceptFunction accept);
+
+  RecordWorkers& workers_;
+  const Forwarder forwarder_;
+  const replica::PartitionRegistry& partitions_;
+  std::vector<Row> rows_;
+};
+
+}  // namespace dohle::server

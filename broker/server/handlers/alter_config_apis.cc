@@ -1,0 +1,257 @@
+#include "broker/server/handlers/alter_config_apis.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/config/abbreviate.h"
+#include "broker/server/config/config_alter.h"
+#include "broker/server/dynamic_config/loggers.h"
+#include "broker/server/network/dispatcher.h"
+#include "lib/env/yield.h"
+#include "lib/kafka/messages/alter_configs_request.h"
+#include "lib/kafka/messages/alter_configs_response.h"
+#include "lib/kafka/messages/incremental_alter_configs_request.h"
+#include "lib/kafka/messages/incremental_alter_configs_response.h"
+
+namespace dohle::server {
+namespace {
+
+using kafka::AlterConfigsRequest;
+using kafka::AlterConfigsResponse;
+using kafka::IncrementalAlterConfigsRequest;
+using kafka::IncrementalAlterConfigsResponse;
+
+// The requested changes to one resource.
+struct ResourceChange {
+  // The resource type, as it is encoded in the Kafka protocol.
+  int8_t type = 0;
+  std::string name;
+  std::vector<ConfigChange> changes;
+  // True for AlterConfigs, which removes all settings that the request does not list.
+  bool replaces_all = false;
+  bool validate_only = false;
+};
+
+struct AlterConfigComponents {
+  controller::Controller& controller;
+  Forwarder forwarder;
+  const LiveConfig& live_config;
+  const metadata::MetadataCache& metadata;
+};
+
+// One resource is checked without a pause. This is enough to replace all settings that a broker may have.
+constexpr size_t kMaxChangesPerResource = 4000;
+
+// Checks only the value, because one request can name any number of nodes in restart permits.
+ConfigError CheckRestartPermit(const ConfigChange& change) {
+  if (change.op == AlterOp::kDelete) return {};
+  const Status status = ParseConfigValue(*FindBrokerKey(change.name), change.value.value_or("")).status();
+  if (status.ok()) return {};
+  return {kafka::ErrorCode::kInvalidRequest, std::string(Message(status))};
+}
+
+ConfigError CheckBroker(const AlterConfigComponents& components, const ResourceChange& resource) {
+  if (!resource.name.empty() && IsRestartPermit(resource.changes))
+    return CheckRestartPermit(resource.changes.front());
+  const metadata::ImagePtr image = components.metadata.Current();
+  const ConfigView view = components.live_config.ViewOf(*image);
+  ConfigMap current;
+  if (!resource.replaces_all) {
+    current = image->configs.Find(metadata::ConfigResourceType::kBroker, resource.name);
+  }
+  return CheckBrokerChange(view, resource.name.empty(), resource.changes, std::move(current));
+}
+
+// Validates `resource`, and applies it if it is a BROKER_LOGGER resource. Returns the final result if the
+// resource was rejected or handled locally. That result may be a success. Returns nullopt if the resource
+// must be forwarded to the active controller.
+//
+// On a controller listener the function always returns nullopt, because such a request has already been
+// checked by a broker or is not addressed to a particular broker.
+std::optional<ConfigError> PreprocessLocally(const RequestContext& context,
+                                             const AlterConfigComponents& components,
+                                             const ResourceChange& resource) {
+  if (context.dispatcher->role() == ListenerRole::kController) return std::nullopt;
+  if (resource.changes.size() > kMaxChangesPerResource) {
+    return ConfigError{
+        kafka::ErrorCode::kInvalidRequest,
+        fmt::format("One request can change at most {} settings of a resource.", kMaxChangesPerResource)};
+  }
+  const NodeId node_id = components.live_config.startup_config().config.node_id;
+  const auto type = static_cast<ConfigResource>(resource.type);
+  ConfigError error = CheckAlterRequest(type, resource.name, node_id.value(), resource.changes);
+  if (!error.ok()) return error;
+  switch (type) {
+    case ConfigResource::kBroker:
+      error = CheckBroker(components, resource);
+      if (error.ok()) return std::nullopt;
+      return error;
+    case ConfigResource::kBrokerLogger:
+      if (resource.replaces_all) {
+        return ConfigError{kafka::ErrorCode::kInvalidRequest, "Unknown resource type 8"};
+      }
+      error = CheckLoggerChanges(resource.changes);
+      if (error.ok() && !resource.validate_only) ChangeLoggers(resource.changes);
+      return error;
+    case ConfigResource::kTopic:
+    case ConfigResource::kGroup:
+    case ConfigResource::kClientMetrics:
+      return std::nullopt;
+  }
+  return ConfigError{kafka::ErrorCode::kInvalidRequest,
+                     fmt::format("Unknown resource type {}", resource.type)};
+}
+
+template <typename Request, typename Resource>
+ResourceChange ToChange(const Request& request, const Resource& resource) {
+  constexpr bool kIncremental = Request::kApiKey == kafka::ApiKey::kIncrementalAlterConfigs;
+  ResourceChange change{resource.resource_type, std::string(resource.resource_name.view()), {}};
+  change.validate_only = request.validate_only;
+  change.replaces_all = !kIncremental;
+  for (const auto& config : resource.configs) {
+    ConfigChange one{std::string(config.name.view()), AlterOp::kSet, {}};
+    if constexpr (kIncremental) one.op = static_cast<AlterOp>(config.config_operation);
+    if (config.value) one.value = std::string(config.value->view());
+    change.changes.push_back(std::move(one));
+  }
+  return change;
+}
+
+// The type and the name of a resource.
+using ResourceKey = std::pair<int8_t, std::string>;
+
+template <typename Resource>
+ResourceKey KeyOf(const Resource& resource) {
+  return {resource.resource_type, std::string(resource.resource_name.view())};
+}
+
+// Builds the result for one resource. `Result` is the per-resource result type of either API. An empty
+// `message` is encoded as null.
+template <typename Result>
+Result MakeAlterResult(const ResourceKey& resource, int16_t error_code, std::string_view message) {
+  Result result;
+  result.resource_type = resource.first;
+  result.resource_name = kafka::Text::Copy(resource.second);
+  result.error_code = error_code;
+  if (message.empty()) {
+    result.error_message.reset();
+  } else {
+    result.error_message = kafka::Text(Abbreviate(message));
+  }
+  return result;
+}
+
+// Calls PreprocessLocally() for each resource of `request`, and returns the results that are final. The remaining
+// resources are appended to `forward`, which then borrows from `request`. A resource that appears more than
+// once is rejected with INVALID_REQUEST.
+//
+// The function yields periodically, so that a large request does not block the event loop.
+template <typename Result, typename Request>
+env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContext& context,
+                                                             const AlterConfigComponents& components,
+                                                             const Request& request, Request* forward) {
+  constexpr size_t kSettingsPerTurn = 500;
+  env::Pace pace(kSettingsPerTurn);
+  std::map<ResourceKey, int> times;
+  for (const auto& resource : request.resources) {
+    ++times[KeyOf(resource)];
+    if (pace.IsPauseDue()) co_await env::Yield();
+  }
+  std::map<ResourceKey, Result> settled;
+  forward->validate_only = request.validate_only;
+  for (const auto& resource : request.resources) {
+    if (pace.IsPauseDue(1 + resource.configs.size())) co_await env::Yield();
+    const ResourceKey key = KeyOf(resource);
+    std::optional<ConfigError> reply =
+        times[key] > 1
+            ? ConfigError{kafka::ErrorCode::kInvalidRequest, "Each resource must appear at most once."}
+            : PreprocessLocally(context, components, ToChange(request, resource));
+    if (reply) {
+      settled.emplace(key, MakeAlterResult<Result>(key, Code(reply->code), reply->message));
+    } else {
+      forward->resources.push_back(resource);
+    }
+  }
+  co_return settled;
+}
+
+// Adds the results for the resources in `forward` to `results`. `done` is the controller's response. If
+// `done` is an error, every forwarded resource gets that error.
+template <typename Request, typename Response, typename Result>
+void AddControllerResults(const Request& forward, StatusOr<Response> done,
+                          std::map<ResourceKey, Result>* results) {
+  if (done.ok()) {
+    for (Result& result : done->responses) {
+      ResourceKey key = KeyOf(result);
+      results->emplace(std::move(key), std::move(result));
+    }
+    return;
+  }
+  for (const auto& requested : forward.resources) {
+    const ResourceKey key = KeyOf(requested);
+    results->emplace(key, MakeAlterResult<Result>(key, Code(ControllerError(done.status())),
+                                                  ControllerMessage(done.status())));
+  }
+}
+
+env::Task<StatusOr<AlterConfigsResponse>> AlterOnController(controller::Controller& controller,
+                                                            const AlterConfigsRequest& request) {
+  return controller.AlterConfigs(request);
+}
+
+env::Task<StatusOr<IncrementalAlterConfigsResponse>> AlterOnController(
+    controller::Controller& controller, const IncrementalAlterConfigsRequest& request) {
+  return controller.IncrementalAlterConfigs(request);
+}
+
+template <typename Response, typename Request>
+env::Task<StatusOr<Response>> ForwardRemainingResources(RequestContext& context,
+                                                        const AlterConfigComponents& components,
+                                                        const Request& request) {
+  if (!components.forwarder.is_local() && context.dispatcher->role() == ListenerRole::kBroker) {
+    StatusOr<Response> forwarded = co_await components.forwarder.ForwardPart<Response>(context, request);
+    // kAborted means that this node has become the active controller in the meantime.
+    if (!absl::IsAborted(forwarded.status())) co_return forwarded;
+  }
+  co_return co_await AlterOnController(components.controller, request);
+}
+
+// Serves either API. The response has one result for each distinct resource, in the order of the request.
+template <typename Request, typename Response>
+env::Task<Response> HandleAlterConfigs(RequestContext& context, const Request& request,
+                                       AlterConfigComponents components) {
+  using Result = typename Response::AlterConfigsResourceResponse;
+  context.AllowNext();
+  Request forward;
+  std::map<ResourceKey, Result> results =
+      co_await PreprocessResources<Result>(context, components, request, &forward);
+  if (!forward.resources.empty()) {
+    StatusOr<Response> outcome = co_await ForwardRemainingResources<Response>(context, components, forward);
+    AddControllerResults(forward, std::move(outcome), &results);
+  }
+  Response response;
+  for (const auto& resource : request.resources) {
+    if (auto result = results.extract(KeyOf(resource)))
+      response.responses.push_back(std::move(result.mapped()));
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void AddAlterConfigApis(ApiTable& table, controller::Controller& controller, Forwarder forwarder,
+                        const LiveConfig& live_config, const metadata::MetadataCache& metadata) {
+  const AlterConfigComponents components{controller, forwarder, live_config, metadata};
+  table.Add(Route::kLocalOrEnvelope, {0, 2}, &HandleAlterConfigs<AlterConfigsRequest, AlterConfigsResponse>,
+            components);
+  table.Add(Route::kLocalOrEnvelope, {0, 1},
+            &HandleAlterConfigs<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>, components);
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,21 @@
+// Serves IncrementalAlterConfigs (key 44), which changes individual settings of a resource (KIP-339), and
+// AlterConfigs (key 33), which replaces its whole dynamic configuration.
+//
+// A broker preprocesses both requests before it forwards them to the active controller, like Apache Kafka's
+// ConfigAdminManager. BROKER resources are validated against this broker's configuration. BROKER_LOGGER
+// resources are applied locally and never forwarded. Resources that fail validation are not forwarded
+// either.
+#pragma once
+
+#include "broker/controller/controller.h"
+#include "broker/metadata/publisher.h"
+#include "broker/server/api/api_table.h"
+#include "broker/server/dynamic_config/live_config.h"
+
+namespace dohle::server {
+
+// Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
+void AddAlterConfigApis(ApiTable& table, controller::Controller& controller, Forwarder forwarder,
+                        const LiveConfig& live_config, const metadata::MetadataCache& metadata);
+
+}  // namespace dohle::server

@@ -1,0 +1,201 @@
+#include "broker/server/handlers/controller_apis.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/network/dispatcher.h"
+#include "lib/base/check.h"
+#include "lib/env/address_bytes.h"
+#include "lib/kafka/codec.h"
+#include "lib/kafka/messages/allocate_producer_ids_request.h"
+#include "lib/kafka/messages/allocate_producer_ids_response.h"
+#include "lib/kafka/messages/alter_partition_reassignments_request.h"
+#include "lib/kafka/messages/alter_partition_reassignments_response.h"
+#include "lib/kafka/messages/alter_partition_request.h"
+#include "lib/kafka/messages/alter_partition_response.h"
+#include "lib/kafka/messages/assign_replicas_to_dirs_request.h"
+#include "lib/kafka/messages/assign_replicas_to_dirs_response.h"
+#include "lib/kafka/messages/broker_heartbeat_request.h"
+#include "lib/kafka/messages/broker_heartbeat_response.h"
+#include "lib/kafka/messages/broker_registration_request.h"
+#include "lib/kafka/messages/broker_registration_response.h"
+#include "lib/kafka/messages/controller_registration_request.h"
+#include "lib/kafka/messages/controller_registration_response.h"
+#include "lib/kafka/messages/default_principal_data.h"
+#include "lib/kafka/messages/describe_quorum_request.h"
+#include "lib/kafka/messages/describe_quorum_response.h"
+#include "lib/kafka/messages/elect_leaders_request.h"
+#include "lib/kafka/messages/elect_leaders_response.h"
+#include "lib/kafka/messages/envelope_request.h"
+#include "lib/kafka/messages/envelope_response.h"
+#include "lib/kafka/messages/list_partition_reassignments_request.h"
+#include "lib/kafka/messages/list_partition_reassignments_response.h"
+#include "lib/kafka/messages/unregister_broker_request.h"
+#include "lib/kafka/messages/unregister_broker_response.h"
+#include "lib/kafka/messages/update_features_request.h"
+#include "lib/kafka/messages/update_features_response.h"
+
+namespace dohle::server {
+namespace {
+
+using controller::Controller;
+using kafka::EnvelopeResponse;
+using kafka::ErrorCode;
+
+// Returns the controller's response. If the call has failed, it returns a response with a top-level error.
+template <typename Response>
+Response ResponseOrError(StatusOr<Response> result) {
+  if (result.ok()) return *std::move(result);
+  Response failed;
+  failed.error_code = Code(ControllerError(result.status()));
+  if constexpr (requires { failed.error_message; }) failed.error_message = ControllerMessage(result.status());
+  return failed;
+}
+
+// Only some methods of the controller take the version of the request, so `Version` is int16_t or nothing.
+template <typename Request, typename Response, typename... Version>
+using ControllerMethod = env::Task<StatusOr<Response>> (Controller::*)(const Request&, Version...);
+
+template <typename Request, typename Response, typename... Version>
+env::Task<StatusOr<Response>> Invoke(Controller& controller,
+                                     ControllerMethod<Request, Response, Version...> method,
+                                     const Request& request, [[maybe_unused]] int16_t version) {
+  return (controller.*method)(request, static_cast<Version>(version)...);
+}
+
+template <typename Request, typename Response, typename Method>
+env::Task<Response> CallController(RequestContext& context, const Request& request, Controller& controller,
+                                   Method method) {
+  context.AllowNext();
+  co_return ResponseOrError(co_await Invoke(controller, method, request, context.api_version));
+}
+
+// Adds an API whose handler only calls `method`.
+template <typename Request, typename Response, typename... Version>
+void AddControllerCall(ApiTable& table, Route route, kafka::VersionRange versions,
+                       ControllerMethod<Request, Response, Version...> method, Controller& controller) {
+  table.Add(route, versions, &CallController<Request, Response, decltype(method)>, controller, method);
+}
+
+// Serves BrokerRegistration (key 62), with which a broker registers with the active controller (KIP-631).
+env::Task<kafka::BrokerRegistrationResponse> HandleBrokerRegistration(
+    RequestContext& context, const kafka::BrokerRegistrationRequest& request, Controller& controller,
+    FailureDetector& failures) {
+  context.AllowNext();
+  auto outcome = co_await controller.RegisterBroker(request);
+  // A restarted broker need not wait for its old session to expire if the old process has disconnected.
+  if (outcome.ok() && outcome->error_code == Code(kafka::ErrorCode::kDuplicateBrokerRegistration)) {
+    const bool fenced = co_await failures.FenceIfDisconnected(NodeId(request.broker_id));
+    if (fenced) outcome = co_await controller.RegisterBroker(request);
+  }
+  co_return ResponseOrError(std::move(outcome));
+}
+
+// Serves BrokerHeartbeat (key 63), with which a broker renews its session or requests a controlled shutdown
+// (KIP-631).
+env::Task<kafka::BrokerHeartbeatResponse> HandleBrokerHeartbeat(RequestContext& context,
+                                                                const kafka::BrokerHeartbeatRequest& request,
+                                                                Controller& controller,
+                                                                FailureDetector& failures,
+                                                                const metadata::MetadataCache& metadata) {
+  context.AllowNext();
+  // Closing a connection that carried a broker's heartbeats allows another process to take over its id. A
+  // heartbeat that does not match the broker's registration must not have that effect.
+  const metadata::ImagePtr image = metadata.Current();
+  const metadata::BrokerRegistration* broker = image->cluster.Broker(NodeId(request.broker_id));
+  if (broker != nullptr && broker->epoch == BrokerEpoch(request.broker_epoch)) {
+    failures.WatchConnection(broker->id, context.connection.on_end);
+  }
+  co_return ResponseOrError(co_await controller.BrokerHeartbeat(request));
+}
+
+// Serves DescribeQuorum (key 55), which returns the leader, the voters and the observers of the metadata
+// quorum (KIP-595).
+env::Task<kafka::DescribeQuorumResponse> HandleDescribeQuorum(RequestContext&,
+                                                              const kafka::DescribeQuorumRequest& request,
+                                                              const Controller& controller) {
+  co_return controller.DescribeQuorum(request);
+}
+
+constexpr size_t kSizeBytes = 4;  // The length of the size prefix of a response.
+
+EnvelopeResponse RefuseEnvelope(ErrorCode error) {
+  EnvelopeResponse refused;
+  refused.error_code = Code(error);
+  refused.response_data.reset();
+  return refused;
+}
+
+// Validates the envelope, and stores the client's address in `host`. Returns kNone if the envelope is valid.
+ErrorCode CheckEnvelope(const RequestContext& context, const kafka::EnvelopeRequest& request,
+                        std::string* host) {
+  kafka::DefaultPrincipalData principal;
+  const bool known = request.request_principal &&
+                     kafka::DecodeVersionPrefixed(request.request_principal->view(), &principal).ok();
+  if (!known) return ErrorCode::kPrincipalDeserializationFailure;
+  *host = env::HostOfAddressBytes(request.client_host_address.view());
+  if (host->empty()) return ErrorCode::kInvalidRequest;
+  kafka::Reader reader(request.request_data.view());
+  const int16_t key = reader.Int16();
+  const int16_t version = reader.Int16();
+  const ServedApi* api = reader.ok() ? context.dispatcher->Find(key) : nullptr;
+  if (kafka::FindApi(key) == nullptr) return ErrorCode::kUnsupportedVersion;
+  if (api == nullptr || !api->forwardable) return ErrorCode::kInvalidRequest;
+  return api->versions.contains(version) ? ErrorCode::kNone : ErrorCode::kUnsupportedVersion;
+}
+
+// Serves Envelope (key 58), which carries a client request that a broker forwards to the active controller
+// (KIP-590).
+env::Task<EnvelopeResponse> HandleEnvelope(RequestContext& context, const kafka::EnvelopeRequest& request,
+                                           const Controller& controller) {
+  context.AllowNext();
+  ConnectionInfo client;
+  const ErrorCode problem = CheckEnvelope(context, request, &client.client_host);
+  if (problem != ErrorCode::kNone) co_return RefuseEnvelope(problem);
+  // NOT_CONTROLLER makes the broker look for the active controller and retry.
+  if (!controller.is_active()) co_return RefuseEnvelope(ErrorCode::kNotController);
+  client.client_address = "/" + client.client_host;
+  client.listener_name = context.connection.listener_name;
+  client.charge_memory = context.connection.charge_memory;
+  const std::span<char> frame = context.Writable(request.request_data.view());
+  RequestContext inner(client, frame, context.received_at);
+  inner.tally_errors = true;
+  std::optional<kafka::EncodedMessage> result =
+      co_await context.dispatcher->Dispatch(inner, request.request_data.view());
+  if (!result) co_return RefuseEnvelope(ErrorCode::kUnsupportedVersion);
+  if (inner.errors.Contains(ErrorCode::kNotController)) co_return RefuseEnvelope(ErrorCode::kNotController);
+  // Forwardable APIs never return records, so the whole response is in `bytes`.
+  DOHLE_CHECK(result->splices.empty());
+  EnvelopeResponse response;
+  response.response_data = kafka::Text(result->bytes.substr(kSizeBytes));
+  co_return response;
+}
+
+}  // namespace
+
+void AddControllerApis(ApiTable& table, controller::Controller& controller, FailureDetector& failures,
+                       const metadata::MetadataCache& metadata) {
+  // Brokers and standby controllers send these requests.
+  table.Add(Route::kLocal, {0, 0}, &HandleEnvelope, controller);
+  table.Add(Route::kLocal, {0, 4}, &HandleBrokerRegistration, controller, failures);
+  table.Add(Route::kLocal, {0, 2}, &HandleBrokerHeartbeat, controller, failures, metadata);
+  AddControllerCall(table, Route::kLocal, {0, 0}, &Controller::RegisterController, controller);
+  AddControllerCall(table, Route::kLocal, {2, 3}, &Controller::AlterPartition, controller);
+  AddControllerCall(table, Route::kLocal, {0, 0}, &Controller::AllocateProducerIds, controller);
+  AddControllerCall(table, Route::kLocal, {0, 0}, &Controller::AssignReplicasToDirs, controller);
+
+  // Administrators send these requests to any node.
+  table.Add(Route::kActiveController, {0, 2}, &HandleDescribeQuorum, controller);
+  AddControllerCall(table, Route::kActiveController, {0, 2}, &Controller::ElectLeaders, controller);
+  AddControllerCall(table, Route::kActiveController, {0, 1}, &Controller::AlterPartitionReassignments,
+                    controller);
+  AddControllerCall(table, Route::kActiveController, {0, 0}, &Controller::ListPartitionReassignments,
+                    controller);
+  AddControllerCall(table, Route::kActiveController, {0, 0}, &Controller::UnregisterBroker, controller);
+  AddControllerCall(table, Route::kActiveController, {0, 2}, &Controller::UpdateFeatures, controller);
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,282 @@
+#include "broker/server/handlers/group_apis.h"
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/request_entries.h"
+#include "broker/server/api/response_charge.h"
+#include "broker/server/config/internal_topics.h"
+#include "broker/server/handlers/metadata_lookup.h"
+#include "broker/server/node/auto_topic_creation.h"
+#include "lib/env/time_slice.h"
+#include "lib/kafka/messages/delete_groups_request.h"
+#include "lib/kafka/messages/delete_groups_response.h"
+#include "lib/kafka/messages/describe_groups_request.h"
+#include "lib/kafka/messages/describe_groups_response.h"
+#include "lib/kafka/messages/find_coordinator_request.h"
+#include "lib/kafka/messages/find_coordinator_response.h"
+#include "lib/kafka/messages/heartbeat_request.h"
+#include "lib/kafka/messages/heartbeat_response.h"
+#include "lib/kafka/messages/join_group_request.h"
+#include "lib/kafka/messages/join_group_response.h"
+#include "lib/kafka/messages/leave_group_request.h"
+#include "lib/kafka/messages/leave_group_response.h"
+#include "lib/kafka/messages/list_groups_request.h"
+#include "lib/kafka/messages/list_groups_response.h"
+#include "lib/kafka/messages/offset_commit_request.h"
+#include "lib/kafka/messages/offset_commit_response.h"
+#include "lib/kafka/messages/offset_delete_request.h"
+#include "lib/kafka/messages/offset_delete_response.h"
+#include "lib/kafka/messages/offset_fetch_request.h"
+#include "lib/kafka/messages/offset_fetch_response.h"
+#include "lib/kafka/messages/sync_group_request.h"
+#include "lib/kafka/messages/sync_group_response.h"
+
+namespace dohle::server {
+namespace {
+
+using kafka::ErrorCode;
+using kafka::FindCoordinatorRequest;
+using kafka::FindCoordinatorResponse;
+
+using Coordinator = FindCoordinatorResponse::Coordinator;
+
+constexpr int8_t kGroupKey = 0;
+constexpr int8_t kTransactionKey = 1;
+constexpr int8_t kShareKey = 2;
+constexpr int16_t kFirstVersionWithMany = 4;
+
+void RefuseLookup(ErrorCode error, std::string message, Coordinator* result) {
+  result->error_code = Code(error);
+  result->error_message = kafka::Text(std::move(message));
+  result->node_id = kNoNode.value();
+  result->port = -1;
+}
+
+// Returns the leader of the partition of __consumer_offsets that stores `group`.
+Coordinator Locate(const RequestContext& context, const coordinator::GroupCoordinator& groups,
+                   const metadata::MetadataImage& image, std::string_view group) {
+  Coordinator result;
+  result.key = group;
+  const PartitionIndex partition = groups.PartitionFor(group);
+  const auto* registration = image.topics.Partition(kConsumerOffsetsTopic, partition);
+  const metadata::BrokerRegistration* leader =
+      registration == nullptr ? nullptr : image.cluster.Broker(registration->leader);
+  const metadata::ListenerEndpoint* endpoint =
+      leader == nullptr ? nullptr : leader->Endpoint(context.connection.listener_name);
+  if (endpoint == nullptr) {
+    RefuseLookup(ErrorCode::kCoordinatorNotAvailable, "The coordinator is not available.", &result);
+    return result;
+  }
+  result.node_id = leader->id.value();
+  result.host = kafka::Text::Copy(endpoint->host);
+  result.port = endpoint->port;
+  return result;
+}
+
+FindCoordinatorResponse AsOne(Coordinator only) {
+  FindCoordinatorResponse response;
+  response.error_code = only.error_code;
+  response.error_message = std::move(only.error_message);
+  // Apache Kafka sends the name of code 0.
+  if (only.error_code == 0) response.error_message = kafka::Text("NONE");
+  response.node_id = only.node_id;
+  response.host = std::move(only.host);
+  response.port = only.port;
+  return response;
+}
+
+// Serves FindCoordinator (key 10), which returns the broker that coordinates a group. The first request
+// creates __consumer_offsets. Requests for transaction or share coordinators fail with INVALID_REQUEST.
+env::Task<FindCoordinatorResponse> HandleFindCoordinator(RequestContext& context,
+                                                         const FindCoordinatorRequest& request,
+                                                         const coordinator::GroupCoordinator& groups,
+                                                         const metadata::MetadataCache& metadata,
+                                                         const LoadedConfig& startup_config,
+                                                         ControllerChannel& controller) {
+  if (!AdmitEntries(context, request.coordinator_keys.size())) co_return FindCoordinatorResponse();
+  const bool many = context.api_version >= kFirstVersionWithMany;
+  std::vector<std::string_view> keys;
+  if (many) {
+    for (const kafka::Text& key : request.coordinator_keys) keys.push_back(key.view());
+  } else {
+    keys.push_back(request.key.view());
+  }
+  std::vector<Coordinator> results;
+  results.reserve(keys.size());
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  if (request.key_type == kGroupKey) {
+    metadata::ImagePtr image = metadata.Current();
+    if (image->topics.Find(kConsumerOffsetsTopic) == nullptr) {
+      context.AllowNext();
+      std::vector<std::string> missing(1, std::string(kConsumerOffsetsTopic));
+      co_await CreateTopicsAutomatically(startup_config, controller, std::move(missing));
+      image = metadata.Current();
+    }
+    for (const std::string_view key : keys) {
+      if (slice.IsOver()) co_await slice.Pause();
+      results.push_back(Locate(context, groups, *image, key));
+    }
+  } else {
+    // Dohle has no transaction or share coordinator. The error is not retriable, so that clients do not retry
+    // forever.
+    for (const std::string_view key : keys) {
+      if (slice.IsOver()) co_await slice.Pause();
+      Coordinator result;
+      result.key = key;
+      const bool known = request.key_type == kTransactionKey || request.key_type == kShareKey;
+      RefuseLookup(ErrorCode::kInvalidRequest,
+                   known
+                       ? fmt::format("This broker has no coordinator of type {}, because it does not support "
+                                     "transactions or share groups.",
+                                     request.key_type)
+                       : std::string(kInvalidRequestMessage),
+                   &result);
+      results.push_back(std::move(result));
+    }
+  }
+  if (!many) co_return AsOne(std::move(results.front()));
+  FindCoordinatorResponse response;
+  response.coordinators = std::move(results);
+  co_return response;
+}
+
+constexpr int16_t kFirstVersionWithNullProtocolName = 7;
+
+// Encodes a missing protocol name as Apache Kafka's JoinGroupResponse does. It is null from version 7 on, and
+// an empty string in earlier versions.
+void FitProtocolName(int16_t version, kafka::JoinGroupResponse* response) {
+  if (version >= kFirstVersionWithNullProtocolName) {
+    if (response->protocol_name && response->protocol_name->empty()) response->protocol_name.reset();
+  } else if (!response->protocol_name) {
+    response->protocol_name.emplace();
+  }
+}
+
+// Serves JoinGroup (key 11), with which a member joins a classic group and waits for the other members.
+env::Task<kafka::JoinGroupResponse> HandleJoinGroup(RequestContext& context,
+                                                    const kafka::JoinGroupRequest& request,
+                                                    coordinator::GroupCoordinator& groups,
+                                                    const env::Clock& clock) {
+  context.AllowNext();
+  const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
+  // The time is recorded as remote time, because it is spent waiting for other members.
+  const env::MonotonicTime began = clock.Now();
+  auto response = co_await groups.JoinGroup(origin, request, context.api_version, context.discard_request);
+  context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
+  FitProtocolName(context.api_version, &response);
+  co_return response;
+}
+
+// Serves SyncGroup (key 14), with which the leader of a classic group submits the assignments and every
+// member receives its own.
+env::Task<kafka::SyncGroupResponse> HandleSyncGroup(RequestContext& context,
+                                                    const kafka::SyncGroupRequest& request,
+                                                    coordinator::GroupCoordinator& groups,
+                                                    const env::Clock& clock) {
+  context.AllowNext();
+  const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
+  // The time is recorded as remote time, because it is spent waiting for other members.
+  const env::MonotonicTime began = clock.Now();
+  auto response = co_await groups.SyncGroup(request, context.api_version, context.discard_request, origin);
+  context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
+  co_return response;
+}
+
+// Serves Heartbeat (key 12), with which a member of a classic group renews its session.
+env::Task<kafka::HeartbeatResponse> HandleHeartbeat(RequestContext& context,
+                                                    const kafka::HeartbeatRequest& request,
+                                                    coordinator::GroupCoordinator& groups) {
+  return groups.Heartbeat(request, context.api_version);
+}
+
+// Serves LeaveGroup (key 13), which removes members from a classic group.
+env::Task<kafka::LeaveGroupResponse> HandleLeaveGroup(RequestContext& context,
+                                                      const kafka::LeaveGroupRequest& request,
+                                                      coordinator::GroupCoordinator& groups) {
+  return groups.LeaveGroup(request, context.api_version);
+}
+
+// Serves OffsetCommit (key 8), which stores the committed offsets of a group.
+env::Task<kafka::OffsetCommitResponse> HandleOffsetCommit(RequestContext& context,
+                                                          const kafka::OffsetCommitRequest& request,
+                                                          coordinator::GroupCoordinator& groups) {
+  const coordinator::TopicFilter all_topics;
+  const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
+  co_return co_await groups.OffsetCommit(request, context.api_version, all_topics, origin);
+}
+
+// Serves OffsetFetch (key 9), which returns the committed offsets of groups.
+env::Task<kafka::OffsetFetchResponse> HandleOffsetFetch(RequestContext& context,
+                                                        const kafka::OffsetFetchRequest& request,
+                                                        coordinator::GroupCoordinator& groups) {
+  const coordinator::TopicFilter all;
+  ResponseCharge charge(context);
+  const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
+  co_return co_await groups.OffsetFetch(request, context.api_version, all, all, may_hold);
+}
+
+// Serves OffsetDelete (key 47), which deletes a group's committed offsets for topics to which the group is
+// not subscribed (KIP-496).
+env::Task<kafka::OffsetDeleteResponse> HandleOffsetDelete(RequestContext&,
+                                                          const kafka::OffsetDeleteRequest& request,
+                                                          coordinator::GroupCoordinator& groups) {
+  const coordinator::TopicFilter all_topics;
+  co_return co_await groups.OffsetDelete(request, all_topics);
+}
+
+// Serves DescribeGroups (key 15), which returns the state and the members of classic groups.
+env::Task<kafka::DescribeGroupsResponse> HandleDescribeGroups(RequestContext& context,
+                                                              const kafka::DescribeGroupsRequest& request,
+                                                              coordinator::GroupCoordinator& groups) {
+  std::vector<std::string_view> names;
+  for (const kafka::Text& name : request.groups) names.push_back(name.view());
+  ResponseCharge charge(context);
+  const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
+  auto response = co_await groups.DescribeGroups(std::move(names), context.api_version, may_hold);
+  if (request.include_authorized_operations) {
+    for (auto& group : response.groups) group.authorized_operations = kAllGroupOperations;
+  }
+  co_return response;
+}
+
+// Serves ListGroups (key 16), which lists the groups that this broker coordinates.
+env::Task<kafka::ListGroupsResponse> HandleListGroups(RequestContext& context,
+                                                      const kafka::ListGroupsRequest& request,
+                                                      coordinator::GroupCoordinator& groups) {
+  ResponseCharge charge(context);
+  const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
+  co_return co_await groups.ListGroups(request, may_hold);
+}
+
+// Serves DeleteGroups (key 42), which deletes empty groups and their committed offsets.
+env::Task<kafka::DeleteGroupsResponse> HandleDeleteGroups(RequestContext&,
+                                                          const kafka::DeleteGroupsRequest& request,
+                                                          coordinator::GroupCoordinator& groups) {
+  std::vector<std::string_view> names;
+  for (const kafka::Text& name : request.groups_names) names.push_back(name.view());
+  co_return co_await groups.DeleteGroups(std::move(names));
+}
+
+}  // namespace
+
+void AddGroupApis(ApiTable& table, coordinator::GroupCoordinator& groups,
+                  const metadata::MetadataCache& metadata, const LoadedConfig& startup_config,
+                  ControllerChannel& controller, const env::Clock& clock) {
+  table.Add(Route::kLocal, {0, 6}, &HandleFindCoordinator, groups, metadata, startup_config, controller);
+  table.Add(Route::kLocal, {0, 9}, &HandleJoinGroup, groups, clock);
+  table.Add(Route::kLocal, {0, 5}, &HandleSyncGroup, groups, clock);
+  table.Add(Route::kLocal, {0, 4}, &HandleHeartbeat, groups);
+  table.Add(Route::kLocal, {0, 5}, &HandleLeaveGroup, groups);
+  table.Add(Route::kLocal, {2, 10}, &HandleOffsetCommit, groups);
+  table.Add(Route::kLocal, {1, 10}, &HandleOffsetFetch, groups);
+  table.Add(Route::kLocal, {0, 0}, &HandleOffsetDelete, groups);
+  table.Add(Route::kLocal, {0, 6}, &HandleDescribeGroups, groups);
+  table.Add(Route::kLocal, {0, 5}, &HandleListGroups, groups);
+  table.Add(Route::kLocal, {0, 2}, &HandleDeleteGroups, groups);
+}
+
+}  // namespace dohle::server

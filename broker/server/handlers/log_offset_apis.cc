@@ -1,0 +1,334 @@
+#include "broker/server/handlers/log_offset_apis.h"
+
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/request_entries.h"
+#include "broker/server/config/internal_topics.h"
+#include "broker/storage/deferred_record_search.h"
+#include "lib/env/for_each_in_slices.h"
+#include "lib/env/time_slice.h"
+#include "lib/kafka/messages/offset_for_leader_epoch_request.h"
+#include "lib/kafka/messages/offset_for_leader_epoch_response.h"
+
+namespace dohle::server {
+namespace {
+
+using kafka::DeleteRecordsRequest;
+using kafka::DeleteRecordsResponse;
+using kafka::ErrorCode;
+using kafka::ListOffsetsRequest;
+using kafka::ListOffsetsResponse;
+using kafka::OffsetForLeaderEpochRequest;
+using kafka::OffsetForLeaderEpochResponse;
+
+using RequestedOffset = ListOffsetsRequest::ListOffsetsPartition;
+using OffsetResult = ListOffsetsResponse::ListOffsetsPartitionResponse;
+
+// The special timestamps of Apache Kafka's ListOffsetsRequest.
+constexpr int64_t kLatest = -1;
+constexpr int64_t kEarliest = -2;
+constexpr int64_t kMaxTimestamp = -3;           // KIP-734
+constexpr int64_t kEarliestLocal = -4;          // KIP-405
+constexpr int64_t kLatestTiered = -5;           // KIP-1005
+constexpr int64_t kEarliestPendingUpload = -6;  // KIP-1023
+constexpr int8_t kReadCommittedLevel = 1;
+constexpr int32_t kConsumer = -1;
+constexpr int16_t kFirstVersionWithOffsetNotAvailable = 5;
+
+int16_t FirstVersionOf(int64_t timestamp) {
+  switch (timestamp) {
+    case kMaxTimestamp:
+      return 7;
+    case kEarliestLocal:
+      return 8;
+    case kLatestTiered:
+      return 9;
+    case kEarliestPendingUpload:
+      return 11;
+    default:
+      return 0;
+  }
+}
+
+// Returns whether the lookup must search the segment files. The other timestamps are resolved from memory.
+bool IsSearch(int64_t timestamp) { return timestamp >= 0 || timestamp == kMaxTimestamp; }
+
+// Replaces the count of a duplicated partition once its single error result has been added.
+constexpr int kReported = -1;
+
+// `upper` is the exclusive upper bound of the offsets that the client may see.
+Status FindOffset(storage::Log& log, int64_t timestamp, Offset upper, storage::DeferredRecordSearch* deferred,
+                  OffsetResult* result) {
+  switch (timestamp) {
+    case kLatest:
+      result->offset = upper.value();
+      result->leader_epoch = log.latest_epoch().value();
+      return OkStatus();
+    case kEarliest:
+    case kEarliestLocal:
+      result->offset = log.log_start_offset().value();
+      result->leader_epoch = log.EpochForOffset(log.log_start_offset()).value();
+      return OkStatus();
+    case kLatestTiered:
+    case kEarliestPendingUpload:
+      return OkStatus();  // The offset stays -1, as in Apache Kafka without tiered storage.
+    default:
+      break;
+  }
+  auto found = timestamp == kMaxTimestamp ? log.MaxTimestamp(upper, deferred)
+                                          : log.OffsetForTimestamp(timestamp, upper, deferred);
+  if (!found.ok()) return found.status();
+  if (found->has_value() && (*found)->offset < upper) {
+    result->timestamp = (*found)->timestamp_ms;
+    result->offset = (*found)->offset.value();
+    result->leader_epoch = (*found)->leader_epoch.value();
+  }
+  return OkStatus();
+}
+
+// Runs `search` in the partition's lane, and decompresses expensive batches on a worker outside the lane.
+env::Task<Status> SearchWithWorkers(RequestContext& context, RecordWorkers& workers,
+                                    replica::Partition& partition, replica::Partition::Look search,
+                                    storage::DeferredRecordSearch& deferred) {
+  // A search reads very few batches, so it needs more attempts only if the log keeps changing.
+  constexpr int kMaxAttempts = 10;
+  auto run_light = [&deferred] { deferred.RunPending(RecordWorkers::kMaxLightBytes); };
+  // Apache Kafka may have stored batches that are larger than those which this broker accepts.
+  auto run_heavy = [&deferred] { deferred.RunPending(INT32_MAX); };
+  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
+    Status searched = co_await partition.SearchLog(search);
+    if (!deferred.pending()) co_return searched;
+    co_await workers.light.Run(context.connection.client_host, run_light);
+    if (deferred.pending()) co_await workers.heavy.Run(context.connection.client_host, run_heavy);
+    if (deferred.pending()) break;
+  }
+  co_return MakeStatus(StatusCode::kDeadlineExceeded, "The search by timestamp in {} did not complete",
+                       ToString(partition.name()));
+}
+
+env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartitions& partitions,
+                                   RecordWorkers& workers, const ListOffsetsRequest& request,
+                                   std::string_view topic, const RequestedOffset& requested) {
+  OffsetResult result;
+  result.partition_index = requested.partition_index;
+  const bool known = requested.timestamp >= kEarliestPendingUpload;
+  if (!known || context.api_version < FirstVersionOf(requested.timestamp)) {
+    result.error_code = Code(ErrorCode::kUnsupportedVersion);
+    co_return result;
+  }
+  const PartitionIndex index(requested.partition_index);
+  const auto partition = partitions.Find(topic, index);
+  if (partition == nullptr) {
+    result.error_code = Code(partitions.MissingError(topic, index));
+    co_return result;
+  }
+  // This checks the leadership and the leader epoch as a fetch does, and returns the bounds for the lookup.
+  const replica::EpochCheck check =
+      co_await partition->CheckEpochAndBounds(LeaderEpoch(requested.current_leader_epoch));
+  if (check.problem != replica::FetchError::kNone) {
+    result.error_code = Code(EpochError(check.problem));
+    co_return result;
+  }
+  Offset upper = check.high_watermark;
+  if (request.isolation_level == kReadCommittedLevel) upper = check.last_stable_offset;
+  if (request.replica_id != kConsumer) upper = check.log_end_offset;
+  storage::DeferredRecordSearch deferred;
+  auto inspect = [&](storage::Log& log, Offset) {
+    return FindOffset(log, requested.timestamp, upper, &deferred, &result);
+  };
+  env::Task<Status> inspection = IsSearch(requested.timestamp)
+                                     ? SearchWithWorkers(context, workers, *partition, inspect, deferred)
+                                     : partition->WithLog(inspect);
+  Status inspected = co_await std::move(inspection);
+  if (!inspected.ok()) result.error_code = Code(PartitionError(inspected));
+  const bool past_high_watermark = requested.timestamp == kLatest || result.offset < 0;
+  if (inspected.ok() && check.high_watermark_lags && past_high_watermark && request.replica_id == kConsumer) {
+    // A new leader's high watermark may be below an offset that the previous leader returned. The client must
+    // retry, so that offsets never appear to move backwards (KIP-207).
+    result = {};
+    result.partition_index = requested.partition_index;
+    result.error_code =
+        Code(context.api_version >= kFirstVersionWithOffsetNotAvailable ? ErrorCode::kOffsetNotAvailable
+                                                                        : ErrorCode::kLeaderNotAvailable);
+  }
+  co_return result;
+}
+
+using RequestedEpoch = OffsetForLeaderEpochRequest::OffsetForLeaderPartition;
+using EpochResult = OffsetForLeaderEpochResponse::EpochEndOffset;
+
+env::Task<EpochResult> FindEpochEnd(const LocalPartitions& partitions, std::string_view topic,
+                                    const RequestedEpoch& requested) {
+  EpochResult result;
+  result.partition = requested.partition;
+  const PartitionIndex index(requested.partition);
+  const auto partition = partitions.Find(topic, index);
+  if (partition == nullptr) {
+    result.error_code = Code(partitions.MissingError(topic, index));
+    co_return result;
+  }
+  const LeaderEpoch current(requested.current_leader_epoch);
+  const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(current);
+  if (check.problem != replica::FetchError::kNone) {
+    result.error_code = Code(EpochError(check.problem));
+    co_return result;
+  }
+  auto inspect = [&](storage::Log& log, Offset) {
+    const storage::EpochEnd end = log.EndOffsetForEpoch(LeaderEpoch(requested.leader_epoch));
+    result.leader_epoch = end.epoch.value();
+    result.end_offset = end.end_offset.value();
+    return OkStatus();
+  };
+  Status inspected = co_await partition->WithLog(inspect);
+  if (!inspected.ok()) result.error_code = Code(PartitionError(inspected));
+  co_return result;
+}
+
+// Serves OffsetForLeaderEpoch (key 23), which returns the end offset of a leader epoch. Followers and
+// consumers use it to detect log truncation (KIP-101, KIP-320).
+env::Task<OffsetForLeaderEpochResponse> HandleOffsetForLeaderEpoch(RequestContext& context,
+                                                                   const OffsetForLeaderEpochRequest& request,
+                                                                   LocalPartitions partitions) {
+  OffsetForLeaderEpochResponse response;
+  using Topic = OffsetForLeaderEpochRequest::OffsetForLeaderTopic;
+  if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::topic, &Topic::partitions)))
+    co_return response;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const auto& topic : request.topics) {
+    OffsetForLeaderEpochResponse::OffsetForLeaderTopicResult topic_result;
+    topic_result.topic = topic.topic;
+    for (const RequestedEpoch& requested : topic.partitions) {
+      if (slice.IsOver()) co_await slice.Pause();
+      EpochResult result = co_await FindEpochEnd(partitions, topic.topic.view(), requested);
+      topic_result.partitions.push_back(result);
+    }
+    response.topics.push_back(std::move(topic_result));
+  }
+  co_return response;
+}
+
+using RequestedDeletion = DeleteRecordsRequest::DeleteRecordsPartition;
+using DeletionResult = DeleteRecordsResponse::DeleteRecordsPartitionResult;
+
+constexpr int64_t kInvalidLowWatermark = -1;
+constexpr size_t kMaxConcurrentDeletions = 1000;
+
+env::Task<void> DeleteFromPartition(RequestContext& context, const LocalPartitions& partitions,
+                                    const env::Clock& clock, std::string_view topic,
+                                    const RequestedDeletion& requested, absl::Duration timeout,
+                                    DeletionResult* into) {
+  DeletionResult& result = *into;
+  result.partition_index = requested.partition_index;
+  result.low_watermark = kInvalidLowWatermark;
+  const PartitionIndex index(requested.partition_index);
+  if (IsInternalTopic(topic)) {
+    result.error_code = Code(kafka::ErrorCode::kInvalidTopicException);
+    co_return;
+  }
+  const auto partition = partitions.Find(topic, index);
+  if (partition == nullptr) {
+    result.error_code = Code(partitions.MissingError(topic, index));
+    co_return;
+  }
+  bool deletable = false;
+  auto inspect = [&](storage::Log& log, Offset) {
+    deletable = log.config().cleanup_delete;
+    return OkStatus();
+  };
+  Status inspected = co_await partition->WithLog(inspect);
+  if (inspected.ok() && !deletable) {
+    result.error_code = Code(kafka::ErrorCode::kPolicyViolation);
+    co_return;
+  }
+  const absl::Duration spent = clock.Now() - context.received_at;
+  StatusOr<Offset> start = co_await partition->DeleteRecordsBefore(Offset(requested.offset), timeout - spent);
+  if (start.ok()) {
+    result.low_watermark = start->value();
+  } else {
+    result.error_code = Code(PartitionError(start.status()));
+  }
+}
+
+}  // namespace
+
+env::Task<ListOffsetsResponse> HandleListOffsets(RequestContext& context, const ListOffsetsRequest& request,
+                                                 LocalPartitions partitions, RecordWorkers& workers) {
+  ListOffsetsResponse response;
+  using Topic = ListOffsetsRequest::ListOffsetsTopic;
+  if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::name, &Topic::partitions)))
+    co_return response;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  // A partition that appears more than once is rejected, because the client could not distinguish the
+  // results.
+  PartitionNameMap<int> times;
+  for (const auto& topic : request.topics) {
+    for (const RequestedOffset& requested : topic.partitions) {
+      if (slice.IsOver()) co_await slice.Pause();
+      ++times[PartitionName(topic.name.view(), requested.partition_index)];
+    }
+  }
+  for (const auto& topic : request.topics) {
+    ListOffsetsResponse::ListOffsetsTopicResponse topic_result;
+    topic_result.name = topic.name;
+    for (const RequestedOffset& requested : topic.partitions) {
+      if (slice.IsOver()) co_await slice.Pause();
+      OffsetResult result;
+      int& named = times[PartitionName(topic.name.view(), requested.partition_index)];
+      if (named == kReported) continue;
+      if (named > 1) {
+        named = kReported;
+        result.partition_index = requested.partition_index;
+        result.error_code = Code(ErrorCode::kInvalidRequest);
+      } else {
+        result = co_await ListOffset(context, partitions, workers, request, topic.name.view(), requested);
+      }
+      topic_result.partitions.push_back(result);
+    }
+    response.topics.push_back(std::move(topic_result));
+  }
+  co_return response;
+}
+
+// The partitions are processed concurrently. Each one waits until its followers have reported the new log
+// start offset, which can take as long as a follower's long poll.
+env::Task<DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
+                                                     const DeleteRecordsRequest& request,
+                                                     LocalPartitions partitions, const env::Clock& clock) {
+  struct Place {
+    std::string_view topic;
+    const RequestedDeletion* requested;
+    DeletionResult* result;
+  };
+  DeleteRecordsResponse response;
+  using Topic = DeleteRecordsRequest::DeleteRecordsTopic;
+  if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::name, &Topic::partitions)))
+    co_return response;
+  std::vector<Place> places;
+  response.topics.reserve(request.topics.size());
+  for (const auto& topic : request.topics) {
+    auto& topic_result = response.topics.emplace_back();
+    topic_result.name = topic.name;
+    topic_result.partitions.resize(topic.partitions.size());
+    for (size_t i = 0; i < topic.partitions.size(); ++i)
+      places.push_back({topic.name.view(), &topic.partitions[i], &topic_result.partitions[i]});
+  }
+  const absl::Duration timeout = absl::Milliseconds(request.timeout_ms);
+  co_await env::ForEachInSlices(places.size(), kMaxConcurrentDeletions, [&](size_t i) {
+    return DeleteFromPartition(context, partitions, clock, places[i].topic, *places[i].requested, timeout,
+                               places[i].result);
+  });
+  co_return response;
+}
+
+void AddLogOffsetApis(ApiTable& table, LocalPartitions partitions, RecordWorkers& workers,
+                      const env::Clock& clock) {
+  table.Add(Route::kLocal, {1, 11}, &HandleListOffsets, partitions, workers);
+  table.Add(Route::kLocal, {2, 4}, &HandleOffsetForLeaderEpoch, partitions);
+  table.Add(Route::kLocal, {0, 2}, &HandleDeleteRecords, partitions, clock);
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,32 @@
+// Serves the APIs that look up or move the offsets of a partition log: ListOffsets, OffsetForLeaderEpoch and
+// DeleteRecords.
+#pragma once
+
+#include "broker/server/api/api_table.h"
+#include "broker/server/api/local_partitions.h"
+#include "broker/server/api/record_workers.h"
+#include "lib/env/clock.h"
+#include "lib/kafka/messages/delete_records_request.h"
+#include "lib/kafka/messages/delete_records_response.h"
+#include "lib/kafka/messages/list_offsets_request.h"
+#include "lib/kafka/messages/list_offsets_response.h"
+
+namespace dohle::server {
+
+// Serves ListOffsets (key 2), which finds the offset for a timestamp. Special timestamps select the earliest
+// offset, the latest offset, or the record with the highest timestamp.
+env::Task<kafka::ListOffsetsResponse> HandleListOffsets(RequestContext& context,
+                                                        const kafka::ListOffsetsRequest& request,
+                                                        LocalPartitions partitions, RecordWorkers& workers);
+
+// Serves DeleteRecords (key 21), which advances the log start offset of partitions.
+env::Task<kafka::DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
+                                                            const kafka::DeleteRecordsRequest& request,
+                                                            LocalPartitions partitions,
+                                                            const env::Clock& clock);
+
+// Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
+void AddLogOffsetApis(ApiTable& table, LocalPartitions partitions, RecordWorkers& workers,
+                      const env::Clock& clock);
+
+}  // namespace dohle::server

@@ -1,0 +1,67 @@
+#include "broker/server/handlers/quorum_apis.h"
+
+#include "broker/metadata/quorum_api.h"
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/fetch/fetch_session_use.h"
+#include "lib/kafka/messages/add_raft_voter_request.h"
+#include "lib/kafka/messages/add_raft_voter_response.h"
+#include "lib/kafka/messages/begin_quorum_epoch_request.h"
+#include "lib/kafka/messages/begin_quorum_epoch_response.h"
+#include "lib/kafka/messages/end_quorum_epoch_request.h"
+#include "lib/kafka/messages/end_quorum_epoch_response.h"
+#include "lib/kafka/messages/fetch_request.h"
+#include "lib/kafka/messages/fetch_response.h"
+#include "lib/kafka/messages/fetch_snapshot_request.h"
+#include "lib/kafka/messages/fetch_snapshot_response.h"
+#include "lib/kafka/messages/remove_raft_voter_request.h"
+#include "lib/kafka/messages/remove_raft_voter_response.h"
+#include "lib/kafka/messages/update_raft_voter_request.h"
+#include "lib/kafka/messages/update_raft_voter_response.h"
+#include "lib/kafka/messages/vote_request.h"
+#include "lib/kafka/messages/vote_response.h"
+
+namespace dohle::server {
+namespace {
+
+using metadata::QuorumApi;
+
+template <typename Request, typename Response>
+using QuorumMethod = env::Task<Response> (QuorumApi::*)(const Request&, int16_t version);
+
+template <typename Request, typename Response>
+env::Task<Response> CallQuorum(RequestContext& context, const Request& request, metadata::MetadataLog& log,
+                               QuorumMethod<Request, Response> method) {
+  context.AllowNext();
+  if constexpr (Request::kApiKey == kafka::ApiKey::kFetch)
+    context.CountFetchBy(ReplicaIdOf(request, context.api_version));
+  QuorumApi* quorum = log.quorum_api();
+  if (quorum == nullptr) {
+    Response failed;
+    failed.error_code = Code(kafka::ErrorCode::kNotLeaderOrFollower);
+    co_return failed;
+  }
+  co_return co_await (quorum->*method)(request, context.api_version);
+}
+
+// Adds an API whose handler only calls `method`.
+template <typename Request, typename Response>
+ApiTable::Row& AddQuorumCall(ApiTable& table, Route route, kafka::VersionRange versions,
+                             QuorumMethod<Request, Response> method, metadata::MetadataLog& log) {
+  return table.Add(route, versions, &CallQuorum<Request, Response>, log, method);
+}
+
+}  // namespace
+
+void AddQuorumApis(ApiTable& table, metadata::MetadataLog& log) {
+  AddQuorumCall(table, Route::kLocal, {0, 2}, &QuorumApi::Vote, log);
+  AddQuorumCall(table, Route::kLocal, {0, 1}, &QuorumApi::BeginQuorumEpoch, log);
+  AddQuorumCall(table, Route::kLocal, {0, 1}, &QuorumApi::EndQuorumEpoch, log);
+  AddQuorumCall(table, Route::kLocal, {0, 1}, &QuorumApi::FetchSnapshot, log);
+  AddQuorumCall(table, Route::kActiveController, {0, 1}, &QuorumApi::AddRaftVoter, log);
+  AddQuorumCall(table, Route::kActiveController, {0, 0}, &QuorumApi::RemoveRaftVoter, log);
+  AddQuorumCall(table, Route::kLocal, {0, 0}, &QuorumApi::UpdateRaftVoter, log);
+  // On broker listeners, Fetch reads partitions instead. See fetch.h.
+  AddQuorumCall(table, Route::kLocal, {4, 18}, &QuorumApi::Fetch, log).listeners = kafka::kOnController;
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,222 @@
+#include "broker/server/handlers/security_apis.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <string_view>
+
+#include "broker/server/api/error_mapping.h"
+#include "broker/server/api/request_entries.h"
+#include "broker/server/config/abbreviate.h"
+#include "broker/server/handlers/stored_records.h"
+#include "lib/kafka/messages/alter_user_scram_credentials_request.h"
+#include "lib/kafka/messages/alter_user_scram_credentials_response.h"
+#include "lib/kafka/messages/create_acls_request.h"
+#include "lib/kafka/messages/create_acls_response.h"
+#include "lib/kafka/messages/create_delegation_token_request.h"
+#include "lib/kafka/messages/create_delegation_token_response.h"
+#include "lib/kafka/messages/delete_acls_request.h"
+#include "lib/kafka/messages/delete_acls_response.h"
+#include "lib/kafka/messages/describe_acls_request.h"
+#include "lib/kafka/messages/describe_acls_response.h"
+#include "lib/kafka/messages/describe_delegation_token_request.h"
+#include "lib/kafka/messages/describe_delegation_token_response.h"
+#include "lib/kafka/messages/describe_user_scram_credentials_request.h"
+#include "lib/kafka/messages/describe_user_scram_credentials_response.h"
+#include "lib/kafka/messages/expire_delegation_token_request.h"
+#include "lib/kafka/messages/expire_delegation_token_response.h"
+#include "lib/kafka/messages/renew_delegation_token_request.h"
+#include "lib/kafka/messages/renew_delegation_token_response.h"
+#include "lib/kafka/messages/sasl_authenticate_request.h"
+#include "lib/kafka/messages/sasl_authenticate_response.h"
+#include "lib/kafka/messages/sasl_handshake_request.h"
+#include "lib/kafka/messages/sasl_handshake_response.h"
+#include "lib/kafka/messages/user_scram_credential_record.h"
+
+namespace dohle::server {
+namespace {
+
+// Serves SaslHandshake (key 17, KIP-43) and SaslAuthenticate (key 36, KIP-152). Dohle has no SASL listeners,
+// so it responds with ILLEGAL_SASL_STATE, as Apache Kafka does on a listener without SASL.
+
+env::Task<kafka::SaslHandshakeResponse> HandleSaslHandshake(RequestContext&,
+                                                            const kafka::SaslHandshakeRequest&) {
+  kafka::SaslHandshakeResponse response;
+  response.error_code = Code(kafka::ErrorCode::kIllegalSaslState);
+  co_return response;
+}
+
+env::Task<kafka::SaslAuthenticateResponse> HandleSaslAuthenticate(RequestContext&,
+                                                                  const kafka::SaslAuthenticateRequest&) {
+  kafka::SaslAuthenticateResponse response;
+  response.error_code = Code(kafka::ErrorCode::kIllegalSaslState);
+  response.error_message = "SaslAuthenticate request received after successful authentication";
+  co_return response;
+}
+
+// Serves DescribeAcls (key 29), CreateAcls (key 30) and DeleteAcls (key 31) of KIP-140. Dohle has no
+// authorizer, so it responds with SECURITY_DISABLED, as Apache Kafka does without one.
+
+template <typename Result>
+Result NoAuthorizerResult() {
+  Result result;
+  result.error_code = Code(kafka::ErrorCode::kSecurityDisabled);
+  result.error_message = "No Authorizer is configured.";
+  return result;
+}
+
+env::Task<kafka::DescribeAclsResponse> HandleDescribeAcls(RequestContext&,
+                                                          const kafka::DescribeAclsRequest&) {
+  kafka::DescribeAclsResponse response;
+  response.error_code = Code(kafka::ErrorCode::kSecurityDisabled);
+  response.error_message = "No Authorizer is configured on the broker";
+  co_return response;
+}
+
+env::Task<kafka::CreateAclsResponse> HandleCreateAcls(RequestContext&,
+                                                      const kafka::CreateAclsRequest& request) {
+  kafka::CreateAclsResponse response;
+  response.results.assign(request.creations.size(),
+                          NoAuthorizerResult<kafka::CreateAclsResponse::AclCreationResult>());
+  co_return response;
+}
+
+env::Task<kafka::DeleteAclsResponse> HandleDeleteAcls(RequestContext&,
+                                                      const kafka::DeleteAclsRequest& request) {
+  kafka::DeleteAclsResponse response;
+  response.filter_results.assign(request.filters.size(),
+                                 NoAuthorizerResult<kafka::DeleteAclsResponse::DeleteAclsFilterResult>());
+  co_return response;
+}
+
+// Serves the four delegation token APIs of KIP-48 (keys 38 to 41). Tokens require an authenticated
+// connection, and Dohle has only PLAINTEXT listeners. It therefore responds with
+// DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, as Apache Kafka does on such a listener.
+
+constexpr int64_t kNoTokenTimestamp = -1;
+
+template <typename Response>
+Response TokenNotAllowed() {
+  Response response;
+  response.error_code = Code(kafka::ErrorCode::kDelegationTokenRequestNotAllowed);
+  return response;
+}
+
+env::Task<kafka::CreateDelegationTokenResponse> HandleCreateDelegationToken(
+    RequestContext&, const kafka::CreateDelegationTokenRequest& request) {
+  kafka::CreateDelegationTokenResponse response = TokenNotAllowed<kafka::CreateDelegationTokenResponse>();
+  response.principal_type = response.token_requester_principal_type = "User";
+  response.principal_name = response.token_requester_principal_name = "ANONYMOUS";
+  if (request.owner_principal_name && !request.owner_principal_name->empty()) {
+    response.principal_type = request.owner_principal_type.value_or(kafka::Text());
+    response.principal_name = *request.owner_principal_name;
+  }
+  response.issue_timestamp_ms = response.expiry_timestamp_ms = response.max_timestamp_ms = kNoTokenTimestamp;
+  co_return response;
+}
+
+env::Task<kafka::RenewDelegationTokenResponse> HandleRenewDelegationToken(
+    RequestContext&, const kafka::RenewDelegationTokenRequest&) {
+  kafka::RenewDelegationTokenResponse response = TokenNotAllowed<kafka::RenewDelegationTokenResponse>();
+  response.expiry_timestamp_ms = kNoTokenTimestamp;
+  co_return response;
+}
+
+env::Task<kafka::ExpireDelegationTokenResponse> HandleExpireDelegationToken(
+    RequestContext&, const kafka::ExpireDelegationTokenRequest&) {
+  kafka::ExpireDelegationTokenResponse response = TokenNotAllowed<kafka::ExpireDelegationTokenResponse>();
+  response.expiry_timestamp_ms = kNoTokenTimestamp;
+  co_return response;
+}
+
+env::Task<kafka::DescribeDelegationTokenResponse> HandleDescribeDelegationToken(
+    RequestContext&, const kafka::DescribeDelegationTokenRequest&) {
+  co_return TokenNotAllowed<kafka::DescribeDelegationTokenResponse>();
+}
+
+// Serves DescribeUserScramCredentials (key 50) and AlterUserScramCredentials (key 51) of KIP-554.
+//
+// Credentials are validated, stored in the metadata and described as in Apache Kafka, but Dohle does not
+// authenticate clients. StoredConfigMonitor logs a warning about that.
+
+void DescribeCredentials(const metadata::MetadataImage& image,
+                         const kafka::DescribeUserScramCredentialsRequest& request,
+                         kafka::DescribeUserScramCredentialsResponse* response) {
+  // This maps each user and mechanism to the number of iterations.
+  std::map<std::string_view, std::map<int8_t, int32_t>> stored;
+  for (const auto& record : StoredRecords<kafka::UserScramCredentialRecord>(image))
+    stored[record.name.view()][record.mechanism] = record.iterations;
+  std::map<std::string_view, size_t> mentions;
+  if (!request.users || request.users->empty()) {
+    for (const auto& user : stored) mentions[user.first] = 1;
+  } else {
+    for (const auto& user : *request.users) ++mentions[user.name.view()];
+  }
+  for (const auto& mention : mentions) {
+    const std::string_view user = mention.first;
+    auto& result = response->results.emplace_back();
+    result.user = user;
+    const auto found = stored.find(user);
+    if (mention.second > 1) {
+      result.error_code = Code(kafka::ErrorCode::kDuplicateResource);
+      result.error_message =
+          fmt::format("Cannot describe SCRAM credentials for the same user twice in a single request: {}",
+                      Abbreviate(user));
+    } else if (found == stored.end()) {
+      result.error_code = Code(kafka::ErrorCode::kResourceNotFound);
+      result.error_message =
+          fmt::format("Attempt to describe a user credential that does not exist: {}", Abbreviate(user));
+    } else {
+      for (const auto& [mechanism, iterations] : found->second)
+        result.credential_infos.push_back({mechanism, iterations});
+    }
+  }
+}
+
+env::Task<kafka::DescribeUserScramCredentialsResponse> HandleDescribeUserScramCredentials(
+    RequestContext& context, const kafka::DescribeUserScramCredentialsRequest& request,
+    const metadata::MetadataCache& metadata, RecordWorkers& workers) {
+  kafka::DescribeUserScramCredentialsResponse response;
+  if (request.users && !AdmitEntries(context, request.users->size())) co_return response;
+  const auto describe = [&](const metadata::MetadataImage& image) {
+    DescribeCredentials(image, request, &response);
+  };
+  co_await DescribeStoredRecords(context, metadata, workers, describe);
+  co_return response;
+}
+
+env::Task<kafka::AlterUserScramCredentialsResponse> HandleAlterUserScramCredentials(
+    RequestContext& context, const kafka::AlterUserScramCredentialsRequest& request,
+    controller::Controller& controller) {
+  context.AllowNext();
+  auto outcome = co_await controller.AlterUserScramCredentials(request);
+  if (outcome.ok()) co_return std::move(*outcome);
+  kafka::AlterUserScramCredentialsResponse failed;
+  if (!AdmitEntries(context, request.deletions.size() + request.upsertions.size())) co_return failed;
+  const int16_t error_code = Code(ControllerError(outcome.status()));
+  for (const auto& deletion : request.deletions)
+    failed.results.push_back({deletion.name, error_code, std::nullopt});
+  for (const auto& upsertion : request.upsertions)
+    failed.results.push_back({upsertion.name, error_code, std::nullopt});
+  if (!failed.results.empty()) failed.results.front().error_message = ControllerMessage(outcome.status());
+  co_return failed;
+}
+
+}  // namespace
+
+void AddSecurityApis(ApiTable& table, controller::Controller& controller,
+                     const metadata::MetadataCache& metadata, RecordWorkers& workers) {
+  table.Add(Route::kLocal, {0, 1}, &HandleSaslHandshake);
+  table.Add(Route::kLocal, {0, 2}, &HandleSaslAuthenticate);
+  table.Add(Route::kLocal, {1, 3}, &HandleDescribeAcls);
+  table.Add(Route::kLocalOrEnvelope, {1, 3}, &HandleCreateAcls);
+  table.Add(Route::kLocalOrEnvelope, {1, 3}, &HandleDeleteAcls);
+  table.Add(Route::kLocalOrEnvelope, {1, 3}, &HandleCreateDelegationToken);
+  table.Add(Route::kLocalOrEnvelope, {1, 2}, &HandleRenewDelegationToken);
+  table.Add(Route::kLocalOrEnvelope, {1, 2}, &HandleExpireDelegationToken);
+  table.Add(Route::kLocal, {1, 3}, &HandleDescribeDelegationToken);
+  table.Add(Route::kLocal, {0, 0}, &HandleDescribeUserScramCredentials, metadata, workers);
+  table.Add(Route::kActiveController, {0, 0}, &HandleAlterUserScramCredentials, controller);
+}
+
+}  // namespace dohle::server

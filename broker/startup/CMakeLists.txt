@@ -1,0 +1,8 @@
+# Creates the components of a node from its configuration.
+dohle_library(broker_startup
+  SRCS component_options.cc control_plane.cc data_plane.cc listeners.cc
+  DEPS broker_format broker_server)
+
+dohle_test(broker_startup_test
+  SRCS component_options_test.cc
+  DEPS broker_startup)

@@ -1,0 +1,38 @@
+// Creates a node's controller, and the components through which the node talks to the active controller.
+#pragma once
+
+#include "broker/controller/controller.h"
+#include "broker/metadata/metadata_log.h"
+#include "broker/server/dynamic_config/config_validator.h"
+#include "broker/server/dynamic_config/live_config.h"
+#include "broker/server/metrics/server_metrics.h"
+#include "broker/server/node/alter_partition_sender.h"
+#include "broker/server/node/awaited_heartbeats.h"
+#include "broker/server/node/controller_channel.h"
+#include "broker/server/node/controller_lifecycle.h"
+#include "broker/server/node/failure_detector.h"
+#include "broker/server/node/own_broker_epoch.h"
+#include "broker/server/node/producer_id_allocator.h"
+
+namespace dohle {
+
+// The members refer to each other, so the struct must not be moved. It must be created on the first executor.
+struct ControlPlane {
+  // All reference arguments must outlive this object.
+  ControlPlane(controller::ControllerConfig options, const server::LiveConfig& live_config,
+               metadata::MetadataLog& log, const server::ServerMetrics& metrics, env::Env& env);
+
+  const server::BrokerConfig& config;
+  server::ServerConfigValidator validator;
+  // Every node has a controller object. On a node that is only a broker, it never becomes active.
+  controller::Controller controller;
+  server::ControllerChannel channel;
+  server::AwaitedHeartbeats awaited_heartbeats;
+  server::FailureDetector failures;
+  server::ControllerLifecycle lifecycle;
+  server::OwnBrokerEpoch broker_epoch;
+  server::AlterPartitionSender isr_updates;
+  server::ProducerIdAllocator producer_ids;
+};
+
+}  // namespace dohle

@@ -1,0 +1,99 @@
+#include "broker/startup/data_plane.h"
+
+#include <utility>
+
+#include "broker/metadata/endpoint_of.h"
+#include "broker/server/adapters/replication_context.h"
+#include "broker/server/config/cordoned_log_dirs.h"
+#include "broker/server/dynamic_config/topic_log_config.h"
+#include "broker/startup/component_options.h"
+
+namespace dohle {
+
+DataPlane::DataPlane(env::Env& env, Components components, const Uuid& incarnation_id)
+    : env_(env), components_(components), config_(components.live_config.startup_config().config) {
+  MakeReplicas(incarnation_id);
+  MakeMaintenance();
+  MakeFetchers();
+}
+
+std::optional<env::Endpoint> DataPlane::InterBrokerEndpoint(NodeId broker) const {
+  return metadata::EndpointOf(*components_.metadata.Current(), broker,
+                              config_.listeners.inter_broker_listener);
+}
+
+void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
+  replica::ReplicaSetOptions options = ToReplicaSetOptions(config_, env_.executors.size());
+  replication_ = server::MakeReplicationContext(env_, config_, components_.metadata, components_.metrics,
+                                                &components_.isr_updates);
+  options.incarnation_id = incarnation_id;
+  options.replication = &replication_;
+  options.flush_times = {&env_.clock, components_.metrics.log_flush_time_us};
+  options.cordoned = [this] {
+    std::vector<std::string> cordoned = config_.logs.log_dirs;
+    const std::shared_ptr<const server::LoadedConfig> now = components_.live_config.Current();
+    std::erase_if(cordoned, [&](const std::string& path) { return !server::IsCordoned(now->config, path); });
+    return cordoned;
+  };
+  options.cleaner_memory_bytes = [this] {
+    return CleanerMemoryBytes(components_.live_config.Current()->config);
+  };
+  options.cleaner_rate = [this] {
+    return components_.live_config.Current()->config.logs.log_cleaner_io_max_bytes_per_second;
+  };
+  replicas_ = std::make_unique<replica::ReplicaSet>(
+      std::move(options), env_, components_.logs, partitions_,
+      [this](const metadata::MetadataImage& image, std::string_view topic) {
+        return server::LogConfigOf(*components_.live_config.Current(), image, topic);
+      });
+}
+
+void DataPlane::MakeMaintenance() {
+  replica::PeerReaderOptions peers;
+  peers.node_id = config_.node_id;
+  peers.max_batch_bytes = static_cast<uint64_t>(config_.network.socket_request_max_bytes);
+  peers.endpoint_of = [this](NodeId peer) { return InterBrokerEndpoint(peer); };
+  repairer_ = std::make_unique<replica::ReplicaRepairer>(config_.node_id, env_, partitions_, [this, peers] {
+    return replica::MakePeerReader(peers, env_.transport, *env_.executors.front());
+  });
+  scrubber_ = std::make_unique<replica::LogScrubber>(env_, partitions_, [this] {
+    return static_cast<double>(
+        components_.live_config.Current()->values.Int("dohle.log.scrub.bytes.per.second"));
+  });
+  replica::MaintenanceOptions options = ToMaintenanceOptions(config_);
+  options.cleaning_interval = [this] {
+    return absl::Milliseconds(components_.live_config.Current()->config.logs.log_cleaner_backoff_ms);
+  };
+  maintenance_ =
+      std::make_unique<replica::Maintenance>(std::move(options), *replicas_, *repairer_, *scrubber_);
+}
+
+void DataPlane::MakeFetchers() {
+  replica::FetcherOptions options = ToFetcherOptions(config_);
+  options.endpoint_of = [this](NodeId leader) { return InterBrokerEndpoint(leader); };
+  options.broker_epoch = [this] { return components_.broker_epoch.Get(); };
+  options.metadata_version = [this] { return components_.metadata.Current()->features.metadata_version(); };
+  options.on_leader_lost = [this](NodeId leader) { components_.suspected_brokers.OnConnectionLost(leader); };
+  options.on_leader_response = [this](NodeId leader) { components_.suspected_brokers.OnResponse(leader); };
+  options.write_checkpoints = [this](DirectoryId directory) {
+    return replicas_->WriteCheckpoints(directory);
+  };
+  replica::FetcherCounters counters;
+  counters.bytes = components_.metrics.replication_bytes_in;
+  counters.reassignment_bytes = components_.metrics.reassignment_bytes_in;
+  fetchers_ = std::make_unique<replica::ReplicaFetchers>(std::move(options), env_, counters,
+                                                         &replicas_->follower_quota());
+  replicas_->SetFetchers(fetchers_.get());
+}
+
+env::Task<replica::LogsHealth> DataPlane::CheckLogs() {
+  replica::LogsHealth health = co_await replicas_->CheckHealth();
+  health.damaged_replicas = repairer_->CountDamagedReplicas();
+  health.damage_found = repairer_->damage_found();
+  health.repairs = repairer_->repairs();
+  health.scrubbed_bytes = scrubber_->verified_bytes();
+  health.scrub_passes = scrubber_->completed_passes();
+  co_return health;
+}
+
+}  // namespace dohle
