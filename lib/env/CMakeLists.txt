@@ -6,5 +6,5 @@ add_subdirectory(posix)
 add_subdirectory(sim)
 
 dohle_test(env_test
-  SRCS address_bytes_test.cc doorbell_test.cc for_each_in_slices_test.cc lane_test.cc limited_log_test.cc one_shot_test.cc running_tasks_test.cc task_test.cc timer_queue_test.cc
+  SRCS address_bytes_test.cc auto_reset_event_test.cc for_each_in_slices_test.cc lane_test.cc limited_log_test.cc one_shot_test.cc running_tasks_test.cc task_test.cc timer_queue_test.cc
   DEPS env_posix)

@@ -22,10 +22,10 @@ struct Yield {
 // Decides when a loop should yield. IsPauseDue() adds up units of work, and returns true each time the sum
 // reaches `max_work`.
 //
-//   if (pace.IsPauseDue(1 + partitions)) co_await env::Yield();
-class Pace {
+//   if (yield_counter.IsPauseDue(1 + partitions)) co_await env::Yield();
+class YieldCounter {
  public:
-  explicit Pace(size_t max_work) : max_work_(max_work) {}
+  explicit YieldCounter(size_t max_work) : max_work_(max_work) {}
   bool IsPauseDue(size_t done = 1) {
     done_ += done;
     if (done_ < max_work_) return false;

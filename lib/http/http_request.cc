@@ -72,7 +72,7 @@ HttpParse ParseHttpRequest(std::string_view received) {
     if (received.size() >= kMaxHttpRequestBytes) parse.kind = HttpParse::Kind::kTooLarge;
     return parse;
   }
-  parse.kind = HttpParse::Kind::kBad;
+  parse.kind = HttpParse::Kind::kMalformed;
   std::string_view head = received.substr(0, length);
   if (!ParseRequestLine(TakeLine(head), parse.request)) return parse;
   for (std::string_view line = TakeLine(head); !line.empty(); line = TakeLine(head)) {

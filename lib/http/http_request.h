@@ -18,7 +18,7 @@ struct HttpRequest {
 };
 
 struct HttpParse {
-  enum class Kind { kIncomplete, kDone, kBad, kTooLarge };
+  enum class Kind { kIncomplete, kDone, kMalformed, kTooLarge };
   Kind kind = Kind::kIncomplete;
   size_t bytes = 0;  // For kDone, the size of the request line and the headers.
   HttpRequest request;

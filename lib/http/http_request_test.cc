@@ -35,7 +35,7 @@ TEST(HttpRequest, RefusesWhatIsNone) {
        {"\r\n\r\n", "GET\r\n\r\n", "GET /\r\n\r\n", "GET / HTTP/2\r\n\r\n", "GET a HTTP/1.1\r\n\r\n",
         "GET / HTTP/1.1\r\nno colon\r\n\r\n", "GET / HTTP/1.1\r\n: x\r\n\r\n", "GET / / HTTP/1.1\r\n\r\n",
         "\x16\x03\x01\x02 x y\n\n", "GET / HTTP/1.1\r\na b: c\r\n\r\n"}) {
-    EXPECT_EQ(ParseHttpRequest(bad).kind, Kind::kBad) << bad;
+    EXPECT_EQ(ParseHttpRequest(bad).kind, Kind::kMalformed) << bad;
   }
 }
 

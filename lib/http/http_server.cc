@@ -161,7 +161,7 @@ env::Task<void> HttpServer::Serve(std::shared_ptr<Shared> shared,
     ConnectionTable::Page page;
     if (parse.kind == HttpParse::Kind::kTooLarge) {
       response = Plain(431, "the request is larger than 8 KiB\n");
-    } else if (parse.kind == HttpParse::Kind::kBad) {
+    } else if (parse.kind == HttpParse::Kind::kMalformed) {
       response = Plain(400, "the request is not valid HTTP/1.1\n");
     } else if (request.method != "GET" && request.method != "HEAD") {
       response = Plain(405, "only GET and HEAD are supported\n");

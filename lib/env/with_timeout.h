@@ -1,6 +1,6 @@
 // Limits how long a caller waits for a task.
 //
-//   const StatusOr<Response> response = co_await Within(absl::Seconds(1), SendRequest(server));
+//   const StatusOr<Response> response = co_await WithTimeout(absl::Seconds(1), SendRequest(server));
 #pragma once
 
 #include <memory>
@@ -25,7 +25,7 @@ Task<void> Deliver(Task<StatusOr<T>> work, std::shared_ptr<OneShot<StatusOr<T>>>
 // not cancel the task. It continues on the caller's executor and may still have its effects, so the objects
 // that it uses must stay alive until it finishes.
 template <typename T>
-Task<StatusOr<T>> Within(absl::Duration timeout, Task<StatusOr<T>> work) {
+Task<StatusOr<T>> WithTimeout(absl::Duration timeout, Task<StatusOr<T>> work) {
   auto result = std::make_shared<OneShot<StatusOr<T>>>();
   Spawn(*Executor::Current(), Deliver(std::move(work), result));
   std::optional<StatusOr<T>> got = co_await result->WaitFor(timeout);
