@@ -4,23 +4,18 @@
 #include <set>
 #include <utility>
 
-#include "broker/controller/brokers.h"
 #include "broker/controller/partition_change.h"
-#include "broker/controller/rules.h"
-#include "lib/base/log.h"
+#include "broker/controller/replica_lists.h"
+#include "broker/metadata/delta.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::controller {
 namespace {
 
 using metadata::LeaderRecoveryState;
-using metadata::PartitionRegistration;
-using metadata::Replicas;
-using metadata::TopicImage;
 using PartitionData = kafka::AlterPartitionRequest::PartitionData;
 using PartitionResult = kafka::AlterPartitionResponse::PartitionData;
 
-constexpr int32_t kNoLeaderChange = -2;
 constexpr BrokerEpoch kAnyEpoch{-1};
 constexpr size_t kMaxLoggedRefusals = 20;  // The limit applies to each request.
 
@@ -41,51 +36,42 @@ std::vector<IsrMember> WantedIsr(const PartitionData& data, int16_t version) {
   return isr;
 }
 
-Replicas Ids(const std::vector<IsrMember>& isr) {
+Replicas IdsOf(const std::vector<IsrMember>& isr) {
   Replicas ids;
   for (const IsrMember& member : isr) ids.push_back(member.id);
   return ids;
 }
 
 // Returns whether `isr` consists of distinct replicas of the partition.
-bool IsPossibleIsr(const PartitionRegistration& partition, Replicas isr) {
-  if (isr.size() > partition.replicas.size()) return false;
-  std::sort(isr.begin(), isr.end());
-  return std::adjacent_find(isr.begin(), isr.end()) == isr.end() &&
-         std::all_of(isr.begin(), isr.end(), [&](NodeId id) { return partition.HasReplica(id); });
-}
-
-bool Contains(const Replicas& replicas, NodeId id) {
-  return std::find(replicas.begin(), replicas.end(), id) != replicas.end();
+bool IsPossibleIsr(const PartitionRegistration& partition, const Replicas& isr) {
+  return isr.size() <= partition.replicas.size() && AreDistinct(isr) && ContainsAll(partition.replicas, isr);
 }
 
 // A leader that cannot write to its disk may remove itself from the ISR, if the other members are in sync.
 // This is an extension: Apache Kafka's leaders never request it, and its controller rejects it.
 bool MayLeave(const PartitionRegistration& partition, const Replicas& others) {
-  return !others.empty() &&
-         std::all_of(others.begin(), others.end(), [&](NodeId id) { return Contains(partition.isr, id); });
+  return !others.empty() && ContainsAll(partition.isr, others);
 }
 
-// Returns the reason why `member` must not be in an ISR, or nullopt if it may.
-std::optional<std::string> Ineligibility(const MetadataImage& image, const IsrMember& member) {
-  const metadata::BrokerRegistration* broker = image.cluster.Broker(member.id);
-  if (broker == nullptr) return "not registered";
-  if (broker->in_controlled_shutdown) return "shutting down";
-  if (broker->fenced) return "fenced";
-  if (member.epoch == kAnyEpoch || member.epoch == broker->epoch) return std::nullopt;
-  if (!g_rules.check_broker_epochs) return std::nullopt;
-  return fmt::format("broker epoch mismatch: requested={} VS expected={}", member.epoch.value(),
-                     broker->epoch.value());
+// Returns INELIGIBLE_REPLICA if `member` must not be in an ISR.
+ApiError CheckEligible(const DecisionContext& context, const IsrMember& member) {
+  const auto ineligible = [&](std::string_view reason) {
+    return MakeApiError(ErrorCode::kIneligibleReplica, "replica {} is not eligible for the ISR: {}",
+                        member.id.value(), reason);
+  };
+  const metadata::BrokerRegistration* broker = context.image.cluster.Broker(member.id);
+  if (broker == nullptr) return ineligible("not registered");
+  if (broker->in_controlled_shutdown) return ineligible("shutting down");
+  if (broker->fenced) return ineligible("fenced");
+  if (member.epoch == kAnyEpoch || member.epoch == broker->epoch || !context.config.rules.check_broker_epochs)
+    return ApiError();
+  return ineligible(fmt::format("broker epoch mismatch: requested={} VS expected={}", member.epoch.value(),
+                                broker->epoch.value()));
 }
-
-struct Refusal {
-  ErrorCode code = ErrorCode::kNone;
-  std::string description;
-};
 
 // A broker with newer epochs than this controller must look for the new controller. A broker with older
 // epochs must catch up with the metadata before it retries.
-Refusal CheckEpochs(NodeId broker, const PartitionRegistration& partition, const PartitionData& data) {
+ApiError CheckEpochs(NodeId broker, const PartitionRegistration& partition, const PartitionData& data) {
   const LeaderEpoch leader_epoch(data.leader_epoch);
   const PartitionEpoch partition_epoch(data.partition_epoch);
   if (leader_epoch > partition.leader_epoch || partition_epoch > partition.partition_epoch) {
@@ -106,9 +92,9 @@ Refusal CheckEpochs(NodeId broker, const PartitionRegistration& partition, const
   return {};
 }
 
-Refusal CheckIsr(const MetadataImage& image, const PartitionRegistration& partition,
-                 const PartitionData& data, const std::vector<IsrMember>& wanted) {
-  const Replicas isr = Ids(wanted);
+ApiError CheckIsr(const DecisionContext& context, const PartitionRegistration& partition,
+                  const PartitionData& data, const std::vector<IsrMember>& wanted) {
+  const Replicas isr = IdsOf(wanted);
   if (!IsPossibleIsr(partition, isr)) return {ErrorCode::kInvalidRequest, "it specified an invalid ISR"};
   if (!Contains(isr, partition.leader) && !MayLeave(partition, isr)) {
     return {ErrorCode::kInvalidRequest, "it specified an ISR that doesn't include itself"};
@@ -126,12 +112,7 @@ Refusal CheckIsr(const MetadataImage& image, const PartitionRegistration& partit
       partition.leader_recovery_state == LeaderRecoveryState::kRecovered) {
     return {ErrorCode::kInvalidRequest, "the leader recovery state cannot change back to RECOVERING"};
   }
-  for (const IsrMember& member : wanted) {
-    if (const auto reason = Ineligibility(image, member); reason.has_value()) {
-      return {ErrorCode::kIneligibleReplica,
-              fmt::format("replica {} is not eligible for the ISR: {}", member.id.value(), *reason)};
-    }
-  }
+  for (const IsrMember& member : wanted) DOHLE_RETURN_IF_API_ERROR(CheckEligible(context, member));
   return {};
 }
 
@@ -141,71 +122,67 @@ class PartitionAlteration {
                       int16_t version)
       : context_(context), broker_(request.broker_id), version_(version) {}
 
-  // Returns the state of the partition after the change, or an error.
-  PartitionResult Alter(const TopicImage& topic, const ElectionSettings& rules, const PartitionData& data) {
-    PartitionResult result;
-    result.partition_index = data.partition_index;
+  // Writes the state of the partition after the change to `result`, or returns an error.
+  ApiError Alter(const TopicImage& topic, const ElectionSettings& settings, const PartitionData& data,
+                 PartitionResult* result) {
     const std::vector<IsrMember> isr = WantedIsr(data, version_);
-    const PartitionRegistration* partition = topic.Partition(PartitionIndex(data.partition_index));
-    Refusal refusal = Check(partition, data, isr);
-    // A second change would be based on a partition epoch that the first change has made stale.
-    if (refusal.code == ErrorCode::kNone && !altered_.emplace(topic.id, data.partition_index).second) {
-      refusal = {ErrorCode::kInvalidRequest, "the request names the partition more than once"};
-    }
-    if (refusal.code != ErrorCode::kNone) {
+    const PartitionIndex index(data.partition_index);
+    if (const ApiError error = Check(topic, data, isr); !error.ok()) {
       if (++refusals_ <= kMaxLoggedRefusals) {
         log::LimitedInfo("controller", "Rejected the AlterPartition request of broker {} for {}-{}: {}",
-                         broker_.value(), topic.name, data.partition_index, refusal.description);
+                         broker_.value(), topic.name, data.partition_index, error.message.value_or(""));
       }
-      result.error_code = kafka::ToCode(refusal.code);
-      return result;
+      return error;
     }
-    PartitionRegistration after = *partition;
-    const ErrorCode error = Change(topic, rules, data, isr, &after);
-    result.error_code = kafka::ToCode(error);
-    if (error != ErrorCode::kNone) return result;
-    result.leader_id = after.leader.value();
-    result.leader_epoch = after.leader_epoch.value();
-    for (const NodeId id : after.isr) result.isr.push_back(id.value());
-    result.leader_recovery_state = static_cast<int8_t>(after.leader_recovery_state);
-    result.partition_epoch = after.partition_epoch.value();
-    return result;
+    PartitionRegistration after = *topic.Partition(index);
+    DOHLE_RETURN_IF_API_ERROR(
+        Change({topic, index, *topic.Partition(index), settings}, data, IdsOf(isr), &after));
+    // The sender adopts this state, so it must still be the leader, and its epochs must not decrease.
+    DOHLE_CHECK(after.leader == broker_);
+    DOHLE_CHECK(after.leader_epoch.value() >= data.leader_epoch);
+    DOHLE_CHECK(after.partition_epoch.value() >= data.partition_epoch);
+    result->leader_id = after.leader.value();
+    result->leader_epoch = after.leader_epoch.value();
+    result->isr = ToIds(after.isr);
+    result->leader_recovery_state = static_cast<int8_t>(after.leader_recovery_state);
+    result->partition_epoch = after.partition_epoch.value();
+    return ApiError();
   }
 
   RecordList TakeRecords() { return std::move(records_); }
 
  private:
-  Refusal Check(const PartitionRegistration* partition, const PartitionData& data,
-                const std::vector<IsrMember>& isr) const {
+  ApiError Check(const TopicImage& topic, const PartitionData& data, const std::vector<IsrMember>& isr) {
+    const PartitionRegistration* partition = topic.Partition(PartitionIndex(data.partition_index));
     if (partition == nullptr) return {ErrorCode::kUnknownTopicOrPartition, "there is no such partition"};
-    Refusal refusal = CheckEpochs(broker_, *partition, data);
-    if (refusal.code != ErrorCode::kNone) return refusal;
-    return CheckIsr(context_.image, *partition, data, isr);
+    DOHLE_RETURN_IF_API_ERROR(CheckEpochs(broker_, *partition, data));
+    DOHLE_RETURN_IF_API_ERROR(CheckIsr(context_, *partition, data, isr));
+    // A second change would be based on a partition epoch that the first change has made stale.
+    if (altered_.emplace(topic.id, data.partition_index).second) return ApiError();
+    return {ErrorCode::kInvalidRequest, "the request names the partition more than once"};
   }
 
-  ErrorCode Change(const TopicImage& topic, const ElectionSettings& rules, const PartitionData& data,
-                   const std::vector<IsrMember>& isr, PartitionRegistration* after) {
-    const PartitionRegistration before = *after;
-    PartitionChange change =
-        MakePartitionChange(context_, rules, topic.id, PartitionIndex(data.partition_index), before);
-    if (rules.unclean_election) change.election = Election::kUnclean;
-    change.isr = Ids(isr);
-    change.leader_recovery_state = static_cast<LeaderRecoveryState>(data.leader_recovery_state);
-    std::optional<VersionedRecord> record = BuildPartitionChange(change);
-    if (!record.has_value()) return ErrorCode::kNone;
-    const auto& made = std::get<kafka::PartitionChangeRecord>(record->record);
+  ApiError Change(const PartitionView& partition, const PartitionData& data, const Replicas& isr,
+                  PartitionRegistration* after) {
+    const PartitionChange change{
+        .election = AllowedElection(partition.settings),
+        .isr = isr,
+        .leader_recovery_state = static_cast<LeaderRecoveryState>(data.leader_recovery_state)};
+    if (!AppendPartitionChange(context_, partition, change, &records_)) return ApiError();
     // The record was built here, so it is valid.
-    (void)metadata::Apply(made, after);
+    (void)metadata::Apply(std::get<kafka::PartitionChangeRecord>(records_.back().record), after);
     // A leader that can only serve reads is better than no leader.
-    if (after->leader == kNoNode && !Contains(*change.isr, broker_)) return ErrorCode::kIneligibleReplica;
-    const bool other_leader = made.leader != kNoLeaderChange && made.leader != broker_.value();
-    if (IsReassigning(before) && !IsReassigning(*after)) {
-      log::Info("controller", "The reassignment of {}-{} is complete.", topic.name, data.partition_index);
+    if (after->leader == kNoNode && !Contains(isr, broker_)) {
+      records_.pop_back();
+      return ApiError(ErrorCode::kIneligibleReplica);
     }
-    records_.push_back(*std::move(record));
+    if (IsReassigning(partition.state) && !IsReassigning(*after)) {
+      log::Info("controller", "The reassignment of {}-{} is complete.", partition.topic.name,
+                data.partition_index);
+    }
     // The leader may have been replaced, for example by a completed reassignment. It must then get the new
     // state from the metadata.
-    return other_leader ? ErrorCode::kNewLeaderElected : ErrorCode::kNone;
+    return after->leader == broker_ ? ApiError() : ApiError(ErrorCode::kNewLeaderElected);
   }
 
   const DecisionContext& context_;
@@ -224,28 +201,25 @@ Decision<kafka::AlterPartitionResponse> AlterPartition(const DecisionContext& co
   Decision<kafka::AlterPartitionResponse> decision;
   if (request.topics.empty()) return decision;  // Apache Kafka does not check the sender of an empty request.
   const ApiError stale =
-      CheckBrokerEpoch(context.image, NodeId(request.broker_id), BrokerEpoch(request.broker_epoch));
-  if (!stale.ok()) {
-    decision.response.error_code = kafka::ToCode(stale.code);
-    return decision;
-  }
+      CheckBrokerEpoch(context, NodeId(request.broker_id), BrokerEpoch(request.broker_epoch));
+  if (!stale.ok()) return Reject<kafka::AlterPartitionResponse>(stale);
   PartitionAlteration alteration(context, request, version);
   for (const auto& wanted : request.topics) {
-    auto& answer = decision.response.topics.emplace_back();
-    answer.topic_id = wanted.topic_id;
+    auto& topic_result = decision.response.topics.emplace_back();
+    topic_result.topic_id = wanted.topic_id;
     const TopicImage* topic = context.image.topics.Find(wanted.topic_id);
-    const ElectionSettings rules =
+    const ElectionSettings settings =
         topic == nullptr ? ElectionSettings() : ElectionSettingsOf(context, *topic);
     for (const PartitionData& data : wanted.partitions) {
-      if (topic != nullptr) {
-        answer.partitions.push_back(alteration.Alter(*topic, rules, data));
-        continue;
-      }
-      auto& result = answer.partitions.emplace_back();
+      PartitionResult& result = topic_result.partitions.emplace_back();
       result.partition_index = data.partition_index;
-      result.error_code = kafka::ToCode(ErrorCode::kUnknownTopicId);
+      SetError(topic == nullptr ? ApiError(ErrorCode::kUnknownTopicId)
+                                : alteration.Alter(*topic, settings, data, &result),
+               &result);
     }
+    DOHLE_CHECK(topic_result.partitions.size() == wanted.partitions.size());
   }
+  DOHLE_CHECK(decision.response.topics.size() == request.topics.size());
   decision.records = alteration.TakeRecords();
   return decision;
 }

@@ -2,7 +2,6 @@
 // has recovered from an unclean election (KIP-497, KIP-841, KIP-903, KIP-966). The function is pure.
 #pragma once
 
-#include "broker/controller/api_error.h"
 #include "broker/controller/decision.h"
 #include "lib/kafka/messages/alter_partition_request.h"
 #include "lib/kafka/messages/alter_partition_response.h"

@@ -1,5 +1,5 @@
-// ApiError is an error as it appears in a response: a Kafka error code and an optional message for the
-// client.
+// ApiError is the error type of all decisions: a Kafka error code and an optional message for the client.
+// SetError() turns it into the fields of a response.
 #pragma once
 
 #include <optional>
@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "fmt/core.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/text.h"
 
@@ -21,24 +22,30 @@ struct ApiError {
   ApiError() = default;
   // Uses Kafka's standard message for `error` if api_error.cc lists one. Otherwise there is no message.
   explicit ApiError(ErrorCode error);
-  ApiError(ErrorCode error, std::string text) : code(error), message(std::move(text)) {}
+  ApiError(ErrorCode error, std::optional<std::string> text) : code(error), message(std::move(text)) {}
 
   bool ok() const { return code == ErrorCode::kNone; }
   friend bool operator==(const ApiError&, const ApiError&) = default;
 };
 
+// Returns an error whose message is formatted by fmt.
+template <typename... Args>
+ApiError MakeApiError(ErrorCode code, fmt::format_string<Args...> format, Args&&... args) {
+  return ApiError(code, fmt::format(format, std::forward<Args>(args)...));
+}
+
 // Returns as much of `message` as fits into a string of the protocol. A message can exceed that size when it
 // quotes a name or a value from the request.
 std::string FitErrorMessage(std::string_view message);
 
-// Sets the fields `error_code` and `error_message` of `result`, which is a response or an entry in one.
+// Sets the field `error_code` of `result`, which is a response or an entry in one. It also sets the field
+// `error_message` if there is one.
 template <typename Result>
 void SetError(const ApiError& error, Result* result) {
   result->error_code = kafka::ToCode(error.code);
-  if (error.message.has_value()) {
-    result->error_message = kafka::Text(FitErrorMessage(*error.message));
-  } else {
+  if constexpr (requires { result->error_message; }) {
     result->error_message.reset();
+    if (error.message.has_value()) result->error_message = kafka::Text(FitErrorMessage(*error.message));
   }
 }
 

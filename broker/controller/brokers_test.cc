@@ -1,8 +1,9 @@
-#include "broker/controller/brokers.h"
-
+// Tests the lifecycle of brokers: registrations, heartbeats, fencing and failed log directories.
 #include "broker/controller/directories.h"
 #include "broker/controller/elections.h"
+#include "broker/controller/heartbeats.h"
 #include "broker/controller/placement.h"
+#include "broker/controller/registrations.h"
 #include "broker/controller/testing/test_cluster.h"
 
 namespace dohle::controller {
@@ -39,7 +40,7 @@ class BrokersTest : public ::testing::Test {
   void SetUp() override {
     cluster.AddBrokers({1, 2, 3});
     cluster.AddTopic("demo", {Ids({1, 2, 3}), Ids({2, 3, 1}), Ids({3, 1, 2})});
-    heartbeats.Reset(cluster.image(), 0);
+    sessions.Reset(cluster.image(), 0);
   }
 
   kafka::BrokerHeartbeatRequest Request(int broker) const {
@@ -52,15 +53,15 @@ class BrokersTest : public ::testing::Test {
   }
   // Decides the heartbeat and applies the result as Controller does.
   HeartbeatDecision Heartbeat(const kafka::BrokerHeartbeatRequest& request) {
-    HeartbeatDecision decided = DecideHeartbeat(cluster.Context(), heartbeats, kNoOffset, request);
+    HeartbeatDecision decided = DecideHeartbeat(cluster.Context(), sessions, kNoOffset, request);
     const NodeId broker(request.broker_id);
-    heartbeats.Touch(broker, request.current_metadata_offset, cluster.now_ms);
+    sessions.Touch(broker, request.current_metadata_offset, cluster.now_ms);
     cluster.Replay(decided.records);
-    if (decided.moves_leaders) heartbeats.SetControlledShutdownOffset(broker, cluster.next_offset - 1);
+    if (decided.moves_leaders) sessions.SetControlledShutdownOffset(broker, cluster.next_offset - 1);
     return decided;
   }
   ErrorCode Register(const kafka::BrokerRegistrationRequest& request) {
-    auto decision = RegisterBroker(cluster.Context(), heartbeats, request);
+    auto decision = RegisterBroker(cluster.Context(), sessions, request);
     EXPECT_FALSE(decision.more);
     cluster.Replay(decision.records);
     return kafka::ErrorFromCode(decision.response.error_code);
@@ -75,7 +76,7 @@ class BrokersTest : public ::testing::Test {
   }
 
   TestCluster cluster;
-  BrokerHeartbeats heartbeats{kSessionMs};
+  BrokerSessions sessions{kSessionMs};
 };
 
 TEST_F(BrokersTest, AFencedBrokerLeadsNothingAndIsInNoIsr) {
@@ -138,18 +139,18 @@ TEST_F(BrokersTest, IsUnfencedWhenItHasReadItsRegistration) {
   kafka::BrokerHeartbeatRequest request = Request(1);
   request.cordoned_log_dirs.reset();
   const Offset registered(request.current_metadata_offset + 1);
-  HeartbeatDecision decided = DecideHeartbeat(cluster.Context(), heartbeats, registered, request);
+  HeartbeatDecision decided = DecideHeartbeat(cluster.Context(), sessions, registered, request);
   EXPECT_TRUE(decided.response.is_fenced);
   EXPECT_FALSE(decided.response.is_caught_up);
   EXPECT_TRUE(decided.records.empty());
   ++request.current_metadata_offset;
-  decided = DecideHeartbeat(cluster.Context(), heartbeats, registered, request);
+  decided = DecideHeartbeat(cluster.Context(), sessions, registered, request);
   EXPECT_FALSE(decided.response.is_fenced);
   EXPECT_TRUE(decided.response.is_caught_up);
   request.want_fence = true;
-  EXPECT_TRUE(DecideHeartbeat(cluster.Context(), heartbeats, registered, request).response.is_fenced);
+  EXPECT_TRUE(DecideHeartbeat(cluster.Context(), sessions, registered, request).response.is_fenced);
   request.broker_epoch = 11;
-  EXPECT_EQ(DecideHeartbeat(cluster.Context(), heartbeats, registered, request).response.error_code,
+  EXPECT_EQ(DecideHeartbeat(cluster.Context(), sessions, registered, request).response.error_code,
             kafka::ToCode(ErrorCode::kStaleBrokerEpoch));
 }
 
@@ -163,12 +164,12 @@ TEST_F(BrokersTest, LeadersMoveAwayBeforeABrokerShutsDown) {
   for (int i = 0; i < 3; ++i) EXPECT_FALSE(cluster.Partition("demo", i).InIsr(NodeId(1)));
   // The broker must wait until the other brokers have applied the changes.
   const int64_t moved = (cluster.next_offset - 1).value();
-  heartbeats.Touch(NodeId(2), moved, 0);
-  heartbeats.Touch(NodeId(3), moved - 1, 0);
+  sessions.Touch(NodeId(2), moved, 0);
+  sessions.Touch(NodeId(3), moved - 1, 0);
   HeartbeatDecision decided = Heartbeat(request);
   EXPECT_FALSE(decided.response.should_shut_down);
   EXPECT_TRUE(decided.records.empty());
-  heartbeats.Touch(NodeId(3), moved, 0);
+  sessions.Touch(NodeId(3), moved, 0);
   EXPECT_TRUE(Heartbeat(request).response.should_shut_down);
   EXPECT_TRUE(Broker(1).fenced);
 }
@@ -225,11 +226,11 @@ TEST_F(BrokersTest, CordonedDirectoriesAreRecorded) {
   EXPECT_EQ(usable.id, NodeId(2));  // Broker 1 gets no new replicas.
   TestCluster old(29);
   old.AddBroker(1);
-  EXPECT_TRUE(DecideHeartbeat(old.Context(), heartbeats, kNoOffset, request).records.empty());
+  EXPECT_TRUE(DecideHeartbeat(old.Context(), sessions, kNoOffset, request).records.empty());
 }
 
 TEST_F(BrokersTest, RejectsNewIncarnationWhileSessionIsValid) {
-  heartbeats.Touch(NodeId(1), 0, 0);
+  sessions.Touch(NodeId(1), 0, 0);
   cluster.now_ms = kSessionMs - 1;
   EXPECT_EQ(Register(Registration(1, 77, -1)), ErrorCode::kDuplicateBrokerRegistration);
   EXPECT_EQ(Register(Registration(1, 1, -1)), ErrorCode::kNone);  // The incarnation is the same.
@@ -240,9 +241,9 @@ TEST_F(BrokersTest, RejectsNewIncarnationWhileSessionIsValid) {
   EXPECT_GT(Broker(1).epoch, BrokerEpoch(10));
   EXPECT_TRUE(Broker(1).fenced);
   // After a controlled shutdown or a detected crash, a new process can register immediately.
-  heartbeats.Touch(NodeId(2), 0, cluster.now_ms);
+  sessions.Touch(NodeId(2), 0, cluster.now_ms);
   EXPECT_EQ(Register(Registration(2, 78, 20)), ErrorCode::kDuplicateBrokerRegistration);
-  heartbeats.EndSession(NodeId(2));
+  sessions.EndSession(NodeId(2));
   EXPECT_EQ(Register(Registration(2, 78, 20)), ErrorCode::kNone);
 }
 
@@ -268,7 +269,7 @@ TEST_F(BrokersTest, UncleanShutdownRemovesBrokerFromElr) {
   Fence(1);
   ASSERT_EQ(cluster.Partition("alone").elr, Ids({1}));
   ASSERT_EQ(cluster.Partition("alone").last_known_elr, Ids({1}));
-  heartbeats.EndSession(NodeId(1));
+  sessions.EndSession(NodeId(1));
   // The broker reports its previous epoch, which proves a clean shutdown.
   EXPECT_EQ(Register(Registration(1, 77, 10)), ErrorCode::kNone);
   EXPECT_EQ(cluster.Partition("alone").elr, Ids({1}));
@@ -283,7 +284,7 @@ TEST_F(BrokersTest, UncleanShutdownRemovesBrokerFromElr) {
 TEST_F(BrokersTest, LastKnownLeaderIsElectedAfterDirectoryAssignment) {
   cluster.AddTopic("alone", {Ids({1})});
   Fence(1);
-  heartbeats.EndSession(NodeId(1));
+  sessions.EndSession(NodeId(1));
   auto registration = Registration(1, 77, -1);
   registration.log_dirs = {TestCluster::DirectoryOf(1, 5)};
   EXPECT_EQ(Register(registration), ErrorCode::kNone);
@@ -330,33 +331,18 @@ TEST_F(BrokersTest, ReusedBrokerIdIsRemovedFromElr) {
   Fence(1);
   cluster.Replay(UnregisterBroker(cluster.Context(), NodeId(1)).records);
   ASSERT_EQ(cluster.Partition("alone").elr, Ids({1}));
-  heartbeats.Remove(NodeId(1));
+  sessions.Remove(NodeId(1));
   EXPECT_EQ(Register(Registration(1, 77, -1)), ErrorCode::kNone);
   EXPECT_TRUE(cluster.Partition("alone").elr.empty());
 }
 
 // The previous leader of the quorum was already unresponsive before the new controller was elected.
-TEST_F(BrokersTest, TheFormerControllersSessionEndsSooner) {
-  heartbeats.Reset(cluster.image(), 10'000, NodeId(2), 2000);
-  EXPECT_EQ(heartbeats.ExpiredBrokers(cluster.image(), 10'000 + kSessionMs - 2000),
-            (std::vector<NodeId>{NodeId(2)}));
-  EXPECT_TRUE(heartbeats.ExpiredBrokers(cluster.image(), 10'000 + kSessionMs - 2001).empty());
-  heartbeats.Reset(cluster.image(), 10'000, NodeId(2), 10 * kSessionMs);
-  EXPECT_TRUE(heartbeats.ExpiredBrokers(cluster.image(), 10'000 + kSessionMs / 2).empty())
-      << "the broker may still be alive";
-}
-
-TEST_F(BrokersTest, ReportsExpiredSessionsAndNextExpiry) {
-  EXPECT_EQ(heartbeats.NextExpiryMs(cluster.image()), kSessionMs);
-  heartbeats.Touch(NodeId(1), 0, 100);
-  heartbeats.Touch(NodeId(2), 0, 200);
-  heartbeats.Touch(NodeId(3), 0, 300);
-  EXPECT_EQ(heartbeats.NextExpiryMs(cluster.image()), kSessionMs + 100);
-  EXPECT_TRUE(heartbeats.ExpiredBrokers(cluster.image(), kSessionMs + 99).empty());
-  EXPECT_EQ(heartbeats.ExpiredBrokers(cluster.image(), kSessionMs + 100), (std::vector<NodeId>{NodeId(1)}));
-  Fence(1);
-  EXPECT_TRUE(heartbeats.ExpiredBrokers(cluster.image(), kSessionMs + 100).empty());
-  EXPECT_EQ(heartbeats.NextExpiryMs(cluster.image()), kSessionMs + 200);
+TEST_F(BrokersTest, TheConfigurationCanDisableTheCheckOfBrokerEpochs) {
+  kafka::BrokerHeartbeatRequest request = Request(1);
+  ++request.broker_epoch;
+  EXPECT_EQ(Heartbeat(request).response.error_code, kafka::ToCode(ErrorCode::kStaleBrokerEpoch));
+  cluster.config.rules.check_broker_epochs = false;
+  EXPECT_EQ(Heartbeat(request).response.error_code, 0);
 }
 
 }  // namespace

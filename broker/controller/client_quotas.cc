@@ -121,6 +121,8 @@ Decision<kafka::AlterClientQuotasResponse> AlterClientQuotas(const DecisionConte
                        : AlterEntity(context.image, entity, entry.ops, &stored_count, &decision.records),
              &result);
   }
+  DOHLE_CHECK(decision.response.entries.size() == mentions.size());
+  DOHLE_CHECK(stored_count <= std::max(kMaxSecurityRecords, context.image.others.size()));
   if (request.validate_only) decision.records.clear();
   return decision;
 }

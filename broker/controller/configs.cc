@@ -17,54 +17,37 @@ using metadata::ConfigMap;
 using metadata::ConfigResource;
 using metadata::ConfigResourceType;
 
-constexpr std::string_view kMinIsr = "min.insync.replicas";
 constexpr size_t kMaxValueBytes = 32767;
 
 // Returns an error if `resource` is a topic or a node that does not exist.
 ApiError CheckExists(const MetadataImage& image, const ConfigResource& resource) {
   if (resource.type == ConfigResourceType::kTopic) {
     if (image.topics.Find(resource.name) != nullptr) return ApiError();
-    return ApiError(ErrorCode::kUnknownTopicOrPartition,
-                    fmt::format("The topic '{}' does not exist.", resource.name));
+    return MakeApiError(ErrorCode::kUnknownTopicOrPartition, "The topic '{}' does not exist.", resource.name);
   }
   if (resource.type != ConfigResourceType::kBroker || resource.name.empty()) return ApiError();
   int32_t id = -1;
   const char* end = resource.name.data() + resource.name.size();
   if (const auto [at, error] = std::from_chars(resource.name.data(), end, id);
       error != std::errc() || at != end) {
-    return ApiError(ErrorCode::kInvalidRequest, fmt::format("Invalid broker name {}", resource.name));
+    return MakeApiError(ErrorCode::kInvalidRequest, "Invalid broker name {}", resource.name);
   }
   const NodeId node(id);
   if (image.cluster.Broker(node) != nullptr || image.cluster.controllers.Contains(node)) return ApiError();
-  return ApiError(ErrorCode::kBrokerIdNotRegistered, fmt::format("No node with id {} found.", resource.name));
-}
-
-VersionedRecord ConfigRecord(const ConfigResource& resource, std::string_view name,
-                             std::optional<std::string> value) {
-  kafka::ConfigRecord record;
-  record.resource_type = static_cast<int8_t>(resource.type);
-  // The strings are copied, because the record may outlive the operation.
-  record.resource_name = std::string(resource.name);
-  record.name = std::string(name);
-  if (value.has_value()) {
-    record.value = kafka::Text(std::move(*value));
-  } else {
-    record.value.reset();
-  }
-  return {std::move(record), 0};
+  return MakeApiError(ErrorCode::kBrokerIdNotRegistered, "No node with id {} found.", resource.name);
 }
 
 // A permit must name one existing node. It cannot be a cluster-wide default.
 ApiError CheckPermitChange(const DecisionContext& context, const ConfigResource& resource,
                            std::string_view until_ms) {
   if (resource.name.empty()) {
-    return ApiError(
-        ErrorCode::kInvalidConfig,
-        fmt::format("{} can only be set for an individual broker or controller.", kRestartPermit));
+    return MakeApiError(ErrorCode::kInvalidConfig,
+                        "{} can only be set for an individual broker or controller.", kRestartPermit);
   }
   DOHLE_RETURN_IF_API_ERROR(CheckExists(context.image, resource));
   int32_t id = -1;
-  std::from_chars(resource.name.data(), resource.name.data() + resource.name.size(), id);
+  const auto parsed = std::from_chars(resource.name.data(), resource.name.data() + resource.name.size(), id);
+  DOHLE_CHECK(parsed.ec == std::errc());  // CheckExists() has accepted the name.
   return CheckPermit(context, NodeId(id), until_ms);
 }
 
@@ -83,7 +66,8 @@ ApiError Validate(const DecisionContext& context, const ConfigResource& resource
   const bool elr = context.image.features.elr_enabled();
   for (const VersionedRecord& change : changes) {
     const auto& record = std::get<kafka::ConfigRecord>(change.record);
-    if (elr && resource.type == ConfigResourceType::kBroker && record.name.view() == kMinIsr) {
+    DOHLE_CHECK(record.resource_name.view() == resource.name);
+    if (elr && resource.type == ConfigResourceType::kBroker && record.name.view() == kMinIsrProperty) {
       // With eligible leader replicas, all brokers must use the same minimum (KIP-966).
       if (!resource.name.empty()) {
         return ApiError(ErrorCode::kInvalidConfig,
@@ -128,8 +112,8 @@ ApiError NewValue(const DecisionContext& context, const ConfigResource& resource
   }
   const bool append = operation.type == ConfigOperation::Type::kAppend;
   if (!context.validator.IsList(resource.type, operation.name)) {
-    return ApiError(ErrorCode::kInvalidConfig, fmt::format("Can't {} to key {} because its type is not LIST.",
-                                                           append ? "APPEND" : "SUBTRACT", operation.name));
+    return MakeApiError(ErrorCode::kInvalidConfig, "Can't {} to key {} because its type is not LIST.",
+                        append ? "APPEND" : "SUBTRACT", operation.name);
   }
   const std::string before =
       value->has_value() ? **value : context.validator.Default(resource.type, operation.name);
@@ -140,7 +124,7 @@ ApiError NewValue(const DecisionContext& context, const ConfigResource& resource
 // Validates the type and the name of a resource in an AlterConfigs or IncrementalAlterConfigs request.
 // `times` counts how often the request names each resource.
 template <typename Resource>
-std::optional<ApiError> NamingProblem(const Resource& resource, const std::map<ConfigResource, int>& times) {
+ApiError CheckResourceName(const Resource& resource, const std::map<ConfigResource, int>& times) {
   switch (static_cast<ConfigResourceType>(resource.resource_type)) {
     case ConfigResourceType::kTopic:
     case ConfigResourceType::kBroker:
@@ -149,8 +133,7 @@ std::optional<ApiError> NamingProblem(const Resource& resource, const std::map<C
     case ConfigResourceType::kBrokerLogger:
       break;
     default:
-      return ApiError(ErrorCode::kInvalidRequest,
-                      fmt::format("Unknown resource type {}", resource.resource_type));
+      return MakeApiError(ErrorCode::kInvalidRequest, "Unknown resource type {}", resource.resource_type);
   }
   const ConfigResource named{static_cast<ConfigResourceType>(resource.resource_type),
                              std::string(resource.resource_name.view())};
@@ -161,7 +144,7 @@ std::optional<ApiError> NamingProblem(const Resource& resource, const std::map<C
   if (named.type == ConfigResourceType::kBrokerLogger) {
     return ApiError(ErrorCode::kInvalidRequest, "Unexpected resource type BROKER_LOGGER.");
   }
-  return std::nullopt;
+  return ApiError();
 }
 
 template <typename Request>
@@ -215,22 +198,25 @@ Decision<Response> ForEachResource(const DecisionContext& context, const Request
   for (const auto& resource : request.resources) {
     const ConfigResource named{static_cast<ConfigResourceType>(resource.resource_type),
                                std::string(resource.resource_name.view())};
-    if (const std::optional<ApiError> problem = NamingProblem(resource, times); problem.has_value()) {
-      if (refused.insert(named).second) Respond(resource, *problem, &decision.response);
+    if (const ApiError error = CheckResourceName(resource, times); !error.ok()) {
+      if (refused.insert(named).second) Respond(resource, error, &decision.response);
       continue;
     }
     RecordList records;
     const bool affordable =
         resource.configs.size() <= kMaxRecordsPerRequest && budget.Take(named, resource.configs.size());
     ApiError error = affordable ? alter(resource, named, &records) : TooManyRecords();
+    DOHLE_CHECK(error.ok() || records.empty());
     if (error.ok() && decision.records.size() + records.size() > kMaxRecordsPerRequest)
       error = TooManyRecords();
     // A permit is checked against the image, so a second permit in the same request would not see the first.
     if (error.ok() && RequestsPermit(records) && std::exchange(has_permit, true))
       error = ApiError(ErrorCode::kInvalidRequest, "A request can acquire only one restart permit.");
-    if (error.ok()) std::move(records.begin(), records.end(), std::back_inserter(decision.records));
+    if (error.ok()) AppendAll(std::move(records), &decision.records);
     Respond(resource, error, &decision.response);
   }
+  DOHLE_CHECK(decision.response.responses.size() == times.size());
+  DOHLE_CHECK(decision.records.size() <= kMaxRecordsPerRequest);
   AppendClearElr(context, &decision.records);
   if (request.validate_only) decision.records.clear();
   return decision;
@@ -243,7 +229,7 @@ void AppendClearElr(const DecisionContext& context, RecordList* records) {
   RecordList clears;
   for (const VersionedRecord& change : *records) {
     const auto* record = std::get_if<kafka::ConfigRecord>(&change.record);
-    if (record == nullptr || record->name.view() != kMinIsr) continue;
+    if (record == nullptr || record->name.view() != kMinIsrProperty) continue;
     kafka::ClearElrRecord clear;
     const auto type = static_cast<ConfigResourceType>(record->resource_type);
     if (type == ConfigResourceType::kTopic) {
@@ -253,7 +239,7 @@ void AppendClearElr(const DecisionContext& context, RecordList* records) {
     }
     clears.push_back({std::move(clear), 0});
   }
-  std::move(clears.begin(), clears.end(), std::back_inserter(*records));
+  AppendAll(std::move(clears), records);
 }
 
 ApiError AlterResource(const DecisionContext& context, const ConfigResource& resource,
@@ -269,11 +255,11 @@ ApiError AlterResource(const DecisionContext& context, const ConfigResource& res
     // A broker's setting is written even if it is unchanged, so that the broker reloads files such as key
     // stores (KAFKA-14136).
     if (value != current || resource.type == ConfigResourceType::kBroker) {
-      changes.push_back(ConfigRecord(resource, operation.name, std::move(value)));
+      changes.push_back(ConfigChange(resource, operation.name, std::move(value)));
     }
   }
   DOHLE_RETURN_IF_API_ERROR(Validate(context, resource, changes, newly_created));
-  std::move(changes.begin(), changes.end(), std::back_inserter(*records));
+  AppendAll(std::move(changes), records);
   return ApiError();
 }
 
@@ -284,14 +270,12 @@ Decision<kafka::IncrementalAlterConfigsResponse> IncrementalAlterConfigs(
         std::map<std::string, ConfigOperation> by_name;  // If a name is repeated, the last operation wins.
         for (const auto& config : resource.configs) {
           if (config.config_operation < 0 || config.config_operation > 3) {
-            ApiError unknown;  // Apache Kafka sends no message in this case.
-            unknown.code = ErrorCode::kUnknownServerError;
-            return unknown;
+            return ApiError(ErrorCode::kUnknownServerError);  // Apache Kafka sends no message in this case.
           }
           const auto type = static_cast<ConfigOperation::Type>(config.config_operation);
           if (!config.value.has_value() && type != ConfigOperation::Type::kDelete) {
-            return ApiError(ErrorCode::kInvalidRequest,
-                            fmt::format("Null value not supported for : {}", config.name.view()));
+            return MakeApiError(ErrorCode::kInvalidRequest, "Null value not supported for : {}",
+                                config.name.view());
           }
           std::string name(config.name.view());
           by_name[name] = {name, type, config.value.has_value() ? std::string(config.value->view()) : ""};
@@ -317,15 +301,15 @@ Decision<kafka::AlterConfigsResponse> AlterConfigs(const DecisionContext& contex
           const auto found = existing.find(name);
           const bool same = found == existing.end() ? !value.has_value() : value == found->second;
           if (!same || named.type == ConfigResourceType::kBroker)
-            changes.push_back(ConfigRecord(named, name, value));
+            changes.push_back(ConfigChange(named, name, value));
         }
         for (const auto& [name, value] : existing) {
           // A restart permit is not a user's setting, so replacing all settings does not delete it.
           if (!wanted.contains(name) && name != kRestartPermit)
-            changes.push_back(ConfigRecord(named, name, std::nullopt));
+            changes.push_back(ConfigChange(named, name, std::nullopt));
         }
         DOHLE_RETURN_IF_API_ERROR(Validate(context, named, changes, /*newly_created=*/false));
-        std::move(changes.begin(), changes.end(), std::back_inserter(*records));
+        AppendAll(std::move(changes), records);
         return ApiError();
       });
 }

@@ -4,7 +4,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/controller/api_error.h"
 #include "broker/controller/decision.h"
 #include "lib/kafka/messages/alter_configs_request.h"
 #include "lib/kafka/messages/alter_configs_response.h"

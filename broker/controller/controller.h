@@ -1,7 +1,7 @@
 // Controller implements the active controller of the cluster. Each operation takes a Kafka request and
-// returns the response. It computes the records with pure functions of the newest image (see topics.h,
+// returns the response. It computes the records with pure functions of the newest image (see create_topics.h,
 // configs.h and their siblings), appends them to the metadata log, and responds when they are committed and
-// published. The error codes and messages match those of Apache Kafka.
+// published (see decision_runner.h). The error codes and messages match those of Apache Kafka.
 //
 // The operations may be called on any executor, but not from inside a lane. The controller's own state is
 // guarded by the metadata lane. A request must outlive the returned task. The response may refer to strings
@@ -16,17 +16,13 @@
 // and defaults. The controller leaves them null.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <memory>
 #include <optional>
-#include <string>
-#include <string_view>
-#include <vector>
 
 #include "absl/time/time.h"
-#include "broker/controller/api_error.h"
+#include "broker/controller/controller_config.h"
 #include "broker/metadata/metadata_log.h"
 #include "lib/env/env.h"
 
@@ -73,42 +69,9 @@ struct UpdateFeaturesResponse;
 
 namespace dohle::controller {
 
-class ControllerState;  // Defined in controller_state.h.
-
-// Provides the names, types and valid ranges of the configuration properties. The server implements this
-// interface. The methods must be pure and thread-safe.
-class ConfigValidator {
- public:
-  virtual ~ConfigValidator() = default;
-  // Returns no error if `configs` is valid, or else the error for the client. `configs` holds
-  // all overrides that the resource will have after the change, and `existing` holds the current ones.
-  virtual ApiError Validate(const metadata::ConfigResource& resource, const metadata::ConfigMap& configs,
-                            const metadata::ConfigMap& existing) const = 0;
-  // Returns whether the property `name` is a list, which the operations APPEND and SUBTRACT require.
-  virtual bool IsList(metadata::ConfigResourceType type, std::string_view name) const = 0;
-  // Returns the default value that APPEND and SUBTRACT modify if the property has no override. Returns an
-  // empty string if there is no default.
-  virtual std::string Default(metadata::ConfigResourceType type, std::string_view name) const = 0;
-};
-
-// The static configuration of a controller. The comments name the corresponding Kafka properties.
-struct ControllerConfig {
-  NodeId node_id = kNoNode;
-  std::string cluster_id;
-  std::string log_dir;                                    // The directory that contains bootstrap.checkpoint.
-  int32_t default_num_partitions = 1;                     // num.partitions
-  int16_t default_replication_factor = 1;                 // default.replication.factor
-  int32_t default_min_insync_replicas = 1;                // min.insync.replicas
-  int64_t session_timeout_ms = 9000;                      // broker.session.timeout.ms
-  int64_t quorum_fetch_timeout_ms = 2000;                 // controller.quorum.fetch.timeout.ms
-  bool unclean_leader_election = false;                   // unclean.leader.election.enable
-  int64_t unclean_leader_election_interval_ms = 300'000;  // unclean.leader.election.interval.ms
-  bool auto_leader_rebalance = true;                      // auto.leader.rebalance.enable
-  int64_t leader_imbalance_check_interval_ms = 300'000;   // leader.imbalance.check.interval.seconds
-  // The incarnation ID and the endpoints with which this controller registers itself.
-  Uuid incarnation_id;
-  std::vector<metadata::ListenerEndpoint> endpoints;
-};
+class BrokerSessions;
+class DecisionRunner;
+class PeriodicTasks;
 
 class Controller {
  public:
@@ -166,14 +129,15 @@ class Controller {
   env::Task<StatusOr<kafka::UpdateFeaturesResponse>> UpdateFeatures(
       const kafka::UpdateFeaturesRequest& request, int16_t version);
 
-  // ---- quotas and credentials
+  // ---- Quotas and credentials
+  //
   // These functions store client quotas (KIP-546) and SCRAM credentials (KIP-554) in the metadata.
   env::Task<StatusOr<kafka::AlterClientQuotasResponse>> AlterClientQuotas(
       const kafka::AlterClientQuotasRequest& request);
   env::Task<StatusOr<kafka::AlterUserScramCredentialsResponse>> AlterUserScramCredentials(
       const kafka::AlterUserScramCredentialsRequest& request);
 
-  // ---- brokers
+  // ---- Brokers
   env::Task<StatusOr<kafka::BrokerRegistrationResponse>> RegisterBroker(
       const kafka::BrokerRegistrationRequest& request);
   env::Task<StatusOr<kafka::BrokerHeartbeatResponse>> BrokerHeartbeat(
@@ -202,7 +166,7 @@ class Controller {
 
   // Returns the number of brokers that this controller has fenced because their sessions expired. It may be
   // called from any thread.
-  int64_t timed_out_sessions() const;
+  int64_t timed_out_sessions() const { return timed_out_sessions_; }
 
   // ---- Quorum
   //
@@ -211,7 +175,13 @@ class Controller {
   kafka::DescribeQuorumResponse DescribeQuorum(const kafka::DescribeQuorumRequest& request) const;
 
  private:
-  std::unique_ptr<ControllerState> state_;
+  const ControllerConfig config_;
+  metadata::MetadataLog& log_;
+  const std::unique_ptr<DecisionRunner> runner_;
+  std::atomic<int64_t> timed_out_sessions_ = 0;
+  // The following members are used only by decisions, which run in the metadata lane.
+  const std::unique_ptr<BrokerSessions> sessions_;
+  const std::unique_ptr<PeriodicTasks> periodic_tasks_;
 };
 
 }  // namespace dohle::controller

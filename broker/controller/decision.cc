@@ -3,14 +3,17 @@
 #include <algorithm>
 
 #include "absl/strings/match.h"
-#include "broker/controller/rules.h"
 #include "lib/base/java_text.h"
 
 namespace dohle::controller {
+namespace {
 
 using metadata::ConfigMap;
 using metadata::ConfigResourceType;
 
+// Returns the value of the property `name` for `topic`. It looks at the topic's overrides, then at the
+// dynamic configuration of this node, and then at the cluster-wide defaults. If none is set, it returns
+// `fallback`, which the caller takes from the static configuration.
 std::string EffectiveTopicConfig(const DecisionContext& context, std::string_view topic,
                                  std::string_view name, std::string fallback) {
   const auto& configs = context.image.configs;
@@ -22,22 +25,61 @@ std::string EffectiveTopicConfig(const DecisionContext& context, std::string_vie
   return fallback;
 }
 
-bool UncleanElectionEnabled(const DecisionContext& context, std::string_view topic) {
-  const std::string value = EffectiveTopicConfig(context, topic, "unclean.leader.election.enable",
-                                                 context.config.unclean_leader_election ? "true" : "false");
-  return absl::EqualsIgnoreCase(std::string(JavaTrim(value)), "true");
+}  // namespace
+
+void AppendAll(RecordList source, RecordList* records) {
+  std::ranges::move(source, std::back_inserter(*records));
 }
 
-ElectionSettings ElectionSettingsOf(const DecisionContext& context, const metadata::TopicImage& topic) {
-  const std::string value = EffectiveTopicConfig(context, topic.name, "min.insync.replicas",
+VersionedRecord ConfigChange(const metadata::ConfigResource& resource, std::string_view name,
+                             std::optional<std::string> value) {
+  kafka::ConfigRecord record;
+  record.resource_type = static_cast<int8_t>(resource.type);
+  record.resource_name = std::string(resource.name);
+  record.name = std::string(name);
+  record.value.reset();
+  if (value.has_value()) record.value = kafka::Text(std::move(*value));
+  return {std::move(record), 0};
+}
+
+ApiError CheckBrokerEpoch(const DecisionContext& context, NodeId id, BrokerEpoch epoch) {
+  const metadata::BrokerRegistration* broker = context.image.cluster.Broker(id);
+  if (broker == nullptr) {
+    return MakeApiError(ErrorCode::kStaleBrokerEpoch, "No broker registration found for broker id {}",
+                        id.value());
+  }
+  if (broker->epoch == epoch || !context.config.rules.check_broker_epochs) return ApiError();
+  return MakeApiError(ErrorCode::kStaleBrokerEpoch, "Expected broker epoch {}, but got broker epoch {}",
+                      broker->epoch.value(), epoch.value());
+}
+
+ElectionSettings ElectionSettingsOf(const DecisionContext& context, const TopicImage& topic) {
+  const std::string value = EffectiveTopicConfig(context, topic.name, kMinIsrProperty,
                                                  std::to_string(context.config.default_min_insync_replicas));
   // The value is stored as it was typed, for example " +2". Brokers use the default if it is invalid.
   const int32_t min_isr = ParseJavaInt(JavaTrim(value)).value_or(context.config.default_min_insync_replicas);
   // As in Apache Kafka, the first partition determines the topic's replication factor.
-  const metadata::PartitionRegistration* first = topic.Partition(PartitionIndex(0));
+  const PartitionRegistration* first = topic.Partition(PartitionIndex(0));
   const size_t replication_factor = first == nullptr ? 1 : first->replicas.size();
-  return {std::clamp(min_isr, 1, std::max(1, static_cast<int32_t>(replication_factor))),
-          UncleanElectionEnabled(context, topic.name) || !g_rules.elect_in_sync};
+  const std::string unclean = EffectiveTopicConfig(context, topic.name, kUncleanElectionProperty,
+                                                   context.config.unclean_leader_election ? "true" : "false");
+  return {
+      std::clamp(min_isr, 1, std::max(1, static_cast<int32_t>(replication_factor))),
+      absl::EqualsIgnoreCase(std::string(JavaTrim(unclean)), "true") || !context.config.rules.elect_in_sync};
+}
+
+bool VisitPartitions(const DecisionContext& context,
+                     absl::FunctionRef<bool(const PartitionRegistration&)> select,
+                     absl::FunctionRef<bool(const PartitionView&)> visit) {
+  for (const auto& [id, topic] : context.image.topics.by_id) {
+    std::optional<ElectionSettings> settings;  // Most topics have no selected partition and need no lookup.
+    for (const auto& [index, partition] : topic.partitions) {
+      if (!select(partition)) continue;
+      if (!settings.has_value()) settings = ElectionSettingsOf(context, topic);
+      if (!visit({topic, index, partition, *settings})) return false;
+    }
+  }
+  return true;
 }
 
 DirectoryId DefaultDirectory(const MetadataImage& image, NodeId broker) {

@@ -5,14 +5,19 @@
 #include <span>
 #include <utility>
 
-#include "broker/controller/controller.h"
+#include "absl/functional/function_ref.h"
+#include "broker/controller/controller_config.h"
 #include "broker/metadata/record.h"
+#include "lib/base/check.h"
 #include "lib/env/random.h"
 
 namespace dohle::controller {
 
 using metadata::MetadataImage;
+using metadata::PartitionRegistration;
 using metadata::RecordList;
+using metadata::Replicas;
+using metadata::TopicImage;
 using metadata::VersionedRecord;
 
 // The state of a voter of the metadata quorum, as the active controller sees it.
@@ -39,15 +44,44 @@ struct DecisionContext {
   int16_t metadata_version() const { return image.features.metadata_version(); }
 };
 
-// The result of a decision. The records form one batch, so either all or none of them become part of the log.
-template <typename Response>
-struct Decision {
+// The changes that a decision makes. The records form one batch, so either all or none of them become part of
+// the log.
+struct Changes {
   RecordList records;
-  Response response;
   // True if the work did not fit into one batch. The caller must write these records and then decide again.
-  // Only the last response is used.
   bool more = false;
 };
+
+// The result of a decision about a request. If it takes several batches, only the last response is used.
+template <typename Response>
+struct Decision : Changes {
+  Response response;
+};
+
+// Returns the decision that changes nothing and responds with `error` as the top-level error.
+template <typename Response>
+Decision<Response> Reject(const ApiError& error) {
+  DOHLE_CHECK(!error.ok());
+  Decision<Response> decision;
+  SetError(error, &decision.response);
+  return decision;
+}
+
+// Moves `source` to the end of `records`.
+void AppendAll(RecordList source, RecordList* records);
+// Returns the record that sets the property `name` of `resource`, or deletes it if `value` is nullopt. The
+// record owns its strings.
+VersionedRecord ConfigChange(const metadata::ConfigResource& resource, std::string_view name,
+                             std::optional<std::string> value);
+// Returns STALE_BROKER_EPOCH unless `broker` is currently registered with `epoch` (KIP-903).
+ApiError CheckBrokerEpoch(const DecisionContext& context, NodeId broker, BrokerEpoch epoch);
+
+// The first levels of metadata.version with controller registrations and with log directory assignments.
+inline constexpr int16_t kControllerRegistrationVersion = 15;  // 3.7-IV0
+inline constexpr int16_t kDirectoryAssignmentVersion = 17;     // 3.7-IV2
+
+inline constexpr std::string_view kMinIsrProperty = "min.insync.replicas";
+inline constexpr std::string_view kUncleanElectionProperty = "unclean.leader.election.enable";
 
 // The largest number of records that one request may produce (QuorumController.MAX_RECORDS_PER_USER_OP).
 inline constexpr size_t kMaxRecordsPerRequest = 10'000;
@@ -56,18 +90,26 @@ inline constexpr size_t kMaxRecordsPerBatch = 10'000;
 // The largest size of a batch (KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
 inline constexpr size_t kMaxBatchBytes = 8 << 20;
 
-// Returns the value of the property `name` for `topic`. It looks at the topic's overrides, then at the
-// dynamic configuration of this node, and then at the cluster-wide defaults. If none is set, it returns
-// `fallback`, which the caller takes from the static configuration.
-std::string EffectiveTopicConfig(const DecisionContext& context, std::string_view topic,
-                                 std::string_view name, std::string fallback);
-bool UncleanElectionEnabled(const DecisionContext& context, std::string_view topic);
 // The settings of a topic that affect elections. They are looked up once for all of its partitions.
 struct ElectionSettings {
   int32_t min_isr = 1;  // min.insync.replicas, clamped between 1 and the topic's replication factor.
   bool unclean_election = false;
 };
-ElectionSettings ElectionSettingsOf(const DecisionContext& context, const metadata::TopicImage& topic);
+ElectionSettings ElectionSettingsOf(const DecisionContext& context, const TopicImage& topic);
+
+// A partition of the image together with the settings of its topic. It refers to the image.
+struct PartitionView {
+  const TopicImage& topic;
+  PartitionIndex index;
+  const PartitionRegistration& state;
+  ElectionSettings settings;
+};
+// Calls `visit` for each partition for which `select` returns true. Stops and returns false as soon as
+// `visit` returns false.
+bool VisitPartitions(const DecisionContext& context,
+                     absl::FunctionRef<bool(const PartitionRegistration&)> select,
+                     absl::FunctionRef<bool(const PartitionView&)> visit);
+
 // Returns the log directory for a new replica on `broker`. If the broker has exactly one directory, that is
 // the result. If it has several, the result is kUnassignedDirectory, and the broker chooses one later. If it
 // has registered none, the result is kMigratingDirectory.

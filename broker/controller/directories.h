@@ -2,7 +2,6 @@
 // replicas (KIP-858). The function is pure.
 #pragma once
 
-#include "broker/controller/api_error.h"
 #include "broker/controller/decision.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_request.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_response.h"

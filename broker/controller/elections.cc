@@ -1,18 +1,13 @@
 #include "broker/controller/elections.h"
 
-#include <algorithm>
 #include <map>
 #include <set>
 
-#include "broker/controller/partition_change.h"
+#include "broker/controller/replica_lists.h"
 #include "broker/controller/request_limits.h"
 
 namespace dohle::controller {
 namespace {
-
-using metadata::PartitionRegistration;
-using metadata::Replicas;
-using metadata::TopicImage;
 
 constexpr int8_t kPreferredElection = 0;
 constexpr int8_t kUncleanElection = 1;
@@ -21,71 +16,43 @@ ApiError ElectOne(const DecisionContext& context, std::string_view topic_name, i
                   RecordList* records) {
   const TopicImage* topic = context.image.topics.Find(topic_name);
   if (topic == nullptr) {
-    return ApiError(ErrorCode::kUnknownTopicOrPartition, fmt::format("No such topic as {}", topic_name));
+    return MakeApiError(ErrorCode::kUnknownTopicOrPartition, "No such topic as {}", topic_name);
   }
   const PartitionRegistration* partition = topic->Partition(PartitionIndex(index));
   if (partition == nullptr) {
-    return ApiError(ErrorCode::kUnknownTopicOrPartition,
-                    fmt::format("No such partition as {}-{}", topic_name, index));
+    return MakeApiError(ErrorCode::kUnknownTopicOrPartition, "No such partition as {}-{}", topic_name, index);
   }
   const bool preferred = type == kPreferredElection;
   if (preferred ? partition->leader == partition->preferred_leader() : partition->leader != kNoNode) {
     return ApiError(ErrorCode::kElectionNotNeeded);
   }
-  PartitionChange change = MakePartitionChange(context, ElectionSettingsOf(context, *topic), topic->id,
-                                               PartitionIndex(index), *partition);
-  change.election = preferred ? Election::kPreferred : Election::kUnclean;
-  std::optional<VersionedRecord> record = BuildPartitionChange(change);
-  if (!record.has_value()) {
-    return ApiError(preferred ? ErrorCode::kPreferredLeaderNotAvailable
-                              : ErrorCode::kEligibleLeadersNotAvailable);
-  }
-  records->push_back(std::move(*record));
-  return ApiError();
+  const PartitionView view{*topic, PartitionIndex(index), *partition, ElectionSettingsOf(context, *topic)};
+  const Election election = preferred ? Election::kPreferred : Election::kUnclean;
+  if (AppendPartitionChange(context, view, {.election = election}, records)) return ApiError();
+  return ApiError(preferred ? ErrorCode::kPreferredLeaderNotAvailable
+                            : ErrorCode::kEligibleLeadersNotAvailable);
 }
 
-bool IsSelected(const PartitionRegistration& partition, PartitionSelector selector, NodeId broker) {
-  switch (selector) {
-    case PartitionSelector::kInIsr:
-      return partition.InIsr(broker);
-    case PartitionSelector::kInElr:
-      return std::find(partition.elr.begin(), partition.elr.end(), broker) != partition.elr.end();
-    case PartitionSelector::kLeaderless:
-      return partition.leader == kNoNode;
-  }
-  return false;
+// Runs an election for every selected partition. If `election` is nullopt, the topic's settings decide.
+Changes ElectSelected(const DecisionContext& context, std::optional<Election> election,
+                      absl::FunctionRef<bool(const PartitionRegistration&)> select) {
+  Changes changes;
+  changes.more = !VisitPartitions(context, select, [&](const PartitionView& partition) {
+    if (changes.records.size() >= kMaxElections) return false;
+    const PartitionChange change{.election = election.value_or(AllowedElection(partition.settings))};
+    AppendPartitionChange(context, partition, change, &changes.records);
+    return true;
+  });
+  DOHLE_CHECK(changes.records.size() <= kMaxElections);
+  return changes;
 }
 
-// Runs an election for every partition for which `wanted(partition)` is true. `election(rules)` returns the
-// type of the election.
-template <typename Wanted, typename ElectionOf>
-Elections ElectMatching(const DecisionContext& context, Wanted&& wanted, ElectionOf&& election) {
-  Elections elections;
-  for (const auto& [id, topic] : context.image.topics.by_id) {
-    std::optional<ElectionSettings> rules;
-    for (const auto& [index, partition] : topic.partitions) {
-      if (!wanted(partition)) continue;
-      if (elections.records.size() >= kMaxElections) {
-        elections.more = true;
-        return elections;
-      }
-      if (!rules.has_value()) rules = ElectionSettingsOf(context, topic);
-      PartitionChange change = MakePartitionChange(context, *rules, id, index, partition);
-      change.election = election(*rules);
-      if (std::optional<VersionedRecord> record = BuildPartitionChange(change); record.has_value()) {
-        elections.records.push_back(std::move(*record));
-      }
-    }
-  }
-  return elections;
-}
-
-void RefuseAll(const kafka::ElectLeadersRequest& request, const ApiError& error,
-               kafka::ElectLeadersResponse* response) {
-  response->error_code = kafka::ToCode(error.code);
-  if (!request.topic_partitions.has_value()) return;
+Decision<kafka::ElectLeadersResponse> RefuseAll(const kafka::ElectLeadersRequest& request,
+                                                const ApiError& error) {
+  auto decision = Reject<kafka::ElectLeadersResponse>(error);
+  if (!request.topic_partitions.has_value()) return decision;
   for (const auto& topic : *request.topic_partitions) {
-    auto& refused = response->replica_election_results.emplace_back();
+    auto& refused = decision.response.replica_election_results.emplace_back();
     refused.topic = topic.topic;
     for (const int32_t index : topic.partitions) {
       auto& result = refused.partition_result.emplace_back();
@@ -93,19 +60,18 @@ void RefuseAll(const kafka::ElectLeadersRequest& request, const ApiError& error,
       SetError(error, &result);
     }
   }
+  return decision;
 }
 
 }  // namespace
 
 Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& context,
                                                    const kafka::ElectLeadersRequest& request) {
-  Decision<kafka::ElectLeadersResponse> decision;
   if (request.election_type != kPreferredElection && request.election_type != kUncleanElection) {
-    const ApiError error(ErrorCode::kInvalidRequest,
-                         fmt::format("Unknown election type {}", request.election_type));
-    RefuseAll(request, error, &decision.response);
-    return decision;
+    return RefuseAll(
+        request, MakeApiError(ErrorCode::kInvalidRequest, "Unknown election type {}", request.election_type));
   }
+  Decision<kafka::ElectLeadersResponse> decision;
   const auto elect = [&](std::string_view topic, int32_t index, bool report_needless,
                          std::vector<kafka::ElectLeadersResponse::PartitionResult>* results) {
     if (decision.records.size() > kMaxRecordsPerRequest) return;
@@ -126,6 +92,7 @@ Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& contex
         if (indexes.insert(index).second) elect(name, index, true, &result.partition_result);
       }
     }
+    DOHLE_CHECK(decision.response.replica_election_results.size() == request.topic_partitions->size());
   } else {
     for (const auto& [id, topic] : context.image.topics.by_id) {
       auto& result = decision.response.replica_election_results.emplace_back();
@@ -135,65 +102,48 @@ Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& contex
       }
     }
   }
-  if (decision.records.size() > kMaxRecordsPerRequest) {
-    decision = {};
-    RefuseAll(request, TooManyRecords(), &decision.response);
-  }
+  if (decision.records.size() > kMaxRecordsPerRequest) return RefuseAll(request, TooManyRecords());
   return decision;
 }
 
-bool AppendLeaderAndIsrUpdates(const DecisionContext& context, const BrokerChange& change,
-                               PartitionSelector selector, NodeId broker, RecordList* records) {
-  for (const auto& [id, topic] : context.image.topics.by_id) {
-    std::optional<ElectionSettings> rules;
-    for (const auto& [index, partition] : topic.partitions) {
-      if (!IsSelected(partition, selector, broker)) continue;
-      if (records->size() >= kMaxRecordsPerBatch) return false;
-      if (!rules.has_value()) rules = ElectionSettingsOf(context, topic);
-      AppendLeaderAndIsrUpdate(context, change, *rules, id, index, partition, records);
-    }
-  }
-  return true;
+bool ApplyBrokerChange(const DecisionContext& context, const BrokerChange& change,
+                       absl::FunctionRef<bool(const PartitionRegistration&)> select, RecordList* records) {
+  DOHLE_CHECK(!change.unclean_shutdown || change.removed != kNoNode);
+  return VisitPartitions(context, select, [&](const PartitionView& partition) {
+    if (records->size() >= kMaxRecordsPerBatch) return false;
+    AppendPartitionChange(context, partition,
+                          {.election = AllowedElection(partition.settings), .broker = change}, records);
+    return true;
+  });
 }
 
-void AppendLeaderAndIsrUpdate(const DecisionContext& context, const BrokerChange& broker_change,
-                              const ElectionSettings& rules, const TopicId& topic, PartitionIndex index,
-                              const PartitionRegistration& partition, RecordList* records) {
-  PartitionChange change = MakePartitionChange(context, rules, topic, index, partition);
-  change.acceptable_leader = [&](NodeId candidate) {
-    if (candidate == broker_change.removed || candidate == broker_change.stopped_uncleanly) return false;
-    return (candidate == broker_change.added || context.image.cluster.IsActive(candidate)) &&
-           HasOnlineDirectory(context.image, candidate, partition.DirectoryOf(candidate));
+bool RemoveFromIsrs(const DecisionContext& context, NodeId broker, RecordList* records) {
+  const auto in_isr = [broker](const PartitionRegistration& partition) { return partition.InIsr(broker); };
+  return ApplyBrokerChange(context, {.removed = broker}, in_isr, records);
+}
+
+bool RemoveFromIsrsAndElrs(const DecisionContext& context, NodeId broker, bool unclean_shutdown,
+                           RecordList* records) {
+  const BrokerChange change{.removed = broker, .unclean_shutdown = unclean_shutdown};
+  const auto in_isr = [broker](const PartitionRegistration& partition) { return partition.InIsr(broker); };
+  const auto in_elr = [broker](const PartitionRegistration& partition) {
+    return Contains(partition.elr, broker);
   };
-  change.unclean_shutdown = broker_change.stopped_uncleanly;
-  if (rules.unclean_election) change.election = Election::kUnclean;
-  Replicas isr;
-  for (const NodeId member : partition.isr) {
-    if (member != broker_change.removed && member != broker_change.stopped_uncleanly) isr.push_back(member);
-  }
-  change.isr = std::move(isr);
-  if (std::optional<VersionedRecord> record = BuildPartitionChange(change); record.has_value()) {
-    records->push_back(std::move(*record));
-  }
+  return ApplyBrokerChange(context, change, in_isr, records) &&
+         ApplyBrokerChange(context, change, in_elr, records);
 }
 
-Elections ElectPreferred(const DecisionContext& context) {
-  return ElectMatching(
-      context,
-      [&](const PartitionRegistration& partition) {
-        const NodeId preferred = partition.preferred_leader();
-        // This cheap check excludes most partitions whose preferred replica cannot lead.
-        return partition.leader != preferred && context.image.cluster.IsActive(preferred);
-      },
-      [](const ElectionSettings&) { return Election::kPreferred; });
+Changes ElectPreferred(const DecisionContext& context) {
+  return ElectSelected(context, Election::kPreferred, [&](const PartitionRegistration& partition) {
+    const NodeId preferred = partition.preferred_leader();
+    // This cheap check excludes most partitions whose preferred replica cannot lead.
+    return partition.leader != preferred && context.image.cluster.IsActive(preferred);
+  });
 }
 
-Elections ElectForLeaderless(const DecisionContext& context) {
-  return ElectMatching(
-      context, [](const PartitionRegistration& partition) { return partition.leader == kNoNode; },
-      [](const ElectionSettings& rules) {
-        return rules.unclean_election ? Election::kUnclean : Election::kOnline;
-      });
+Changes ElectForLeaderless(const DecisionContext& context) {
+  return ElectSelected(context, std::nullopt,
+                       [](const PartitionRegistration& partition) { return partition.leader == kNoNode; });
 }
 
 bool LeadsAny(const MetadataImage& image, NodeId broker) {

@@ -2,46 +2,35 @@
 // The functions are pure.
 #pragma once
 
-#include "broker/controller/api_error.h"
-#include "broker/controller/decision.h"
+#include "broker/controller/partition_change.h"
 #include "lib/kafka/messages/elect_leaders_request.h"
 #include "lib/kafka/messages/elect_leaders_response.h"
 
 namespace dohle::controller {
 
+// Runs a preferred or an unclean election for each requested partition, or for all if the list is null.
 Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& context,
                                                    const kafka::ElectLeadersRequest& request);
 
-// A change of a broker's state that affects leaders and ISRs. It is not part of the image yet.
-struct BrokerChange {
-  NodeId removed = kNoNode;  // This broker leaves the ISRs and loses its leaderships.
-  NodeId added = kNoNode;    // This broker is treated as active although the image shows it as fenced.
-  NodeId stopped_uncleanly = kNoNode;  // This broker leaves both the ISRs and the eligible leader replicas.
-};
-// Selects the partitions to update: those with a given broker in the ISR, those with that broker among the
-// eligible leader replicas (ELR), or those without a leader.
-enum class PartitionSelector : uint8_t { kInIsr, kInElr, kLeaderless };
-// Applies `change` to the partitions that `selector` and `broker` select, and appends a record for each
-// partition that changes. Returns false if it stopped because `records` reached kMaxRecordsPerBatch. Another
-// call on the resulting image then continues with the remaining partitions.
-[[nodiscard]] bool AppendLeaderAndIsrUpdates(const DecisionContext& context, const BrokerChange& change,
-                                             PartitionSelector selector, NodeId broker, RecordList* records);
-// Applies `change` to one partition, and appends a record if the partition changes.
-void AppendLeaderAndIsrUpdate(const DecisionContext& context, const BrokerChange& change,
-                              const ElectionSettings& rules, const TopicId& topic, PartitionIndex index,
-                              const metadata::PartitionRegistration& partition, RecordList* records);
+// Applies `change` to the partitions for which `select` returns true, and appends a record for each partition
+// that changes. Returns false if it stopped because `records` reached kMaxRecordsPerBatch. Another call on
+// the resulting image then continues with the remaining partitions.
+[[nodiscard]] bool ApplyBrokerChange(const DecisionContext& context, const BrokerChange& change,
+                                     absl::FunctionRef<bool(const PartitionRegistration&)> select,
+                                     RecordList* records);
+// These functions apply the removal of `broker` in the same way. The first one updates the partitions that
+// have the broker in their ISR. The second one also updates those that have it among the eligible leader
+// replicas.
+[[nodiscard]] bool RemoveFromIsrs(const DecisionContext& context, NodeId broker, RecordList* records);
+[[nodiscard]] bool RemoveFromIsrsAndElrs(const DecisionContext& context, NodeId broker, bool unclean_shutdown,
+                                         RecordList* records);
 
-// The result of elections that the controller starts on a timer. If `more` is true, the limit was reached,
-// and the caller must decide again after the write.
-struct Elections {
-  RecordList records;
-  bool more = false;
-};
+// The controller starts the following elections on a timer.
 inline constexpr size_t kMaxElections = 1'000;  // The limit for one decision, as in Apache Kafka.
 // Moves the leadership of each partition back to its preferred replica, if that replica can lead.
-Elections ElectPreferred(const DecisionContext& context);
+Changes ElectPreferred(const DecisionContext& context);
 // Elects leaders for partitions that have none. The election is unclean if necessary and the topic allows it.
-Elections ElectForLeaderless(const DecisionContext& context);
+Changes ElectForLeaderless(const DecisionContext& context);
 
 // Returns whether `broker` is the leader of any partition.
 bool LeadsAny(const MetadataImage& image, NodeId broker);

@@ -29,7 +29,7 @@ class ElectionsTest : public ::testing::Test {
     partition.last_known_elr = last_known;
     cluster.SetPartition("demo", index, partition);
   }
-  size_t Do(Elections elections) {
+  size_t Do(Changes elections) {
     EXPECT_FALSE(elections.more);
     cluster.Replay(elections.records);
     return elections.records.size();
@@ -73,7 +73,7 @@ TEST_F(ElectionsTest, LimitsElectionsPerDecision) {
     partition.leader = NodeId(2);
     cluster.SetPartition("many", static_cast<int>(i), partition);
   }
-  const Elections first = ElectPreferred(cluster.Context());
+  const Changes first = ElectPreferred(cluster.Context());
   EXPECT_TRUE(first.more);
   EXPECT_EQ(first.records.size(), kMaxElections);
   cluster.Replay(first.records);

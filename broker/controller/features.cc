@@ -20,8 +20,8 @@ UpgradeType TypeOf(const kafka::UpdateFeaturesRequest::FeatureUpdateKey& update,
 }
 
 ApiError Invalid(std::string_view feature, int16_t level, std::string_view reason) {
-  return ApiError(ErrorCode::kInvalidUpdateVersion,
-                  fmt::format("Invalid update version {} for feature {}. {}", level, feature, reason));
+  return MakeApiError(ErrorCode::kInvalidUpdateVersion, "Invalid update version {} for feature {}. {}", level,
+                      feature, reason);
 }
 
 std::optional<std::string> ReasonNotSupported(const metadata::SupportedFeatures& supported,
@@ -52,8 +52,7 @@ std::optional<std::string> ReasonNotSupportedByCluster(const DecisionContext& co
     if (reason.has_value()) return reason;
   }
   // Controllers do not register below this version, so their supported levels cannot be checked.
-  constexpr int16_t kControllerRegistration = 15;  // 3.7-IV0
-  if (context.metadata_version() < kControllerRegistration) return std::nullopt;
+  if (context.metadata_version() < kControllerRegistrationVersion) return std::nullopt;
   for (const NodeId voter : voters) {
     if (voter == context.config.node_id || context.image.cluster.controllers.Contains(voter)) continue;
     return fmt::format("controller {} has not registered, and may not support this feature", voter.value());
@@ -92,9 +91,8 @@ ApiError CheckMetadataVersion(const DecisionContext& context, int16_t level, Upg
   const int16_t current = context.metadata_version();
   if (level >= current) return ApiError();
   const auto refuse = [&](std::string_view cause) {
-    return ApiError(
-        ErrorCode::kInvalidUpdateVersion,
-        fmt::format("Unsupported metadata.version downgrade from {} to {}. {}", current, level, cause));
+    return MakeApiError(ErrorCode::kInvalidUpdateVersion,
+                        "Unsupported metadata.version downgrade from {} to {}. {}", current, level, cause);
   };
   if (!metadata::MetadataChangedBetween(level, current)) return ApiError();
   if (type == UpgradeType::kUnsafeDowngrade) {
@@ -132,6 +130,7 @@ ApiError UpdateOne(const DecisionContext& context, const std::vector<NodeId>& vo
   } else if (const auto missing = MissingDependency(feature, level, proposed); missing.has_value()) {
     return Invalid(feature, level, *missing);
   }
+  DOHLE_CHECK(level >= current || type != UpgradeType::kUpgrade);
   kafka::FeatureLevelRecord record;
   record.name = std::string(feature);
   record.feature_level = level;
@@ -144,11 +143,10 @@ ApiError CheckFeatureNames(const kafka::UpdateFeaturesRequest& request) {
   for (const auto& update : request.feature_updates) {
     if (update.feature.size() > kMaxFeatureNameBytes || !names.insert(update.feature.view()).second ||
         names.size() > kMaxFeatures) {
-      return ApiError(
-          ErrorCode::kInvalidRequest,
-          fmt::format("A request can update at most {} features. Their names must differ and can have "
-                      "at most {} bytes.",
-                      kMaxFeatures, kMaxFeatureNameBytes));
+      return MakeApiError(ErrorCode::kInvalidRequest,
+                          "A request can update at most {} features. Their names must differ and can have "
+                          "at most {} bytes.",
+                          kMaxFeatures, kMaxFeatureNameBytes);
     }
   }
   return ApiError();
@@ -159,34 +157,28 @@ ApiError CheckFeatureNames(const kafka::UpdateFeaturesRequest& request) {
 Decision<kafka::UpdateFeaturesResponse> UpdateFeatures(const DecisionContext& context,
                                                        const kafka::UpdateFeaturesRequest& request,
                                                        int16_t version, const std::vector<NodeId>& voters) {
+  if (const ApiError invalid = CheckFeatureNames(request); !invalid.ok())
+    return Reject<kafka::UpdateFeaturesResponse>(invalid);
   Decision<kafka::UpdateFeaturesResponse> decision;
-  if (const ApiError invalid = CheckFeatureNames(request); !invalid.ok()) {
-    SetError(invalid, &decision.response);
-    return decision;
-  }
   std::map<std::string, int16_t, std::less<>> proposed = context.image.features.finalized;
   for (const auto& update : request.feature_updates) {
     proposed[std::string(update.feature.view())] = update.max_version_level;
   }
-  ApiError error;
   for (const auto& update : request.feature_updates) {
-    error = UpdateOne(context, voters, update.feature, update.max_version_level, TypeOf(update, version),
-                      proposed, &decision.records);
-    if (!error.ok()) break;
+    const ApiError error = UpdateOne(context, voters, update.feature, update.max_version_level,
+                                     TypeOf(update, version), proposed, &decision.records);
+    if (!error.ok()) {
+      return Reject<kafka::UpdateFeaturesResponse>(MakeApiError(
+          error.code, "The update failed for all features since the following feature had an error: {}",
+          error.message.value_or("")));
+    }
     if (update.feature.view() == metadata::kElrVersion && update.max_version_level > 0 &&
         !context.image.features.elr_enabled()) {
-      RecordList safety = ElrSafetyRecords(context);
-      decision.records.insert(decision.records.end(), std::make_move_iterator(safety.begin()),
-                              std::make_move_iterator(safety.end()));
+      AppendAll(ElrSafetyRecords(context), &decision.records);
     }
   }
-  if (!error.ok()) {
-    decision.records.clear();
-    error.message = "The update failed for all features since the following feature had an error: " +
-                    error.message.value_or("");
-  }
-  SetError(error, &decision.response);
-  if (error.ok() && version <= 1) {
+  SetError(ApiError(), &decision.response);
+  if (version <= 1) {
     for (const auto& update : request.feature_updates) {
       auto& result = decision.response.results.emplace_back();
       result.feature = update.feature;
@@ -217,27 +209,17 @@ kafka::UpdateFeaturesResponse KraftVersionRefusal(int16_t level, const Status& c
 }
 
 RecordList ElrSafetyRecords(const DecisionContext& context) {
-  constexpr std::string_view kMinIsr = "min.insync.replicas";
   RecordList records;
-  const auto add = [&](const metadata::ConfigResource& resource, std::optional<std::string> value) {
-    kafka::ConfigRecord record;
-    record.resource_type = static_cast<int8_t>(resource.type);
-    record.resource_name = std::string(resource.name);
-    record.name = kMinIsr;
-    record.value.reset();
-    if (value.has_value()) record.value = kafka::Text(std::move(*value));
-    records.push_back({std::move(record), 0});
-  };
   const auto& configs = context.image.configs;
-  if (!configs.Find(metadata::ConfigResourceType::kBroker, "").contains(kMinIsr)) {
-    add({metadata::ConfigResourceType::kBroker, ""},
-        std::to_string(context.config.default_min_insync_replicas));
+  if (!configs.Find(metadata::ConfigResourceType::kBroker, "").contains(kMinIsrProperty)) {
+    const std::string min_isr = std::to_string(context.config.default_min_insync_replicas);
+    records.push_back(ConfigChange({metadata::ConfigResourceType::kBroker, ""}, kMinIsrProperty, min_isr));
   }
   for (const auto& [key, values] : configs.by_resource) {
     const metadata::ConfigResource resource = metadata::ConfigsImage::Resource(key);
     if (resource.type == metadata::ConfigResourceType::kBroker && !resource.name.empty() &&
-        values.contains(kMinIsr)) {
-      add(resource, std::nullopt);
+        values.contains(kMinIsrProperty)) {
+      records.push_back(ConfigChange(resource, kMinIsrProperty, std::nullopt));
     }
   }
   return records;

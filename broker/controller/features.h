@@ -5,7 +5,6 @@
 #include <optional>
 #include <vector>
 
-#include "broker/controller/api_error.h"
 #include "broker/controller/decision.h"
 #include "lib/kafka/messages/update_features_request.h"
 #include "lib/kafka/messages/update_features_response.h"

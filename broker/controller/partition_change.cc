@@ -3,54 +3,35 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/controller/replica_lists.h"
 #include "broker/controller/restart_permits.h"
+#include "broker/metadata/delta.h"
 #include "broker/metadata/image_writer.h"
 
 namespace dohle::controller {
 namespace {
 
 using metadata::LeaderRecoveryState;
-using metadata::PartitionRegistration;
-using metadata::Replicas;
 
 constexpr int16_t kNoEpochBumpOnIsrShrink = 12;  // 3.6-IV0
-constexpr int16_t kDirectoryAssignment = 17;     // 3.7-IV2
-constexpr int32_t kNoLeaderChange = -2;
-
-bool Contains(const Replicas& replicas, NodeId id) {
-  return std::find(replicas.begin(), replicas.end(), id) != replicas.end();
-}
-
-bool ContainsAll(const Replicas& replicas, const Replicas& wanted) {
-  return std::all_of(wanted.begin(), wanted.end(), [&](NodeId id) { return Contains(replicas, id); });
-}
-
-std::vector<int32_t> Ids(const Replicas& replicas) {
-  std::vector<int32_t> ids;
-  for (const NodeId id : replicas) ids.push_back(id.value());
-  return ids;
-}
-
-Replicas Without(const Replicas& replicas, const Replicas& removed) {
-  Replicas rest;
-  for (const NodeId id : replicas) {
-    if (!Contains(removed, id)) rest.push_back(id);
-  }
-  return rest;
-}
 
 class Builder {
  public:
-  explicit Builder(const PartitionChange& change)
-      : change_(change),
-        partition_(change.partition),
+  Builder(const DecisionContext& context, const PartitionView& partition, const PartitionChange& change)
+      : context_(context),
+        change_(change),
+        partition_(partition.state),
+        min_isr_(static_cast<size_t>(partition.settings.min_isr)),
+        elr_enabled_(context.image.features.elr_enabled()),
         isr_(change.isr.value_or(partition_.isr)),
         replicas_(change.replicas.value_or(partition_.replicas)),
         removing_(change.removing.value_or(partition_.removing_replicas)),
         adding_(change.adding.value_or(partition_.adding_replicas)),
         elr_(partition_.elr) {
-    record_.topic_id = change.topic_id;
-    record_.partition_id = change.index.value();
+    DOHLE_CHECK(partition.settings.min_isr >= 1);
+    if (change.broker.removed != kNoNode) isr_ = Without(isr_, {change.broker.removed});
+    record_.topic_id = partition.topic.id;
+    record_.partition_id = partition.index.value();
   }
 
   std::optional<VersionedRecord> Build() {
@@ -59,8 +40,8 @@ class Builder {
     Elect();
     BumpEpochForReassignment();
     SetElr();
-    if (!record_.isr.has_value() && (!isr_.empty() || change_.elr_enabled) && isr_ != partition_.isr) {
-      record_.isr = Ids(isr_);
+    if (!record_.isr.has_value() && (!isr_.empty() || elr_enabled_) && isr_ != partition_.isr) {
+      record_.isr = ToIds(isr_);
     }
     BumpEpochForIsrShrink();
     SetLastKnownLeader();
@@ -70,8 +51,9 @@ class Builder {
     if (recovery != partition_.leader_recovery_state)
       record_.leader_recovery_state = static_cast<int8_t>(recovery);
     if (IsNoOp()) return std::nullopt;
+    CheckInvariants();
     return VersionedRecord{std::move(record_),
-                           metadata::PartitionChangeRecordVersion(change_.metadata_version)};
+                           metadata::PartitionChangeRecordVersion(context_.metadata_version())};
   }
 
  private:
@@ -86,7 +68,7 @@ class Builder {
     if (adding_.size() < removing_.size() && !ContainsAll(isr, replicas)) return;
     // Acknowledged records may depend on the replicas that are being removed, whether those are in the ISR or
     // the ELR. At least min.insync.replicas must therefore remain in sync. Apache Kafka requires only one.
-    if (isr.size() < std::min(static_cast<size_t>(std::max(change_.min_isr, 1)), replicas.size())) return;
+    if (isr.size() < std::min(min_isr_, replicas.size())) return;
     replicas_ = replicas;
     isr_ = isr;
     removing_.clear();
@@ -96,18 +78,18 @@ class Builder {
   // A replica that leaves the ISR stays an eligible leader if the ISR is below min.insync.replicas, because
   // the high watermark no longer advances (KIP-966).
   void PopulateElr() {
-    if (!change_.elr_enabled) return;
-    if (isr_.size() >= static_cast<size_t>(change_.min_isr)) {
+    if (!elr_enabled_) return;
+    if (isr_.size() >= min_isr_) {
       elr_.clear();
       return;
     }
     std::set<NodeId> candidates(elr_.begin(), elr_.end());
     candidates.insert(partition_.isr.begin(), partition_.isr.end());
     elr_.clear();
+    if (change_.broker.unclean_shutdown) candidates.erase(change_.broker.removed);
     for (const NodeId id : candidates) {
       // A replica that was reassigned away has deleted its log and can never be elected.
-      if (Contains(replicas_, id) && !Contains(isr_, id) && id != change_.unclean_shutdown)
-        elr_.push_back(id);
+      if (Contains(replicas_, id) && !Contains(isr_, id)) elr_.push_back(id);
     }
   }
 
@@ -116,22 +98,29 @@ class Builder {
     bool unclean = false;
   };
 
+  bool CanLead(NodeId id) const {
+    if (id == change_.broker.removed) return false;
+    // A broker that returned with a new disk may be the only possible leader. It is elected when it reports
+    // the new directory, because the next periodic election could be minutes away.
+    const bool has_new_directory =
+        partition_.leader == kNoNode && change_.directory && change_.directory->first == id;
+    const DirectoryId directory = has_new_directory ? change_.directory->second : partition_.DirectoryOf(id);
+    return (id == change_.broker.added || context_.image.cluster.IsActive(id)) &&
+           HasOnlineDirectory(context_.image, id, directory);
+  }
   bool IsValid(NodeId id) const {
     // A member of the ELR or a last known leader may have been reassigned away in the meantime.
     return Contains(replicas_, id) && (Contains(isr_, id) || (isr_.empty() && Contains(elr_, id))) &&
-           change_.acceptable_leader(id);
-  }
-  bool HoldsRestartPermit(NodeId id) const {
-    return change_.holds_restart_permit && change_.holds_restart_permit(id);
+           CanLead(id);
   }
   Leader Choose() const {
     if (change_.election == Election::kPreferred && !replicas_.empty() && IsValid(replicas_.front()) &&
-        !HoldsRestartPermit(replicas_.front())) {
+        !HoldsPermit(context_, replicas_.front())) {
       return {replicas_.front(), false};
     }
     if (IsValid(partition_.leader)) return {partition_.leader, false};
     for (const NodeId id : replicas_) {
-      if (IsValid(id) && !HoldsRestartPermit(id)) return {id, false};
+      if (IsValid(id) && !HoldsPermit(context_, id)) return {id, false};
     }
     for (const NodeId id : replicas_) {
       if (IsValid(id)) return {id, false};
@@ -139,15 +128,15 @@ class Builder {
     if (CanElectLastKnownLeader()) return {partition_.last_known_elr.front(), true};
     if (change_.election == Election::kUnclean) {
       for (const NodeId id : replicas_) {
-        if (change_.acceptable_leader(id)) return {id, true};
+        if (CanLead(id)) return {id, true};
       }
     }
     return {};
   }
   bool CanElectLastKnownLeader() const {
     const Replicas& known = partition_.last_known_elr;
-    return change_.elr_enabled && elr_.empty() && isr_.empty() && known.size() == 1 &&
-           Contains(replicas_, known.front()) && change_.acceptable_leader(known.front());
+    return elr_enabled_ && elr_.empty() && isr_.empty() && known.size() == 1 &&
+           Contains(replicas_, known.front()) && CanLead(known.front());
   }
 
   void Elect() {
@@ -168,28 +157,26 @@ class Builder {
   // Removing a replica must bump the leader epoch, because that is how the removed follower notices the
   // change.
   void BumpEpochForReassignment() {
-    if (record_.leader == kNoLeaderChange && !ContainsAll(replicas_, partition_.replicas)) {
+    if (record_.leader == kKeepLeader && !ContainsAll(replicas_, partition_.replicas)) {
       record_.leader = partition_.leader.value();
     }
   }
   void BumpEpochForIsrShrink() {
-    if (change_.metadata_version >= kNoEpochBumpOnIsrShrink || record_.leader != kNoLeaderChange ||
+    if (context_.metadata_version() >= kNoEpochBumpOnIsrShrink || record_.leader != kKeepLeader ||
         !record_.isr.has_value()) {
       return;
     }
-    Replicas isr;
-    for (const int32_t id : *record_.isr) isr.push_back(NodeId(id));
-    if (!ContainsAll(isr, partition_.isr)) record_.leader = partition_.leader.value();
+    if (!ContainsAll(ToReplicas(*record_.isr), partition_.isr)) record_.leader = partition_.leader.value();
   }
 
   void SetElr() {
-    if (record_.isr.has_value() || !change_.elr_enabled)
+    if (record_.isr.has_value() || !elr_enabled_)
       elr_.clear();  // This is an unclean election, or the ELR is disabled.
-    if (elr_ != partition_.elr) record_.eligible_leader_replicas = Ids(elr_);
+    if (elr_ != partition_.elr) record_.eligible_leader_replicas = ToIds(elr_);
   }
   // The last leader is recorded when the partition becomes leaderless, and cleared when a leader is elected.
   void SetLastKnownLeader() {
-    if (!change_.elr_enabled) return;
+    if (!elr_enabled_) return;
     const Replicas& known = partition_.last_known_elr;
     if (record_.leader == kNoNode.value() && known.empty() && partition_.leader != kNoNode) {
       record_.last_known_elr = std::vector<int32_t>{partition_.leader.value()};
@@ -200,11 +187,11 @@ class Builder {
 
   void SetAssignment() {
     if (!replicas_.empty()) {
-      if (change_.metadata_version >= kDirectoryAssignment) SetDirectories();
-      if (replicas_ != partition_.replicas) record_.replicas = Ids(replicas_);
+      if (context_.metadata_version() >= kDirectoryAssignmentVersion) SetDirectories();
+      if (replicas_ != partition_.replicas) record_.replicas = ToIds(replicas_);
     }
-    if (removing_ != partition_.removing_replicas) record_.removing_replicas = Ids(removing_);
-    if (adding_ != partition_.adding_replicas) record_.adding_replicas = Ids(adding_);
+    if (removing_ != partition_.removing_replicas) record_.removing_replicas = ToIds(removing_);
+    if (adding_ != partition_.adding_replicas) record_.adding_replicas = ToIds(adding_);
   }
 
   void SetDirectories() {
@@ -220,10 +207,43 @@ class Builder {
       if (change_.directory.has_value() && change_.directory->first == id) {
         after.push_back(change_.directory->second);
       } else {
-        after.push_back(at < before.size() ? before[at] : change_.default_directory(id));
+        after.push_back(at < before.size() ? before[at] : DefaultDirectory(context_.image, id));
       }
     }
     if (after != before) record_.directories = std::move(after);
+  }
+
+  // Checks what the record adds to the partition. Apache Kafka or an older release may have written the
+  // previous state, so a rule is not checked if that state already breaks it.
+  void CheckInvariants() const {
+    // A negative broker ID could be mistaken for kNoNode or kKeepLeader.
+    if (std::ranges::any_of(replicas_, [](NodeId id) { return id.value() < 0; })) return;
+    const PartitionRegistration& before = partition_;
+    PartitionRegistration after = before;
+    const Status applied = metadata::Apply(record_, &after);
+    DOHLE_CHECK(applied.ok());
+    DOHLE_CHECK(after.leader_epoch >= before.leader_epoch && after.partition_epoch >= before.partition_epoch);
+
+    DOHLE_CHECK(AreDistinct(after.replicas) || !AreDistinct(before.replicas));
+    DOHLE_CHECK(!after.replicas.empty() || before.replicas.empty());
+    DOHLE_CHECK(!record_.directories || record_.directories->size() == after.replicas.size());
+    DOHLE_CHECK(ContainsAll(after.replicas, before.replicas) || record_.leader != kKeepLeader);
+
+    if (ContainsAll(before.replicas, before.isr) && ContainsAll(before.replicas, before.elr)) {
+      DOHLE_CHECK(ContainsAll(after.replicas, after.isr));
+    }
+    DOHLE_CHECK(ContainsAll(after.replicas, after.elr));
+    DOHLE_CHECK(Without(after.elr, after.isr) == after.elr);
+    DOHLE_CHECK(!change_.broker.unclean_shutdown || !Contains(after.elr, change_.broker.removed));
+
+    if (after.leader == kNoNode) return;
+    DOHLE_CHECK(CanLead(after.leader));
+    if (after.leader == before.leader) return;
+    DOHLE_CHECK(after.InIsr(after.leader) && after.HasReplica(after.leader));
+    // A leader that may lack acknowledged records is marked as recovering. A requested ISR is not judged
+    // here.
+    DOHLE_CHECK(before.InIsr(after.leader) || Contains(before.elr, after.leader) || change_.isr.has_value() ||
+                after.leader_recovery_state == LeaderRecoveryState::kRecovering);
   }
 
   bool IsNoOp() const {
@@ -233,8 +253,11 @@ class Builder {
     return record_ == nothing;
   }
 
+  const DecisionContext& context_;
   const PartitionChange& change_;
   const PartitionRegistration& partition_;
+  const size_t min_isr_;
+  const bool elr_enabled_;
   Replicas isr_;
   Replicas replicas_;
   Replicas removing_;
@@ -245,8 +268,11 @@ class Builder {
 
 }  // namespace
 
-std::optional<VersionedRecord> BuildPartitionChange(const PartitionChange& change) {
-  return Builder(change).Build();
+bool AppendPartitionChange(const DecisionContext& context, const PartitionView& partition,
+                           const PartitionChange& change, RecordList* records) {
+  std::optional<VersionedRecord> record = Builder(context, partition, change).Build();
+  if (record.has_value()) records->push_back(*std::move(record));
+  return record.has_value();
 }
 
 bool HasOnlineDirectory(const MetadataImage& image, NodeId broker, const DirectoryId& directory) {
@@ -254,29 +280,11 @@ bool HasOnlineDirectory(const MetadataImage& image, NodeId broker, const Directo
   if (directory == kLostDirectory) return false;
   const metadata::BrokerRegistration* registration = image.cluster.Broker(broker);
   if (registration == nullptr) return false;
-  return registration->log_dirs.empty() ||
-         std::find(registration->log_dirs.begin(), registration->log_dirs.end(), directory) !=
-             registration->log_dirs.end();
+  return registration->log_dirs.empty() || Contains(registration->log_dirs, directory);
 }
 
 bool IsReassigning(const PartitionRegistration& partition) {
   return !partition.removing_replicas.empty() || !partition.adding_replicas.empty();
-}
-
-PartitionChange MakePartitionChange(const DecisionContext& context, const ElectionSettings& rules,
-                                    const TopicId& topic, PartitionIndex index,
-                                    const PartitionRegistration& partition) {
-  const MetadataImage& image = context.image;
-  PartitionChange change{partition, topic, index};
-  change.metadata_version = context.metadata_version();
-  change.min_isr = rules.min_isr;
-  change.elr_enabled = image.features.elr_enabled();
-  change.acceptable_leader = [&image, &partition](NodeId broker) {
-    return image.cluster.IsActive(broker) && HasOnlineDirectory(image, broker, partition.DirectoryOf(broker));
-  };
-  change.holds_restart_permit = [&context](NodeId broker) { return HoldsPermit(context, broker); };
-  change.default_directory = [&image](NodeId broker) { return DefaultDirectory(image, broker); };
-  return change;
 }
 
 }  // namespace dohle::controller

@@ -3,7 +3,6 @@
 // functions are pure, and every PartitionChangeRecord is built here.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <utility>
 
@@ -11,48 +10,46 @@
 
 namespace dohle::controller {
 
+// The value of PartitionChangeRecord::leader that keeps both the leader and the leader epoch.
+inline constexpr int32_t kKeepLeader = -2;
+
 enum class Election : uint8_t {
   kPreferred,  // Elects the first replica if it can lead, and otherwise behaves like kOnline.
   kOnline,     // Keeps the current leader if possible, and otherwise elects from the ISR or the ELR.
   kUnclean,    // Behaves like kOnline, but elects any live replica as a last resort.
 };
 
-// Describes a requested change of one partition. MakePartitionChange() fills in the defaults.
-struct PartitionChange {
-  const metadata::PartitionRegistration& partition;
-  TopicId topic_id;
-  PartitionIndex index;
-  int16_t metadata_version = 0;
-  int32_t min_isr = 1;
-  bool elr_enabled = false;
-  // Returns whether a broker is healthy enough to lead this partition.
-  std::function<bool(NodeId)> acceptable_leader;
-  // Returns the log directory for a new replica on a broker.
-  std::function<DirectoryId(NodeId)> default_directory;
-  // Returns whether a broker may be stopped at any moment. Such a broker keeps its leadership, but is elected
-  // only if no other replica can lead. An empty function means that there is no such broker.
-  std::function<bool(NodeId)> holds_restart_permit;
-  Election election = Election::kOnline;
-  // The requested values. Fields that are not set keep their current values.
-  std::optional<metadata::Replicas> isr;
-  std::optional<metadata::Replicas> replicas;
-  std::optional<metadata::Replicas> removing;
-  std::optional<metadata::Replicas> adding;
-  std::optional<metadata::LeaderRecoveryState> leader_recovery_state;
-  std::optional<std::pair<NodeId, DirectoryId>> directory;  // Assigns a broker's replica to a log directory.
-  // A broker that shut down uncleanly. It may have lost acknowledged records, so it is removed from the ELR.
-  NodeId unclean_shutdown = kNoNode;
+// A change of a broker's state that affects leaders and ISRs. It is not part of the image yet.
+struct BrokerChange {
+  NodeId removed = kNoNode;  // This broker leaves the ISR and loses its leadership.
+  // True if `removed` shut down uncleanly. It may have lost acknowledged records, so it also leaves the ELR.
+  bool unclean_shutdown = false;
+  NodeId added = kNoNode;  // This broker is treated as active although the image shows it as fenced.
 };
 
-// Returns the PartitionChangeRecord for `change`, or nullopt if the partition stays the same.
-std::optional<VersionedRecord> BuildPartitionChange(const PartitionChange& change);
+// A requested change of one partition. Fields that are not set keep their current values.
+struct PartitionChange {
+  Election election = Election::kOnline;
+  BrokerChange broker;
+  std::optional<Replicas> isr;  // Must consist of replicas.
+  std::optional<Replicas> replicas;
+  std::optional<Replicas> removing;
+  std::optional<Replicas> adding;
+  std::optional<metadata::LeaderRecoveryState> leader_recovery_state;
+  std::optional<std::pair<NodeId, DirectoryId>> directory;  // Assigns a broker's replica to a log directory.
+};
 
-// Returns a change for `partition` that requests nothing yet. As in Apache Kafka, a broker is an acceptable
-// leader if it is active and the log directory of its replica is online. `rules` are the topic's settings.
-// `context` and `partition` must outlive the result.
-PartitionChange MakePartitionChange(const DecisionContext& context, const ElectionSettings& rules,
-                                    const TopicId& topic, PartitionIndex index,
-                                    const metadata::PartitionRegistration& partition);
+// Appends the PartitionChangeRecord for `change` and returns true, or returns false if the partition stays
+// the same. As in Apache Kafka, a broker can lead if it is active and the log directory of its replica is
+// online. A broker with a restart permit keeps its leadership, but is elected only if no other replica can
+// lead.
+bool AppendPartitionChange(const DecisionContext& context, const PartitionView& partition,
+                           const PartitionChange& change, RecordList* records);
+
+// Returns kUnclean if the topic allows unclean elections, and kOnline otherwise.
+inline Election AllowedElection(const ElectionSettings& settings) {
+  return settings.unclean_election ? Election::kUnclean : Election::kOnline;
+}
 // Returns whether a reassignment of `partition` is in progress (KIP-455).
 bool IsReassigning(const metadata::PartitionRegistration& partition);
 // Returns whether `directory` is online on `broker`. An unassigned or migrating directory counts as online.

@@ -5,10 +5,12 @@
 #include <set>
 
 #include "broker/controller/alter_partition.h"
-#include "broker/controller/brokers.h"
 #include "broker/controller/elections.h"
+#include "broker/controller/heartbeats.h"
 #include "broker/controller/partition_change.h"
 #include "broker/controller/reassignments.h"
+#include "broker/controller/registrations.h"
+#include "broker/controller/replica_lists.h"
 #include "broker/controller/testing/test_cluster.h"
 #include "tests/support/test_scale.h"
 
@@ -25,14 +27,6 @@ using testing::TestCluster;
 constexpr int kBrokers = 5;
 constexpr int kPartitions = 4;
 constexpr std::string_view kTopics[] = {"safe", "strict", "unclean"};
-
-bool Contains(const Replicas& replicas, NodeId id) {
-  return std::find(replicas.begin(), replicas.end(), id) != replicas.end();
-}
-
-bool AreDistinct(const Replicas& replicas) {
-  return std::set<NodeId>(replicas.begin(), replicas.end()).size() == replicas.size();
-}
 
 std::string ToString(const Replicas& replicas) {
   std::string text;
@@ -122,8 +116,8 @@ class History {
     // A broker never cancels a controlled shutdown.
     request.want_shut_down = shut_down || Broker(id).in_controlled_shutdown;
     request.cordoned_log_dirs.reset();
-    const HeartbeatDecision decided = DecideHeartbeat(cluster_.Context(), heartbeats_, kNoOffset, request);
-    heartbeats_.Touch(id, request.current_metadata_offset, cluster_.now_ms);
+    const HeartbeatDecision decided = DecideHeartbeat(cluster_.Context(), sessions_, kNoOffset, request);
+    sessions_.Touch(id, request.current_metadata_offset, cluster_.now_ms);
     cluster_.Replay(decided.records);
   }
 
@@ -141,8 +135,8 @@ class History {
     }
     request.log_dirs = {TestCluster::DirectoryOf(id.value())};
     request.previous_broker_epoch = Below(2) == 0 ? -1 : Broker(id).epoch.value();
-    heartbeats_.EndSession(id);
-    const auto decision = RegisterBroker(cluster_.Context(), heartbeats_, request);
+    sessions_.EndSession(id);
+    const auto decision = RegisterBroker(cluster_.Context(), sessions_, request);
     ASSERT_EQ(decision.response.error_code, 0);
     cluster_.Replay(decision.records);
   }
@@ -254,7 +248,7 @@ class History {
   SeededRandom random_;
   const bool elr_;
   TestCluster cluster_;
-  BrokerHeartbeats heartbeats_{9000};
+  BrokerSessions sessions_{9000};
   metadata::ImagePtr before_;
   Replicas claimed_;  // The ISR that a leader requested in this step.
 };

@@ -3,14 +3,15 @@
 #include <algorithm>
 #include <map>
 
-#include "fmt/core.h"
+#include "broker/controller/replica_lists.h"
 #include "lib/base/check.h"
 
 namespace dohle::controller {
 namespace {
 
-void Shuffle(std::vector<NodeId>* ids, env::Random& random) {
-  for (size_t i = ids->size(); i > 1; --i) std::swap((*ids)[i - 1], (*ids)[random.Below(i)]);
+template <typename T>
+void Shuffle(std::vector<T>* items, env::Random& random) {
+  for (size_t i = items->size(); i > 1; --i) std::swap((*items)[i - 1], (*items)[random.Below(i)]);
 }
 
 // Returns brokers in round-robin order, each at most once per round. Every round starts one position later.
@@ -71,6 +72,7 @@ class Racks {
 
   // The caller must have checked that there are enough brokers and that at least one is unfenced.
   metadata::Replicas Place(int16_t replication_factor) {
+    DOHLE_CHECK(unfenced_ > 0);
     MaybeReshuffle();
     if (start_ == order_.size()) start_ = 0;
     metadata::Replicas replicas;
@@ -86,6 +88,7 @@ class Racks {
       if (const std::optional<NodeId> broker = At(at).Next(round_); broker.has_value())
         replicas.push_back(*broker);
     }
+    DOHLE_CHECK(AreDistinct(replicas));
     ++round_;
     ++start_;
     return replicas;
@@ -108,7 +111,7 @@ class Racks {
   void MaybeReshuffle() {
     if (round_ != unfenced_ || unfenced_ <= 1) return;
     round_ = 0;
-    for (size_t i = order_.size(); i > 1; --i) std::swap(order_[i - 1], order_[random_.Below(i)]);
+    Shuffle(&order_, random_);
     for (Rack& rack : racks_) {
       rack.fenced.Reshuffle(random_);
       rack.unfenced.Reshuffle(random_);
@@ -125,10 +128,7 @@ class Racks {
 
 bool FullyCordoned(const metadata::BrokerRegistration& broker) {
   if (!broker.cordoned_log_dirs.has_value() || broker.cordoned_log_dirs->empty()) return false;
-  return std::all_of(broker.log_dirs.begin(), broker.log_dirs.end(), [&](const DirectoryId& dir) {
-    return std::find(broker.cordoned_log_dirs->begin(), broker.cordoned_log_dirs->end(), dir) !=
-           broker.cordoned_log_dirs->end();
-  });
+  return ContainsAll(*broker.cordoned_log_dirs, broker.log_dirs);
 }
 
 }  // namespace
@@ -141,30 +141,57 @@ std::vector<UsableBroker> UsableBrokers(const metadata::MetadataImage& image) {
     if (shutting_down || FullyCordoned(broker)) continue;
     usable.push_back({id, broker.rack, broker.fenced});
   }
-  std::sort(usable.begin(), usable.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+  std::ranges::sort(usable, {}, &UsableBroker::id);
   return usable;
 }
 
-std::variant<Placement, std::string> PlaceReplicas(const std::vector<UsableBroker>& brokers,
-                                                   int32_t partitions, int16_t replication_factor,
-                                                   env::Random& random) {
+ApiError PlaceReplicas(const std::vector<UsableBroker>& brokers, int32_t partitions,
+                       int16_t replication_factor, env::Random& random, Placement* placement) {
   if (replication_factor <= 0) {
-    return fmt::format("Invalid replication factor {}: the replication factor must be positive.",
-                       replication_factor);
+    return MakeApiError(ErrorCode::kInvalidReplicationFactor,
+                        "Invalid replication factor {}: the replication factor must be positive.",
+                        replication_factor);
   }
   Racks racks(brokers, random);
   if (racks.unfenced() == 0)
-    return std::string("All brokers are currently fenced, or have all their log directories cordoned.");
+    return ApiError(ErrorCode::kInvalidReplicationFactor,
+                    "All brokers are currently fenced, or have all their log directories cordoned.");
   if (static_cast<size_t>(replication_factor) > brokers.size()) {
-    return fmt::format(
+    return MakeApiError(
+        ErrorCode::kInvalidReplicationFactor,
         "The target replication factor of {} cannot be reached because only {} broker(s) are registered "
         "or some brokers have all their log directories cordoned.",
         replication_factor, brokers.size());
   }
-  Placement placement;
-  placement.reserve(static_cast<size_t>(partitions));
-  for (int32_t i = 0; i < partitions; ++i) placement.push_back(racks.Place(replication_factor));
-  return placement;
+  for (int32_t i = 0; i < partitions; ++i) placement->push_back(racks.Place(replication_factor));
+  return ApiError();
+}
+
+ApiError CheckManualAssignment(const metadata::MetadataImage& image, const std::vector<int32_t>& broker_ids,
+                               std::optional<size_t> replication_factor) {
+  const auto invalid = [](std::string message) {
+    return ApiError(ErrorCode::kInvalidReplicaAssignment, std::move(message));
+  };
+  if (broker_ids.empty()) return invalid("The manual partition assignment includes an empty replica list.");
+  const std::vector<int32_t> sorted = Sorted(broker_ids);
+  for (size_t i = 0; i < sorted.size(); ++i) {
+    if (image.cluster.Broker(NodeId(sorted[i])) == nullptr) {
+      return invalid(
+          fmt::format("The manual partition assignment includes broker {}, but no such broker is registered.",
+                      sorted[i]));
+    }
+    if (i > 0 && sorted[i] == sorted[i - 1]) {
+      return invalid(
+          fmt::format("The manual partition assignment includes the broker {} more than once.", sorted[i]));
+    }
+  }
+  if (replication_factor.has_value() && sorted.size() != *replication_factor) {
+    return invalid(
+        fmt::format("The manual partition assignment includes a partition with {} replica(s), but this is "
+                    "not consistent with previous partitions, which have {} replica(s).",
+                    sorted.size(), *replication_factor));
+  }
+  return ApiError();
 }
 
 }  // namespace dohle::controller

@@ -3,7 +3,6 @@
 // evenly. The functions are pure, except that they draw from the given random generator.
 #pragma once
 
-#include <variant>
 #include <vector>
 
 #include "broker/controller/api_error.h"
@@ -23,10 +22,15 @@ std::vector<UsableBroker> UsableBrokers(const metadata::MetadataImage& image);
 
 using Placement = std::vector<metadata::Replicas>;  // The replicas of each partition, with the leader first.
 
-// Returns the placement of `partitions` new partitions. If there is none, returns the message to send with
-// INVALID_REPLICATION_FACTOR. A fenced broker can become a follower, but never the leader.
-std::variant<Placement, std::string> PlaceReplicas(const std::vector<UsableBroker>& brokers,
-                                                   int32_t partitions, int16_t replication_factor,
-                                                   env::Random& random);
+// Appends the replicas of `partitions` new partitions to `placement`. A fenced broker can become a follower,
+// but never the leader. Returns INVALID_REPLICATION_FACTOR if there are too few brokers.
+ApiError PlaceReplicas(const std::vector<UsableBroker>& brokers, int32_t partitions,
+                       int16_t replication_factor, env::Random& random, Placement* placement);
+
+// Validates the replicas that a client assigned to a partition. They must be distinct and registered, and
+// their number must equal `replication_factor` if that is set. Otherwise, returns INVALID_REPLICA_ASSIGNMENT
+// with Kafka's message.
+ApiError CheckManualAssignment(const metadata::MetadataImage& image, const std::vector<int32_t>& broker_ids,
+                               std::optional<size_t> replication_factor);
 
 }  // namespace dohle::controller

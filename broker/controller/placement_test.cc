@@ -16,14 +16,19 @@ TEST(Placement, ReportsErrorsWithKafkaMessages) {
   constexpr std::string_view kAllFenced =
       "All brokers are currently fenced, or have all their log directories cordoned.";
   SeededRandom random(1);
-  EXPECT_EQ(std::get<std::string>(PlaceReplicas({}, 1, 1, random)), kAllFenced);
+  Placement placement;
+  const auto problem = [&](const std::vector<UsableBroker>& brokers, int32_t partitions, int16_t factor) {
+    return PlaceReplicas(brokers, partitions, factor, random, &placement).message.value_or("");
+  };
+  EXPECT_EQ(problem({}, 1, 1), kAllFenced);
   const std::vector<UsableBroker> fenced{{NodeId(1), std::nullopt, true}};
-  EXPECT_EQ(std::get<std::string>(PlaceReplicas(fenced, 1, 1, random)), kAllFenced);
+  EXPECT_EQ(problem(fenced, 1, 1), kAllFenced);
   const std::vector<UsableBroker> one{{NodeId(1), std::nullopt, false}};
-  EXPECT_EQ(std::get<std::string>(PlaceReplicas(one, 1, 2, random)),
+  EXPECT_EQ(problem(one, 1, 2),
             "The target replication factor of 2 cannot be reached because only 1 broker(s) are registered "
             "or some brokers have all their log directories cordoned.");
-  EXPECT_EQ(std::get<Placement>(PlaceReplicas(one, 3, 1, random)).size(), 3u);
+  EXPECT_EQ(problem(one, 3, 1), "");
+  EXPECT_EQ(placement.size(), 3u);
 }
 
 TEST(Placement, PropertyReplicasAreDistinctAndLeadersLive) {
@@ -40,7 +45,8 @@ TEST(Placement, PropertyReplicasAreDistinctAndLeadersLive) {
     }
     const auto replication_factor = static_cast<int16_t>(*rc::gen::inRange(1, brokers + 1));
     const int partitions = *rc::gen::inRange(1, 40);
-    const auto placed = std::get<Placement>(PlaceReplicas(usable, partitions, replication_factor, random));
+    Placement placed;
+    RC_ASSERT(PlaceReplicas(usable, partitions, replication_factor, random, &placed).ok());
     RC_ASSERT(placed.size() == static_cast<size_t>(partitions));
     for (const metadata::Replicas& replicas : placed) {
       const std::set<NodeId> distinct(replicas.begin(), replicas.end());

@@ -6,45 +6,15 @@
 #include <utility>
 
 #include "broker/controller/partition_change.h"
+#include "broker/controller/placement.h"
+#include "broker/controller/replica_lists.h"
 #include "broker/controller/request_limits.h"
-#include "broker/controller/topics.h"
 
 namespace dohle::controller {
 namespace {
 
-using metadata::PartitionRegistration;
-using metadata::Replicas;
-using metadata::TopicImage;
 using ReassignablePartition = kafka::AlterPartitionReassignmentsRequest::ReassignablePartition;
 using Ongoing = kafka::ListPartitionReassignmentsResponse::OngoingPartitionReassignment;
-
-bool Contains(const Replicas& replicas, NodeId id) {
-  return std::find(replicas.begin(), replicas.end(), id) != replicas.end();
-}
-
-// The result is sorted by ID, as in Apache Kafka's records.
-Replicas Difference(const Replicas& from, const Replicas& without) {
-  Replicas rest;
-  for (const NodeId id : from) {
-    if (!Contains(without, id)) rest.push_back(id);
-  }
-  std::sort(rest.begin(), rest.end());
-  return rest;
-}
-
-Replicas Without(const Replicas& replicas, const Replicas& removed) {
-  Replicas rest;
-  for (const NodeId id : replicas) {
-    if (!Contains(removed, id)) rest.push_back(id);
-  }
-  return rest;
-}
-
-std::vector<int32_t> Ids(const Replicas& replicas) {
-  std::vector<int32_t> ids;
-  for (const NodeId id : replicas) ids.push_back(id.value());
-  return ids;
-}
 
 // Returns the replication factor that the partition will have when its current reassignment completes.
 size_t ReplicationFactor(const PartitionRegistration& partition) {
@@ -54,94 +24,87 @@ size_t ReplicationFactor(const PartitionRegistration& partition) {
   return replicas.size();
 }
 
-ApiError Unknown(std::string message) {
-  return ApiError(ErrorCode::kUnknownTopicOrPartition, std::move(message));
-}
-
 // Returns whether enough in-sync replicas remain after a cancellation. Acknowledged records may depend on the
 // replicas that the cancellation removes. Apache Kafka requires only one to remain.
-bool EnoughReplicasRemainInSync(const DecisionContext& context, const ElectionSettings& rules,
-                                const PartitionRegistration& partition, const Replicas& replicas,
-                                const Replicas& isr) {
-  if (!context.image.features.elr_enabled() || rules.unclean_election) return true;
-  const auto min_isr = static_cast<size_t>(std::max(rules.min_isr, 1));
-  return isr.size() >= std::min({min_isr, replicas.size(), partition.isr.size()});
+bool EnoughReplicasRemainInSync(const DecisionContext& context, const PartitionView& partition,
+                                const Replicas& replicas, const Replicas& isr) {
+  if (!context.image.features.elr_enabled() || partition.settings.unclean_election) return true;
+  const auto min_isr = static_cast<size_t>(partition.settings.min_isr);
+  return isr.size() >= std::min({min_isr, replicas.size(), partition.state.isr.size()});
 }
 
-ApiError Cancel(const DecisionContext& context, const TopicImage& topic, PartitionIndex index,
-                const PartitionRegistration& partition, RecordList* records) {
-  if (!IsReassigning(partition)) return ApiError(ErrorCode::kNoReassignmentInProgress);
-  const ElectionSettings rules = ElectionSettingsOf(context, topic);
-  const Replicas replicas = Without(partition.replicas, partition.adding_replicas);
-  Replicas isr = Without(partition.isr, partition.adding_replicas);
+ApiError Cancel(const DecisionContext& context, const PartitionView& partition, RecordList* records) {
+  if (!IsReassigning(partition.state)) return ApiError(ErrorCode::kNoReassignmentInProgress);
+  const Replicas replicas = Without(partition.state.replicas, partition.state.adding_replicas);
+  Replicas isr = Without(partition.state.isr, partition.state.adding_replicas);
   if (replicas.empty()) {
     return ApiError(ErrorCode::kInvalidReplicaAssignment,
                     "Invalid replica assignment: addingReplicas contains all replicas.");
   }
   if (isr.empty()) {
     // Only new replicas are in sync, so the first of the old replicas may lack records.
-    if (!rules.unclean_election) {
-      return ApiError(ErrorCode::kInvalidReplicaAssignment,
-                      fmt::format("Unable to revert partition assignment for {}:{} because it would require "
-                                  "an unclean leader election.",
-                                  topic.name, index.value()));
+    if (!partition.settings.unclean_election) {
+      return MakeApiError(ErrorCode::kInvalidReplicaAssignment,
+                          "Unable to revert partition assignment for {}:{} because it would require "
+                          "an unclean leader election.",
+                          partition.topic.name, partition.index.value());
     }
     isr.push_back(replicas.front());
   }
-  if (!EnoughReplicasRemainInSync(context, rules, partition, replicas, isr)) {
-    return ApiError(ErrorCode::kInvalidReplicaAssignment,
-                    fmt::format("Unable to revert partition assignment for {}:{} because fewer than "
-                                "min.insync.replicas of the replicas that would stay are in sync.",
-                                topic.name, index.value()));
+  if (!EnoughReplicasRemainInSync(context, partition, replicas, isr)) {
+    return MakeApiError(ErrorCode::kInvalidReplicaAssignment,
+                        "Unable to revert partition assignment for {}:{} because fewer than "
+                        "min.insync.replicas of the replicas that would stay are in sync.",
+                        partition.topic.name, partition.index.value());
   }
-  PartitionChange change = MakePartitionChange(context, rules, topic.id, index, partition);
-  if (rules.unclean_election) change.election = Election::kUnclean;
-  change.isr = std::move(isr);
-  change.replicas = replicas;
-  change.removing = Replicas();
-  change.adding = Replicas();
-  if (auto record = BuildPartitionChange(change); record.has_value()) records->push_back(*std::move(record));
+  const PartitionChange change{.election = AllowedElection(partition.settings),
+                               .isr = std::move(isr),
+                               .replicas = replicas,
+                               .removing = Replicas(),
+                               .adding = Replicas()};
+  AppendPartitionChange(context, partition, change, records);
   return ApiError();
 }
 
-ApiError Begin(const DecisionContext& context, const TopicImage& topic, PartitionIndex index,
-               const PartitionRegistration& partition, const std::vector<int32_t>& wanted,
-               bool allow_replication_factor_change, RecordList* records) {
+ApiError Start(const DecisionContext& context, const PartitionView& partition,
+               const std::vector<int32_t>& wanted, bool allow_replication_factor_change,
+               RecordList* records) {
   DOHLE_RETURN_IF_API_ERROR(CheckManualAssignment(context.image, wanted, std::nullopt));
-  if (const size_t current = ReplicationFactor(partition);
+  if (const size_t current = ReplicationFactor(partition.state);
       !allow_replication_factor_change && current != wanted.size()) {
-    return ApiError(ErrorCode::kInvalidReplicationFactor,
-                    fmt::format("The replication factor is changed from {} to {}", current, wanted.size()));
+    return MakeApiError(ErrorCode::kInvalidReplicationFactor,
+                        "The replication factor is changed from {} to {}", current, wanted.size());
   }
-  Replicas target;
-  for (const int32_t id : wanted) target.push_back(NodeId(id));
-  const Replicas removing = Difference(partition.replicas, target);
-  const Replicas adding = Difference(target, partition.replicas);
-  Replicas replicas = target;
-  replicas.insert(replicas.end(), removing.begin(), removing.end());
-  PartitionChange change =
-      MakePartitionChange(context, ElectionSettingsOf(context, topic), topic.id, index, partition);
-  change.replicas = std::move(replicas);
+  const Replicas target = ToReplicas(wanted);
+  // These lists are sorted by ID, as in Apache Kafka's records.
+  const Replicas removing = Sorted(Without(partition.state.replicas, target));
+  const Replicas adding = Sorted(Without(target, partition.state.replicas));
+  PartitionChange change{.replicas = target};
+  change.replicas->insert(change.replicas->end(), removing.begin(), removing.end());
+  // No replica is dropped before the new ones are in sync.
+  DOHLE_CHECK(ContainsAll(*change.replicas, partition.state.replicas));
   // As in Apache Kafka, a list of the previous reassignment is kept if the new list would be empty.
   if (!removing.empty()) change.removing = removing;
   if (!adding.empty()) change.adding = adding;
-  if (auto record = BuildPartitionChange(change); record.has_value()) records->push_back(*std::move(record));
+  AppendPartitionChange(context, partition, change, records);
   return ApiError();
 }
 
 ApiError AlterOne(const DecisionContext& context, bool allow_replication_factor_change,
                   std::string_view topic_name, const ReassignablePartition& wanted, RecordList* records) {
   const TopicImage* topic = context.image.topics.Find(topic_name);
-  if (topic == nullptr) return Unknown(fmt::format("Unable to find a topic named {}.", topic_name));
+  if (topic == nullptr)
+    return MakeApiError(ErrorCode::kUnknownTopicOrPartition, "Unable to find a topic named {}.", topic_name);
   const PartitionIndex index(wanted.partition_index);
   const PartitionRegistration* partition = topic->Partition(index);
   if (partition == nullptr) {
-    return Unknown(fmt::format("Unable to find partition {}:{}.", topic_name, wanted.partition_index));
+    return MakeApiError(ErrorCode::kUnknownTopicOrPartition, "Unable to find partition {}:{}.", topic_name,
+                        wanted.partition_index);
   }
   if (records->size() >= kMaxRecordsPerRequest) return TooManyRecords();
-  if (!wanted.replicas.has_value()) return Cancel(context, *topic, index, *partition, records);
-  return Begin(context, *topic, index, *partition, *wanted.replicas, allow_replication_factor_change,
-               records);
+  const PartitionView view{*topic, index, *partition, ElectionSettingsOf(context, *topic)};
+  if (!wanted.replicas.has_value()) return Cancel(context, view, records);
+  return Start(context, view, *wanted.replicas, allow_replication_factor_change, records);
 }
 
 void AppendOngoing(const TopicImage& topic, PartitionIndex index, std::vector<Ongoing>* ongoing) {
@@ -149,9 +112,9 @@ void AppendOngoing(const TopicImage& topic, PartitionIndex index, std::vector<On
   if (partition == nullptr || !IsReassigning(*partition)) return;
   Ongoing& one = ongoing->emplace_back();
   one.partition_index = index.value();
-  one.replicas = Ids(partition->replicas);
-  one.adding_replicas = Ids(partition->adding_replicas);
-  one.removing_replicas = Ids(partition->removing_replicas);
+  one.replicas = ToIds(partition->replicas);
+  one.adding_replicas = ToIds(partition->adding_replicas);
+  one.removing_replicas = ToIds(partition->removing_replicas);
 }
 
 void AppendTopic(const TopicImage& topic, std::vector<Ongoing> ongoing,
@@ -171,12 +134,12 @@ Decision<kafka::AlterPartitionReassignmentsResponse> AlterPartitionReassignments
   decision.response.allow_replication_factor_change = request.allow_replication_factor_change;
   std::map<std::string_view, std::set<int32_t>> requested;
   for (const auto& topic : request.topics) {
-    auto& answer = decision.response.responses.emplace_back();
-    answer.name = topic.name;
+    auto& topic_result = decision.response.responses.emplace_back();
+    topic_result.name = topic.name;
     const std::string name = AbbreviateTopicName(topic.name.view());
     std::set<int32_t>& indexes = requested[topic.name.view()];
     for (const ReassignablePartition& wanted : topic.partitions) {
-      auto& result = answer.partitions.emplace_back();
+      auto& result = topic_result.partitions.emplace_back();
       result.partition_index = wanted.partition_index;
       // All records are derived from the same image, so two changes of one partition would contradict each
       // other.
@@ -187,13 +150,17 @@ Decision<kafka::AlterPartitionReassignmentsResponse> AlterPartitionReassignments
       SetError(AlterOne(context, request.allow_replication_factor_change, name, wanted, &decision.records),
                &result);
     }
+    DOHLE_CHECK(topic_result.partitions.size() == topic.partitions.size());
   }
+  DOHLE_CHECK(decision.records.size() <= kMaxRecordsPerRequest);
   return decision;
 }
 
-kafka::ListPartitionReassignmentsResponse ListPartitionReassignments(
-    const MetadataImage& image, const kafka::ListPartitionReassignmentsRequest& request) {
-  kafka::ListPartitionReassignmentsResponse response;
+Decision<kafka::ListPartitionReassignmentsResponse> ListPartitionReassignments(
+    const DecisionContext& context, const kafka::ListPartitionReassignmentsRequest& request) {
+  const MetadataImage& image = context.image;
+  Decision<kafka::ListPartitionReassignmentsResponse> decision;
+  kafka::ListPartitionReassignmentsResponse& response = decision.response;
   response.error_message.reset();
   if (request.topics.has_value()) {
     std::set<std::pair<TopicId, int32_t>> listed;
@@ -208,16 +175,15 @@ kafka::ListPartitionReassignmentsResponse ListPartitionReassignments(
       }
       AppendTopic(*topic, std::move(ongoing), &response);
     }
-    return response;
+    return decision;
   }
   for (const auto& [id, topic] : image.topics.by_id) {
     std::vector<Ongoing> ongoing;
     for (const auto& [index, partition] : topic.partitions) AppendOngoing(topic, index, &ongoing);
-    std::sort(ongoing.begin(), ongoing.end(),
-              [](const Ongoing& a, const Ongoing& b) { return a.partition_index < b.partition_index; });
+    std::ranges::sort(ongoing, {}, &Ongoing::partition_index);
     AppendTopic(topic, std::move(ongoing), &response);
   }
-  return response;
+  return decision;
 }
 
 }  // namespace dohle::controller

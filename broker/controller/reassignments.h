@@ -1,9 +1,8 @@
 // Decides partition reassignments (KIP-455, KIP-860). The functions are pure. A reassignment first adds the
-// new replicas. BuildPartitionChange() removes the old ones once the new ones are in the ISR and enough
+// new replicas. AppendPartitionChange() removes the old ones once the new ones are in the ISR and enough
 // replicas remain in sync.
 #pragma once
 
-#include "broker/controller/api_error.h"
 #include "broker/controller/decision.h"
 #include "lib/kafka/messages/alter_partition_reassignments_request.h"
 #include "lib/kafka/messages/alter_partition_reassignments_response.h"
@@ -19,7 +18,7 @@ Decision<kafka::AlterPartitionReassignmentsResponse> AlterPartitionReassignments
 
 // Returns the reassignments that are in progress for the requested partitions, or for all partitions if the
 // request's topic list is null.
-kafka::ListPartitionReassignmentsResponse ListPartitionReassignments(
-    const MetadataImage& image, const kafka::ListPartitionReassignmentsRequest& request);
+Decision<kafka::ListPartitionReassignmentsResponse> ListPartitionReassignments(
+    const DecisionContext& context, const kafka::ListPartitionReassignmentsRequest& request);
 
 }  // namespace dohle::controller

@@ -166,9 +166,9 @@ TEST_F(ReassignmentsTest, RemovedReplicaLeavesElr) {
 TEST_F(ReassignmentsTest, ListsReassignmentsInProgress) {
   kafka::ListPartitionReassignmentsRequest request;
   request.topics.reset();
-  EXPECT_TRUE(ListPartitionReassignments(cluster.image(), request).topics.empty());
+  EXPECT_TRUE(ListPartitionReassignments(cluster.Context(), request).response.topics.empty());
   EXPECT_EQ(Alter(Request({{5, 3, 4}}, 1)), kOk);
-  auto listed = ListPartitionReassignments(cluster.image(), request);
+  auto listed = ListPartitionReassignments(cluster.Context(), request).response;
   ASSERT_EQ(listed.topics.size(), 1u);
   EXPECT_EQ(listed.topics[0].name.view(), "demo");
   ASSERT_EQ(listed.topics[0].partitions.size(), 1u);
@@ -181,9 +181,9 @@ TEST_F(ReassignmentsTest, ListsReassignmentsInProgress) {
   topic.name = "demo";
   topic.partition_indexes = {0, 7};
   request.topics->emplace_back().name = "none";
-  EXPECT_TRUE(ListPartitionReassignments(cluster.image(), request).topics.empty());
+  EXPECT_TRUE(ListPartitionReassignments(cluster.Context(), request).response.topics.empty());
   (*request.topics)[0].partition_indexes = {0, 1};
-  listed = ListPartitionReassignments(cluster.image(), request);
+  listed = ListPartitionReassignments(cluster.Context(), request).response;
   ASSERT_EQ(listed.topics.size(), 1u);
   EXPECT_EQ(listed.topics[0].partitions.size(), 1u);
 }

@@ -188,10 +188,9 @@ ApiError TooManyRecords() {
 }
 
 ApiError TooManySecurityRecords() {
-  return ApiError(
-      ErrorCode::kPolicyViolation,
-      fmt::format("A cluster can store {} client quotas and SCRAM credentials. Remove some first.",
-                  kMaxSecurityRecords));
+  return MakeApiError(ErrorCode::kPolicyViolation,
+                      "A cluster can store {} client quotas and SCRAM credentials. Remove some first.",
+                      kMaxSecurityRecords);
 }
 
 std::string AbbreviateTopicName(std::string_view name) {

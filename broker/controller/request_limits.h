@@ -7,8 +7,23 @@
 #include <string_view>
 
 #include "broker/controller/api_error.h"
-#include "broker/controller/controller.h"
 #include "broker/metadata/record.h"
+
+namespace dohle::kafka {
+struct AlterClientQuotasRequest;
+struct AlterConfigsRequest;
+struct AlterPartitionReassignmentsRequest;
+struct AlterUserScramCredentialsRequest;
+struct BrokerRegistrationRequest;
+struct ControllerRegistrationRequest;
+struct CreatePartitionsRequest;
+struct CreateTopicsRequest;
+struct DeleteTopicsRequest;
+struct DescribeQuorumRequest;
+struct ElectLeadersRequest;
+struct IncrementalAlterConfigsRequest;
+struct ListPartitionReassignmentsRequest;
+}  // namespace dohle::kafka
 
 namespace dohle::controller {
 

@@ -2,15 +2,16 @@
 #include "broker/controller/request_limits.h"
 
 #include "broker/controller/alter_partition.h"
-#include "broker/controller/brokers.h"
 #include "broker/controller/client_request_queue.h"
 #include "broker/controller/configs.h"
-#include "broker/controller/controller_state.h"
+#include "broker/controller/create_topics.h"
+#include "broker/controller/decision_runner.h"
 #include "broker/controller/elections.h"
 #include "broker/controller/features.h"
+#include "broker/controller/heartbeats.h"
 #include "broker/controller/reassignments.h"
+#include "broker/controller/registrations.h"
 #include "broker/controller/testing/test_cluster.h"
-#include "broker/controller/topics.h"
 
 namespace dohle::controller {
 namespace {
@@ -61,7 +62,7 @@ TEST_F(RequestLimitsTest, RefusesRegistrationsThatNoNodeSends) {
 TEST_F(RequestLimitsTest, RefusesImplausibleHeartbeats) {
   const auto error_of = [&](const kafka::BrokerHeartbeatRequest& request) {
     const HeartbeatDecision decision =
-        DecideHeartbeat(cluster.Context(), BrokerHeartbeats(9000), Offset(0), request);
+        DecideHeartbeat(cluster.Context(), BrokerSessions(9000), Offset(0), request);
     EXPECT_TRUE(decision.records.empty());
     return kafka::ErrorFromCode(decision.response.error_code);
   };
@@ -96,7 +97,7 @@ TEST_F(RequestLimitsTest, ARepeatedPartitionChangesOnlyOnce) {
   kafka::ListPartitionReassignmentsRequest list;
   list.topics.emplace().emplace_back().name = "demo";
   list.topics->front().partition_indexes.assign(100, 0);
-  EXPECT_EQ(ListPartitionReassignments(cluster.image(), list).topics.at(0).partitions.size(), 1u);
+  EXPECT_EQ(ListPartitionReassignments(cluster.Context(), list).response.topics.at(0).partitions.size(), 1u);
 }
 
 TEST_F(RequestLimitsTest, ALongTopicNameIsNotRepeatedForEveryPartition) {

@@ -1,18 +1,14 @@
 #include "broker/controller/restart_permits.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <charconv>
-#include <string>
-#include <vector>
+
+#include "broker/controller/replica_lists.h"
 
 namespace dohle::controller {
 namespace {
 
 using metadata::ConfigResourceType;
-using metadata::PartitionRegistration;
-using metadata::TopicImage;
 
 std::optional<int64_t> ParseMs(std::string_view text) {
   int64_t ms = 0;
@@ -38,7 +34,7 @@ class UnavailableNodes {
 
   const std::vector<NodeId>& permits() const { return permits_; }
   bool Has(NodeId id) const {
-    if (id == broker_ || std::find(permits_.begin(), permits_.end(), id) != permits_.end()) return true;
+    if (id == broker_ || Contains(permits_, id)) return true;
     return image_.cluster.Broker(id) != nullptr && !image_.cluster.IsActive(id);
   }
   // Returns a text such as "broker 3" or "broker 3 while other nodes (1, 2) hold restart permits".
@@ -56,19 +52,18 @@ class UnavailableNodes {
   std::vector<NodeId> permits_;
 };
 
-ApiError CheckPartition(const UnavailableNodes& unavailable, NodeId broker, const ElectionSettings& rules,
-                        const TopicImage& topic, PartitionIndex index,
-                        const PartitionRegistration& partition) {
-  if (!partition.InIsr(broker)) return ApiError();
-  const auto left = std::count_if(partition.isr.begin(), partition.isr.end(),
-                                  [&](NodeId id) { return !unavailable.Has(id); });
-  if (left >= rules.min_isr) return ApiError();
-  const auto replicas = static_cast<int64_t>(partition.replicas.size());
+ApiError CheckPartition(const UnavailableNodes& unavailable, const PartitionView& partition) {
+  const int32_t min_isr = partition.settings.min_isr;
+  const auto left =
+      std::ranges::count_if(partition.state.isr, [&](NodeId id) { return !unavailable.Has(id); });
+  DOHLE_CHECK(left < std::ssize(partition.state.isr));  // The node that is restarted does not count.
+  if (left >= min_isr) return ApiError();
+  const int64_t replicas = std::ssize(partition.state.replicas);
   // This partition cannot tolerate any restart, so it is enough that no other replica is down.
-  if (replicas <= rules.min_isr && left == replicas - 1 && unavailable.permits().empty()) return ApiError();
+  if (replicas <= min_isr && left == replicas - 1 && unavailable.permits().empty()) return ApiError();
   return Refused(fmt::format(
       "Restarting {} would leave partition {}-{} with {} in-sync replica(s), but min.insync.replicas is {}.",
-      unavailable.Text(), topic.name, index.value(), left, rules.min_isr));
+      unavailable.Text(), partition.topic.name, partition.index.value(), left, min_isr));
 }
 
 ApiError CheckVoters(const DecisionContext& context, const UnavailableNodes& unavailable, NodeId broker) {
@@ -78,6 +73,7 @@ ApiError CheckVoters(const DecisionContext& context, const UnavailableNodes& una
       std::count_if(context.voters.begin(), context.voters.end(),
                     [&](const VoterState& voter) { return voter.caught_up && !unavailable.Has(voter.id); }));
   const size_t voters = context.voters.size();
+  DOHLE_CHECK(left < voters);
   if (left > voters / 2) return ApiError();
   if (voters <= 2 && left == voters - 1 && unavailable.permits().empty()) return ApiError();
   return Refused(
@@ -98,9 +94,8 @@ bool HoldsPermit(const DecisionContext& context, NodeId broker) {
 ApiError CheckPermit(const DecisionContext& context, NodeId broker, std::string_view until_ms) {
   const std::optional<int64_t> until = ParseMs(until_ms);
   if (!until.has_value()) {
-    return ApiError(
-        ErrorCode::kInvalidConfig,
-        fmt::format("{} must be a timestamp in milliseconds, but it is '{}'.", kRestartPermit, until_ms));
+    return MakeApiError(ErrorCode::kInvalidConfig, "{} must be a timestamp in milliseconds, but it is '{}'.",
+                        kRestartPermit, until_ms);
   }
   if (*until <= 0) return ApiError();  // The client releases the permit.
   if (*until <= context.wall_ms || *until > context.wall_ms + kMaxPermitMs) {
@@ -111,26 +106,19 @@ ApiError CheckPermit(const DecisionContext& context, NodeId broker, std::string_
   }
   const UnavailableNodes unavailable(context, broker);
   DOHLE_RETURN_IF_API_ERROR(CheckVoters(context, unavailable, broker));
-  for (const auto& [id, topic] : context.image.topics.by_id) {
-    std::optional<ElectionSettings> rules;
-    for (const auto& [index, partition] : topic.partitions) {
-      if (!partition.InIsr(broker)) continue;
-      if (!rules.has_value()) rules = ElectionSettingsOf(context, topic);
-      DOHLE_RETURN_IF_API_ERROR(CheckPartition(unavailable, broker, *rules, topic, index, partition));
-    }
-  }
-  return ApiError();
+  ApiError error;
+  const auto in_isr = [broker](const PartitionRegistration& partition) { return partition.InIsr(broker); };
+  VisitPartitions(context, in_isr, [&](const PartitionView& partition) {
+    error = CheckPartition(unavailable, partition);
+    return error.ok();
+  });
+  return error;
 }
 
 void AppendEndOfPermit(const MetadataImage& image, NodeId broker, RecordList* records) {
   const std::string name = std::to_string(broker.value());
   if (!image.configs.Find(ConfigResourceType::kBroker, name).contains(kRestartPermit)) return;
-  kafka::ConfigRecord record;
-  record.resource_type = static_cast<int8_t>(ConfigResourceType::kBroker);
-  record.resource_name = std::string(name);
-  record.name = std::string(kRestartPermit);
-  record.value.reset();
-  records->push_back({std::move(record), 0});
+  records->push_back(ConfigChange({ConfigResourceType::kBroker, name}, kRestartPermit, std::nullopt));
 }
 
 }  // namespace dohle::controller

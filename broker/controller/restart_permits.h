@@ -11,7 +11,6 @@
 #include <optional>
 #include <string_view>
 
-#include "broker/controller/api_error.h"
 #include "broker/controller/decision.h"
 
 namespace dohle::controller {

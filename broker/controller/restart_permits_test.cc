@@ -2,9 +2,10 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/controller/brokers.h"
 #include "broker/controller/configs.h"
 #include "broker/controller/elections.h"
+#include "broker/controller/heartbeats.h"
+#include "broker/controller/registrations.h"
 #include "broker/controller/testing/test_cluster.h"
 
 namespace dohle::controller {
@@ -52,9 +53,9 @@ class RestartPermitsTest : public ::testing::Test {
     kafka::ControllerRegistrationRequest request;
     request.controller_id = id;
     request.incarnation_id = Uuid(7, incarnation);
-    RecordList records;
-    EXPECT_TRUE(controller::RegisterController(cluster_.Context(), request, &records).ok());
-    cluster_.Replay(records);
+    const auto decision = controller::RegisterController(cluster_.Context(), request);
+    EXPECT_EQ(decision.response.error_code, 0);
+    cluster_.Replay(decision.records);
   }
   bool Holds(int broker) { return HoldsPermit(cluster_.Context(), NodeId(broker)); }
   void Shrink(int partition, std::initializer_list<int> isr) {
@@ -104,9 +105,9 @@ TEST_F(RestartPermitsTest, EndsWhenNewIncarnationRegisters) {
     feature.min_supported_version = range.min;
     feature.max_supported_version = range.max;
   }
-  const BrokerHeartbeats heartbeats(9'000);
+  const BrokerSessions sessions(9'000);
   const auto register_it = [&] {
-    const auto decision = RegisterBroker(cluster_.Context(), heartbeats, request);
+    const auto decision = RegisterBroker(cluster_.Context(), sessions, request);
     EXPECT_EQ(decision.response.error_code, 0);
     cluster_.Replay(decision.records);
   };

@@ -1,6 +1,6 @@
 // Switches for the individual rules that keep the controller from electing a replica that has lost records.
 // Tests disable one rule at a time to prove that the cluster simulation detects the resulting bug
-// (tests/sim/sim_rules_test.cc). Only tests may disable a rule, and they must do so before any node starts.
+// (tests/sim/sim_rules_test.cc). Only tests may disable a rule, through ControllerConfig::rules.
 #pragma once
 
 namespace dohle::controller {
@@ -13,7 +13,5 @@ struct ControllerRules {
   // A broker with a stale broker epoch can neither send requests nor join an ISR (KIP-903).
   bool check_broker_epochs = true;
 };
-
-inline constinit ControllerRules g_rules;
 
 }  // namespace dohle::controller

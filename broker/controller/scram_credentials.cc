@@ -110,6 +110,7 @@ Decision<kafka::AlterUserScramCredentialsResponse> AlterUserScramCredentials(
     result.user = user;
     SetError(change.error, &result);
   }
+  DOHLE_CHECK(decision.response.results.size() == changes.size());
   return decision;
 }
 

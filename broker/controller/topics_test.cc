@@ -1,4 +1,5 @@
-#include "broker/controller/topics.h"
+#include "broker/controller/create_topics.h"
+#include "broker/controller/delete_topics.h"
 
 #include <map>
 #include <set>

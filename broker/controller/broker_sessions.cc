@@ -1,0 +1,86 @@
+#include "broker/controller/broker_sessions.h"
+
+#include <algorithm>
+
+namespace dohle::controller {
+
+void BrokerSessions::Reset(const MetadataImage& image, int64_t now_ms, NodeId silent, int64_t silent_ms) {
+  brokers_.clear();
+  registration_offsets_.clear();
+  for (const auto& [id, broker] : image.cluster.brokers) {
+    if (broker.fenced) continue;
+    const int64_t ago_ms = id == silent ? std::min(silent_ms, session_timeout_ms_ / 4) : 0;
+    brokers_[id].last_contact_ms = now_ms - ago_ms;
+  }
+}
+
+void BrokerSessions::Register(NodeId broker, bool new_incarnation, Offset offset) {
+  if (new_incarnation) brokers_.erase(broker);
+  registration_offsets_[broker] = offset;
+}
+
+void BrokerSessions::Remove(NodeId broker) {
+  brokers_.erase(broker);
+  registration_offsets_.erase(broker);
+}
+
+Offset BrokerSessions::RegistrationOffset(const MetadataImage& image, NodeId broker) const {
+  const auto known = registration_offsets_.find(broker);
+  if (known != registration_offsets_.end()) return known->second;
+  const metadata::BrokerRegistration* registered = image.cluster.Broker(broker);
+  return registered == nullptr ? kNoOffset : Offset(registered->epoch.value());
+}
+
+void BrokerSessions::Touch(NodeId broker, int64_t metadata_offset, int64_t now_ms) {
+  State& state = brokers_[broker];
+  state.last_contact_ms = now_ms;
+  state.metadata_offset = metadata_offset;
+}
+
+void BrokerSessions::EndSession(NodeId broker) {
+  if (const auto found = brokers_.find(broker); found != brokers_.end()) {
+    found->second.last_contact_ms.reset();
+  }
+}
+
+bool BrokerSessions::HasValidSession(NodeId broker, int64_t now_ms) const {
+  const auto found = brokers_.find(broker);
+  return found != brokers_.end() && found->second.last_contact_ms.has_value() &&
+         now_ms < *found->second.last_contact_ms + session_timeout_ms_;
+}
+
+std::vector<NodeId> BrokerSessions::ExpiredBrokers(const MetadataImage& image, int64_t now_ms) const {
+  std::vector<NodeId> stale;
+  for (const auto& [id, broker] : image.cluster.brokers) {
+    if (!broker.fenced && !HasValidSession(id, now_ms)) stale.push_back(id);
+  }
+  return stale;
+}
+
+std::optional<int64_t> BrokerSessions::NextExpiryMs(const MetadataImage& image) const {
+  std::optional<int64_t> next;
+  for (const auto& [id, state] : brokers_) {
+    const metadata::BrokerRegistration* broker = image.cluster.Broker(id);
+    if (broker == nullptr || broker->fenced || !state.last_contact_ms.has_value()) continue;
+    const int64_t stale_ms = *state.last_contact_ms + session_timeout_ms_;
+    next = std::min(next.value_or(stale_ms), stale_ms);
+  }
+  return next;
+}
+
+void BrokerSessions::SetControlledShutdownOffset(NodeId broker, Offset offset) {
+  const auto found = brokers_.find(broker);
+  DOHLE_CHECK(found != brokers_.end());
+  found->second.moved_offset = offset;
+}
+
+bool BrokerSessions::AllBrokersPassedShutdownOffset(const MetadataImage& image, NodeId broker) const {
+  const auto found = brokers_.find(broker);
+  if (found == brokers_.end() || !found->second.moved_offset.has_value()) return true;
+  return std::all_of(brokers_.begin(), brokers_.end(), [&](const auto& entry) {
+    return entry.first == broker || !image.cluster.IsActive(entry.first) ||
+           entry.second.metadata_offset >= found->second.moved_offset->value();
+  });
+}
+
+}  // namespace dohle::controller

@@ -1,0 +1,63 @@
+// BrokerSessions tracks the session of each broker (KIP-631). A session begins with the first heartbeat and
+// expires one session timeout after the last one. This state is not in the metadata log, so a new active
+// controller starts without it.
+//
+// All times are milliseconds on the monotonic clock. This class is not thread-safe.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "broker/controller/decision.h"
+
+namespace dohle::controller {
+
+class BrokerSessions {
+ public:
+  explicit BrokerSessions(int64_t session_timeout_ms) : session_timeout_ms_(session_timeout_ms) {}
+
+  // Starts a new session for every unfenced broker. Call it when this controller becomes active. `silent` is
+  // the previous active controller, which has already been unresponsive for `silent_ms`. If that node is also
+  // a broker, its session is shortened by this time, but by at most a quarter of the session timeout.
+  void Reset(const MetadataImage& image, int64_t now_ms, NodeId silent = kNoNode, int64_t silent_ms = 0);
+  // Records a registration whose record has the offset `offset`. If `new_incarnation` is true, the state of
+  // the previous process is discarded.
+  void Register(NodeId broker, bool new_incarnation, Offset offset);
+  void Remove(NodeId broker);
+  // Returns the offset of the broker's registration record, or kNoOffset if it is not registered. If an
+  // earlier controller wrote the record, this falls back to the broker epoch, which is the offset of the
+  // first record in the same batch.
+  Offset RegistrationOffset(const MetadataImage& image, NodeId broker) const;
+  // Records a heartbeat. `metadata_offset` is the last offset of the metadata log that the broker has
+  // applied.
+  void Touch(NodeId broker, int64_t metadata_offset, int64_t now_ms);
+  // Ends the session of a broker that has exited or has been allowed to shut down. A new process can then
+  // register without waiting for the timeout.
+  void EndSession(NodeId broker);
+  bool HasValidSession(NodeId broker, int64_t now_ms) const;
+  // Returns the brokers that are unfenced in `image` but have no valid session.
+  std::vector<NodeId> ExpiredBrokers(const MetadataImage& image, int64_t now_ms) const;
+  // Returns the time at which the next session of an unfenced broker expires, or nullopt if there is no such
+  // session.
+  std::optional<int64_t> NextExpiryMs(const MetadataImage& image) const;
+
+  // Records that a controlled shutdown has moved leaderships away from `broker`. `offset` is the last record
+  // of these changes. The heartbeat that asked for the shutdown must have been passed to Touch().
+  void SetControlledShutdownOffset(NodeId broker, Offset offset);
+  // Returns whether all other active brokers have applied these changes, so that `broker` may shut down.
+  bool AllBrokersPassedShutdownOffset(const MetadataImage& image, NodeId broker) const;
+
+ private:
+  struct State {
+    std::optional<int64_t> last_contact_ms;
+    int64_t metadata_offset = -1;
+    std::optional<Offset> moved_offset;
+  };
+
+  int64_t session_timeout_ms_;
+  std::map<NodeId, State> brokers_;
+  std::map<NodeId, Offset> registration_offsets_;
+};
+
+}  // namespace dohle::controller

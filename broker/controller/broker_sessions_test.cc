@@ -1,0 +1,56 @@
+// Tests the sessions of three unfenced brokers.
+#include <gtest/gtest.h>
+
+#include "broker/controller/broker_sessions.h"
+#include "broker/controller/testing/test_cluster.h"
+
+namespace dohle::controller {
+namespace {
+
+class BrokerSessionsTest : public ::testing::Test {
+ protected:
+  static constexpr int64_t kSessionMs = 9000;
+
+  BrokerSessionsTest() {
+    cluster.AddBrokers({1, 2, 3});
+    sessions.Reset(cluster.image(), 0);
+  }
+
+  testing::TestCluster cluster;
+  BrokerSessions sessions{kSessionMs};
+};
+
+TEST_F(BrokerSessionsTest, TheFormerControllersSessionEndsSooner) {
+  sessions.Reset(cluster.image(), 10'000, NodeId(2), 2000);
+  EXPECT_EQ(sessions.ExpiredBrokers(cluster.image(), 10'000 + kSessionMs - 2000),
+            (std::vector<NodeId>{NodeId(2)}));
+  EXPECT_TRUE(sessions.ExpiredBrokers(cluster.image(), 10'000 + kSessionMs - 2001).empty());
+  sessions.Reset(cluster.image(), 10'000, NodeId(2), 10 * kSessionMs);
+  EXPECT_TRUE(sessions.ExpiredBrokers(cluster.image(), 10'000 + kSessionMs / 2).empty())
+      << "the broker may still be alive";
+}
+
+TEST_F(BrokerSessionsTest, ReportsExpiredSessionsAndNextExpiry) {
+  EXPECT_EQ(sessions.NextExpiryMs(cluster.image()), kSessionMs);
+  sessions.Touch(NodeId(1), 0, 100);
+  sessions.Touch(NodeId(2), 0, 200);
+  sessions.Touch(NodeId(3), 0, 300);
+  EXPECT_EQ(sessions.NextExpiryMs(cluster.image()), kSessionMs + 100);
+  EXPECT_TRUE(sessions.ExpiredBrokers(cluster.image(), kSessionMs + 99).empty());
+  EXPECT_EQ(sessions.ExpiredBrokers(cluster.image(), kSessionMs + 100), (std::vector<NodeId>{NodeId(1)}));
+  cluster.SetFenced(1, true);
+  EXPECT_TRUE(sessions.ExpiredBrokers(cluster.image(), kSessionMs + 100).empty());
+  EXPECT_EQ(sessions.NextExpiryMs(cluster.image()), kSessionMs + 200);
+}
+
+TEST_F(BrokerSessionsTest, TheRegistrationOffsetFallsBackToTheBrokerEpoch) {
+  sessions.Register(NodeId(1), /*new_incarnation=*/true, Offset(17));
+  EXPECT_EQ(sessions.RegistrationOffset(cluster.image(), NodeId(1)), Offset(17));
+  sessions.Reset(cluster.image(), 0);
+  EXPECT_EQ(sessions.RegistrationOffset(cluster.image(), NodeId(1)), Offset(10));
+  EXPECT_EQ(sessions.RegistrationOffset(cluster.image(), NodeId(4)), kNoOffset);
+}
+
+}  // namespace
+
+}  // namespace dohle::controller

@@ -1,0 +1,20 @@
+// Decides the creation of topics and the addition of partitions (KIP-4, KIP-195, KIP-516, KIP-525). The
+// functions are pure, except that they draw topic IDs and placements from the context's random generator.
+#pragma once
+
+#include "broker/controller/decision.h"
+#include "lib/kafka/messages/create_partitions_request.h"
+#include "lib/kafka/messages/create_partitions_response.h"
+#include "lib/kafka/messages/create_topics_request.h"
+#include "lib/kafka/messages/create_topics_response.h"
+
+namespace dohle::controller {
+
+// These functions accept or reject each topic independently. A topic that the request names more than once is
+// rejected.
+Decision<kafka::CreateTopicsResponse> CreateTopics(const DecisionContext& context,
+                                                   const kafka::CreateTopicsRequest& request);
+Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext& context,
+                                                           const kafka::CreatePartitionsRequest& request);
+
+}  // namespace dohle::controller

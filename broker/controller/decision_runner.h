@@ -1,0 +1,91 @@
+// DecisionRunner runs decisions in the metadata lane and writes their records to the metadata log, but only
+// while this node is the active controller. It knows nothing about the individual requests.
+//
+// The methods may be called on any executor, but not from inside a lane. They return kUnavailable if the
+// controller is not active or the log cannot be written, kInvalidArgument if a change is too large, and
+// kInternal if its records could not be replayed.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "broker/controller/client_request_queue.h"
+#include "broker/controller/decision.h"
+#include "broker/metadata/metadata_log.h"
+#include "lib/env/env.h"
+
+namespace dohle::controller {
+
+// Encodes `records` for the log. Returns kInvalidArgument if they do not fit into one batch.
+StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records);
+
+// Returns kInternal unless `records` can be decoded and applied to `image`. A record that fails this check
+// would stop every node that reads the log, at every start.
+Status CheckReplayable(const MetadataImage& image, const metadata::EncodedRecords& records);
+
+template <typename Response>
+using ResponseDecision = absl::AnyInvocable<Decision<Response>(const DecisionContext&)>;
+
+class DecisionRunner {
+ public:
+  using Decide = absl::AnyInvocable<Changes(const DecisionContext&)>;
+
+  // All arguments must outlive this object.
+  DecisionRunner(const ControllerConfig& config, metadata::MetadataLog& log, const ConfigValidator& validator,
+                 env::Env& env)
+      : config_(config), log_(log), validator_(validator), env_(env) {}
+
+  // Accepts decisions in the quorum's leader epoch `epoch` from now on. If the log has no metadata yet, it
+  // first writes the records of bootstrap.checkpoint. `first` runs before any other decision of this epoch,
+  // and its changes must fit into one batch.
+  env::Task<Status> Activate(LeaderEpoch epoch, Decide first);
+  // Rejects all further decisions. Returns false if the runner was not active. It does not block.
+  bool Deactivate() { return active_epoch_.exchange(kNotActive) != kNotActive; }
+  bool is_active() const { return active_epoch_ != kNotActive; }
+
+  // Runs `decide`, writes its records, and returns once they are committed. If the decision sets `more`, it
+  // is run again after the write. Other decisions can run in between.
+  env::Task<Status> Write(Decide decide);
+
+  // Does the same as Write(), and returns the last response. For the request of a client, `client_elements`
+  // must be the result of CountElements(). Such requests are limited in size, and enter the lane one at a
+  // time so that they cannot crowd out heartbeats.
+  template <typename Response>
+  env::Task<StatusOr<Response>> Run(ResponseDecision<Response> decide,
+                                    std::optional<size_t> client_elements = std::nullopt) {
+    Response response;
+    Decide keep_response = [&decide, &response](const DecisionContext& context) {
+      Decision<Response> decision = decide(context);
+      response = std::move(decision.response);
+      return Changes{std::move(decision.records), decision.more};
+    };
+    env::Task<Status> write = client_elements ? WriteForClient(*client_elements, std::move(keep_response))
+                                              : Write(std::move(keep_response));
+    const Status written = co_await std::move(write);
+    if (!written.ok()) co_return written;
+    co_return std::move(response);
+  }
+
+  // Returns the voters of the metadata quorum. Their progress is only known if this node is the leader.
+  std::vector<VoterState> Voters() const;
+
+ private:
+  using Encode = absl::AnyInvocable<StatusOr<metadata::EncodedRecords>(const metadata::WriteContext&)>;
+  static constexpr int32_t kNotActive = -1;
+
+  // Writes the records that `encode` returns in the lane, or returns its error and writes nothing.
+  env::Task<Status> WriteBatch(Encode encode);
+  env::Task<Status> WriteForClient(size_t elements, Decide decide);
+  DecisionContext ContextOf(const metadata::WriteContext& write) const;
+
+  const ControllerConfig& config_;
+  metadata::MetadataLog& log_;
+  const ConfigValidator& validator_;
+  env::Env& env_;
+  std::atomic<int32_t> active_epoch_ = kNotActive;
+  const std::shared_ptr<ClientRequestQueue> client_requests_ = std::make_shared<ClientRequestQueue>();
+};
+
+}  // namespace dohle::controller

@@ -1,0 +1,55 @@
+#include "broker/controller/periodic_tasks.h"
+
+#include <algorithm>
+
+#include "broker/controller/elections.h"
+#include "broker/controller/heartbeats.h"
+#include "broker/controller/registrations.h"
+#include "lib/base/log.h"
+
+namespace dohle::controller {
+
+void PeriodicTasks::Reset(const DecisionContext& context) {
+  next_balance_ms_ = context.now_ms + context.config.leader_imbalance_check_interval_ms;
+  next_leaderless_ms_ = context.now_ms + context.config.unclean_leader_election_interval_ms;
+}
+
+Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& context,
+                                                   const BrokerSessions& sessions) {
+  Decision<PeriodicResult> decision;
+  const int64_t now_ms = context.now_ms;
+  const std::vector<NodeId> stale = sessions.ExpiredBrokers(context.image, now_ms);
+  if (!stale.empty()) {
+    log::Info("controller", "Fencing broker {} because its session has timed out.", stale.front().value());
+    decision.response.timed_out = FenceBroker(context, stale.front(), &decision.records);
+    return decision;
+  }
+  // This controller has to register itself if metadata.version was raised while it was active.
+  if (AppendOwnRegistration(context, &decision.records)) return decision;
+  // Returns whether the elections change anything.
+  const auto elect = [&](Changes elections, int64_t interval_ms, int64_t* next_ms) {
+    if (!elections.more) *next_ms = now_ms + interval_ms;
+    decision.records = std::move(elections.records);
+    return !decision.records.empty();
+  };
+  const ControllerConfig& config = context.config;
+  if (config.auto_leader_rebalance && now_ms >= next_balance_ms_ &&
+      elect(ElectPreferred(context), config.leader_imbalance_check_interval_ms, &next_balance_ms_)) {
+    return decision;
+  }
+  if (now_ms >= next_leaderless_ms_ &&
+      elect(ElectForLeaderless(context), config.unclean_leader_election_interval_ms, &next_leaderless_ms_)) {
+    return decision;
+  }
+  // A session that begins during the wait cannot expire before a full session timeout has passed.
+  int64_t next_ms = std::min(now_ms + config.session_timeout_ms, next_leaderless_ms_);
+  if (config.auto_leader_rebalance) next_ms = std::min(next_ms, next_balance_ms_);
+  if (const auto expiry_ms = sessions.NextExpiryMs(context.image)) {
+    DOHLE_CHECK(*expiry_ms > now_ms);  // An expired session was handled above.
+    next_ms = std::min(next_ms, *expiry_ms);
+  }
+  decision.response.wait_ms = std::max<int64_t>(1, next_ms - now_ms);
+  return decision;
+}
+
+}  // namespace dohle::controller
