@@ -1,13 +1,13 @@
 dohle_library(broker_coordinator
-  SRCS group.cc group_admission.cc group_budget.cc group_coordinator.cc group_coordinator_offsets.cc group_filter.cc group_offsets.cc
-    group_records.cc group_shard.cc group_shard_replay.cc
-    growth_announcements.cc membership.cc membership_join.cc membership_sync.cc offset_store.cc responses.cc shard_batches.cc shard_core.cc
-    shard_driver.cc subscribed_topics.cc timer_queue.cc
+  SRCS classic_join.cc classic_membership.cc classic_sync.cc group.cc group_admission.cc group_budget.cc group_coordinator.cc
+    group_filter.cc group_offsets.cc group_records.cc group_replay.cc group_shard.cc growth_announcements.cc offset_requests.cc
+    offset_store.cc responses.cc runtime/shard_loader.cc runtime/write_queue.cc shard_core.cc subscribed_topics.cc timer_queue.cc
   DEPS kafka env base)
 
 dohle_test(broker_coordinator_test
-  SRCS group_budget_test.cc group_coordinator_test.cc growth_announcements_test.cc replay_test.cc scenario_test.cc
-    testing/shard_harness.cc testing/shard_text.cc
+  SRCS classic_membership_test.cc group_budget_test.cc group_coordinator_test.cc growth_announcements_test.cc
+    offset_requests_test.cc replay_test.cc runtime/pending_writes_test.cc runtime/write_queue_test.cc
+    scenario_test.cc shard_driver_test.cc testing/shard_harness.cc testing/shard_text.cc
   DEPS broker_coordinator env_posix env_sim)
 
 dohle_program(broker_coordinator_bench ON_REQUEST

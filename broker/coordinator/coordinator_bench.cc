@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "broker/coordinator/shard_driver.h"
+#include "broker/coordinator/runtime/write_queue.h"
 #include "broker/coordinator/testing/shard_harness.h"
 
 namespace dohle::coordinator {

@@ -7,35 +7,25 @@
 #include "lib/base/check.h"
 
 namespace dohle::coordinator {
+namespace {
+
+bool IsLegalTransition(GroupState from, GroupState to) {
+  if (to == GroupState::kPreparingRebalance) return from != GroupState::kPreparingRebalance;
+  if (to == GroupState::kStable) return from == GroupState::kCompletingRebalance;
+  return from == GroupState::kPreparingRebalance && to != GroupState::kDead;
+}
+
+}  // namespace
 
 std::string_view ToString(GroupState state) {
-  switch (state) {
-    case GroupState::kEmpty:
-      return "Empty";
-    case GroupState::kPreparingRebalance:
-      return "PreparingRebalance";
-    case GroupState::kCompletingRebalance:
-      return "CompletingRebalance";
-    case GroupState::kStable:
-      return "Stable";
-    case GroupState::kDead:
-      return "Dead";
-  }
-  return "Unknown";
+  constexpr std::string_view kNames[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable",
+                                         "Dead"};
+  return kNames[static_cast<size_t>(state)];
 }
 
 std::string_view ToString(GroupType type) {
-  switch (type) {
-    case GroupType::kClassic:
-      return "classic";
-    case GroupType::kConsumer:
-      return "consumer";
-    case GroupType::kShare:
-      return "share";
-    case GroupType::kStreams:
-      return "streams";
-  }
-  return "unknown";
+  constexpr std::string_view kNames[] = {"classic", "consumer", "share", "streams"};
+  return kNames[static_cast<size_t>(type)];
 }
 
 const std::string* Member::MetadataFor(std::string_view protocol) const {
@@ -84,6 +74,9 @@ size_t Group::member_bytes() const {
 void Group::Restore(int32_t generation, std::optional<std::string> protocol_type,
                     std::optional<std::string> protocol_name, std::optional<std::string> leader,
                     int64_t state_timestamp_ms, GroupState state) {
+  // Only a new group is restored, so that the generation of a live group never decreases.
+  DOHLE_CHECK(generation_ == 0 && members_.empty());
+  DOHLE_CHECK(state == GroupState::kEmpty || state == GroupState::kStable);
   generation_ = generation;
   protocol_type_ = std::move(protocol_type);
   protocol_name_ = std::move(protocol_name);
@@ -104,9 +97,13 @@ const std::string* Group::StaticMemberId(std::string_view instance_id) const {
 
 Member& Group::AddMember(Member member, std::string_view protocol_type) {
   DOHLE_CHECK(!by_id_.contains(member.id));
+  DOHLE_CHECK(!member.awaiting_join);
   if (members_.empty()) protocol_type_.emplace(protocol_type);
   if (!leader_) leader_ = member.id;
-  if (member.instance_id) static_members_.insert_or_assign(*member.instance_id, member.id);
+  if (member.instance_id) {
+    const bool is_new_instance = static_members_.emplace(*member.instance_id, member.id).second;
+    DOHLE_CHECK(is_new_instance);
+  }
   RemovePendingMember(member.id);
   joined_bytes_ += BytesOf(member);
   members_.push_back(std::move(member));
@@ -125,16 +122,17 @@ void Group::AddPendingMember(std::string member_id, TimerId session_timer) {
 void Group::RemovePendingMember(std::string_view id) {
   const auto pending = pending_joins_.find(id);
   if (pending == pending_joins_.end()) return;
+  DOHLE_CHECK(pending_bytes_ >= PendingMemberBytes(id_.size(), id.size()));
   pending_bytes_ -= PendingMemberBytes(id_.size(), id.size());
   pending_joins_by_age_.erase(pending->second);
   pending_joins_.erase(pending);
+  DOHLE_CHECK(pending_joins_.size() == pending_joins_by_age_.size());
   ShrinkIfSparse(pending_joins_);
 }
 
 std::optional<Member> Group::RemoveMember(std::string_view id) {
   RemovePendingMember(id);
-  if (const auto pending = pending_syncs_.find(id); pending != pending_syncs_.end())
-    pending_syncs_.erase(pending);
+  pending_syncs_.erase(id);
   const auto found = by_id_.find(id);
   if (found == by_id_.end()) return std::nullopt;
   const auto position = found->second;
@@ -142,9 +140,13 @@ std::optional<Member> Group::RemoveMember(std::string_view id) {
   CountProtocols(*position, -1);
   if (position->awaiting_join) --awaiting_join_count_;
   if (position->instance_id) static_members_.erase(*position->instance_id);
+  DOHLE_CHECK(joined_bytes_ >= BytesOf(*position));
   joined_bytes_ -= BytesOf(*position);
   Member removed = std::move(*position);
   members_.erase(position);
+  DOHLE_CHECK(awaiting_join_count_ <= members_.size() && by_id_.size() == members_.size());
+  DOHLE_CHECK(!members_.empty() ||
+              (joined_bytes_ == 0 && protocol_counts_.empty() && static_members_.empty()));
   ShrinkIfSparse(by_id_);
   ShrinkIfSparse(static_members_);
   if (IsLeader(removed.id)) {
@@ -163,18 +165,19 @@ Member& Group::ReplaceStaticMember(std::string_view old_id, std::string new_id) 
   joined_bytes_ -= BytesOf(*position);
   position->id = std::move(new_id);
   joined_bytes_ += BytesOf(*position);
-  if (position->awaiting_join) --awaiting_join_count_;
-  position->awaiting_join.reset();
+  TakeAwaitingJoin(*position);
   position->awaiting_sync.reset();
   position->heartbeat_timer = kNoTimer;
   position->is_new = false;
   by_id_.emplace(position->id, position);
   static_members_.insert_or_assign(*position->instance_id, position->id);
+  DOHLE_CHECK(by_id_.size() == members_.size());
   return *position;
 }
 
 void Group::SetProtocols(Member& member, std::vector<MemberProtocol> protocols) {
   CountProtocols(member, -1);
+  DOHLE_CHECK(joined_bytes_ >= ProtocolBytes(member.protocols));
   joined_bytes_ -= ProtocolBytes(member.protocols);
   member.protocols = std::move(protocols);
   joined_bytes_ += ProtocolBytes(member.protocols);
@@ -182,6 +185,7 @@ void Group::SetProtocols(Member& member, std::vector<MemberProtocol> protocols) 
 }
 
 void Group::SetAssignment(Member& member, std::string_view assignment) {
+  DOHLE_CHECK(joined_bytes_ >= member.assignment.size());
   joined_bytes_ = joined_bytes_ - member.assignment.size() + assignment.size();
   member.assignment = assignment;
   member.assignment.shrink_to_fit();
@@ -189,12 +193,10 @@ void Group::SetAssignment(Member& member, std::string_view assignment) {
 
 void Group::CountProtocols(const Member& member, int change) {
   for (const MemberProtocol& protocol : member.protocols) {
-    const std::string& name = protocol.name;
-    if (change > 0) {
-      ++protocol_counts_[name];
-    } else if (const auto found = protocol_counts_.find(name); --found->second == 0) {
-      protocol_counts_.erase(found);
-    }
+    size_t& count = protocol_counts_[protocol.name];
+    DOHLE_CHECK(change > 0 || count > 0);
+    count = change > 0 ? count + 1 : count - 1;
+    if (count == 0) protocol_counts_.erase(protocol.name);
   }
   ShrinkIfSparse(protocol_counts_);
 }
@@ -203,6 +205,7 @@ void Group::AwaitJoin(Member& member, RequestId request) {
   DOHLE_CHECK(!member.awaiting_join);
   member.awaiting_join = request;
   ++awaiting_join_count_;
+  DOHLE_CHECK(awaiting_join_count_ <= members_.size());
 }
 
 std::optional<RequestId> Group::TakeAwaitingJoin(Member& member) {
@@ -210,18 +213,14 @@ std::optional<RequestId> Group::TakeAwaitingJoin(Member& member) {
   return std::exchange(member.awaiting_join, std::nullopt);
 }
 
-kafka::ErrorCode Group::ValidateMember(std::string_view member_id,
-                                       std::optional<std::string_view> instance_id) const {
+ErrorCode Group::ValidateMember(std::string_view member_id,
+                                std::optional<std::string_view> instance_id) const {
   if (instance_id) {
     const std::string* existing = StaticMemberId(*instance_id);
-    if (existing == nullptr) return kafka::ErrorCode::kUnknownMemberId;
-    if (*existing != member_id) return kafka::ErrorCode::kFencedInstanceId;
+    if (existing == nullptr) return ErrorCode::kUnknownMemberId;
+    if (*existing != member_id) return ErrorCode::kFencedInstanceId;
   }
-  return by_id_.contains(member_id) ? kafka::ErrorCode::kNone : kafka::ErrorCode::kUnknownMemberId;
-}
-
-bool Group::CanRebalance() const {
-  return Is(GroupState::kStable) || Is(GroupState::kCompletingRebalance) || Is(GroupState::kEmpty);
+  return by_id_.contains(member_id) ? ErrorCode::kNone : ErrorCode::kUnknownMemberId;
 }
 
 int32_t Group::RebalanceTimeoutMs() const {
@@ -241,8 +240,8 @@ bool Group::Supports(std::string_view protocol_type, const std::vector<MemberPro
 
 std::string Group::SelectProtocol() const {
   DOHLE_CHECK(!members_.empty());
-  std::vector<std::pair<std::string_view, size_t>>
-      votes;  // In the order of the first vote, which breaks ties.
+  // The votes are in the order of the first vote, which breaks ties.
+  std::vector<std::pair<std::string_view, size_t>> votes;
   std::map<std::string_view, size_t> vote_indexes;
   for (const Member& member : members_) {
     for (const MemberProtocol& protocol : member.protocols) {
@@ -280,6 +279,8 @@ void Group::StartNextGeneration(int64_t now_ms) {
 }
 
 void Group::TransitionTo(GroupState state, int64_t now_ms) {
+  DOHLE_CHECK(IsLegalTransition(state_, state));
+  DOHLE_CHECK(state == GroupState::kPreparingRebalance || (state == GroupState::kEmpty) == members_.empty());
   previous_state_ = state_;
   state_ = state;
   state_timestamp_ms_ = now_ms;

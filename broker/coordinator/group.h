@@ -1,5 +1,5 @@
 // The state of a consumer group and its members, modeled on Kafka's ClassicGroup. Group only keeps the books.
-// The rebalance protocol, with its timers, records and responses, is in membership.h.
+// The rebalance protocol, with its timers, records and responses, is in the classic_*.h files.
 //
 // The classes are part of a shard's state machine and are not thread-safe.
 #pragma once
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/coordinator/group_budget.h"
+#include "broker/coordinator/runtime/effects.h"
 #include "broker/coordinator/subscribed_topics.h"
 #include "broker/coordinator/timer_queue.h"
 #include "lib/base/string_map.h"
@@ -21,8 +22,7 @@
 
 namespace dohle::coordinator {
 
-// Identifies a request that is waiting for its response. The shard's driver assigns the IDs.
-using RequestId = uint64_t;
+using kafka::ErrorCode;
 
 enum class GroupState : uint8_t { kEmpty, kPreparingRebalance, kCompletingRebalance, kStable, kDead };
 // Returns the name that DescribeGroups reports, such as "PreparingRebalance".
@@ -105,7 +105,6 @@ class Group {
   Member* FindMember(std::string_view id);
   // Returns the member ID of the static member with `instance_id`, or null if there is none.
   const std::string* StaticMemberId(std::string_view instance_id) const;
-  size_t static_member_count() const { return static_members_.size(); }
   // Adds `member`, whose ID must be new and whose protocols must pass Supports(). The first member sets the
   // group's protocol type to `protocol_type`.
   Member& AddMember(Member member, std::string_view protocol_type);
@@ -124,8 +123,7 @@ class Group {
 
   // Returns UNKNOWN_MEMBER_ID if there is no such member, FENCED_INSTANCE_ID if `instance_id` belongs to
   // another member ID, and kNone otherwise.
-  kafka::ErrorCode ValidateMember(std::string_view member_id,
-                                  std::optional<std::string_view> instance_id) const;
+  ErrorCode ValidateMember(std::string_view member_id, std::optional<std::string_view> instance_id) const;
 
   // Returns the pending members with their session timers. A pending member has received a member ID, but has
   // not joined with it yet (KIP-394).
@@ -139,7 +137,6 @@ class Group {
   bool HasAllMembersJoined() const {
     return members_.size() == awaiting_join_count_ && pending_joins_.empty();
   }
-  bool CanRebalance() const;
   int32_t RebalanceTimeoutMs() const;  // Returns the longest rebalance timeout of any member.
   // Returns whether `protocol_type` matches the group's and all members support one of `protocols`. An empty
   // group accepts any non-empty type and list.
@@ -150,7 +147,10 @@ class Group {
   // Keeps the leader if it has rejoined, and otherwise elects a member that has. Returns false if no member
   // has rejoined.
   bool ElectJoinedLeader();
+  // Ends the join phase. The group becomes Empty if it has no members, and CompletingRebalance otherwise.
   void StartNextGeneration(int64_t now_ms);
+  // The legal transitions are Empty -> PreparingRebalance -> CompletingRebalance -> Stable, from the last two
+  // back to PreparingRebalance, and from PreparingRebalance to Empty.
   void TransitionTo(GroupState state, int64_t now_ms);
 
   // Computes the set of topics that the members subscribe to, if the group uses the consumer protocol.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
+
 namespace dohle::coordinator {
 namespace {
 
@@ -51,9 +53,11 @@ void GroupBudget::ChargeLocked(std::string_view address, size_t bytes) {
 
 void GroupBudget::Release(std::string_view address, size_t bytes) {
   const std::lock_guard lock(mutex_);
+  DOHLE_CHECK(bytes > 0 && bytes <= used_bytes_);
   used_bytes_ -= bytes;
+  if (address.empty()) return;
   const auto found = bytes_by_address_.find(address);
-  if (found == bytes_by_address_.end()) return;
+  DOHLE_CHECK(found != bytes_by_address_.end() && bytes <= found->second);
   found->second -= bytes;
   if (found->second == 0) bytes_by_address_.erase(found);
 }
@@ -65,6 +69,7 @@ size_t GroupBudget::used_bytes() const {
 
 bool GroupReservation::TryGrow(GroupBudget& budget, size_t needed_bytes, std::string_view address,
                                BudgetPriority priority) {
+  DOHLE_CHECK(budget_ == nullptr || budget_ == &budget);
   budget_ = &budget;
   const size_t wanted_bytes = WithHeadroom(needed_bytes);
   if (wanted_bytes <= bytes_) return true;
@@ -75,6 +80,7 @@ bool GroupReservation::TryGrow(GroupBudget& budget, size_t needed_bytes, std::st
 }
 
 void GroupReservation::Settle(GroupBudget& budget, size_t used_bytes) {
+  DOHLE_CHECK(budget_ == nullptr || budget_ == &budget);
   budget_ = &budget;
   if (used_bytes <= bytes_) {
     ShrinkTo(LargestReservationFor(used_bytes));
@@ -87,6 +93,7 @@ void GroupReservation::Settle(GroupBudget& budget, size_t used_bytes) {
   const size_t step_bytes = (loaded ? WithHeadroom(used_bytes) : used_bytes) - bytes_;
   budget.Charge(address, step_bytes);
   AddShare(address, step_bytes);
+  DOHLE_CHECK(bytes_ >= used_bytes);
 }
 
 void GroupReservation::AddShare(std::string_view address, size_t bytes) {
@@ -97,6 +104,7 @@ void GroupReservation::AddShare(std::string_view address, size_t bytes) {
 
 void GroupReservation::ShrinkTo(size_t bytes) {
   while (bytes_ > bytes) {
+    DOHLE_CHECK(!shares_.empty());
     Share& last = shares_.back();
     const size_t released_bytes = std::min(last.bytes, bytes_ - bytes);
     budget_->Release(last.address, released_bytes);

@@ -23,9 +23,6 @@ struct GroupConfig {
   int32_t group_max_session_timeout_ms = 1'800'000;  // group.max.session.timeout.ms
   int32_t group_initial_rebalance_delay_ms = 3'000;  // group.initial.rebalance.delay.ms
   int32_t group_max_size = INT32_MAX;                // group.max.size
-  // The time that a new member may wait in JoinGroup before it is removed. Kafka has no property for it
-  // either.
-  int32_t new_member_join_timeout_ms = 5 * 60 * 1000;
 
   // The following limits on memory have no counterpart in Kafka and no configuration key. They apply to new
   // state only. State that is loaded from the log is always accepted.

@@ -3,20 +3,14 @@
 #include <algorithm>
 #include <map>
 #include <span>
-#include <utility>
 
 #include "absl/container/flat_hash_set.h"
 #include "broker/coordinator/group_limits.h"
-#include "broker/coordinator/shard_driver.h"
-#include "lib/base/check.h"
-#include "lib/env/sleep.h"
+#include "broker/coordinator/offset_requests.h"
 #include "lib/env/yield.h"
-#include "lib/kafka/group_partition.h"
 
 namespace dohle::coordinator {
 namespace {
-
-using kafka::ErrorCode;
 
 // Handling a group or an offset counts as this much work towards kMaxBytesPerTurn, in addition to its
 // strings.
@@ -57,72 +51,25 @@ void AddDescribeError(std::string_view group_id, ErrorCode error, kafka::Describ
   described.error_code = Code(error);
 }
 
-// Returns the response in `answer`. If the operation failed, returns `otherwise` with the error filled in.
+// Returns the response in `outcome`. If the operation failed, returns `otherwise` with the error filled in.
 template <typename R>
-R Unwrap(ShardDriver::OperationResult answer, R otherwise) {
-  if (answer.error != ErrorCode::kNone) {
+R Unwrap(GroupDriver::OperationResult outcome, R otherwise) {
+  if (outcome.error != ErrorCode::kNone) {
     Response failed = std::move(otherwise);
-    MakeError(failed, answer.error);
+    MakeError(failed, outcome.error);
     return std::get<R>(std::move(failed));
   }
-  return std::get<R>(*std::move(answer.response));
+  return std::get<R>(*std::move(outcome.response));
 }
 
-}  // namespace
-
-GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
-    : config_(config),
-      parts_(std::move(parts)),
-      budget_(std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)) {
-  DOHLE_CHECK(!parts_.executors.empty());
-  OnTopicFound(config_.offsets_topic_num_partitions);
-}
-
-GroupCoordinator::~GroupCoordinator() {
-  for (const auto& driver : drivers_) driver->Stop();
-}
-
-void GroupCoordinator::OnTopicFound(int32_t partitions) {
-  DOHLE_CHECK(partitions > 0);
-  for (auto i = static_cast<int32_t>(drivers_.size()); i < partitions; ++i) {
-    env::Executor& executor = *parts_.executors[static_cast<size_t>(i) % parts_.executors.size()];
-    ShardDriver::Parts shard_parts{
-        parts_.clock, parts_.random, parts_.blocking_pool, parts_.log, parts_.topics, executor, budget_};
-    drivers_.push_back(std::make_shared<ShardDriver>(PartitionIndex(i), config_, shard_parts));
-  }
-  auto shards = std::make_shared<Shards>();
-  for (int32_t i = 0; i < partitions; ++i) shards->push_back(drivers_[static_cast<size_t>(i)].get());
-  shards_.store(std::move(shards), std::memory_order_release);
-}
-
-ShardDriver* GroupCoordinator::Find(PartitionIndex partition) const {
-  const std::shared_ptr<const Shards> all = shards();
-  const auto index = static_cast<size_t>(partition.value());
-  return index < all->size() ? (*all)[index] : nullptr;
-}
-
-void GroupCoordinator::OnElected(PartitionIndex partition, LeaderEpoch leader_epoch) {
-  if (ShardDriver* shard = Find(partition)) shard->Elect(leader_epoch);
-}
-
-void GroupCoordinator::OnResigned(PartitionIndex partition, LeaderEpoch leader_epoch) {
-  if (ShardDriver* shard = Find(partition)) shard->Resign(leader_epoch);
-}
-
-void GroupCoordinator::OnDeleted(PartitionIndex partition) {
-  if (ShardDriver* shard = Find(partition)) shard->Delete();
-}
-
-namespace {
-
-env::Task<void> DeleteTopics(std::shared_ptr<ShardDriver> shard,
+env::Task<void> DeleteTopics(std::shared_ptr<GroupDriver> shard,
                              std::shared_ptr<const std::vector<DeletedTopic>> topics) {
   // The turns suffice for more offsets than the budget admits. They are limited because a failed write
   // restores its offsets, and the next turn then finds them again.
   constexpr int kMaxTurns = 1000;
   for (int turn = 0; turn < kMaxTurns; ++turn) {
     bool finished = true;
-    ShardDriver::Operation operation = [&topics, &finished](GroupShard& groups, RequestId, Instant now) {
+    GroupDriver::Operation operation = [&topics, &finished](GroupShard& groups, RequestId, Instant now) {
       return groups.OnTopicsDeleted(*topics, now, &finished);
     };
     co_await shard->ExecuteWithoutResponse(std::move(operation));
@@ -133,20 +80,52 @@ env::Task<void> DeleteTopics(std::shared_ptr<ShardDriver> shard,
 
 }  // namespace
 
+GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
+    : config_(config),
+      topics_(parts.topics),
+      budget_(std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
+      shards_(std::make_unique<GroupShards>(
+          ShardParts{parts.clock, parts.blocking_pool, parts.log, "__consumer_offsets",
+                     config.offsets_topic_compression_codec,
+                     static_cast<size_t>(config.offsets_load_buffer_size)},
+          std::move(parts.executors),
+          // A driver can outlive the coordinator, so it has its own copy of the configuration.
+          [config, &random = parts.random, topics = &topics_, budget = budget_] {
+            return std::make_unique<GroupShard>(config, random, topics, budget);
+          })) {
+  shards_->Resize(config.offsets_topic_num_partitions);
+}
+
+GroupCoordinator::~GroupCoordinator() = default;
+
+void GroupCoordinator::OnTopicFound(int32_t partitions) { shards_->Resize(partitions); }
+
+int32_t GroupCoordinator::partition_count() const { return static_cast<int32_t>(shards_->All()->size()); }
+
+void GroupCoordinator::OnElected(PartitionIndex partition, LeaderEpoch leader_epoch) {
+  if (GroupDriver* shard = shards_->Find(partition)) shard->Elect(leader_epoch);
+}
+
+void GroupCoordinator::OnResigned(PartitionIndex partition, LeaderEpoch leader_epoch) {
+  if (GroupDriver* shard = shards_->Find(partition)) shard->Resign(leader_epoch);
+}
+
+void GroupCoordinator::OnDeleted(PartitionIndex partition) {
+  if (GroupDriver* shard = shards_->Find(partition)) shard->Delete();
+}
+
 void GroupCoordinator::OnTopicsDeleted(std::vector<DeletedTopic> topics) {
   const auto shared = std::make_shared<const std::vector<DeletedTopic>>(std::move(topics));
-  const std::shared_ptr<const Shards> all = shards();
-  for (ShardDriver* shard : *all) {
-    const auto place = static_cast<size_t>(shard->partition().value()) % parts_.executors.size();
-    env::Spawn(*parts_.executors[place], DeleteTopics(shard->shared_from_this(), shared));
-  }
+  const auto all = shards_->All();
+  for (GroupDriver* shard : *all)
+    env::Spawn(shard->executor(), DeleteTopics(shard->shared_from_this(), shared));
 }
 
 env::Task<void> GroupCoordinator::OnTransactionEnded(PartitionIndex partition, ProducerId producer,
                                                      bool commit) {
-  ShardDriver* shard = Find(partition);
+  GroupDriver* shard = shards_->Find(partition);
   if (shard == nullptr) co_return;
-  ShardDriver::Operation operation = [producer, commit](GroupShard& groups, RequestId, Instant) {
+  GroupDriver::Operation operation = [producer, commit](GroupShard& groups, RequestId, Instant) {
     groups.EndTransaction(producer, commit);
     return Effects();
   };
@@ -155,19 +134,13 @@ env::Task<void> GroupCoordinator::OnTransactionEnded(PartitionIndex partition, P
 
 CoordinatorStats GroupCoordinator::Stats() const {
   CoordinatorStats stats{budget_->used_bytes(), budget_->max_bytes(), budget_->refusals()};
-  const std::shared_ptr<const Shards> all = shards();
-  for (const ShardDriver* shard : *all) stats.unreadable_records += shard->unreadable_records();
+  const auto all = shards_->All();
+  for (const GroupDriver* shard : *all) stats.unreadable_records += shard->unreadable_records();
   return stats;
 }
 
 PartitionIndex GroupCoordinator::PartitionFor(std::string_view group_id) const {
   return kafka::PartitionForGroup(group_id, partition_count());
-}
-
-ShardDriver& GroupCoordinator::ShardFor(std::string_view group_id) const {
-  const std::shared_ptr<const Shards> all = shards();
-  const PartitionIndex partition = kafka::PartitionForGroup(group_id, static_cast<int32_t>(all->size()));
-  return *(*all)[static_cast<size_t>(partition.value())];
 }
 
 env::Task<kafka::JoinGroupResponse> GroupCoordinator::JoinGroup(RequestOrigin origin,
@@ -182,14 +155,13 @@ env::Task<kafka::JoinGroupResponse> GroupCoordinator::JoinGroup(RequestOrigin or
   if (request.protocols.size() > kMaxGroupRequestElements) {
     co_return JoinError(request.member_id, ErrorCode::kInvalidRequest);
   }
-  ShardDriver::Operation operation = [&, version](GroupShard& shard, RequestId id, Instant now) {
+  GroupDriver::Operation operation = [&, version](GroupShard& shard, RequestId id, Instant now) {
     Effects effects = shard.Join({id, version, origin.client_id, origin.client_host}, request, now);
     if (on_consumed) on_consumed();
     return effects;
   };
-  ShardDriver::OperationResult answer =
-      co_await ShardFor(request.group_id).ExecuteWrite(std::move(operation));
-  co_return Unwrap(std::move(answer), kafka::JoinGroupResponse());
+  auto outcome = co_await shards_->For(request.group_id).Execute(std::move(operation), /*writes=*/true);
+  co_return Unwrap(std::move(outcome), kafka::JoinGroupResponse());
 }
 
 env::Task<kafka::SyncGroupResponse> GroupCoordinator::SyncGroup(const kafka::SyncGroupRequest& request,
@@ -202,14 +174,13 @@ env::Task<kafka::SyncGroupResponse> GroupCoordinator::SyncGroup(const kafka::Syn
   }
   if (request.group_id.empty()) co_return SyncError(ErrorCode::kInvalidGroupId);
   if (request.assignments.size() > kMaxGroupRequestElements) co_return SyncError(ErrorCode::kInvalidRequest);
-  ShardDriver::Operation operation = [&, version](GroupShard& shard, RequestId id, Instant now) {
+  GroupDriver::Operation operation = [&, version](GroupShard& shard, RequestId id, Instant now) {
     Effects effects = shard.Sync({id, version, origin.client_id, origin.client_host}, request, now);
     if (on_consumed) on_consumed();
     return effects;
   };
-  ShardDriver::OperationResult answer =
-      co_await ShardFor(request.group_id).ExecuteWrite(std::move(operation));
-  co_return Unwrap(std::move(answer), kafka::SyncGroupResponse());
+  auto outcome = co_await shards_->For(request.group_id).Execute(std::move(operation), /*writes=*/true);
+  co_return Unwrap(std::move(outcome), kafka::SyncGroupResponse());
 }
 
 env::Task<kafka::HeartbeatResponse> GroupCoordinator::Heartbeat(const kafka::HeartbeatRequest& request,
@@ -219,13 +190,13 @@ env::Task<kafka::HeartbeatResponse> GroupCoordinator::Heartbeat(const kafka::Hea
     response.error_code = Code(ErrorCode::kInvalidGroupId);
     co_return response;
   }
-  ShardDriver::Operation operation = [&request, version](GroupShard& shard, RequestId id, Instant now) {
+  GroupDriver::Operation operation = [&request, version](GroupShard& shard, RequestId id, Instant now) {
     return shard.Heartbeat({id, version, {}, {}}, request, now);
   };
-  ShardDriver::OperationResult answer = co_await ShardFor(request.group_id).Execute(std::move(operation));
+  auto outcome = co_await shards_->For(request.group_id).Execute(std::move(operation));
   // Sessions do not expire while the shard is loading, so the heartbeat succeeds.
-  if (answer.error == ErrorCode::kCoordinatorLoadInProgress) co_return response;
-  co_return Unwrap(std::move(answer), response);
+  if (outcome.error == ErrorCode::kCoordinatorLoadInProgress) co_return response;
+  co_return Unwrap(std::move(outcome), response);
 }
 
 env::Task<kafka::LeaveGroupResponse> GroupCoordinator::LeaveGroup(const kafka::LeaveGroupRequest& request,
@@ -246,16 +217,35 @@ env::Task<kafka::LeaveGroupResponse> GroupCoordinator::LeaveGroup(const kafka::L
     of_one.members.emplace_back().member_id = request.member_id;
   }
   const kafka::LeaveGroupRequest& normalized = version < 3 ? of_one : request;
-  ShardDriver::Operation operation = [&normalized, version](GroupShard& shard, RequestId id, Instant now) {
+  GroupDriver::Operation operation = [&normalized, version](GroupShard& shard, RequestId id, Instant now) {
     return shard.Leave({id, version, {}, {}}, normalized, now);
   };
-  ShardDriver::OperationResult answer = co_await ShardFor(request.group_id).Execute(std::move(operation));
-  response = Unwrap(std::move(answer), kafka::LeaveGroupResponse());
+  auto outcome = co_await shards_->For(request.group_id).Execute(std::move(operation));
+  response = Unwrap(std::move(outcome), kafka::LeaveGroupResponse());
   if (version < 3 && response.error_code == 0 && !response.members.empty()) {
     response.error_code = response.members.front().error_code;
     response.members.clear();
   }
   co_return response;
+}
+
+env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
+    const kafka::OffsetCommitRequest& request, int16_t version, TopicFilter may_read, RequestOrigin origin) {
+  return ServeOffsetCommit(*shards_, topics_, request, version, std::move(may_read), origin);
+}
+
+env::Task<kafka::OffsetFetchResponse> GroupCoordinator::OffsetFetch(const kafka::OffsetFetchRequest& request,
+                                                                    int16_t version,
+                                                                    TopicFilter may_describe_group,
+                                                                    TopicFilter may_describe,
+                                                                    ResponseGate may_hold) {
+  return ServeOffsetFetch(*shards_, topics_, request, version, std::move(may_describe_group),
+                          std::move(may_describe), std::move(may_hold));
+}
+
+env::Task<kafka::OffsetDeleteResponse> GroupCoordinator::OffsetDelete(
+    const kafka::OffsetDeleteRequest& request, TopicFilter may_read) {
+  return ServeOffsetDelete(*shards_, topics_, request, std::move(may_read));
 }
 
 env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(
@@ -289,11 +279,12 @@ env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(
           work_bytes += kWorkBytesPerGroup + bytes;
         }
       };
-      error = co_await ShardFor(ids.front()).Inspect(std::move(describe));
+      error = co_await shards_->For(ids.front()).Inspect(std::move(describe));
     }
     if (error == ErrorCode::kNone) error = ErrorCode::kCoordinatorLoadInProgress;
     for (; next < ids.size(); ++next) AddDescribeError(ids[next], error, &response);
   }
+  DOHLE_CHECK(response.groups.size() == group_count);
   co_return response;
 }
 
@@ -305,17 +296,17 @@ env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::L
     co_return response;
   }
   const GroupFilter filter(request);
-  const std::shared_ptr<const Shards> all = shards();
+  const auto all = shards_->All();
   env::Pace pace(kMaxBytesPerTurn);
   size_t response_bytes = 0;
-  for (ShardDriver* shard : *all) {
+  for (GroupDriver* shard : *all) {
     const size_t listed_before = response.groups.size();
     size_t group_count = 0;
-    absl::AnyInvocable<void(const GroupShard&)> look = [&](const GroupShard& groups) {
+    absl::AnyInvocable<void(const GroupShard&)> list = [&](const GroupShard& groups) {
       groups.List(filter, &response.groups);
       group_count = groups.group_count();
     };
-    const ErrorCode error = co_await shard->Inspect(std::move(look));
+    const ErrorCode error = co_await shard->Inspect(std::move(list));
     for (const auto& group : std::span(response.groups).subspan(listed_before)) {
       response_bytes += sizeof(group) + group.group_id.size() + group.protocol_type.size();
     }
@@ -345,15 +336,16 @@ env::Task<kafka::DeleteGroupsResponse> GroupCoordinator::DeleteGroups(
       if (next > 0) co_await env::Yield();
       const auto turn = all_ids.subspan(next, std::min(all_ids.size() - next, kMaxDeletedGroupsPerTurn));
       const std::vector<std::string_view> ids(turn.begin(), turn.end());
-      ShardDriver::Operation operation = [&ids](GroupShard& shard, RequestId id, Instant now) {
+      GroupDriver::Operation operation = [&ids](GroupShard& shard, RequestId id, Instant now) {
         return shard.DeleteGroups({id, 0, {}, {}}, ids, now);
       };
-      ShardDriver::OperationResult answer = co_await ShardFor(ids.front()).ExecuteWrite(std::move(operation));
+      auto outcome = co_await shards_->For(ids.front()).Execute(std::move(operation), /*writes=*/true);
       kafka::DeleteGroupsResponse failed;
-      if (answer.error != ErrorCode::kNone) {
+      if (outcome.error != ErrorCode::kNone) {
         for (const std::string_view id : ids) failed.results.emplace_back().group_id = Own(id);
       }
-      kafka::DeleteGroupsResponse part = Unwrap(std::move(answer), std::move(failed));
+      kafka::DeleteGroupsResponse part = Unwrap(std::move(outcome), std::move(failed));
+      DOHLE_CHECK(!part.results.empty() && part.results.size() <= ids.size());
       next += part.results.size();
       std::move(part.results.begin(), part.results.end(), std::back_inserter(response.results));
     }
@@ -362,8 +354,8 @@ env::Task<kafka::DeleteGroupsResponse> GroupCoordinator::DeleteGroups(
 }
 
 env::Task<void> GroupCoordinator::VisitGroups(GroupVisitor visitor) {
-  const std::shared_ptr<const Shards> all = shards();
-  for (ShardDriver* shard : *all) {
+  const auto all = shards_->All();
+  for (GroupDriver* shard : *all) {
     std::vector<std::string> ids;
     absl::AnyInvocable<void(const GroupShard&)> list = [&ids](const GroupShard& groups) {
       ids = groups.GroupIds();

@@ -11,15 +11,14 @@
 // any errors.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <string>
 #include <string_view>
 #include <vector>
 
 #include "broker/coordinator/group_config.h"
+#include "broker/coordinator/request_origin.h"
 #include "lib/base/ids.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/clock.h"
@@ -51,17 +50,13 @@ struct SyncGroupResponse;
 namespace dohle::coordinator {
 
 class GroupBudget;
+class GroupShard;
 class PartitionLog;
-class ShardDriver;
 class TopicLookup;
 struct DeletedTopic;
 struct GroupView;
-
-// Identifies the client that sent a request.
-struct RequestOrigin {
-  std::string_view client_id;    // Empty if the request has no client ID.
-  std::string_view client_host;  // The client's address in Java's format, such as "/127.0.0.1".
-};
+template <typename Shard>
+class ShardSet;
 
 // A snapshot of the coordinator's counters for metrics.
 struct CoordinatorStats {
@@ -70,15 +65,6 @@ struct CoordinatorStats {
   uint64_t memory_refusals = 0;     // The number of additions that a memory limit has refused.
   uint64_t unreadable_records = 0;  // The number of records that were skipped while shards were loaded.
 };
-
-// Returns whether the client is authorized for a topic. An empty function authorizes all topics.
-using TopicFilter = std::function<bool(std::string_view topic)>;
-
-// Decides whether a partly built response may stay in memory. The coordinator calls the function on the
-// caller's executor before it pauses, and passes the estimated memory of the response so far. If the result
-// is false, the coordinator returns an empty response that must not be sent. An empty function allows any
-// size.
-using ResponseGate = std::function<bool(size_t response_bytes)>;
 
 class GroupCoordinator {
  public:
@@ -157,22 +143,13 @@ class GroupCoordinator {
   // Any thread may call this.
   CoordinatorStats Stats() const;
 
-  int32_t partition_count() const { return static_cast<int32_t>(shards()->size()); }
+  int32_t partition_count() const;
 
  private:
-  using Shards = std::vector<ShardDriver*>;  // Indexed by partition.
-
-  std::shared_ptr<const Shards> shards() const { return shards_.load(std::memory_order_acquire); }
-  ShardDriver* Find(PartitionIndex partition) const;  // Returns null if there is no such partition.
-  ShardDriver& ShardFor(std::string_view group_id) const;
-
   const GroupConfig config_;
-  Parts parts_;
+  const TopicLookup& topics_;
   const std::shared_ptr<GroupBudget> budget_;
-  // All drivers that were ever created. A driver that is no longer in `shards_` may still have requests in
-  // progress.
-  std::vector<std::shared_ptr<ShardDriver>> drivers_;
-  std::atomic<std::shared_ptr<const Shards>> shards_;
+  const std::unique_ptr<ShardSet<GroupShard>> shards_;
 };
 
 }  // namespace dohle::coordinator

@@ -1,24 +1,10 @@
 #include "broker/coordinator/group_filter.h"
 
-#include <algorithm>
-#include <cctype>
-#include <initializer_list>
-#include <string_view>
-#include <vector>
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 
 namespace dohle::coordinator {
 namespace {
-
-std::string_view TrimSpace(std::string_view text) {
-  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.front()))) text.remove_prefix(1);
-  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.back()))) text.remove_suffix(1);
-  return text;
-}
-
-bool EqualIgnoringCase(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [](unsigned char x, unsigned char y) { return std::tolower(x) == std::tolower(y); });
-}
 
 template <typename Enum>
 uint32_t BitOf(Enum value) {
@@ -30,9 +16,10 @@ uint32_t MaskOf(const std::vector<kafka::Text>& names, std::initializer_list<Enu
   if (names.empty()) return UINT32_MAX;
   uint32_t mask = 0;
   for (const kafka::Text& name : names) {
-    const std::string_view trimmed = TrimSpace(name);
+    const absl::string_view trimmed = absl::StripAsciiWhitespace({name.data(), name.size()});
     for (const Enum value : values) {
-      if (EqualIgnoringCase(trimmed, ToString(value))) mask |= BitOf(value);
+      if (absl::EqualsIgnoreCase(trimmed, {ToString(value).data(), ToString(value).size()}))
+        mask |= BitOf(value);
     }
   }
   return mask;

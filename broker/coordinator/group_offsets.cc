@@ -10,8 +10,6 @@
 namespace dohle::coordinator {
 namespace {
 
-using kafka::ErrorCode;
-
 constexpr std::string_view kModule = "coordinator";
 constexpr int16_t kFirstVersionWithGroupIdNotFound = 9;
 
@@ -48,16 +46,9 @@ int64_t ExpiryTimestampMs(int64_t now_ms, int64_t retention_ms) {
   return now_ms > 0 && retention_ms > INT64_MAX - now_ms ? INT64_MAX : now_ms + retention_ms;
 }
 
-bool HasLatestOffset(const OffsetStore::Topics* topics, std::string_view topic, int32_t partition) {
-  if (topics == nullptr) return false;
-  const auto partitions = topics->find(topic);
-  if (partitions == topics->end()) return false;
-  const auto slot = partitions->second.find(partition);
-  return slot != partitions->second.end() && slot->second.Latest() != nullptr;
-}
-
-void SetOffset(FetchedGroup& answer, int32_t partition, const CommittedOffset* offset, ErrorCode error) {
-  auto& fetched = answer.topics.back().partitions.emplace_back();
+void SetOffset(FetchedGroup& fetched_group, int32_t partition, const CommittedOffset* offset,
+               ErrorCode error) {
+  auto& fetched = fetched_group.topics.back().partitions.emplace_back();
   fetched.partition_index = partition;
   fetched.error_code = Code(error);
   fetched.committed_offset = -1;
@@ -81,42 +72,21 @@ size_t GroupOffsets::CommitGrowthBytes(const kafka::OffsetCommitRequest& request
   return bytes;
 }
 
-ErrorCode GroupOffsets::CheckAdmission(Admission admission, const Call& call, std::string_view group_id) {
-  if (admission == Admission::kAdmitted) return ErrorCode::kNone;
-  core_.admission.ReportRefusal(admission, group_id, call.client_host, core_.now.monotonic);
-  return admission == Admission::kGroupFull ? ErrorCode::kInvalidCommitOffsetSize
-                                            : ErrorCode::kCoordinatorNotAvailable;
-}
-
 ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
                                        const GroupGrowth& growth) {
-  const int32_t generation = request.generation_id_or_member_epoch;
-  Group* group = core_.FindGroup(request.group_id);
-  if (group == nullptr) {
-    if (generation >= 0) {
-      return call.version >= kFirstVersionWithGroupIdNotFound ? ErrorCode::kGroupIdNotFound
-                                                              : ErrorCode::kIllegalGeneration;
-    }
-    // The commit comes from a tool or from a consumer with manual assignment. It creates a group that only
-    // stores offsets.
-    return CheckAdmission(core_.TryCreateGroup(request.group_id, growth), call, request.group_id);
+  if (Group* group = core_.FindGroup(request.group_id)) return membership_.AcceptCommit(*group, request);
+  if (request.generation_id_or_member_epoch >= 0) {
+    return call.version >= kFirstVersionWithGroupIdNotFound ? ErrorCode::kGroupIdNotFound
+                                                            : ErrorCode::kIllegalGeneration;
   }
-  if (generation < 0 && group->Is(GroupState::kEmpty)) return ErrorCode::kNone;
-  std::optional<std::string_view> instance_id;
-  if (request.group_instance_id) instance_id = request.group_instance_id->view();
-  if (generation < 0 && request.member_id.empty() && !instance_id) return ErrorCode::kUnknownMemberId;
-  const ErrorCode error = group->ValidateMember(request.member_id, instance_id);
-  if (error != ErrorCode::kNone) return error;
-  if (generation != group->generation()) return ErrorCode::kIllegalGeneration;
-  if (group->Is(GroupState::kCompletingRebalance)) return ErrorCode::kRebalanceInProgress;
-  if (group->Is(GroupState::kStable) || group->Is(GroupState::kPreparingRebalance)) {
-    membership_.RenewSession(*group, *group->FindMember(request.member_id));
-  }
-  return ErrorCode::kNone;
+  // The commit comes from a tool or from a consumer with manual assignment. It creates a group that only
+  // stores offsets.
+  return core_.admission.Report(core_.TryCreateGroup(request.group_id, growth), request.group_id,
+                                call.client_host, core_.now.monotonic);
 }
 
 void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& request) {
-  GroupGrowth growth{.address = call.client_host};
+  GroupGrowth growth{.address = call.client_host, .group_full_error = ErrorCode::kInvalidCommitOffsetSize};
   ErrorCode error = ToGroupError(ErrorCode::kRecordListTooLarge);
   if (EstimateRecordBytes(request) <= kMaxCommitRecordBytes) {
     growth.offset_bytes = CommitGrowthBytes(request);
@@ -127,8 +97,8 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
   ErrorCode memory_error = ErrorCode::kNone;
   if (error == ErrorCode::kNone) {
     growth_.OnCommit(call, request);
-    const Admission admission = core_.admission.Reserve(*core_.FindGroup(request.group_id), growth);
-    memory_error = CheckAdmission(admission, call, request.group_id);
+    memory_error = core_.admission.Reserve(*core_.FindGroup(request.group_id), growth);
+    core_.admission.Report(memory_error, request.group_id, call.client_host, core_.now.monotonic);
   }
   kafka::OffsetCommitResponse response;
   std::vector<Record> records;
@@ -164,38 +134,37 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
       records.push_back(OffsetRecord(request.group_id, topic.name, partition.partition_index, offset));
       core_.PutOffset(request.group_id, topic.name, partition.partition_index, offset, records.size() - 1);
     }
+    DOHLE_CHECK(topic_response.partitions.size() == topic.partitions.size());
   }
-  if (error != ErrorCode::kNone) {
-    core_.Respond(call.id, std::move(response));
-    return;
-  }
+  DOHLE_CHECK(error == ErrorCode::kNone || records.empty());
+  if (error != ErrorCode::kNone) return core_.Respond(call.id, std::move(response));
   if (!records.empty()) core_.AppendRecords(std::move(records));
   core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
 void GroupOffsets::Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable) {
-  FetchedGroup answer;
-  answer.group_id = Own(request.group_id);
+  FetchedGroup fetched_group;
+  fetched_group.group_id = Own(request.group_id);
   const bool exists = require_stable ? core_.FindGroup(request.group_id) != nullptr
                                      : core_.FindCommittedGroup(request.group_id) != nullptr;
   const OffsetStore::Topics* offsets = exists ? core_.offsets.Find(request.group_id) : nullptr;
   if (request.topics) {
-    FetchSome(request, offsets, require_stable, answer);
+    FetchSome(request, offsets, require_stable, fetched_group);
   } else {
-    FetchAll(request.group_id, offsets, require_stable, answer);
+    FetchAll(request.group_id, offsets, require_stable, fetched_group);
   }
   if (require_stable) {
-    core_.RespondWhenCommitted(call.id, std::move(answer));
+    core_.RespondWhenCommitted(call.id, std::move(fetched_group));
   } else {
-    core_.Respond(call.id, std::move(answer));
+    core_.Respond(call.id, std::move(fetched_group));
   }
 }
 
 void GroupOffsets::FetchSome(const FetchGroupRequest& request, const OffsetStore::Topics* offsets,
-                             bool stable, FetchedGroup& answer) const {
-  answer.topics.reserve(request.topics->size());
+                             bool stable, FetchedGroup& fetched_group) const {
+  fetched_group.topics.reserve(request.topics->size());
   for (const auto& topic : *request.topics) {
-    auto& fetched = answer.topics.emplace_back();
+    auto& fetched = fetched_group.topics.emplace_back();
     fetched.name = Own(topic.name);
     fetched.topic_id = topic.topic_id;
     fetched.partitions.reserve(topic.partition_indexes.size());
@@ -206,7 +175,7 @@ void GroupOffsets::FetchSome(const FetchGroupRequest& request, const OffsetStore
     }
     for (const int32_t index : topic.partition_indexes) {
       if (stable && core_.offsets.HasOpenTransaction(request.group_id, topic.name, index)) {
-        SetOffset(answer, index, nullptr, ErrorCode::kUnstableOffsetCommit);
+        SetOffset(fetched_group, index, nullptr, ErrorCode::kUnstableOffsetCommit);
         continue;
       }
       const CommittedOffset* offset = nullptr;
@@ -219,13 +188,14 @@ void GroupOffsets::FetchSome(const FetchGroupRequest& request, const OffsetStore
           offset->topic_id != topic.topic_id) {
         offset = nullptr;
       }
-      SetOffset(answer, index, offset, ErrorCode::kNone);
+      SetOffset(fetched_group, index, offset, ErrorCode::kNone);
     }
+    DOHLE_CHECK(fetched.partitions.size() == topic.partition_indexes.size());
   }
 }
 
 void GroupOffsets::FetchAll(std::string_view group_id, const OffsetStore::Topics* offsets, bool stable,
-                            FetchedGroup& answer) const {
+                            FetchedGroup& fetched_group) const {
   if (offsets == nullptr) return;
   std::map<std::string_view, std::map<int32_t, const CommittedOffset*>> sorted;
   for (const auto& [topic, partitions] : *offsets) {
@@ -233,12 +203,12 @@ void GroupOffsets::FetchAll(std::string_view group_id, const OffsetStore::Topics
       if (const CommittedOffset* offset = Visible(slot, stable)) sorted[topic].emplace(index, offset);
     }
   }
-  answer.topics.reserve(sorted.size());
+  fetched_group.topics.reserve(sorted.size());
   for (const auto& [topic, partitions] : sorted) {
-    answer.topics.emplace_back().name = Own(topic);
+    fetched_group.topics.emplace_back().name = Own(topic);
     for (const auto& [index, offset] : partitions) {
       const bool unstable = stable && core_.offsets.HasOpenTransaction(group_id, topic, index);
-      SetOffset(answer, index, offset, unstable ? ErrorCode::kUnstableOffsetCommit : ErrorCode::kNone);
+      SetOffset(fetched_group, index, offset, unstable ? ErrorCode::kUnstableOffsetCommit : ErrorCode::kNone);
     }
   }
 }
@@ -251,10 +221,7 @@ void GroupOffsets::Delete(const Call& call, const kafka::OffsetDeleteRequest& re
   } else if (!group->Is(GroupState::kEmpty) && !group->UsesConsumerProtocol()) {
     response.error_code = Code(ErrorCode::kNonEmptyGroup);
   }
-  if (response.error_code != 0) {
-    core_.Respond(call.id, std::move(response));
-    return;
-  }
+  if (response.error_code != 0) return core_.Respond(call.id, std::move(response));
   // The group is looked up only once, because its id can be long.
   const OffsetStore::Topics* stored = core_.offsets.Find(request.group_id);
   Tombstones tombstones;
@@ -265,9 +232,11 @@ void GroupOffsets::Delete(const Call& call, const kafka::OffsetDeleteRequest& re
     for (const auto& partition : topic.partitions) {
       auto& result = topic_response.partitions.emplace_back();
       result.partition_index = partition.partition_index;
+      const Versioned<CommittedOffset>* slot =
+          OffsetStore::FindIn(stored, topic.name, partition.partition_index);
       if (subscribed) {
         result.error_code = Code(ErrorCode::kGroupSubscribedToTopic);
-      } else if (HasLatestOffset(stored, topic.name, partition.partition_index) ||
+      } else if ((slot != nullptr && slot->Latest() != nullptr) ||
                  core_.offsets.HasOpenTransaction(request.group_id, topic.name, partition.partition_index)) {
         Erase({group->id(), std::string(topic.name.view()), partition.partition_index}, tombstones);
       }
@@ -374,14 +343,9 @@ void GroupOffsets::Flush(Tombstones& tombstones) {
 
 bool GroupOffsets::Expire() {
   growth_.RemoveCompleted();
-  std::vector<std::string> ids;
-  ids.reserve(core_.groups().size());
-  for (const auto& [id, slot] : core_.groups()) {
-    if (slot.Latest() != nullptr) ids.push_back(id);
-  }
-  std::sort(ids.begin(), ids.end());
   Tombstones tombstones;
-  for (const std::string& id : ids) {
+  for (const std::string& id : core_.GroupIds()) {
+    if (core_.FindGroup(id) == nullptr) continue;
     if (core_.appended_bytes() >= kMaxBytesPerTurn) {
       Flush(tombstones);
       return false;

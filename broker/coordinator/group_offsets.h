@@ -9,9 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/coordinator/classic_membership.h"
 #include "broker/coordinator/growth_announcements.h"
-#include "broker/coordinator/membership.h"
-#include "broker/coordinator/shard_core.h"
 #include "lib/base/uuid.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_delete_request.h"
@@ -28,7 +27,8 @@ struct DeletedTopic {
 
 class GroupOffsets {
  public:
-  GroupOffsets(ShardCore& core, Membership& membership, GrowthAnnouncements& growth)
+  // All arguments must outlive this object.
+  GroupOffsets(ShardCore& core, ClassicMembership& membership, GrowthAnnouncements& growth)
       : core_(core), membership_(membership), growth_(growth) {}
 
   // The caller must have filled in both the name and the ID of each topic, in every request version.
@@ -55,17 +55,15 @@ class GroupOffsets {
   };
 
   // Creates the group if the commit is valid and the group does not exist.
-  kafka::ErrorCode ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
-                                  const GroupGrowth& growth);
+  ErrorCode ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
+                           const GroupGrowth& growth);
   size_t CommitGrowthBytes(const kafka::OffsetCommitRequest& request) const;
-  // Returns the error code for `admission`, and reports the refusal if it is one.
-  kafka::ErrorCode CheckAdmission(Admission admission, const Call& call, std::string_view group_id);
   bool ExpireGroup(Group& group, Tombstones& tombstones);
   bool IsExpired(const CommittedOffset& offset, const Group& group) const;
   void FetchSome(const FetchGroupRequest& request, const OffsetStore::Topics* offsets, bool stable,
-                 FetchedGroup& answer) const;
+                 FetchedGroup& fetched_group) const;
   void FetchAll(std::string_view group_id, const OffsetStore::Topics* offsets, bool stable,
-                FetchedGroup& answer) const;
+                FetchedGroup& fetched_group) const;
   const CommittedOffset* Visible(const Versioned<CommittedOffset>& slot, bool stable) const {
     return stable ? slot.Latest() : slot.Committed(core_.committed());
   }
@@ -77,7 +75,7 @@ class GroupOffsets {
   void Flush(Tombstones& tombstones);
 
   ShardCore& core_;
-  Membership& membership_;
+  ClassicMembership& membership_;
   GrowthAnnouncements& growth_;
 };
 

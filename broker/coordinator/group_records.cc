@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "broker/coordinator/group.h"
-#include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/group_metadata_key.h"

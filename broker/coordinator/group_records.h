@@ -8,23 +8,10 @@
 #include <string>
 #include <string_view>
 
+#include "broker/coordinator/group.h"
 #include "broker/coordinator/offset_store.h"
-#include "lib/base/string_map.h"
 
 namespace dohle::coordinator {
-
-class Group;
-enum class GroupType : uint8_t;
-
-struct Record {
-  std::string key;
-  std::optional<std::string> value;  // A record without a value is a tombstone.
-  // True if a field was too long to be encoded. The key and the value are then meaningless, and the driver
-  // refuses the write that contains the record.
-  bool encoding_failed = false;
-
-  size_t size() const { return key.size() + (value ? value->size() : 0); }
-};
 
 // Returns the record for the current state of `group`, which must have a protocol if it has members.
 // `assignments` is indexed by member ID. A member without an entry gets an empty assignment.

@@ -4,11 +4,10 @@
 #include <utility>
 
 #include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/group_replay.h"
 
 namespace dohle::coordinator {
 namespace {
-
-using kafka::ErrorCode;
 
 // The pause between two turns of an expiry that has more to delete than one turn allows.
 constexpr absl::Duration kExpiryTurnPause = absl::Milliseconds(100);
@@ -20,14 +19,6 @@ std::string_view ListedProtocolType(const Group& group) {
   return group.protocol_type() ? std::string_view(*group.protocol_type()) : "";
 }
 
-std::string DumpMember(const Member& member, const Group& group) {
-  const std::string* metadata = member.MetadataFor(group.protocol_name().value_or(""));
-  return fmt::format(
-      "  member {} instance={} client={}@{} rebalance={} session={} metadata={} assignment={}\n", member.id,
-      member.instance_id.value_or("-"), member.client_id, member.client_host, member.rebalance_timeout_ms,
-      member.session_timeout_ms, metadata == nullptr ? "-" : *metadata, member.assignment);
-}
-
 }  // namespace
 
 GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics,
@@ -36,9 +27,7 @@ GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const Top
             budget != nullptr
                 ? std::move(budget)
                 : std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
-      membership_(core_),
-      growth_(core_, topics),
-      offsets_(core_, membership_, growth_) {}
+      growth_(core_, topics) {}
 
 Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
   core_.SettleGroup(group_id);
@@ -47,7 +36,7 @@ Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
 
 Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now) {
   core_.now = now;
-  membership_.Join(call, request);
+  join_.Join(call, request);
   growth_.OnJoin(call, request);
   return SettleAndTakeEffects(request.group_id);
 }
@@ -55,7 +44,7 @@ Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& reques
 Effects GroupShard::Sync(const Call& call, const kafka::SyncGroupRequest& request, Instant now) {
   core_.now = now;
   growth_.OnSync(call, request);
-  membership_.Sync(call, request);
+  sync_.Sync(call, request);
   return SettleAndTakeEffects(request.group_id);
 }
 
@@ -120,15 +109,9 @@ Effects GroupShard::OnWritten(WritePosition position, Offset base_offset, Instan
   return core_.TakeEffects();
 }
 
-Effects GroupShard::OnWriteFailed(ErrorCode error, Instant now) {
-  core_.now = now;
-  core_.OnWriteFailed(error);
-  return core_.TakeEffects();
-}
-
 Effects GroupShard::OnWritesRefused(WritePosition first, ErrorCode error, Instant now) {
   core_.now = now;
-  core_.OnWritesRefused(first, error);
+  core_.OnWritesFailed(first, error);
   return core_.TakeEffects();
 }
 
@@ -147,7 +130,7 @@ Effects GroupShard::Advance(Instant now) {
     Group* group = core_.FindGroup(due->timer.group);
     if (group == nullptr) continue;
     const int32_t generation = group->generation();
-    membership_.OnTimer(*due);
+    membership_.OnTimer(*group, *due);
     // Starting a generation reads the metadata of all members.
     if (group->generation() != generation) work_bytes += group->member_bytes();
     core_.admission.Settle(*group);
@@ -162,6 +145,11 @@ void GroupShard::ScheduleExpiry(absl::Duration delay) {
 void GroupShard::StartLoading(Instant now) {
   core_.now = now;
   core_.set_loading(true);
+}
+
+Status GroupShard::Replay(Offset offset, ProducerId producer, std::string_view key,
+                          std::optional<std::string_view> value) {
+  return ReplayGroupRecord(core_, offset, producer, key, value);
 }
 
 Effects GroupShard::OnLoaded(Instant now) {
@@ -182,7 +170,7 @@ Effects GroupShard::OnUnloaded() {
   for (const std::string& id : core_.GroupIds()) {
     if (Group* group = core_.FindGroup(id)) core_.DropGroup(*group, ErrorCode::kNotCoordinator);
   }
-  core_.OnWriteFailed(ErrorCode::kNotCoordinator);
+  core_.OnWritesFailed(core_.committed() + 1, ErrorCode::kNotCoordinator);
   Effects effects = core_.TakeEffects();
   effects.writes.clear();
   return effects;
@@ -228,8 +216,7 @@ void GroupShard::List(const GroupFilter& filter,
     if (group != nullptr && !kafka::IsGrowthGroup(id) && filter.Matches(**group))
       matching.push_back(group->get());
   }
-  std::sort(matching.begin(), matching.end(),
-            [](const Group* a, const Group* b) { return a->id() < b->id(); });
+  std::ranges::sort(matching, {}, &Group::id);
   for (const Group* group : matching) {
     auto& listed = groups->emplace_back();
     listed.group_id = Own(group->id());
@@ -238,8 +225,6 @@ void GroupShard::List(const GroupFilter& filter,
     listed.group_type = ToString(group->type);
   }
 }
-
-std::vector<std::string> GroupShard::GroupIds() const { return core_.GroupIds(); }
 
 std::vector<GroupView::Offset> GroupShard::ViewOffsets(std::string_view group_id) const {
   std::vector<GroupView::Offset> view;
@@ -252,37 +237,6 @@ std::vector<GroupView::Offset> GroupShard::ViewOffsets(std::string_view group_id
     }
   }
   return view;
-}
-
-std::string GroupShard::DumpDurable() const {
-  std::vector<std::string> ids = GroupIds();
-  std::sort(ids.begin(), ids.end());
-  std::string text;
-  for (const std::string& id : ids) {
-    const Group* group = core_.FindCommittedGroup(id);
-    if (group == nullptr) continue;
-    text += fmt::format("group {} {}\n", id, ToString(group->type));
-    if (group->Is(GroupState::kStable) || (group->Is(GroupState::kEmpty) && group->protocol_type())) {
-      text += fmt::format("  {} generation={} type={} protocol={} leader={} since={}\n",
-                          ToString(group->state()), group->generation(), group->protocol_type().value_or("-"),
-                          group->protocol_name().value_or("-"), group->leader().value_or("-"),
-                          group->Is(GroupState::kEmpty) ? group->state_timestamp_ms() : 0);
-      for (const Member& member : group->members()) text += DumpMember(member, *group);
-    }
-    std::vector<GroupView::Offset> offsets = ViewOffsets(id);
-    std::sort(offsets.begin(), offsets.end(), [](const auto& a, const auto& b) {
-      return std::tie(a.topic, a.partition) < std::tie(b.topic, b.partition);
-    });
-    for (const GroupView::Offset& offset : offsets) {
-      const CommittedOffset& committed = *offset.committed;
-      text +=
-          fmt::format("  offset {}-{} = {} epoch={} metadata='{}' committed={} expires={} topic={} at={}\n",
-                      offset.topic, offset.partition, committed.offset, committed.leader_epoch,
-                      committed.metadata, committed.commit_timestamp_ms, committed.expire_timestamp_ms,
-                      ToString(committed.topic_id), committed.record_offset);
-    }
-  }
-  return text;
 }
 
 }  // namespace dohle::coordinator

@@ -15,22 +15,18 @@
 // waiting.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "broker/coordinator/classic_join.h"
+#include "broker/coordinator/classic_sync.h"
 #include "broker/coordinator/group_filter.h"
 #include "broker/coordinator/group_offsets.h"
-#include "broker/coordinator/growth_announcements.h"
-#include "broker/coordinator/membership.h"
-#include "broker/coordinator/shard_core.h"
-#include "lib/base/ids.h"
-#include "lib/base/status.h"
+#include "broker/coordinator/runtime/shard_loader.h"
 #include "lib/kafka/growth_announcement.h"
 #include "lib/kafka/messages/describe_groups_response.h"
-#include "lib/kafka/messages/list_groups_request.h"
 #include "lib/kafka/messages/list_groups_response.h"
 
 namespace dohle::coordinator {
@@ -46,23 +42,20 @@ struct GroupView {
   std::vector<Offset> offsets;
 };
 
-class GroupShard {
+class GroupShard final : public ReplayTarget {
  public:
+  using Response = coordinator::Response;
+
   // `config`, `random` and `topics` must outlive the shard. `topics` is only needed for growth announcements.
   // If `budget` is null, the shard has a budget of its own.
   GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics = nullptr,
              std::shared_ptr<GroupBudget> budget = nullptr);
 
   // To load the shard, call StartLoading(), then Replay() for every record of the partition in order, and
-  // then OnLoaded() once.
-  //
-  // Replay() returns an error for a record that is malformed or has an unknown type or version. The shard
-  // remains consistent, and the caller continues with the next record. After an unreadable offset record, the
-  // previous offset of that partition stays in effect. After an unreadable group record, the group has no
-  // members and keeps its offsets.
+  // then OnLoaded() once. group_replay.h describes what happens to unreadable records.
   void StartLoading(Instant now);
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
-                std::optional<std::string_view> value);
+                std::optional<std::string_view> value) override;
   Effects OnLoaded(Instant now);
   // Fails all waiting requests because this broker no longer leads the partition. The shard must not be used
   // afterwards.
@@ -90,23 +83,29 @@ class GroupShard {
   void List(const GroupFilter& filter, std::vector<kafka::ListGroupsResponse::ListedGroup>* groups) const;
 
   // Commits or aborts the offsets of `producer`. Call it when its transaction marker is written or replayed.
-  void EndTransaction(ProducerId producer, bool commit) { core_.offsets.EndTransaction(producer, commit); }
+  void EndTransaction(ProducerId producer, bool commit) override {
+    core_.offsets.EndTransaction(producer, commit);
+  }
 
   // Reports that all writes up to `position` are committed. `base_offset` is the log offset of the first
   // record that was not committed before.
   Effects OnWritten(WritePosition position, Offset base_offset, Instant now);
   // Reports that all uncommitted writes have failed, and reverts their changes.
-  Effects OnWriteFailed(kafka::ErrorCode error, Instant now);
+  Effects OnWriteFailed(ErrorCode error, Instant now) {
+    return OnWritesRefused(core_.committed() + 1, error, now);
+  }
   // Reports that the writes from `first` onwards will not be attempted. They must all come from the last
   // operation. Earlier writes are not affected, because nothing depends on the refused ones yet.
-  Effects OnWritesRefused(WritePosition first, kafka::ErrorCode error, Instant now);
+  Effects OnWritesRefused(WritePosition first, ErrorCode error, Instant now);
 
   // Returns the time at which Advance() must be called next.
   env::MonotonicTime NextDeadline() const { return core_.NextDeadline(); }
   // Handles due timers, but only a limited number. NextDeadline() is in the past if more of them are due.
   Effects Advance(Instant now);
 
-  std::vector<std::string> GroupIds() const;
+  // Returns the IDs of all groups in ascending order, including those with an uncommitted creation or
+  // removal.
+  std::vector<std::string> GroupIds() const { return core_.GroupIds(); }
   // Calls `visitor` with the group and its committed offsets, which are in no particular order. Returns false
   // if the group does not exist or is reserved for growth announcements.
   template <typename Visitor>
@@ -118,34 +117,23 @@ class GroupShard {
   }
   size_t group_count() const { return core_.groups().size(); }
   size_t offset_count() const { return core_.offsets.size(); }
-  // Returns a text form of the state that a replay of the log must restore, for tests. For a group that is
-  // rebalancing, it omits the generation and the members.
-  std::string DumpDurable() const;
+  // Describes the size of the shard for the log message after loading.
+  std::string Summary() const {
+    return fmt::format("{} groups and {} offsets", group_count(), offset_count());
+  }
 
  private:
   std::vector<GroupView::Offset> ViewOffsets(std::string_view group_id) const;
-  Status ReplayGroup(std::string_view key, std::optional<std::string_view> value);
-  // Replaces the group with one that has no members.
-  void ResetUnreadableGroup(std::string_view group_id);
-  Status ReplayOffset(Offset offset, ProducerId producer, std::string_view key,
-                      std::optional<std::string_view> value);
-  Status ReplayLegacyOffset(Offset offset, ProducerId producer, std::string_view key,
-                            std::optional<std::string_view> value);
-  Status ReplayForeign(GroupType type, std::string_view key, bool tombstone);
-  struct OffsetPlace {
-    std::string_view group;
-    std::string_view topic;
-    int32_t partition;
-  };
-  void StoreReplayed(ProducerId producer, const OffsetPlace& place, CommittedOffset offset);
   void ScheduleExpiry(absl::Duration delay);
   // Ends an operation that may have changed the memory of a group.
   Effects SettleAndTakeEffects(std::string_view group_id);
 
   ShardCore core_;
-  Membership membership_;
+  ClassicMembership membership_{core_};
+  ClassicJoin join_{core_, membership_};
+  ClassicSync sync_{core_, membership_};
   GrowthAnnouncements growth_;
-  GroupOffsets offsets_;
+  GroupOffsets offsets_{core_, membership_, growth_};
 };
 
 }  // namespace dohle::coordinator

@@ -50,17 +50,17 @@ void GrowthAnnouncements::Announce(const Call& call, const kafka::OffsetCommitRe
     int64_t& count = counts[topic.name.view()];
     for (const auto& partition : topic.partitions) count = std::max(count, partition.committed_offset);
   }
-  std::map<std::string_view, kafka::ErrorCode> errors;
+  std::map<std::string_view, ErrorCode> errors;
   TopicNames growing;
   for (const auto& topic : request.topics) {
     const std::string_view name = topic.name.view();
     if (errors.contains(name)) continue;
-    const kafka::ErrorCode error = Store(call, reserved_group, name, topic.topic_id, counts[name]);
+    const ErrorCode error = Store(call, reserved_group, name, topic.topic_id, counts[name]);
     errors.emplace(name, error);
-    if (error == kafka::ErrorCode::kNone && FindFuturePartitions(name)) growing.insert(name);
+    if (error == ErrorCode::kNone && FindFuturePartitions(name)) growing.insert(name);
   }
   if (!AddStartOffsetsToAllGroups(call, growing)) {
-    for (const std::string_view name : growing) errors[name] = kafka::ErrorCode::kCoordinatorNotAvailable;
+    for (const std::string_view name : growing) errors[name] = ErrorCode::kCoordinatorNotAvailable;
   }
   kafka::OffsetCommitResponse response;
   for (const auto& topic : request.topics) {
@@ -74,32 +74,30 @@ void GrowthAnnouncements::Announce(const Call& call, const kafka::OffsetCommitRe
   core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
-kafka::ErrorCode GrowthAnnouncements::Store(const Call& call, const std::string& reserved_group,
-                                            std::string_view topic, const Uuid& topic_id,
-                                            int64_t partition_count) {
+ErrorCode GrowthAnnouncements::Store(const Call& call, const std::string& reserved_group,
+                                     std::string_view topic, const Uuid& topic_id, int64_t partition_count) {
   if (reserved_groups_.empty() && reserved_group.size() > kMaxReservedGroupIdBytes)
-    return kafka::ErrorCode::kInvalidGroupId;
+    return ErrorCode::kInvalidGroupId;
   const std::optional<TopicLookup::Topic> found = topics_ == nullptr ? std::nullopt : topics_->Find(topic);
-  if (!found || found->id != topic_id) return kafka::ErrorCode::kUnknownTopicId;
-  if (partition_count <= found->partition_count) return kafka::ErrorCode::kNone;
+  if (!found || found->id != topic_id) return ErrorCode::kUnknownTopicId;
+  if (partition_count <= found->partition_count) return ErrorCode::kNone;
   if (partition_count - found->partition_count > kMaxAnnouncedPartitions) {
-    return kafka::ErrorCode::kInvalidPartitions;
+    return ErrorCode::kInvalidPartitions;
   }
   // The CreatePartitions request of an earlier and larger announcement may still be on its way.
   if (const auto earlier = FindFuturePartitions(topic)) {
     partition_count = std::max<int64_t>(partition_count, earlier->end);
   }
-  if (core_.appended_bytes() >= kMaxStartOffsetBytesPerRequest)
-    return kafka::ErrorCode::kCoordinatorNotAvailable;
+  if (core_.appended_bytes() >= kMaxStartOffsetBytesPerRequest) return ErrorCode::kCoordinatorNotAvailable;
   GroupGrowth growth{.address = call.client_host};
   growth.offset_bytes = core_.offsets.TopicGrowthBytes(reserved_group, topic) +
                         core_.offsets.OffsetGrowthBytes(reserved_group, topic, kAnnouncementPartition, 0);
   Group* group = core_.FindGroup(reserved_group);
-  const Admission admission = group == nullptr ? core_.TryCreateGroup(reserved_group, growth)
-                                               : core_.admission.Reserve(*group, growth);
-  if (admission != Admission::kAdmitted) {
-    core_.admission.ReportRefusal(admission, reserved_group, call.client_host, core_.now.monotonic);
-    return kafka::ErrorCode::kCoordinatorNotAvailable;
+  const ErrorCode error = group == nullptr ? core_.TryCreateGroup(reserved_group, growth)
+                                           : core_.admission.Reserve(*group, growth);
+  if (core_.admission.Report(error, reserved_group, call.client_host, core_.now.monotonic) !=
+      ErrorCode::kNone) {
+    return ErrorCode::kCoordinatorNotAvailable;
   }
   reserved_groups_.emplace(reserved_group);
   // The record is written even if it is unchanged. The write fails on a broker that has lost the shard
@@ -107,7 +105,7 @@ kafka::ErrorCode GrowthAnnouncements::Store(const Call& call, const std::string&
   std::vector<Record> records;
   Put(reserved_group, topic, kAnnouncementPartition, topic_id, partition_count, records);
   core_.AppendRecords(std::move(records));
-  return kafka::ErrorCode::kNone;
+  return ErrorCode::kNone;
 }
 
 SubscriptionParser GrowthAnnouncements::GrowingTopicsParser() const {
@@ -228,11 +226,9 @@ bool GrowthAnnouncements::AddStartOffsets(const Call& call, std::string_view gro
     GroupGrowth growth{.address = call.client_host, .unsolicited = true};
     growth.offset_bytes = core_.offsets.TopicGrowthBytes(group_id, topic) +
                           core_.offsets.OffsetGrowthBytes(group_id, topic, partition, 0);
-    if (const Admission admission = core_.admission.Reserve(*group, growth);
-        admission != Admission::kAdmitted) {
-      core_.admission.ReportRefusal(admission, group_id, call.client_host, core_.now.monotonic);
+    const ErrorCode error = core_.admission.Reserve(*group, growth);
+    if (core_.admission.Report(error, group_id, call.client_host, core_.now.monotonic) != ErrorCode::kNone)
       break;
-    }
     Put(group_id, topic, partition, future->topic_id, 0, records);
     write_bytes += records.back().size();
     if (write_bytes < kSplitWriteBytes) continue;

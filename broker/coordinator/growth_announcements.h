@@ -12,17 +12,17 @@
 // The class is part of a shard's state machine: it acts on a ShardCore and is not thread-safe.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/membership.h"
 #include "broker/coordinator/partition_log.h"
 #include "broker/coordinator/shard_core.h"
+#include "lib/kafka/messages/join_group_request.h"
 #include "lib/kafka/messages/offset_commit_request.h"
+#include "lib/kafka/messages/sync_group_request.h"
 
 namespace dohle::coordinator {
 
@@ -62,8 +62,8 @@ class GrowthAnnouncements {
 
   using TopicNames = std::set<std::string_view>;
 
-  kafka::ErrorCode Store(const Call& call, const std::string& reserved_group, std::string_view topic,
-                         const Uuid& topic_id, int64_t partition_count);
+  ErrorCode Store(const Call& call, const std::string& reserved_group, std::string_view topic,
+                  const Uuid& topic_id, int64_t partition_count);
   // Returns a parser that collects only the topics whose growth is in progress.
   SubscriptionParser GrowingTopicsParser() const;
   std::optional<FuturePartitions> FindFuturePartitions(std::string_view topic) const;

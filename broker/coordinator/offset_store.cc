@@ -56,6 +56,7 @@ void OffsetStore::Put(std::string_view group, std::string_view topic, int32_t pa
   if (partitions.empty()) stored.bytes += TopicBytes(topic);
   Versioned<CommittedOffset>& slot = partitions[partition];
   if (slot.Latest() == nullptr) ++size_;
+  DOHLE_CHECK(stored.bytes >= LatestBytes(group, slot));
   stored.bytes -= LatestBytes(group, slot);
   slot.Set(std::move(offset), position);
   stored.bytes += LatestBytes(group, slot);
@@ -66,6 +67,7 @@ void OffsetStore::Erase(std::string_view group, std::string_view topic, int32_t 
   const OffsetKey key{std::string(group), std::string(topic), partition};
   Versioned<CommittedOffset>* slot = FindSlot(key);
   if (slot != nullptr && slot->Latest() != nullptr) {
+    DOHLE_CHECK(size_ > 0);
     --size_;
     groups_.find(group)->second.bytes -= LatestBytes(group, *slot);
     slot->Set(std::nullopt, position);
@@ -80,14 +82,19 @@ const OffsetStore::Topics* OffsetStore::Find(std::string_view group) const {
   return found == groups_.end() ? nullptr : &found->second.topics;
 }
 
-const CommittedOffset* OffsetStore::Latest(std::string_view group, std::string_view topic,
-                                           int32_t partition) const {
-  const Topics* topics = Find(group);
+const Versioned<CommittedOffset>* OffsetStore::FindIn(const Topics* topics, std::string_view topic,
+                                                      int32_t partition) {
   if (topics == nullptr) return nullptr;
   const auto partitions = topics->find(topic);
   if (partitions == topics->end()) return nullptr;
   const auto slot = partitions->second.find(partition);
-  return slot == partitions->second.end() ? nullptr : slot->second.Latest();
+  return slot == partitions->second.end() ? nullptr : &slot->second;
+}
+
+const CommittedOffset* OffsetStore::Latest(std::string_view group, std::string_view topic,
+                                           int32_t partition) const {
+  const Versioned<CommittedOffset>* slot = FindIn(Find(group), topic, partition);
+  return slot == nullptr ? nullptr : slot->Latest();
 }
 
 bool OffsetStore::HasAny(std::string_view group) const {
@@ -102,12 +109,7 @@ bool OffsetStore::HasAny(std::string_view group) const {
 }
 
 Versioned<CommittedOffset>* OffsetStore::FindSlot(const OffsetKey& key) {
-  const auto group = groups_.find(key.group);
-  if (group == groups_.end()) return nullptr;
-  const auto partitions = group->second.topics.find(key.topic);
-  if (partitions == group->second.topics.end()) return nullptr;
-  const auto slot = partitions->second.find(key.partition);
-  return slot == partitions->second.end() ? nullptr : &slot->second;
+  return const_cast<Versioned<CommittedOffset>*>(FindIn(Find(key.group), key.topic, key.partition));
 }
 
 void OffsetStore::DropIfVacant(const OffsetKey& key) {
@@ -124,6 +126,7 @@ void OffsetStore::DropIfVacant(const OffsetKey& key) {
   group->second.bytes -= TopicBytes(key.topic);
   topics.erase(partitions);
   ShrinkIfSparse(topics);
+  DOHLE_CHECK(topics.empty() == (group->second.bytes == 0));
   if (topics.empty()) groups_.erase(group);
 }
 
@@ -150,6 +153,7 @@ void OffsetStore::Revert(const OffsetKey& key, WritePosition committed) {
   if (slot == nullptr) return;
   const bool was_there = slot->Latest() != nullptr;
   size_t& group_bytes = groups_.find(key.group)->second.bytes;
+  DOHLE_CHECK(group_bytes >= LatestBytes(key.group, *slot));
   group_bytes -= LatestBytes(key.group, *slot);
   slot->Revert(committed, [](const CommittedOffset&) {});
   group_bytes += LatestBytes(key.group, *slot);
@@ -175,10 +179,10 @@ void OffsetStore::EndTransaction(ProducerId producer, bool commit) {
   const std::map<OffsetKey, CommittedOffset> commits = std::move(found->second);
   transactional_.erase(found);
   for (const auto& [key, offset] : commits) {
-    if (const auto open = open_.find(key); open != open_.end()) {
-      open->second.erase(producer);
-      if (open->second.empty()) open_.erase(open);
-    }
+    const auto open = open_.find(key);
+    DOHLE_CHECK(open != open_.end());
+    open->second.erase(producer);
+    if (open->second.empty()) open_.erase(open);
     if (!commit) continue;
     // A plain commit may lie between the transactional commit and its marker. The later record wins, because
     // that is the one that compaction keeps.
@@ -195,7 +199,7 @@ void OffsetStore::ForgetOpen(const OffsetKey& key) {
   if (open == open_.end()) return;
   for (const ProducerId producer : open->second) {
     const auto commits = transactional_.find(producer);
-    if (commits == transactional_.end()) continue;
+    DOHLE_CHECK(commits != transactional_.end());
     commits->second.erase(key);
     if (commits->second.empty()) transactional_.erase(commits);
   }

@@ -1,6 +1,6 @@
 // OffsetStore holds the committed offsets of a shard's groups, and separately the offsets of open
 // transactions. Each offset keeps its older versions until the write of the newest one is committed (see
-// versioned.h). This class is not thread-safe.
+// runtime/versioned.h). This class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -8,11 +8,10 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/coordinator/versioned.h"
+#include "broker/coordinator/runtime/versioned.h"
 #include "lib/base/ids.h"
 #include "lib/base/string_map.h"
 #include "lib/base/uuid.h"
@@ -31,8 +30,6 @@ struct CommittedOffset {
   Uuid topic_id;                           // Zero if the topic ID is unknown.
   int32_t leader_epoch = -1;
   std::string metadata;
-
-  friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
 };
 
 struct OffsetKey {
@@ -40,10 +37,7 @@ struct OffsetKey {
   std::string topic;
   int32_t partition = 0;
 
-  friend bool operator==(const OffsetKey&, const OffsetKey&) = default;
-  friend bool operator<(const OffsetKey& a, const OffsetKey& b) {
-    return std::tie(a.group, a.topic, a.partition) < std::tie(b.group, b.topic, b.partition);
-  }
+  friend auto operator<=>(const OffsetKey&, const OffsetKey&) = default;
 };
 
 class OffsetStore {
@@ -66,6 +60,10 @@ class OffsetStore {
   // must check each Versioned.
   const Topics* Find(std::string_view group) const;
   const CommittedOffset* Latest(std::string_view group, std::string_view topic, int32_t partition) const;
+  // Returns the versions of one offset in `topics`, which is a result of Find(). Returns null if there are
+  // none.
+  static const Versioned<CommittedOffset>* FindIn(const Topics* topics, std::string_view topic,
+                                                  int32_t partition);
   bool HasAny(std::string_view group) const;  // Considers only the newest versions.
   const StringMap<StoredGroup>& groups() const { return groups_; }
 

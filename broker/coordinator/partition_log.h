@@ -1,52 +1,15 @@
-// The interfaces through which the coordinator accesses __consumer_offsets and the cluster's topics. They are
-// implemented on top of broker/replica and broker/metadata.
+// The interfaces that the server implements for the group coordinator: PartitionLog for __consumer_offsets,
+// and TopicLookup for the cluster's topics.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "lib/base/ids.h"
-#include "lib/base/status.h"
+#include "broker/coordinator/runtime/partition_log.h"
 #include "lib/base/uuid.h"
-#include "lib/env/task.h"
 
 namespace dohle::coordinator {
-
-// Provides access to the partitions of __consumer_offsets that this broker leads. The methods are called from
-// any thread. Append() and Read() are never called from inside a lane.
-class PartitionLog {
- public:
-  virtual ~PartitionLog() = default;
-
-  // Appends one batch in format v2 with acks=all. The batch has the base offset 0, which the log replaces.
-  // Returns the assigned base offset once the high watermark has passed the batch. The coordinator has at
-  // most one append in progress for each partition.
-  //
-  // An error must mean that the batch is not in the log, or that this broker no longer leads the partition.
-  // In the second case, GroupCoordinator::OnResigned() must follow. The errors are:
-  // - kUnavailable: There are too few in-sync replicas, or the append timed out before it reached the log.
-  // - kFailedPrecondition: This broker is not the leader, or the disk has failed. The clients then look for
-  //   another coordinator.
-  // - kResourceExhausted or kInvalidArgument: The batch is too large.
-  virtual env::Task<StatusOr<Offset>> Append(PartitionIndex partition, std::string batch) = 0;
-
-  // Returns the size of the largest batch that the partition currently accepts. This is the smaller of the
-  // topic's max.message.bytes and segment.bytes, which can change at run time. Returns 0 if the partition no
-  // longer exists. It may be called from inside a lane.
-  virtual size_t MaxBatchBytes(PartitionIndex partition) const = 0;
-
-  struct Chunk {
-    std::string batches;  // Complete batches, concatenated.
-    Offset next_offset;   // The offset at which the next read continues.
-    bool at_end = false;  // True if `next_offset` is the log end offset.
-  };
-  // Reads about `max_bytes`, but at least one batch, starting with the batch that contains `from`. If `from`
-  // is before the start of the log, the read starts there. It reads up to the log end offset instead of the
-  // high watermark, because a leader eventually commits everything in its log.
-  virtual env::Task<StatusOr<Chunk>> Read(PartitionIndex partition, Offset from, size_t max_bytes) = 0;
-};
 
 // Looks up topics in the current cluster metadata. The methods must be thread-safe, and return nullopt for an
 // unknown topic.

@@ -6,8 +6,9 @@
 #include <random>
 #include <sstream>
 
-#include "broker/coordinator/shard_driver.h"
+#include "broker/coordinator/runtime/write_queue.h"
 #include "broker/coordinator/testing/shard_harness.h"
+#include "broker/coordinator/testing/shard_text.h"
 #include "lib/env/posix/testing/test_seed.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/control_record.h"
@@ -44,7 +45,7 @@ TEST(ApacheLog, RestoresGroups) {
   CountingRandom random;
   const auto shard = LoadShard(config, random, ApacheLog());
   shard->OnLoaded({1'795'252'200'000, env::MonotonicTime()});
-  EXPECT_EQ(shard->DumpDurable(),
+  EXPECT_EQ(DumpDurable(*shard),
             "group g-classic classic\n"
             "  Empty generation=4 type=consumer protocol=- leader=- since=1795252193117\n"
             "  offset demo-0 = 5 epoch=0 metadata='' committed=1795252193105 expires=-1 "
@@ -137,8 +138,8 @@ TEST(ApacheLog, ConsumerGroupBecomesClassicWhenMemberJoins) {
   EXPECT_EQ(kafka::CoordinatorRecordType(records[2].key), kafka::GroupMetadataKey::kCoordinatorRecordType);
   EXPECT_TRUE(records[2].value.has_value());
   shard->OnWritten(effects.writes[0].position, Offset(100), now);
-  EXPECT_NE(shard->DumpDurable().find("group g-new classic\n  offset demo-0 = 5"), std::string::npos)
-      << shard->DumpDurable();
+  EXPECT_NE(DumpDurable(*shard).find("group g-new classic\n  offset demo-0 = 5"), std::string::npos)
+      << DumpDurable(*shard);
 }
 
 std::string OffsetBatch(Offset base, ProducerId producer, int64_t value) {

@@ -3,8 +3,6 @@
 namespace dohle::coordinator {
 namespace {
 
-using kafka::ErrorCode;
-
 // Consumers before 3.9 do not handle COORDINATOR_NOT_AVAILABLE in an OffsetFetch response. NOT_COORDINATOR
 // makes them look up the coordinator again.
 ErrorCode ToFetchError(ErrorCode append_error) {

@@ -3,7 +3,7 @@
 
 #include <variant>
 
-#include "broker/coordinator/group.h"
+#include "broker/coordinator/runtime/effects.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/delete_groups_response.h"
 #include "lib/kafka/messages/heartbeat_response.h"
@@ -16,35 +16,36 @@
 
 namespace dohle::coordinator {
 
+// The coordinator has one error type. Only the runtime sees the Status of the log, and converts it at once.
+using kafka::ErrorCode;
+
 using FetchedGroup = kafka::OffsetFetchResponse::OffsetFetchResponseGroup;
 
 using Response = std::variant<kafka::JoinGroupResponse, kafka::SyncGroupResponse, kafka::HeartbeatResponse,
                               kafka::LeaveGroupResponse, kafka::OffsetCommitResponse, FetchedGroup,
                               kafka::OffsetDeleteResponse, kafka::DeleteGroupsResponse>;
 
-// A response for the request with the given ID. The response owns its strings.
-struct Reply {
-  RequestId request = 0;
-  Response response;
-};
+using Reply = BasicReply<Response>;
+using Effects = BasicEffects<Response>;
 
-inline int16_t Code(kafka::ErrorCode error) { return static_cast<int16_t>(error); }
+inline int16_t Code(ErrorCode error) { return static_cast<int16_t>(error); }
 inline kafka::Text Own(std::string_view text) { return kafka::Text::Copy(text); }
 inline std::optional<kafka::Text> OwnOptional(const std::optional<std::string>& text) {
   if (!text) return std::nullopt;
   return kafka::Text::Copy(*text);
 }
+inline std::optional<std::string_view> View(const std::optional<kafka::Text>& text) { return text; }
 
 // Returns the error that members receive when a write failed with `append_error`. The mapping is that of
 // Kafka's appendGroupMetadataErrorToResponseError and handleOperationException.
-kafka::ErrorCode ToGroupError(kafka::ErrorCode append_error);
+ErrorCode ToGroupError(ErrorCode append_error);
 
-kafka::JoinGroupResponse JoinError(std::string_view member_id, kafka::ErrorCode error);
-kafka::SyncGroupResponse SyncError(kafka::ErrorCode error);
+kafka::JoinGroupResponse JoinError(std::string_view member_id, ErrorCode error);
+kafka::SyncGroupResponse SyncError(ErrorCode error);
 
 // Turns a prepared `response` into an error response after its write failed with `append_error`. The error is
 // mapped with ToGroupError(), except that OffsetFetch gets NOT_COORDINATOR instead of
 // COORDINATOR_NOT_AVAILABLE.
-void MakeError(Response& response, kafka::ErrorCode append_error);
+void MakeError(Response& response, ErrorCode append_error);
 
 }  // namespace dohle::coordinator

@@ -1,13 +1,8 @@
 #include "broker/coordinator/shard_core.h"
 
 #include <algorithm>
-#include <utility>
-
-#include "lib/base/check.h"
 
 namespace dohle::coordinator {
-
-using kafka::ErrorCode;
 
 Group* ShardCore::FindGroup(std::string_view id) {
   const auto found = groups_.find(id);
@@ -32,19 +27,20 @@ Group* ShardCore::FindClassicGroup(std::string_view id) {
 const Group* ShardCore::FindCommittedGroup(std::string_view id) const {
   const auto found = groups_.find(id);
   if (found == groups_.end()) return nullptr;
-  const std::unique_ptr<Group>* group = found->second.Committed(committed_);
+  const std::unique_ptr<Group>* group = found->second.Committed(committed());
   return group == nullptr ? nullptr : group->get();
 }
 
 Group& ShardCore::CreateGroup(std::string_view id) {
+  DOHLE_CHECK(loading_);
   return PutGroup(std::make_unique<Group>(std::string(id), now.wall_ms));
 }
 
-Admission ShardCore::TryCreateGroup(std::string_view id, const GroupGrowth& growth) {
+ErrorCode ShardCore::TryCreateGroup(std::string_view id, const GroupGrowth& growth) {
   auto group = std::make_unique<Group>(std::string(id), now.wall_ms);
-  const Admission result = admission.Reserve(*group, growth);
-  if (result == Admission::kAdmitted) PutGroup(std::move(group));
-  return result;
+  const ErrorCode error = admission.Reserve(*group, growth);
+  if (error == ErrorCode::kNone) PutGroup(std::move(group));
+  return error;
 }
 
 void ShardCore::SettleGroup(std::string_view id) {
@@ -71,6 +67,7 @@ void ShardCore::RemoveGroup(std::string_view id) {
     groups_.erase(found);
     return;
   }
+  DOHLE_CHECK((*found->second.Latest())->members().empty());
   found->second.Set(std::nullopt, next_position());
   touched_.groups.emplace_back(id);
 }
@@ -88,118 +85,44 @@ void ShardCore::EraseOffset(std::string_view group, std::string_view topic, int3
   if (!loading_) touched_.offsets.push_back({{std::string(group), std::string(topic), partition}, 0});
 }
 
-void ShardCore::Respond(RequestId request, Response response) {
-  effects_.replies.push_back({request, std::move(response)});
-}
-
 void ShardCore::RespondWhenCommitted(RequestId request, Response response) {
-  if (pending_.empty()) {
-    Respond(request, std::move(response));
-    return;
-  }
-  PendingWrite& last = pending_.back();
-  if (!last.expired) {
-    last.replies.push_back({request, std::move(response)});
-    return;
-  }
-  // The last write has timed out already. This request waits for the same write with a new deadline.
-  const WritePosition position = last.position;
-  PendingWrite& barrier = pending_.emplace_back();
-  barrier.position = position;
-  barrier.deadline = WriteDeadline();
-  barrier.replies.push_back({request, std::move(response)});
+  writes_.RespondWhenCommitted(request, std::move(response), WriteDeadline());
 }
 
 void ShardCore::AppendRecords(std::vector<Record> records, Continuation continuation) {
-  DOHLE_CHECK(!loading_ && !records.empty());
-  PendingWrite& write = pending_.emplace_back();
-  write.position = ++last_position_;
-  write.record_count = records.size();
-  write.touched = std::exchange(touched_, {});
-  write.continuation = std::move(continuation);
-  write.deadline = WriteDeadline();
-  for (const Record& record : records) appended_bytes_ += record.size();
-  effects_.writes.push_back({write.position, std::move(records)});
-}
-
-void ShardCore::CompleteWrite(PendingWrite& write, ErrorCode error) {
-  if (write.expired) return;
-  if (write.continuation) write.continuation(error);
-  write.continuation = nullptr;
-  for (Reply& reply : write.replies) {
-    if (error != ErrorCode::kNone) MakeError(reply.response, error);
-    effects_.replies.push_back(std::move(reply));
-  }
-  write.replies.clear();
+  DOHLE_CHECK(!loading_);
+  DOHLE_CHECK(touched_.offsets.size() <= records.size());  // Each changed offset has a record.
+  writes_.Append(std::move(records), std::exchange(touched_, {}), std::move(continuation), WriteDeadline());
 }
 
 void ShardCore::OnWritten(WritePosition position, int64_t base_offset) {
-  std::vector<PendingWrite> written;
-  while (!pending_.empty() && pending_.front().position <= position) {
-    if (pending_.front().expired) --expired_count_;
-    written.push_back(std::move(pending_.front()));
-    pending_.pop_front();
-  }
-  for (PendingWrite& write : written) {
-    committed_ = write.position;
-    for (const TouchedOffset& offset : write.touched.offsets) {
-      offsets.Commit(offset.key, committed_, base_offset + static_cast<int64_t>(offset.record_index));
+  writes_.OnWritten(position, base_offset, [this](const Touched& touched, int64_t first_offset) {
+    for (const TouchedOffset& offset : touched.offsets) {
+      offsets.Commit(offset.key, committed(), first_offset + static_cast<int64_t>(offset.record_index));
     }
-    for (const std::string& id : write.touched.groups) {
+    for (const std::string& id : touched.groups) {
       const auto found = groups_.find(id);
       if (found == groups_.end()) continue;
-      found->second.Commit(committed_);
+      found->second.Commit(committed());
       if (found->second.vacant()) groups_.erase(found);
     }
-    SettleGroupsOf(write.touched.offsets);
-    base_offset += static_cast<int64_t>(write.record_count);
-    CompleteWrite(write, ErrorCode::kNone);
-  }
+    SettleGroupsOf(touched.offsets);
+  });
 }
 
-void ShardCore::Revert(const Touched& touched, WritePosition last, ErrorCode error) {
-  for (const TouchedOffset& offset : touched.offsets) offsets.Revert(offset.key, last);
-  for (const std::string& id : touched.groups) {
-    const auto found = groups_.find(id);
-    if (found == groups_.end()) continue;
-    found->second.Revert(
-        last, [this, error](std::unique_ptr<Group>& group) { DropGroup(*group, ToGroupError(error)); });
-    if (found->second.vacant()) groups_.erase(found);
-  }
-  SettleGroupsOf(touched.offsets);
-}
-
-void ShardCore::OnWriteFailed(ErrorCode error) {
-  std::deque<PendingWrite> failed = std::exchange(pending_, {});
-  expired_count_ = 0;
-  for (const PendingWrite& write : failed) Revert(write.touched, committed_, error);
-  for (PendingWrite& write : failed) CompleteWrite(write, error);
-}
-
-void ShardCore::OnWritesRefused(WritePosition first, ErrorCode error) {
-  const auto begin = std::find_if(pending_.begin(), pending_.end(),
-                                  [first](const PendingWrite& write) { return write.position >= first; });
-  std::vector<PendingWrite> refused(std::make_move_iterator(begin), std::make_move_iterator(pending_.end()));
-  pending_.erase(begin, pending_.end());
-  for (const PendingWrite& write : refused) Revert(write.touched, first - 1, error);
-  for (PendingWrite& write : refused) CompleteWrite(write, error);
-}
-
-void ShardCore::ExpireWrites() {
-  while (expired_count_ < pending_.size() && pending_[expired_count_].deadline <= now.monotonic) {
-    PendingWrite& write = pending_[expired_count_++];
-    PendingWrite concluded;
-    concluded.continuation = std::exchange(write.continuation, nullptr);
-    concluded.replies = std::exchange(write.replies, {});
-    write.expired = true;
-    CompleteWrite(concluded, ErrorCode::kRequestTimedOut);
-  }
-}
-
-env::MonotonicTime ShardCore::NextDeadline() const {
-  const env::MonotonicTime next = timers.Next();
-  if (expired_count_ == pending_.size()) return next;
-  return std::min(next, pending_[expired_count_].deadline);
+void ShardCore::OnWritesFailed(WritePosition first, ErrorCode error) {
+  const WritePosition last = first - 1;
+  writes_.Fail(first, error, [&](const Touched& touched) {
+    for (const TouchedOffset& offset : touched.offsets) offsets.Revert(offset.key, last);
+    for (const std::string& id : touched.groups) {
+      const auto found = groups_.find(id);
+      if (found == groups_.end()) continue;
+      found->second.Revert(
+          last, [this, error](std::unique_ptr<Group>& group) { DropGroup(*group, ToGroupError(error)); });
+      if (found->second.vacant()) groups_.erase(found);
+    }
+    SettleGroupsOf(touched.offsets);
+  });
 }
 
 void ShardCore::DropGroup(Group& group, ErrorCode error) {

@@ -41,6 +41,7 @@ std::string_view SubscriptionParser::AddList(std::string_view bytes, bool with_p
     }
     if (reader.ok() && consumed && (!keep_ || keep_(topic))) topics_.push_back(topic);
   }
+  DOHLE_CHECK(names_read_ <= kMaxNames);
   return reader.ok() ? bytes.substr(0, reader.position()) : std::string_view();
 }
 
@@ -51,6 +52,7 @@ std::vector<std::string_view> SubscriptionParser::TakeTopics() {
 }
 
 TopicSet::TopicSet(const std::vector<std::string_view>& sorted_topics) {
+  DOHLE_CHECK(std::ranges::is_sorted(sorted_topics));
   ends_.reserve(sorted_topics.size());
   for (const std::string_view topic : sorted_topics) {
     text_ += topic;

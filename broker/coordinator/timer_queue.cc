@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "lib/base/check.h"
+
 namespace dohle::coordinator {
 
 TimerId TimerQueue::Schedule(env::MonotonicTime deadline, Timer timer) {
@@ -40,6 +42,7 @@ void TimerQueue::DropStaleSlots() {
 }
 
 env::MonotonicTime TimerQueue::Next() const {
+  DOHLE_CHECK(slots_.size() >= timers_.size());
   return slots_.empty() ? env::MonotonicTime::Max() : slots_.top().at;
 }
 
@@ -49,6 +52,7 @@ std::optional<TimerQueue::Due> TimerQueue::PopDue(env::MonotonicTime now) {
     slots_.pop();
     const auto found = timers_.find(slot.id);
     if (found == timers_.end() || found->second.slot_at != slot.at) continue;
+    DOHLE_CHECK(slot.at <= found->second.deadline);
     if (found->second.deadline > now) {
       found->second.slot_at = found->second.deadline;
       slots_.push({found->second.deadline, slot.id});

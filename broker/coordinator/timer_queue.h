@@ -51,8 +51,6 @@ class TimerQueue {
   // Removes and returns the next timer that is due at `now`, or nullopt if there is none.
   std::optional<Due> PopDue(env::MonotonicTime now);
 
-  size_t size() const { return timers_.size(); }
-
  private:
   struct Armed {
     Timer timer;

@@ -62,8 +62,8 @@ std::unique_ptr<GroupShard> ShardHarness::Load() {
 std::string ShardHarness::CompareWithReplay(bool offsets_only) {
   const std::unique_ptr<GroupShard> loaded = Load();
   loaded->OnLoaded(now_);
-  std::string running = shard_->DumpDurable();
-  std::string replayed = loaded->DumpDurable();
+  std::string running = DumpDurable(*shard_);
+  std::string replayed = DumpDurable(*loaded);
   if (offsets_only) {
     running = OffsetLines(running);
     replayed = OffsetLines(replayed);
@@ -136,7 +136,7 @@ void ShardHarness::Dispatch(std::string_view name, const Arguments& arguments) {
   if (name == "commit-writes") return CommitHeld();
   if (name == "fail-writes") return FailHeld(static_cast<ErrorCode>(Number(Get(arguments, "code", "19"))));
   if (name == "state") {
-    output_ = Shorten(shard_->DumpDurable());
+    output_ = Shorten(DumpDurable(*shard_));
     return;
   }
   DOHLE_CHECK(!"unknown command");

@@ -212,4 +212,48 @@ struct ReplyText {
 
 std::string ShowResponse(const Response& response) { return std::visit(ReplyText(), response); }
 
+namespace {
+
+std::string DumpMember(const Member& member, const Group& group) {
+  const std::string* metadata = member.MetadataFor(group.protocol_name().value_or(""));
+  return fmt::format(
+      "  member {} instance={} client={}@{} rebalance={} session={} metadata={} assignment={}\n", member.id,
+      member.instance_id.value_or("-"), member.client_id, member.client_host, member.rebalance_timeout_ms,
+      member.session_timeout_ms, metadata == nullptr ? "-" : *metadata, member.assignment);
+}
+
+std::string DumpGroup(const GroupView& view) {
+  const Group* group = &view.group;
+  std::string text = fmt::format("group {} {}\n", group->id(), ToString(group->type));
+  if (group->Is(GroupState::kStable) || (group->Is(GroupState::kEmpty) && group->protocol_type())) {
+    text += fmt::format("  {} generation={} type={} protocol={} leader={} since={}\n",
+                        ToString(group->state()), group->generation(), group->protocol_type().value_or("-"),
+                        group->protocol_name().value_or("-"), group->leader().value_or("-"),
+                        group->Is(GroupState::kEmpty) ? group->state_timestamp_ms() : 0);
+    for (const Member& member : group->members()) text += DumpMember(member, *group);
+  }
+  std::vector<GroupView::Offset> offsets = view.offsets;
+  std::sort(offsets.begin(), offsets.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.topic, a.partition) < std::tie(b.topic, b.partition);
+  });
+  for (const GroupView::Offset& offset : offsets) {
+    const CommittedOffset& committed = *offset.committed;
+    text += fmt::format("  offset {}-{} = {} epoch={} metadata='{}' committed={} expires={} topic={} at={}\n",
+                        offset.topic, offset.partition, committed.offset, committed.leader_epoch,
+                        committed.metadata, committed.commit_timestamp_ms, committed.expire_timestamp_ms,
+                        ToString(committed.topic_id), committed.record_offset);
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string DumpDurable(const GroupShard& shard) {
+  std::string text;
+  for (const std::string& id : shard.GroupIds()) {
+    shard.Visit(id, [&text](const GroupView& view) { text += DumpGroup(view); });
+  }
+  return text;
+}
+
 }  // namespace dohle::coordinator

@@ -7,8 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/group_records.h"
-#include "broker/coordinator/responses.h"
+#include "broker/coordinator/group_shard.h"
 
 namespace dohle::coordinator {
 
@@ -31,5 +30,9 @@ std::string ErrorText(int16_t code);
 std::string_view Show(const std::optional<kafka::Text>& text);
 std::string ShowRecord(const Record& record);
 std::string ShowResponse(const Response& response);
+
+// Returns a text form of the state that a replay of the log must restore. For a group that is
+// rebalancing, it omits the generation and the members.
+std::string DumpDurable(const GroupShard& shard);
 
 }  // namespace dohle::coordinator

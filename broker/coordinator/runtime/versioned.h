@@ -11,6 +11,8 @@
 #include <optional>
 #include <utility>
 
+#include "lib/base/check.h"
+
 namespace dohle::coordinator {
 
 using WritePosition = uint64_t;
@@ -35,6 +37,7 @@ class Versioned {
   // Adds `value` as the version at `position`. Passing nullopt adds an erasure. `position` must not be lower
   // than that of an earlier version.
   void Set(std::optional<V> value, WritePosition position) {
+    DOHLE_CHECK(position >= newest_.position);
     if (position != kLoaded && position != newest_.position) {
       newest_.older = std::make_unique<Version>(std::move(newest_));
     }
@@ -57,7 +60,8 @@ class Versioned {
   // Discards all versions after `committed`, and calls `dropped` with each of their values.
   template <typename Dropped>
   void Revert(WritePosition committed, Dropped&& dropped) {
-    while (newest_.position > committed && newest_.older != nullptr) {
+    while (newest_.position > committed) {
+      DOHLE_CHECK(newest_.older != nullptr);
       if (newest_.value) dropped(*newest_.value);
       Version older = std::move(*newest_.older);
       newest_ = std::move(older);

@@ -1,21 +1,20 @@
-// Implements JoinGroup: it admits members, assigns their IDs, and decides whether a rebalance is needed.
+#include "broker/coordinator/classic_join.h"
+
 #include <algorithm>
-#include <utility>
 
 #include "absl/container/flat_hash_set.h"
 #include "broker/coordinator/group_limits.h"
-#include "broker/coordinator/membership.h"
-#include "lib/base/check.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/writer.h"
 
 namespace dohle::coordinator {
 namespace {
 
-using kafka::ErrorCode;
-
 constexpr int16_t kFirstVersionWithKnownIds = 4;        // KIP-394
 constexpr int16_t kFirstVersionWithSkipAssignment = 9;  // KIP-814
+
+// The time that a new member may wait in JoinGroup before it is removed. Kafka has no property for it either.
+constexpr int32_t kNewMemberJoinTimeoutMs = 5 * 60 * 1000;
 
 // A member id consists of a prefix that the client chooses, a dash and a UUID.
 constexpr size_t kMemberIdSuffixBytes = 37;
@@ -69,45 +68,62 @@ std::string_view Reason(const kafka::JoinGroupRequest& request) {
   return request.reason && !request.reason->empty() ? request.reason->view() : "not provided";
 }
 
+// Returns `prefix`, a dash and a random UUID in the format of java.util.UUID.
+std::string NewMemberId(env::Random& random, std::string_view prefix) {
+  const Uuid id = random.NextUuid();
+  std::string text(prefix);
+  for (size_t i = 0; i < id.bytes().size(); ++i) {
+    if (i == 0 || i == 4 || i == 6 || i == 8 || i == 10) text.push_back('-');
+    text.append(fmt::format("{:02x}", id.bytes()[i]));
+  }
+  DOHLE_CHECK(text.size() == prefix.size() + kMemberIdSuffixBytes);
+  return text;
+}
+
+// Returns whether group.max.size leaves room for the member.
+bool HasRoomFor(Group& group, std::string_view member_id, size_t max_size) {
+  if (group.Is(GroupState::kEmpty)) return true;
+  const Member* member = group.FindMember(member_id);
+  if (!group.Is(GroupState::kPreparingRebalance))
+    return member != nullptr || group.members().size() < max_size;
+  // This counts the members that have rejoined, so that the last ones are rejected if the group exceeds
+  // its maximum size.
+  return (member != nullptr && member->awaiting_join) || group.awaiting_join_count() < max_size;
+}
+
 }  // namespace
 
-void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) {
+void ClassicJoin::Join(const Call& call, const kafka::JoinGroupRequest& request) {
   const std::string_view group_id = request.group_id;
   const bool is_new_member = request.member_id.empty();
   if (is_new_member && NewMemberIdSize(call, request) > kafka::kMaxStringBytes) {
     // The member id would fit neither into the response nor into the group's record. Apache Kafka fails to
     // encode its response and returns the same error.
-    core_.Respond(call.id, JoinError("", ErrorCode::kUnknownServerError));
-    return;
+    return Refuse(call, "", ErrorCode::kUnknownServerError);
   }
   std::vector<Record> records;
   Group* group = core_.FindGroup(group_id);
   if (group != nullptr && group->type != GroupType::kClassic) {
-    if (group->type == GroupType::kShare) {
-      core_.Respond(call.id, JoinError("", ErrorCode::kInconsistentGroupProtocol));
-      return;
-    }
+    if (group->type == GroupType::kShare) return Refuse(call, "", ErrorCode::kInconsistentGroupProtocol);
     // The members of this group used a protocol that Dohle does not serve, so none of them can be active. The
     // group is converted to a classic group.
     for (const std::string& key : group->non_classic_record_keys) records.push_back({key, std::nullopt});
-    log::LimitedInfo(kModule, "Converting group {} to a classic group.", group_id);
+    log::LimitedInfo("coordinator", "Converting group {} to a classic group.", group_id);
     group = nullptr;
   }
   const bool is_new_group = group == nullptr;
   const GroupGrowth growth{.address = call.client_host,
                            .member_bytes = JoinGrowthBytes(group, call, request)};
   if (is_new_group) {
-    if (!is_new_member) {
-      core_.Respond(call.id, JoinError(request.member_id, ErrorCode::kUnknownMemberId));
-      return;
-    }
-    const Admission admission = core_.TryCreateGroup(group_id, growth);
-    if (admission != Admission::kAdmitted) return RefuseJoin(call, request, admission);
+    if (!is_new_member) return Refuse(call, request.member_id, ErrorCode::kUnknownMemberId);
+    const ErrorCode error = core_.TryCreateGroup(group_id, growth);
+    if (error != ErrorCode::kNone) return RefuseForMemory(call, request, error);
     group = core_.FindGroup(group_id);
   }
-  if (!AcceptsMember(*group, request.member_id)) {
-    if (!is_new_member) Remove(*group, request.member_id);
-    core_.Respond(call.id, JoinError("", ErrorCode::kGroupMaxSizeReached));
+  DOHLE_CHECK(group->type == GroupType::kClassic);
+  if (!HasRoomFor(*group, request.member_id, static_cast<size_t>(core_.config.group_max_size))) {
+    if (!is_new_member) membership_.Remove(*group, request.member_id);
+    Refuse(call, "", ErrorCode::kGroupMaxSizeReached);
   } else {
     ReserveAndJoin(*group, call, request, growth);
   }
@@ -120,166 +136,95 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
   }
 }
 
-void Membership::ReserveAndJoin(Group& group, const Call& call, const kafka::JoinGroupRequest& request,
-                                const GroupGrowth& growth) {
-  Admission admission = core_.admission.Reserve(group, growth);
-  if (admission != Admission::kAdmitted && group.pending_bytes() >= growth.member_bytes) {
+void ClassicJoin::ReserveAndJoin(Group& group, const Call& call, const kafka::JoinGroupRequest& request,
+                                 const GroupGrowth& growth) {
+  ErrorCode error = core_.admission.Reserve(group, growth);
+  if (error != ErrorCode::kNone && group.pending_bytes() >= growth.member_bytes) {
     // Ids that clients have requested and never used must not keep real members out of the group.
     EvictPendingMembers(group, growth.member_bytes, request.member_id);
-    admission = core_.admission.Reserve(group, growth);
+    error = core_.admission.Reserve(group, growth);
   }
-  if (admission != Admission::kAdmitted) return RefuseJoin(call, request, admission);
+  if (error != ErrorCode::kNone) return RefuseForMemory(call, request, error);
   // Version 0 has no rebalance timeout and uses the session timeout instead.
   Joining joining{call, request, ToProtocols(request),
                   call.version == 0 ? request.session_timeout_ms : request.rebalance_timeout_ms};
   request.member_id.empty() ? JoinAsNew(group, joining) : JoinAgain(group, joining);
 }
 
-void Membership::RefuseJoin(const Call& call, const kafka::JoinGroupRequest& request, Admission refusal) {
-  core_.admission.ReportRefusal(refusal, request.group_id, call.client_host, core_.now.monotonic);
-  const ErrorCode error = refusal == Admission::kGroupFull ? ErrorCode::kGroupMaxSizeReached
-                                                           : ErrorCode::kCoordinatorNotAvailable;
-  core_.Respond(call.id, JoinError(request.member_id, error));
+void ClassicJoin::Refuse(const Call& call, std::string_view member_id, ErrorCode error) {
+  core_.Respond(call.id, JoinError(member_id, error));
 }
 
-void Membership::EvictPendingMembers(Group& group, size_t bytes, std::string_view spared_id) {
+void ClassicJoin::RefuseForMemory(const Call& call, const kafka::JoinGroupRequest& request, ErrorCode error) {
+  Refuse(call, request.member_id,
+         core_.admission.Report(error, request.group_id, call.client_host, core_.now.monotonic));
+}
+
+void ClassicJoin::EvictPendingMembers(Group& group, size_t bytes, std::string_view spared_id) {
   const size_t bytes_before = group.pending_bytes();
   auto oldest = group.pending_joins_by_age().begin();
   while (oldest != group.pending_joins_by_age().end() && bytes_before - group.pending_bytes() < bytes) {
     const std::string id = (oldest++)->second;
-    if (id != spared_id) Remove(group, id);
+    if (id != spared_id) membership_.Remove(group, id);
   }
 }
 
-bool Membership::AcceptsMember(Group& group, std::string_view member_id) const {
-  const auto max_size = static_cast<size_t>(core_.config.group_max_size);
-  const Member* member = group.FindMember(member_id);
-  switch (group.state()) {
-    case GroupState::kEmpty:
-    case GroupState::kDead:
-      return true;
-    case GroupState::kPreparingRebalance:
-      // This counts the members that have rejoined, so that the last ones are rejected if the group exceeds
-      // its maximum size.
-      return (member != nullptr && member->awaiting_join) || group.awaiting_join_count() < max_size;
-    case GroupState::kCompletingRebalance:
-    case GroupState::kStable:
-      return member != nullptr || group.members().size() < max_size;
-  }
-  return false;
-}
-
-void Membership::JoinAsNew(Group& group, Joining& joining) {
+void ClassicJoin::JoinAsNew(Group& group, Joining& joining) {
   const kafka::JoinGroupRequest& request = joining.request;
   if (!group.Supports(request.protocol_type, joining.protocols)) {
-    core_.Respond(joining.call.id, JoinError("", ErrorCode::kInconsistentGroupProtocol));
-    return;
+    return Refuse(joining.call, "", ErrorCode::kInconsistentGroupProtocol);
   }
   if (!request.group_instance_id) {
-    std::string member_id = NewMemberId(joining.call.client_id);
-    if (joining.call.version >= kFirstVersionWithKnownIds) {
-      RequireMemberId(group, joining, std::move(member_id));
-    } else {
-      AddMember(group, joining, std::move(member_id));
-    }
+    std::string member_id = NewMemberId(core_.random, joining.call.client_id);
+    if (joining.call.version < kFirstVersionWithKnownIds)
+      return AddMember(group, joining, std::move(member_id));
+    if (group.pending_joins().size() >= kMaxPendingMembers) EvictPendingMembers(group, 1, "");
+    Refuse(joining.call, member_id, ErrorCode::kMemberIdRequired);
+    membership_.AddPendingMember(group, std::move(member_id), request.session_timeout_ms);
+    DOHLE_CHECK(group.pending_joins().size() <= kMaxPendingMembers);
     return;
   }
-  std::string member_id = NewMemberId(*request.group_instance_id);
+  std::string member_id = NewMemberId(core_.random, *request.group_instance_id);
   const std::string* existing = group.StaticMemberId(*request.group_instance_id);
-  if (existing == nullptr) {
-    AddMember(group, joining, std::move(member_id));
-    return;
-  }
-  log::LimitedInfo(kModule, "Static member {1} has rejoined group {0}. Member {2} replaces member {3}.",
+  if (existing == nullptr) return AddMember(group, joining, std::move(member_id));
+  log::LimitedInfo("coordinator", "Static member {1} has rejoined group {0}. Member {2} replaces member {3}.",
                    group.id(), request.group_instance_id->view(), member_id, *existing);
   ReplaceStaticMember(group, joining, *existing, std::move(member_id));
 }
 
-void Membership::RequireMemberId(Group& group, const Joining& joining, std::string member_id) {
-  if (group.pending_joins().size() >= kMaxPendingMembers) EvictPendingMembers(group, 1, "");
-  const TimerId timer = core_.timers.Schedule(In(joining.request.session_timeout_ms),
-                                              {TimerKind::kHeartbeat, group.id(), member_id});
-  core_.Respond(joining.call.id, JoinError(member_id, ErrorCode::kMemberIdRequired));
-  group.AddPendingMember(std::move(member_id), timer);
-}
-
-void Membership::JoinAgain(Group& group, Joining& joining) {
+void ClassicJoin::JoinAgain(Group& group, Joining& joining) {
   const kafka::JoinGroupRequest& request = joining.request;
-  const RequestId id = joining.call.id;
   if (!group.Supports(request.protocol_type, joining.protocols)) {
-    core_.Respond(id, JoinError(request.member_id, ErrorCode::kInconsistentGroupProtocol));
-    return;
+    return Refuse(joining.call, request.member_id, ErrorCode::kInconsistentGroupProtocol);
   }
   if (group.pending_joins().contains(request.member_id.view())) {
-    if (request.group_instance_id) {
-      core_.Respond(id, JoinError("", ErrorCode::kUnknownServerError));  // A static member is never pending.
-      return;
-    }
-    AddMember(group, joining, std::string(request.member_id.view()));
-    return;
+    // A static member is never pending.
+    if (request.group_instance_id) return Refuse(joining.call, "", ErrorCode::kUnknownServerError);
+    return AddMember(group, joining, std::string(request.member_id.view()));
   }
   const ErrorCode error = group.ValidateMember(request.member_id, View(request.group_instance_id));
   if (error != ErrorCode::kNone) {
     kafka::JoinGroupResponse response = JoinError(request.member_id, error);
     response.protocol_name.reset();
-    core_.Respond(id, std::move(response));
-    return;
+    return core_.Respond(joining.call.id, std::move(response));
   }
   Rejoin(group, *group.FindMember(request.member_id), joining);
 }
 
-void Membership::Rejoin(Group& group, Member& member, Joining& joining) {
-  const RequestId id = joining.call.id;
-  const bool same = member.protocols == joining.protocols;
-  switch (group.state()) {
-    case GroupState::kPreparingRebalance:
-      UpdateMember(group, member, joining);
-      return;
-    case GroupState::kCompletingRebalance:
-      // The member has probably missed the response to its first attempt.
-      if (same) {
-        core_.Respond(id, CurrentGeneration(group, member, group.IsLeader(member.id)));
-      } else {
-        UpdateMember(group, member, joining);
-      }
-      return;
-    case GroupState::kStable:
-      // The leader may need a rebalance although its subscription is unchanged, for example for new
-      // partitions.
-      if (same && !group.IsLeader(member.id)) {
-        core_.Respond(id, CurrentGeneration(group, member, false));
-      } else {
-        UpdateMember(group, member, joining);
-      }
-      return;
-    case GroupState::kEmpty:
-    case GroupState::kDead:
-      core_.Respond(id, JoinError(member.id, ErrorCode::kUnknownMemberId));
-      return;
+void ClassicJoin::Rejoin(Group& group, Member& member, Joining& joining) {
+  DOHLE_CHECK(!group.Is(GroupState::kEmpty));
+  const bool is_leader = group.IsLeader(member.id);
+  // The leader of a stable group may need a rebalance although its subscription is unchanged, for example for
+  // new partitions.
+  if (member.protocols != joining.protocols || group.Is(GroupState::kPreparingRebalance) ||
+      (group.Is(GroupState::kStable) && is_leader)) {
+    return UpdateMember(group, member, joining);
   }
+  // The member has probably missed the response to its first attempt.
+  core_.Respond(joining.call.id, CurrentGeneration(group, member, is_leader));
 }
 
-kafka::JoinGroupResponse Membership::CurrentGeneration(const Group& group, const Member& member,
-                                                       bool with_members) const {
-  kafka::JoinGroupResponse response;
-  response.generation_id = group.generation();
-  response.protocol_type = OwnOptional(group.protocol_type());
-  response.protocol_name = OwnOptional(group.protocol_name());
-  response.leader = Own(group.leader() ? std::string_view(*group.leader()) : "");
-  response.member_id = Own(member.id);
-  if (!with_members) return response;
-  response.members.reserve(group.members().size());
-  for (const Member& other : group.members()) {
-    auto& listed = response.members.emplace_back();
-    listed.member_id = Own(other.id);
-    listed.group_instance_id = OwnOptional(other.instance_id);
-    const std::string* metadata = group.protocol_name() ? other.MetadataFor(*group.protocol_name()) : nullptr;
-    if (metadata != nullptr) listed.metadata = Own(*metadata);
-  }
-  return response;
-}
-
-void Membership::AddMember(Group& group, Joining& joining, std::string member_id) {
+void ClassicJoin::AddMember(Group& group, Joining& joining, std::string member_id) {
   const kafka::JoinGroupRequest& request = joining.request;
   Member member;
   member.id = std::move(member_id);
@@ -300,12 +245,12 @@ void Membership::AddMember(Group& group, Joining& joining, std::string member_id
   group.AwaitJoin(added, joining.call.id);
   // The member cannot send heartbeats yet, and a broken connection may go unnoticed. Its wait is limited, so
   // that abandoned members do not accumulate during a long rebalance. A live client retries.
-  ArmHeartbeat(group, added, core_.config.new_member_join_timeout_ms);
-  RebalanceOrCompleteJoin(group,
-                          fmt::format("adding new member {}; client reason: {}", added.id, Reason(request)));
+  membership_.RenewSession(group, added, kNewMemberJoinTimeoutMs);
+  membership_.Rebalance(group,
+                        fmt::format("adding new member {}; client reason: {}", added.id, Reason(request)));
 }
 
-void Membership::UpdateMember(Group& group, Member& member, Joining& joining) {
+void ClassicJoin::UpdateMember(Group& group, Member& member, Joining& joining) {
   group.SetProtocols(member, std::move(joining.protocols));
   member.rebalance_timeout_ms = joining.rebalance_timeout_ms;
   member.session_timeout_ms = joining.request.session_timeout_ms;
@@ -314,11 +259,13 @@ void Membership::UpdateMember(Group& group, Member& member, Joining& joining) {
     core_.Respond(*earlier, JoinError(member.id, ErrorCode::kRebalanceInProgress));
   }
   group.AwaitJoin(member, joining.call.id);
-  RebalanceOrCompleteJoin(
+  membership_.Rebalance(
       group, fmt::format("member {} has rejoined; client reason: {}", member.id, Reason(joining.request)));
 }
 
-void Membership::ReplaceStaticMember(Group& group, Joining& joining, std::string old_id, std::string new_id) {
+void ClassicJoin::ReplaceStaticMember(Group& group, Joining& joining, std::string old_id,
+                                      std::string new_id) {
+  DOHLE_CHECK(group.FindMember(old_id) != nullptr && !group.Is(GroupState::kEmpty));
   const std::string old_leader = group.leader().value_or("");
   Member& member = *group.FindMember(old_id);
   if (member.awaiting_join) {
@@ -330,32 +277,25 @@ void Membership::ReplaceStaticMember(Group& group, Joining& joining, std::string
   core_.timers.Cancel(member.heartbeat_timer);
   const Member old = member;
   group.ReplaceStaticMember(old_id, std::move(new_id));
-  RenewSession(group, member);
+  membership_.RenewSession(group, member);
   group.SetProtocols(member, std::move(joining.protocols));
   member.rebalance_timeout_ms = joining.rebalance_timeout_ms;
   member.session_timeout_ms = joining.request.session_timeout_ms;
   group.AwaitJoin(member, joining.call.id);
-  switch (group.state()) {
-    case GroupState::kStable:
-      if (group.protocol_name().value_or("") == group.SelectProtocol()) {
-        StoreReplacedMember(group, joining, old, member, old_leader);
-      } else {
-        PrepareRebalance(group, fmt::format("static member {} has changed the protocol", member.id));
-      }
-      return;
-    case GroupState::kCompletingRebalance:
-      // The leader may have received the old member ID, and would then assign nothing to the new one.
-      PrepareRebalance(group, fmt::format("static member {} has rejoined during a rebalance", member.id));
-      return;
-    default:
-      MaybeCompleteJoin(group);
-      return;
+  if (group.Is(GroupState::kStable) && group.protocol_name().value_or("") == group.SelectProtocol()) {
+    return StoreReplacedMember(group, joining, old, member, old_leader);
   }
+  // During a rebalance, the leader may have received the old member ID, and would assign nothing to the new
+  // one.
+  const char* reason =
+      group.Is(GroupState::kStable) ? "has changed the protocol" : "has rejoined during a rebalance";
+  membership_.Rebalance(group, fmt::format("static member {} {}", member.id, reason));
 }
 
 // No rebalance is needed, but the new member ID must be stored so that the next coordinator knows it.
-void Membership::StoreReplacedMember(Group& group, const Joining& joining, const Member& old, Member& member,
-                                     std::string old_leader) {
+void ClassicJoin::StoreReplacedMember(Group& group, const Joining& joining, const Member& old, Member& member,
+                                      std::string old_leader) {
+  DOHLE_CHECK(member.awaiting_join == joining.call.id);
   StringMap<std::string> assignments;
   for (const Member& other : group.members()) assignments.emplace(other.id, other.assignment);
   std::vector<Record> records;
@@ -374,8 +314,8 @@ void Membership::StoreReplacedMember(Group& group, const Joining& joining, const
                       });
 }
 
-void Membership::OnReplacedMemberStored(Group& group, RequestId request, int16_t version,
-                                        std::string_view new_id, std::string_view old_leader) {
+void ClassicJoin::OnReplacedMemberStored(Group& group, RequestId request, int16_t version,
+                                         std::string_view new_id, std::string_view old_leader) {
   Member* member = group.FindMember(new_id);
   if (member == nullptr || member->awaiting_join != request) return;
   // A rebalance has started in the meantime and will send the response.
@@ -390,8 +330,8 @@ void Membership::OnReplacedMemberStored(Group& group, RequestId request, int16_t
   core_.Respond(request, std::move(response));
 }
 
-void Membership::RevertReplacedMember(Group& group, RequestId request, std::string_view new_id,
-                                      const Member& old, const std::string& old_leader, ErrorCode error) {
+void ClassicJoin::RevertReplacedMember(Group& group, RequestId request, std::string_view new_id,
+                                       const Member& old, const std::string& old_leader, ErrorCode error) {
   Member* member = group.FindMember(new_id);
   if (member == nullptr) return;
   if (member->awaiting_join == request) group.TakeAwaitingJoin(*member);
@@ -404,7 +344,7 @@ void Membership::RevertReplacedMember(Group& group, RequestId request, std::stri
   core_.timers.Cancel(member->heartbeat_timer);
   kafka::JoinGroupResponse response = CurrentGeneration(group, *member, false);
   group.ReplaceStaticMember(new_id, old.id);
-  RenewSession(group, *member);
+  membership_.RenewSession(group, *member);
   response.member_id = kafka::Text();
   response.leader = Own(old_leader);
   response.error_code = Code(ToGroupError(error));

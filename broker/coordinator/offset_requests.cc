@@ -1,22 +1,17 @@
-// Handles OffsetCommit, OffsetFetch and OffsetDelete. Topics are resolved and checked against the cluster's
-// metadata before the request goes to the shard.
-#include <algorithm>
-#include <utility>
+#include "broker/coordinator/offset_requests.h"
 
-#include "absl/container/flat_hash_map.h"
+#include <algorithm>
+
 #include "absl/container/flat_hash_set.h"
-#include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_limits.h"
-#include "broker/coordinator/group_offsets.h"
-#include "broker/coordinator/shard_driver.h"
 #include "lib/env/yield.h"
-#include "lib/kafka/growth_announcement.h"
 
 namespace dohle::coordinator {
 namespace {
 
-using kafka::ErrorCode;
 using CommitTopic = kafka::OffsetCommitResponse::OffsetCommitResponseTopic;
+using RequestedTopic = kafka::OffsetFetchRequest::OffsetFetchRequestTopics;
+using FetchedTopic = kafka::OffsetFetchResponse::OffsetFetchResponseTopics;
 
 constexpr int16_t kFirstCommitWithTopicIds = 10;
 constexpr int16_t kFirstFetchWithTopicIds = 10;
@@ -136,6 +131,20 @@ env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitReque
   co_return accepted;
 }
 
+// Returns the entry that reports `error` for all requested partitions of `topic`.
+FetchedTopic TopicFailed(const RequestedTopic& topic, ErrorCode error) {
+  FetchedTopic failed;
+  failed.name = Own(topic.name);
+  failed.topic_id = topic.topic_id;
+  for (const int32_t index : topic.partition_indexes) {
+    auto& partition = failed.partitions.emplace_back();
+    partition.partition_index = index;
+    partition.committed_offset = -1;
+    partition.error_code = Code(error);
+  }
+  return failed;
+}
+
 FetchedGroup GroupFailed(const FetchGroupRequest& request, ErrorCode error, int16_t version) {
   FetchedGroup failed;
   failed.group_id = Own(request.group_id);
@@ -145,16 +154,7 @@ FetchedGroup GroupFailed(const FetchGroupRequest& request, ErrorCode error, int1
   }
   // This version has no group-level error code, so every partition gets the error.
   if (!request.topics) return failed;
-  for (const auto& topic : *request.topics) {
-    auto& fetched = failed.topics.emplace_back();
-    fetched.name = Own(topic.name);
-    for (const int32_t index : topic.partition_indexes) {
-      auto& partition = fetched.partitions.emplace_back();
-      partition.partition_index = index;
-      partition.committed_offset = -1;
-      partition.error_code = Code(error);
-    }
-  }
+  for (const auto& topic : *request.topics) failed.topics.push_back(TopicFailed(topic, error));
   return failed;
 }
 
@@ -190,8 +190,8 @@ kafka::OffsetFetchResponse RefuseOversizedFetch(const kafka::OffsetFetchRequest&
 }
 
 // Merges the entries of the same topic and removes repeated partitions. The order is otherwise unchanged.
-void RemoveRepeatedPartitions(std::vector<kafka::OffsetFetchRequest::OffsetFetchRequestTopics>& topics) {
-  std::vector<kafka::OffsetFetchRequest::OffsetFetchRequestTopics> distinct;
+void RemoveRepeatedPartitions(std::vector<RequestedTopic>& topics) {
+  std::vector<RequestedTopic> distinct;
   TopicEntries entries(&distinct);
   absl::flat_hash_set<std::pair<ptrdiff_t, int32_t>> seen;
   for (const auto& topic : topics) {
@@ -241,6 +241,7 @@ kafka::OffsetFetchResponse ToResponse(std::vector<FetchedGroup> groups, int16_t 
     response.groups = std::move(groups);
     return response;
   }
+  DOHLE_CHECK(groups.size() == 1);
   response.error_code = groups[0].error_code;
   for (auto& topic : groups[0].topics) {
     auto& converted = response.topics.emplace_back();
@@ -256,10 +257,10 @@ kafka::OffsetFetchResponse ToResponse(std::vector<FetchedGroup> groups, int16_t 
 
 // Resolves the topic names in `request` and removes the topics that are unknown or unauthorized. Returns the
 // error entries for the removed topics.
-std::vector<kafka::OffsetFetchResponse::OffsetFetchResponseTopics> TakeUnreadable(
-    FetchGroupRequest& request, int16_t version, const TopicLookup& topics, const TopicFilter& may_describe) {
-  std::vector<kafka::OffsetFetchResponse::OffsetFetchResponseTopics> unreadable;
-  std::vector<kafka::OffsetFetchRequest::OffsetFetchRequestTopics> readable;
+std::vector<FetchedTopic> TakeUnreadable(FetchGroupRequest& request, int16_t version,
+                                         const TopicLookup& topics, const TopicFilter& may_describe) {
+  std::vector<FetchedTopic> unreadable;
+  std::vector<RequestedTopic> readable;
   for (auto& topic : *request.topics) {
     if (version >= kFirstFetchWithTopicIds && !topic.topic_id.is_zero()) {
       topic.name = kafka::Text(topics.NameOf(topic.topic_id).value_or(""));
@@ -272,16 +273,8 @@ std::vector<kafka::OffsetFetchResponse::OffsetFetchResponseTopics> TakeUnreadabl
     }
     if (error == ErrorCode::kNone) {
       readable.push_back(std::move(topic));
-      continue;
-    }
-    auto& answer = unreadable.emplace_back();
-    answer.name = Own(topic.name);
-    answer.topic_id = topic.topic_id;
-    for (const int32_t index : topic.partition_indexes) {
-      auto& partition = answer.partitions.emplace_back();
-      partition.partition_index = index;
-      partition.committed_offset = -1;
-      partition.error_code = Code(error);
+    } else {
+      unreadable.push_back(TopicFailed(topic, error));
     }
   }
   request.topics = std::move(readable);
@@ -306,22 +299,22 @@ void KeepDescribable(FetchedGroup& fetched, int16_t version, const TopicLookup& 
   });
 }
 
-env::Task<FetchedGroup> FetchGroup(ShardDriver& shard, const TopicLookup& topics, FetchGroupRequest request,
+env::Task<FetchedGroup> FetchGroup(GroupDriver& shard, const TopicLookup& topics, FetchGroupRequest request,
                                    int16_t version, bool require_stable, const TopicFilter* may_describe) {
   const bool all = !request.topics;
-  std::vector<kafka::OffsetFetchResponse::OffsetFetchResponseTopics> unreadable;
+  std::vector<FetchedTopic> unreadable;
   if (!all) RemoveRepeatedPartitions(*request.topics);
-  const FetchGroupRequest asked = request;
+  const FetchGroupRequest original = request;
   if (!all) unreadable = TakeUnreadable(request, version, topics, *may_describe);
-  ShardDriver::Operation operation = [&request, version, require_stable](GroupShard& of_group, RequestId id,
+  GroupDriver::Operation operation = [&request, version, require_stable](GroupShard& of_group, RequestId id,
                                                                          Instant now) {
     return of_group.Fetch({id, version, {}, {}}, request, require_stable, now);
   };
-  ShardDriver::OperationResult answer = co_await shard.Execute(std::move(operation));
-  if (answer.error != ErrorCode::kNone) co_return GroupFailed(asked, answer.error, version);
-  FetchedGroup fetched = std::get<FetchedGroup>(*std::move(answer.response));
+  auto outcome = co_await shard.Execute(std::move(operation));
+  if (outcome.error != ErrorCode::kNone) co_return GroupFailed(original, outcome.error, version);
+  FetchedGroup fetched = std::get<FetchedGroup>(*std::move(outcome.response));
   if (fetched.error_code != 0) {
-    co_return GroupFailed(asked, static_cast<ErrorCode>(fetched.error_code), version);
+    co_return GroupFailed(original, static_cast<ErrorCode>(fetched.error_code), version);
   }
   if (all) {
     KeepDescribable(fetched, version, topics, *may_describe);
@@ -333,33 +326,35 @@ env::Task<FetchedGroup> FetchGroup(ShardDriver& shard, const TopicLookup& topics
 
 }  // namespace
 
-env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
-    const kafka::OffsetCommitRequest& request, int16_t version, TopicFilter may_read, RequestOrigin origin) {
+env::Task<kafka::OffsetCommitResponse> ServeOffsetCommit(const GroupShards& shards, const TopicLookup& topics,
+                                                         const kafka::OffsetCommitRequest& request,
+                                                         int16_t version, TopicFilter may_read,
+                                                         RequestOrigin origin) {
   if (CountElements(request) > kMaxGroupRequestElements) co_return RefuseOversizedCommit(request);
   kafka::OffsetCommitResponse response;
   TopicEntries<CommitTopic> entries(&response.topics);
   const kafka::OffsetCommitRequest accepted =
-      co_await CheckCommit(request, version, parts_.topics, may_read, &entries);
+      co_await CheckCommit(request, version, topics, may_read, &entries);
   if (accepted.topics.empty()) co_return response;
-  ShardDriver::Operation operation = [&accepted, &origin, version](GroupShard& shard, RequestId id,
+  GroupDriver::Operation operation = [&accepted, &origin, version](GroupShard& shard, RequestId id,
                                                                    Instant now) {
     return shard.Commit({id, version, origin.client_id, origin.client_host}, accepted, now);
   };
-  ShardDriver::OperationResult answer =
-      co_await ShardFor(request.group_id).ExecuteWrite(std::move(operation));
+  auto outcome = co_await shards.For(request.group_id).Execute(std::move(operation), /*writes=*/true);
   kafka::OffsetCommitResponse decided;
-  if (answer.error == ErrorCode::kNone) {
-    decided = std::get<kafka::OffsetCommitResponse>(*std::move(answer.response));
+  if (outcome.error == ErrorCode::kNone) {
+    decided = std::get<kafka::OffsetCommitResponse>(*std::move(outcome.response));
   } else {
     for (const auto& topic : accepted.topics) {
       auto& failed = decided.topics.emplace_back();
       failed.name = Own(topic.name);
       failed.topic_id = topic.topic_id;
       for (const auto& partition : topic.partitions) {
-        failed.partitions.push_back({partition.partition_index, Code(ToGroupError(answer.error))});
+        failed.partitions.push_back({partition.partition_index, Code(ToGroupError(outcome.error))});
       }
     }
   }
+  DOHLE_CHECK(decided.topics.size() == accepted.topics.size());
   if (response.topics.empty()) co_return decided;
   for (CommitTopic& topic : decided.topics) {
     CommitTopic& merged =
@@ -369,46 +364,47 @@ env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
   co_return response;
 }
 
-env::Task<kafka::OffsetFetchResponse> GroupCoordinator::OffsetFetch(const kafka::OffsetFetchRequest& request,
-                                                                    int16_t version,
-                                                                    TopicFilter may_describe_group,
-                                                                    TopicFilter may_describe,
-                                                                    ResponseGate may_hold) {
+env::Task<kafka::OffsetFetchResponse> ServeOffsetFetch(const GroupShards& shards, const TopicLookup& topics,
+                                                       const kafka::OffsetFetchRequest& request,
+                                                       int16_t version, TopicFilter may_describe_group,
+                                                       TopicFilter may_describe, ResponseGate may_hold) {
   size_t element_count = request.groups.size() + CountFetchElements(request.topics);
   for (const FetchGroupRequest& group : request.groups) element_count += CountFetchElements(group.topics);
   if (element_count > kMaxGroupRequestElements) co_return RefuseOversizedFetch(request, version);
   std::vector<FetchGroupRequest> groups = MergeRepeatedGroups(ToGroups(request, version));
-  std::vector<FetchedGroup> answers;
+  std::vector<FetchedGroup> results;
   size_t response_bytes = 0;
   env::Pace pace(kMaxBytesPerTurn);
   for (FetchGroupRequest& group : groups) {
     if (response_bytes >= kMaxGroupResponseBytes) {
-      answers.push_back(GroupFailed(group, ErrorCode::kCoordinatorLoadInProgress, version));
+      results.push_back(GroupFailed(group, ErrorCode::kCoordinatorLoadInProgress, version));
       continue;
     }
     if (!Allowed(may_describe_group, group.group_id)) {
-      answers.push_back(GroupFailed(group, ErrorCode::kGroupAuthorizationFailed, version));
+      results.push_back(GroupFailed(group, ErrorCode::kGroupAuthorizationFailed, version));
       continue;
     }
-    ShardDriver& shard = ShardFor(group.group_id);
+    GroupDriver& shard = shards.For(group.group_id);
     const bool require_stable = request.require_stable && version >= 7;
-    FetchedGroup answer =
-        co_await FetchGroup(shard, parts_.topics, std::move(group), version, require_stable, &may_describe);
-    const size_t bytes = FetchedBytes(answer);
+    FetchedGroup fetched =
+        co_await FetchGroup(shard, topics, std::move(group), version, require_stable, &may_describe);
+    const size_t bytes = FetchedBytes(fetched);
     response_bytes += bytes;
-    const size_t work_bytes = kMaxBytesPerTurn / kElementsPerTurn + answer.group_id.size() + bytes;
-    answers.push_back(std::move(answer));
+    const size_t work_bytes = kMaxBytesPerTurn / kElementsPerTurn + fetched.group_id.size() + bytes;
+    results.push_back(std::move(fetched));
     // A consumer asks for one group, so its request neither pauses here nor is refused.
-    if (answers.size() == groups.size()) break;
-    if (may_hold && !may_hold(response_bytes + answers.size() * sizeof(FetchedGroup)))
+    if (results.size() == groups.size()) break;
+    if (may_hold && !may_hold(response_bytes + results.size() * sizeof(FetchedGroup)))
       co_return kafka::OffsetFetchResponse();
     if (pace.IsPauseDue(work_bytes)) co_await env::Yield();
   }
-  co_return ToResponse(std::move(answers), version);
+  DOHLE_CHECK(results.size() == groups.size());
+  co_return ToResponse(std::move(results), version);
 }
 
-env::Task<kafka::OffsetDeleteResponse> GroupCoordinator::OffsetDelete(
-    const kafka::OffsetDeleteRequest& request, TopicFilter may_read) {
+env::Task<kafka::OffsetDeleteResponse> ServeOffsetDelete(const GroupShards& shards, const TopicLookup& topics,
+                                                         const kafka::OffsetDeleteRequest& request,
+                                                         TopicFilter may_read) {
   kafka::OffsetDeleteResponse rejected;
   if (CountElements(request) > kMaxGroupRequestElements) {
     rejected.error_code = Code(ErrorCode::kInvalidRequest);
@@ -421,7 +417,7 @@ env::Task<kafka::OffsetDeleteResponse> GroupCoordinator::OffsetDelete(
   env::Pace pace(kElementsPerTurn);
   for (const auto& topic : request.topics) {
     if (pace.IsPauseDue(1 + topic.partitions.size())) co_await env::Yield();
-    const std::optional<TopicLookup::Topic> found = parts_.topics.Find(topic.name);
+    const std::optional<TopicLookup::Topic> found = topics.Find(topic.name);
     const bool allowed = Allowed(may_read, topic.name);
     kafka::OffsetDeleteRequest::OffsetDeleteRequestTopic good;
     DeleteTopic* refused = nullptr;
@@ -446,18 +442,18 @@ env::Task<kafka::OffsetDeleteResponse> GroupCoordinator::OffsetDelete(
     invalid.error_code = Code(ErrorCode::kInvalidGroupId);
     co_return invalid;
   }
-  ShardDriver::Operation operation = [&accepted](GroupShard& shard, RequestId id, Instant now) {
+  GroupDriver::Operation operation = [&accepted](GroupShard& shard, RequestId id, Instant now) {
     return shard.Delete({id, 0, {}, {}}, accepted, now);
   };
-  ShardDriver::OperationResult answer =
-      co_await ShardFor(request.group_id).ExecuteWrite(std::move(operation));
+  auto outcome = co_await shards.For(request.group_id).Execute(std::move(operation), /*writes=*/true);
   kafka::OffsetDeleteResponse response;
-  if (answer.error == ErrorCode::kNone) {
-    response = std::get<kafka::OffsetDeleteResponse>(*std::move(answer.response));
+  if (outcome.error == ErrorCode::kNone) {
+    response = std::get<kafka::OffsetDeleteResponse>(*std::move(outcome.response));
   } else {
-    response.error_code = Code(ToGroupError(answer.error));
+    response.error_code = Code(ToGroupError(outcome.error));
   }
   if (response.error_code != 0) co_return response;
+  DOHLE_CHECK(response.topics.size() == accepted.topics.size());
   for (auto& topic : response.topics) {
     auto& merged = entries.Get(topic.name);
     merged.partitions.insert(merged.partitions.end(), topic.partitions.begin(), topic.partitions.end());

@@ -1,10 +1,10 @@
-// Encodes the records of a shard into batches, and replays batches into a shard.
-#include "broker/coordinator/shard_driver.h"
-#include "lib/base/check.h"
+#include "broker/coordinator/runtime/shard_loader.h"
+
+#include "fmt/format.h"
+#include "lib/base/log.h"
 #include "lib/kafka/control_record.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_batch.h"
-#include "lib/kafka/record_batch_builder.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -12,7 +12,7 @@ namespace {
 // The topic's max.message.bytes limits only the compressed size, so decompression needs its own limit.
 constexpr size_t kMaxDecompressedBatch = 256 * 1024 * 1024;
 
-Status ReplayControl(const kafka::RecordBatchView& batch, std::string_view key, GroupShard* shard) {
+Status ReplayControl(const kafka::RecordBatchView& batch, std::string_view key, ReplayTarget* shard) {
   const auto type = kafka::ParseControlRecordKey(key);
   if (!type.ok()) return type.status().code() == StatusCode::kUnimplemented ? OkStatus() : type.status();
   if (*type == kafka::ControlRecordType::kCommit) shard->EndTransaction(batch.producer_id(), true);
@@ -20,14 +20,14 @@ Status ReplayControl(const kafka::RecordBatchView& batch, std::string_view key, 
   return OkStatus();
 }
 
-Status ReplayRecord(const kafka::RecordBatchView& batch, const kafka::Record& record, GroupShard* shard) {
+Status ReplayRecord(const kafka::RecordBatchView& batch, const kafka::Record& record, ReplayTarget* shard) {
   if (!record.key) return MakeStatus(StatusCode::kDataLoss, "the record has no key");
   if (batch.is_control()) return ReplayControl(batch, *record.key, shard);
   return shard->Replay(record.offset, batch.producer_id(), *record.key, record.value);
 }
 
 // Returns an error if the rest of the batch cannot be split into records.
-Status ReplayBatch(const kafka::RecordBatchView& batch, GroupShard* shard, UnreadableRecords* unreadable) {
+Status ReplayBatch(const kafka::RecordBatchView& batch, ReplayTarget* shard, UnreadableRecords* unreadable) {
   DOHLE_RETURN_IF_ERROR(kafka::CheckHeader(batch));
   DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader, kafka::RecordReader::Open(batch, kMaxDecompressedBatch));
   kafka::Record record;
@@ -48,7 +48,17 @@ void UnreadableRecords::Add(Offset offset, const Status& problem) {
   }
 }
 
-Status ReplayBatches(std::string_view batches, GroupShard* shard, UnreadableRecords* unreadable) {
+void UnreadableRecords::Log(std::string_view topic, PartitionIndex partition) const {
+  if (count == 0) return;
+  log::Warning(
+      "coordinator",
+      "Skipped {} unreadable records in partition {} of {}. The affected groups keep their "
+      "last readable offsets, and their members may have to join again. A newer broker may have written "
+      "these records. The first ones are: {}",
+      count, partition.value(), topic, fmt::join(examples, "; "));
+}
+
+Status ReplayBatches(std::string_view batches, ReplayTarget* shard, UnreadableRecords* unreadable) {
   kafka::BatchCursor cursor(batches);
   while (const auto batch = cursor.Next()) {
     DOHLE_RETURN_IF_ERROR(kafka::CheckCrc(*batch));
@@ -65,20 +75,29 @@ Status ReplayBatches(std::string_view batches, GroupShard* shard, UnreadableReco
   return OkStatus();
 }
 
-std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms, kafka::Codec codec) {
-  kafka::BatchOptions options;
-  options.codec = codec;
-  options.base_sequence = 0;
-  kafka::RecordBatchBuilder builder(options);
-  for (const Record& record : records) {
-    std::optional<std::string_view> value;
-    if (record.value) value = *record.value;
-    builder.Append(timestamp_ms, record.key, value);
+env::Task<Status> ReplayPartition(const ShardParts& parts, PartitionIndex partition, ReplayTarget* shard,
+                                  UnreadableRecords* unreadable, std::function<bool()> is_cancelled) {
+  Offset next(0);
+  for (bool at_end = false; !at_end;) {
+    if (is_cancelled()) co_return absl::CancelledError("resigned");
+    StatusOr<PartitionLog::Chunk> chunk = co_await parts.log.Read(partition, next, parts.load_buffer_bytes);
+    if (!chunk.ok()) {
+      // Other errors do not indicate damaged data, so they are reported as temporary.
+      if (chunk.status().code() == StatusCode::kDataLoss) co_return chunk.status();
+      co_return MakeStatus(StatusCode::kUnavailable, "{}", Message(chunk.status()));
+    }
+    absl::AnyInvocable<Status()> replay = [&chunk, shard, unreadable] {
+      return ReplayBatches(chunk->batches, shard, unreadable);
+    };
+    const Status replayed = co_await env::RunBlocking<Status>(parts.blocking_pool, std::move(replay));
+    if (!replayed.ok()) co_return MakeStatus(StatusCode::kDataLoss, "{}", Message(replayed));
+    if (chunk->next_offset <= next && !chunk->at_end) {
+      co_return MakeStatus(StatusCode::kDataLoss, "the read at offset {} returned no records", next.value());
+    }
+    next = chunk->next_offset;
+    at_end = chunk->at_end;
   }
-  StatusOr<std::string> batch = builder.Build();
-  if (batch.ok()) return *std::move(batch);
-  DOHLE_CHECK(codec != kafka::Codec::kNone);  // Only compression can fail.
-  return EncodeBatch(records, timestamp_ms);
+  co_return OkStatus();
 }
 
 }  // namespace dohle::coordinator

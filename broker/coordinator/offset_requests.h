@@ -1,0 +1,30 @@
+// Serves OffsetCommit, OffsetFetch and OffsetDelete outside of the shards. The functions convert between the
+// API versions, resolve and authorize topics, send the rest of the request to the group's shard, and merge
+// the results. group_offsets.h has the part that runs in the shard.
+//
+// The arguments have the same meaning as for the methods of GroupCoordinator, and references must outlive the
+// task.
+#pragma once
+
+#include "broker/coordinator/group_shard.h"
+#include "broker/coordinator/request_origin.h"
+#include "broker/coordinator/runtime/shard_set.h"
+
+namespace dohle::coordinator {
+
+using GroupDriver = ShardDriver<GroupShard>;
+using GroupShards = ShardSet<GroupShard>;
+
+env::Task<kafka::OffsetCommitResponse> ServeOffsetCommit(const GroupShards& shards, const TopicLookup& topics,
+                                                         const kafka::OffsetCommitRequest& request,
+                                                         int16_t version, TopicFilter may_read,
+                                                         RequestOrigin origin);
+env::Task<kafka::OffsetFetchResponse> ServeOffsetFetch(const GroupShards& shards, const TopicLookup& topics,
+                                                       const kafka::OffsetFetchRequest& request,
+                                                       int16_t version, TopicFilter may_describe_group,
+                                                       TopicFilter may_describe, ResponseGate may_hold);
+env::Task<kafka::OffsetDeleteResponse> ServeOffsetDelete(const GroupShards& shards, const TopicLookup& topics,
+                                                         const kafka::OffsetDeleteRequest& request,
+                                                         TopicFilter may_read);
+
+}  // namespace dohle::coordinator

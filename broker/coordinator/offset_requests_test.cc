@@ -1,0 +1,67 @@
+// Tests how offset requests are converted, checked and merged outside of the shards.
+#include <gtest/gtest.h>
+
+#include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/testing/coordinator_fixture.h"
+
+namespace dohle::coordinator {
+namespace {
+
+using OffsetRequestsTest = CoordinatorFixture;
+
+TEST_F(OffsetRequestsTest, ResolvesTopicsByNameOrIdDependingOnVersion) {
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  for (const int16_t version : {int16_t{2}, int16_t{9}, int16_t{10}})
+    EXPECT_EQ(CommitError(Commit("g", 7), version), 0);
+  for (const int16_t version : {int16_t{1}, int16_t{7}, int16_t{8}, int16_t{10}})
+    EXPECT_EQ(Fetched("g", version), 7);
+  kafka::OffsetCommitRequest request = Commit("g", 8, 3);  // Partition 3 does not exist.
+  auto& unknown = request.topics.emplace_back();
+  unknown.name = "unknown";
+  unknown.topic_id = Uuid(9, 9);
+  unknown.partitions.push_back({0, 1});
+  request.topics[0].partitions.push_back({1, 8});
+  kafka::OffsetCommitResponse response = Do(coordinator_->OffsetCommit(request, 9, nullptr));
+  ASSERT_EQ(response.topics.size(), 2u);
+  EXPECT_EQ(response.topics[0].partitions.at(0).error_code, Code(ErrorCode::kUnknownTopicOrPartition));
+  EXPECT_EQ(response.topics[0].partitions.at(1).error_code, 0);
+  EXPECT_EQ(response.topics[1].partitions.at(0).error_code, Code(ErrorCode::kUnknownTopicOrPartition));
+  response = Do(coordinator_->OffsetCommit(request, 10, nullptr));
+  EXPECT_EQ(response.topics.at(1).partitions.at(0).error_code, Code(ErrorCode::kUnknownTopicId));
+  const TopicFilter nobody = [](std::string_view) { return false; };
+  response = Do(coordinator_->OffsetCommit(request, 9, nobody));
+  EXPECT_EQ(response.topics.at(0).partitions.at(0).error_code, Code(ErrorCode::kTopicAuthorizationFailed));
+  coordinator_->OnTopicsDeleted({{Uuid(1, 2), "t"}});
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(Fetched("g"), -1);
+}
+
+TEST_F(OffsetRequestsTest, RepeatedElementsAreAnsweredOnce) {
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  ASSERT_EQ(CommitError(Commit("g", 5)), 0);
+  kafka::OffsetFetchRequest fetch;
+  for (int i = 0; i < 100; ++i) {
+    FetchGroupRequest& group = fetch.groups.emplace_back();
+    group.group_id = "g";
+    group.topics->emplace_back().name = "t";
+    group.topics->back().partition_indexes = {0, 0, i % 3};
+    if (i % 2 == 1) group.topics.reset();
+  }
+  const kafka::OffsetFetchResponse fetched = Do(coordinator_->OffsetFetch(fetch, 8, nullptr, nullptr));
+  ASSERT_EQ(fetched.groups.size(), 2u);
+  ASSERT_EQ(fetched.groups[0].topics.size(), 1u);
+  EXPECT_EQ(fetched.groups[0].topics[0].partitions.size(), 3u);
+  EXPECT_EQ(fetched.groups[1].topics.at(0).partitions.at(0).committed_offset, 5);
+
+  std::vector<std::string_view> ids(100, "g");
+  EXPECT_EQ(Do(coordinator_->DescribeGroups(ids, 6)).groups.size(), 1u);
+  ids.resize(kMaxGroupRequestElements + 1);
+  EXPECT_EQ(Do(coordinator_->DescribeGroups(ids, 6)).groups.at(0).error_code,
+            Code(ErrorCode::kInvalidRequest));
+}
+
+}  // namespace
+
+}  // namespace dohle::coordinator

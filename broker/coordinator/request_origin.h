@@ -1,0 +1,24 @@
+// What the server passes to the coordinator together with a request.
+#pragma once
+
+#include <functional>
+#include <string_view>
+
+namespace dohle::coordinator {
+
+// Identifies the client that sent a request.
+struct RequestOrigin {
+  std::string_view client_id;    // Empty if the request has no client ID.
+  std::string_view client_host;  // The client's address in Java's format, such as "/127.0.0.1".
+};
+
+// Returns whether the client is authorized for a topic. An empty function authorizes all topics.
+using TopicFilter = std::function<bool(std::string_view topic)>;
+
+// Decides whether a partly built response may stay in memory. The coordinator calls the function on the
+// caller's executor before it pauses, and passes the estimated memory of the response so far. If the result
+// is false, the coordinator returns an empty response that must not be sent. An empty function allows any
+// size.
+using ResponseGate = std::function<bool(size_t response_bytes)>;
+
+}  // namespace dohle::coordinator

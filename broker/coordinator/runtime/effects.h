@@ -1,0 +1,51 @@
+// The inputs and outputs of a shard's state machine. An operation performs no I/O. It gets the current time,
+// and returns the records to append and the responses to send.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/coordinator/runtime/versioned.h"
+#include "lib/env/clock.h"
+
+namespace dohle::coordinator {
+
+// Identifies a request that is waiting for its response. The shard's driver assigns the IDs.
+using RequestId = uint64_t;
+
+struct Instant {
+  int64_t wall_ms = 0;
+  env::MonotonicTime monotonic;
+};
+
+struct Record {
+  std::string key;
+  std::optional<std::string> value;  // A record without a value is a tombstone.
+  // True if a field was too long to be encoded. The key and the value are then meaningless, and the driver
+  // refuses the write that contains the record.
+  bool encoding_failed = false;
+
+  size_t size() const { return key.size() + (value ? value->size() : 0); }
+};
+
+// Records that must be appended atomically, in one batch.
+struct Write {
+  WritePosition position = 0;
+  std::vector<Record> records;
+};
+
+// A response for the request with the given ID. The response owns its strings.
+template <typename Response>
+struct BasicReply {
+  RequestId request = 0;
+  Response response;
+};
+
+template <typename Response>
+struct BasicEffects {
+  std::vector<Write> writes;  // To be appended in order, after the writes of earlier operations.
+  std::vector<BasicReply<Response>> replies;  // To be sent immediately.
+};
+
+}  // namespace dohle::coordinator

@@ -1,0 +1,63 @@
+// WriteQueue holds the writes of a shard that wait for the next append, and combines them into batches that
+// fit the topic's size limit. It is not thread-safe.
+#pragma once
+
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "broker/coordinator/runtime/effects.h"
+#include "broker/coordinator/runtime/partition_log.h"
+#include "lib/kafka/error_code.h"
+
+namespace dohle::coordinator {
+
+// Encodes `records` as one batch like Kafka's coordinator does: with the timestamp type CreateTime, the base
+// sequence 0 and no producer ID. If the codec fails, the batch is not compressed.
+std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms,
+                        kafka::Codec codec = kafka::Codec::kNone);
+
+// Returns the error that a state machine receives when PartitionLog::Append() has failed with `status`.
+kafka::ErrorCode ToAppendError(const Status& status);
+
+class WriteQueue {
+ public:
+  // The queue is full at this size, which it reaches when the partition has too few in-sync replicas.
+  static constexpr size_t kMaxQueuedBytes = size_t{4} << 20;
+
+  struct Batch {
+    std::string bytes;
+    WritePosition last = 0;  // The position of the last write in the batch.
+  };
+
+  // `parts` must outlive this object.
+  WriteQueue(PartitionIndex partition, const ShardParts& parts) : partition_(partition), parts_(parts) {}
+
+  // Queues `write` and returns kNone. Returns RECORD_LIST_TOO_LARGE if the write can never be appended, and
+  // COORDINATOR_NOT_AVAILABLE if it is large and the queue is half full. Positions must increase.
+  kafka::ErrorCode Push(Write write);
+  // Removes as many of the oldest writes as fit into one batch, but at least one. The queue must not be
+  // empty.
+  Batch TakeBatch();
+  void Clear();
+
+  bool empty() const { return writes_.empty(); }
+  bool full() const { return queued_bytes_ >= kMaxQueuedBytes; }
+
+ private:
+  struct QueuedWrite {
+    Write write;
+    size_t size;  // An upper bound on the size of the records in a batch.
+  };
+
+  bool FitsIntoABatch(const QueuedWrite& queued) const;
+  std::string Encode(const std::vector<Record>& records) const;
+
+  const PartitionIndex partition_;
+  const ShardParts& parts_;
+  std::deque<QueuedWrite> writes_;
+  size_t queued_bytes_ = 0;                // The total size of `writes_`.
+  env::MonotonicTime next_write_warning_;  // Refused writes are not logged before this time.
+};
+
+}  // namespace dohle::coordinator
