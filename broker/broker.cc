@@ -370,8 +370,8 @@ bool Broker::Parts::HasOtherBrokers() const {
 env::Task<Status> Broker::Parts::CloseLogs() {
   if (registration != nullptr) {
     const BrokerEpoch epoch = control->broker_epoch.Get();
-    if (epoch > BrokerEpoch(-1)) co_return co_await data->replicas().ShutDown(epoch);
-    co_return co_await data->replicas().ShutDown(logs->previous_broker_epoch(),
+    if (epoch > BrokerEpoch(-1)) co_return co_await data->replicas().directories().ShutDown(epoch);
+    co_return co_await data->replicas().directories().ShutDown(logs->previous_broker_epoch(),
                                                  registration->incarnation_id());
   }
   if (logs == nullptr) co_return OkStatus();

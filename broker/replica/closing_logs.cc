@@ -3,9 +3,8 @@
 #include <atomic>
 #include <map>
 #include <optional>
-#include <utility>
 
-#include "lib/env/one_shot.h"
+#include "broker/replica/io_thread.h"
 
 namespace dohle::replica {
 namespace {
@@ -50,7 +49,7 @@ struct Work {
   }
   // Syncs the file systems. If a sync fails, its logs are reported as not closed, so the next start recovers
   // them.
-  bool SyncTogether() {
+  void SyncTogether() {
     for (const auto& [directory, whole] : together) {
       const Status synced = FlushPlan::ClassifySyncResult(whole->Sync());
       for (size_t i = 0; i < logs.size(); ++i) {
@@ -59,7 +58,6 @@ struct Work {
         if (synced.ok()) logs[i].log->MarkFlushed(*plans[i], 0);
       }
     }
-    return true;
   }
 };
 
@@ -78,8 +76,9 @@ env::Task<Status> CloseLogs(env::BlockingPool& pool, std::vector<ClosingLog>& lo
     });
   }
   for (const auto& worker : workers) co_await worker->WaitForever();
-  auto sync = [&work] { return work.SyncTogether(); };
-  co_await env::RunBlocking<bool>(pool, sync);
+  // A log that no worker has closed would be marked as cleanly shut down.
+  DOHLE_CHECK(work.next >= logs.size());
+  co_await OnIoThread(pool, [&work] { work.SyncTogether(); });
   for (const ClosingLog& closing : logs) DOHLE_CO_RETURN_IF_ERROR(closing.closed);
   co_return OkStatus();
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/check.h"
+
 namespace dohle::replica {
 namespace {
 
@@ -51,7 +53,8 @@ bool DamageTracker::Add(const Damage& damage) {
   const bool known = std::ranges::any_of(entries_, [&](const Entry& entry) {
     return entry.damage.first_offset <= damage.first_offset && damage.first_offset < entry.damage.end_offset;
   });
-  if (known || entries_.size() >= kMaxEntries) return false;
+  DOHLE_CHECK(entries_.size() <= kMaxEntries);
+  if (known || entries_.size() == kMaxEntries) return false;
   const bool recurs = std::ranges::count(repaired_offsets_, damage.first_offset) >= kMaxRepairsOfOneOffset;
   entries_.push_back({.damage = damage, .state = recurs ? State::kAbandoned : State::kRepairPending});
   checkpoint_outdated_ = true;
@@ -80,6 +83,8 @@ ReadDecision DamageTracker::DecideRead(Offset offset, bool has_peers) const {
     if (offset >= entry.damage.first_offset)
       return {repair_pending ? ReadDecision::Action::kRetry : ReadDecision::Action::kCorrupt};
     decision.upper_bound = std::min(decision.upper_bound, entry.damage.first_offset);
+    // A fetch that is served must be able to make progress.
+    DOHLE_CHECK(decision.upper_bound > offset);
   }
   return decision;
 }
@@ -103,6 +108,7 @@ std::optional<VerificationRequest> DamageTracker::TakeVerificationRequest(int64_
 
 void DamageTracker::FinishVerification(const VerificationRequest& verification, int64_t started_ms,
                                        int64_t now_ms) {
+  DOHLE_CHECK(started_ms <= now_ms);
   next_check_ms_ = now_ms + std::max(kMinCheckPauseMs, kCheckPauseFactor * (now_ms - started_ms));
   if (verification.read_failed) unexplained_failure_ = entries_.empty();
   const auto is_verified = [&](const Damage& damage) {
@@ -141,6 +147,7 @@ void DamageTracker::RecordRepair(const Damage& damage, Offset base_offset, Offse
 bool DamageTracker::RecordFailure(const Damage& damage, Failure failure, int64_t now_ms) {
   const auto entry = std::ranges::find(entries_, damage, &Entry::damage);
   if (entry == entries_.end()) return false;
+  DOHLE_CHECK(entry->failures < kMaxFailures || entry->state == State::kAbandoned);
   if (entry->first_attempt_ms == kNever) entry->first_attempt_ms = now_ms;
   entry->next_attempt_ms = now_ms + std::min(kMaxRetryDelayMs, kFirstRetryDelayMs << entry->attempts);
   if ((kFirstRetryDelayMs << entry->attempts) < kMaxRetryDelayMs) ++entry->attempts;

@@ -51,6 +51,8 @@ class DamageTracker {
   static constexpr int kMaxFailures = 5;
   // An offset that is damaged again after this many repairs is abandoned, because the disk is unreliable.
   static constexpr int kMaxRepairsOfOneOffset = 3;
+  // The limit for the number of damaged ranges, and separately for the number of queued verifications.
+  // Further reports are dropped. The damage is found again by a later read or by the scrubber.
   static constexpr size_t kMaxEntries = 32;
 
   enum class Failure : uint8_t {
@@ -66,9 +68,14 @@ class DamageTracker {
   // Queues a verification. The request is dropped if it is a duplicate or if the queue is full.
   void RequestVerification(VerificationRequest verification);
 
-  // Records that a fetch at `offset` has returned `bytes`. The broker does not see the bytes that it sends,
-  // but a client that receives a corrupt batch asks for it again and again, which raises a suspicion.
-  // `now_ms` is called only for repeated fetches. Returns true if a suspicion was raised.
+  // Records that a fetch at `offset` has returned `bytes` of records. The broker sends records without
+  // reading them, so it cannot see that they are corrupt. A client that sees it fetches the same offset again
+  // and again. The tracker therefore remembers the last four offsets, and requests a verification of the
+  // returned bytes if the repeated fetches of one offset span at least 200 ms. It repeats that at most every
+  // ten seconds.
+  //
+  // Returns true if a verification was requested, which changes has_work(). `now_ms` is a function that
+  // returns the time, so that the usual fetch of a new offset does not have to read the clock.
   template <typename Clock>
   bool RecordFetch(Offset offset, uint64_t bytes, const Clock& now_ms) {
     for (RecentFetch& recent : recent_fetches_) {
@@ -107,8 +114,8 @@ class DamageTracker {
   std::optional<VerificationRequest> TakeVerificationRequest(int64_t now_ms);
   // Records that the verification of `verification` ran from `started_ms` to `now_ms`. This starts a pause of
   // nine times that duration, and of at least 500 ms, so that clients cannot keep the disk busy with
-  // verifications. If `verification.read_failed` is true, it also records whether any known damage explains the
-  // failed read (see ExpectsRepair()).
+  // verifications. If `verification.read_failed` is true, it also records whether any known damage explains
+  // the failed read (see ExpectsRepair()).
   void FinishVerification(const VerificationRequest& verification, int64_t started_ms, int64_t now_ms);
 
   // Returns the next damage to repair if an attempt is due. The caller reports the result with one of the
@@ -147,8 +154,10 @@ class DamageTracker {
   enum class State : uint8_t {
     // A repair is expected soon. Fetches receive a retriable error if the partition has other replicas.
     kRepairPending,
-    // The attempts have been unsuccessful for kMaxRetriableMs. They continue, but fetches no longer wait
-    // for them. An unreadable range returns CORRUPT_MESSAGE, and other damage is served as it is stored.
+    // The first attempt to repair the range was at least kMaxRetriableMs ago, and all attempts have failed.
+    // The repairer keeps trying, but clients are no longer asked to retry. A fetch of unreadable batches
+    // receives CORRUPT_MESSAGE. A fetch at a gap or at a batch with a wrong leader epoch receives the stored
+    // records.
     kOverdue,
     // No further attempt is made until the broker restarts. Fetches are handled as for kOverdue.
     kAbandoned

@@ -1,10 +1,5 @@
 #include "broker/replica/fetch_plan.h"
 
-#include <algorithm>
-#include <limits>
-
-#include "lib/base/check.h"
-
 namespace dohle::replica {
 namespace {
 
@@ -37,7 +32,7 @@ bool FetchPlan::Follow(const TopicIdPartition& key, const FetchPosition& positio
   Entry& entry = place->second;
   if (!is_new && entry.position.leader_epoch >= position.leader_epoch) return false;
   if (is_new) {
-    ++ready_;
+    ++counts_[kReady];
     // The leader removes a partition that a request lists both as fetched and as forgotten, so the pending
     // removal is cancelled.
     entry.in_session = forgotten_.erase(key) > 0;
@@ -45,8 +40,7 @@ bool FetchPlan::Follow(const TopicIdPartition& key, const FetchPosition& positio
   entry.position = position;
   entry.leader_high_watermark = kNoOffset;
   entry.attempts = entry.out_of_range = 0;
-  SetState(key, entry, State::kReady);
-  MarkChanged(key, entry);
+  SetState(key, entry, kReady);
   return true;
 }
 
@@ -54,8 +48,8 @@ void FetchPlan::Forget(const TopicIdPartition& key) {
   const auto found = entries_.find(key);
   if (found == entries_.end()) return;
   Entry& entry = found->second;
-  SetState(key, entry, State::kReady);
-  --ready_;
+  SetState(key, entry, kReady);
+  --counts_[kReady];
   if (entry.in_session) forgotten_.insert(key);
   entries_.erase(found);
 }
@@ -67,37 +61,41 @@ FetchPlan::Entry* FetchPlan::Find(const TopicIdPartition& key, LeaderEpoch leade
 }
 
 void FetchPlan::SetState(const TopicIdPartition& key, Entry& entry, State state) {
-  if (entry.state == State::kDelayed) delayed_.erase({entry.due_ms, key});
-  const auto count = [this](State of) -> size_t* {
-    if (of == State::kReady) return &ready_;
-    if (of == State::kHeld) return &held_;
-    return of == State::kFailed ? &failed_ : nullptr;
-  };
-  if (size_t* before = count(entry.state)) --*before;
+  if (entry.state == kDelayed) delayed_.erase({entry.due_ms, key});
+  DOHLE_CHECK(counts_[entry.state] > 0);
+  --counts_[entry.state];
+  ++counts_[state];
   entry.state = state;
-  if (size_t* after = count(state)) ++*after;
   MarkChanged(key, entry);
 }
 
 void FetchPlan::MarkChanged(const TopicIdPartition& key, Entry& entry) {
-  if (std::exchange(entry.changed, true)) return;
-  changed_.push_back(key);
+  if (!std::exchange(entry.changed, true)) changed_.push_back(key);
+}
+
+void FetchPlan::SetDelayed(const TopicIdPartition& key, Entry& entry, int64_t until_ms) {
+  SetState(key, entry, kDelayed);
+  entry.due_ms = until_ms;
+  delayed_.insert({until_ms, key});
 }
 
 void FetchPlan::WakeDelayed(int64_t now_ms) {
   while (!delayed_.empty() && delayed_.begin()->first <= now_ms) {
     const TopicIdPartition key = delayed_.begin()->second;
-    SetState(key, entries_.at(key), State::kReady);
+    SetState(key, entries_.at(key), kReady);
   }
 }
 
 bool FetchPlan::AnyReady(int64_t now_ms) {
   WakeDelayed(now_ms);
-  return ready_ > 0;
+  DOHLE_CHECK(counts_[kDelayed] == delayed_.size());
+  DOHLE_CHECK(counts_[kReady] + counts_[kDelayed] + counts_[kHeld] + counts_[kFailed] == entries_.size());
+  return counts_[kReady] > 0;
 }
 
 std::optional<FetchRequest> FetchPlan::Next(BrokerEpoch broker_epoch, int64_t now_ms) {
   if (!AnyReady(now_ms)) return std::nullopt;
+  DOHLE_CHECK(session_epoch_ == 0 || (session_epoch_ > 0 && session_id_ != 0));
   FetchRequest request;
   request.replica_id = options_.node_id.value();
   request.replica_state.replica_id = options_.node_id.value();
@@ -119,7 +117,7 @@ std::optional<FetchRequest> FetchPlan::Next(BrokerEpoch broker_epoch, int64_t no
 
 int32_t FetchPlan::MaxWaitMs(int64_t now_ms) const {
   int64_t wait_ms = options_.max_wait_ms;
-  if (held_ > 0) wait_ms = std::min<int64_t>(wait_ms, kWaitWhileTruncatingMs);
+  if (counts_[kHeld] > 0) wait_ms = std::min<int64_t>(wait_ms, kWaitWhileTruncatingMs);
   if (!delayed_.empty()) wait_ms = std::min(wait_ms, std::max<int64_t>(1, delayed_.begin()->first - now_ms));
   return static_cast<int32_t>(wait_ms);
 }
@@ -129,7 +127,7 @@ void FetchPlan::AddEverything(FetchRequest* request) {
     for (; from != to; ++from) {
       Entry& entry = from->second;
       entry.changed = false;
-      entry.in_session = entry.state == State::kReady;
+      entry.in_session = entry.state == kReady;
       if (entry.in_session) AddToRequest(from->first, entry, request);
     }
   };
@@ -145,7 +143,7 @@ void FetchPlan::AddChanges(FetchRequest* request) {
     if (found == entries_.end()) continue;
     Entry& entry = found->second;
     if (!std::exchange(entry.changed, false)) continue;
-    if (entry.state != State::kReady) {
+    if (entry.state != kReady) {
       if (std::exchange(entry.in_session, false)) forgotten_.insert(key);
     } else if (!entry.in_session || !IsSamePosition(entry.session_position, entry.position)) {
       entry.in_session = true;
@@ -158,6 +156,7 @@ void FetchPlan::AddChanges(FetchRequest* request) {
 }
 
 void FetchPlan::AddToRequest(const TopicIdPartition& key, Entry& entry, FetchRequest* request) const {
+  DOHLE_CHECK(entry.state == kReady);
   entry.session_position = entry.position;
   FetchRequest::FetchPartition& partition = TopicOf(request->topics, key.topic_id).partitions.emplace_back();
   partition.partition = key.partition.value();
@@ -200,7 +199,7 @@ SessionResult FetchPlan::OnResponse(const FetchResponse& response) {
     session_epoch_ = 0;
     return SessionResult::kNewSession;
   }
-  session_epoch_ = session_epoch_ == std::numeric_limits<int32_t>::max() ? 1 : session_epoch_ + 1;
+  session_epoch_ = session_epoch_ == INT32_MAX ? 1 : session_epoch_ + 1;
   return SessionResult::kOk;
 }
 
@@ -210,65 +209,63 @@ void FetchPlan::OnConnectionLost() { session_epoch_ = 0; }
 FetchAction FetchPlan::HandlePartitionResponse(const TopicId& topic_id,
                                                const FetchResponse::PartitionData& data, int64_t now_ms) {
   using Kind = FetchAction::Kind;
-  FetchAction verdict;
+  FetchAction action;
   const TopicIdPartition key{topic_id, PartitionIndex(data.partition_index)};
   const auto found = entries_.find(key);
-  if (found == entries_.end()) return verdict;
+  if (found == entries_.end()) return action;
   Entry& entry = found->second;
-  const bool current = entry.state == State::kReady && entry.in_session &&
-                       IsSamePosition(entry.session_position, entry.position);
-  if (!current) return verdict;
-  verdict.leader_epoch = entry.position.leader_epoch;
-  verdict.error = static_cast<ErrorCode>(data.error_code);
-  switch (verdict.error) {
+  const bool current =
+      entry.state == kReady && entry.in_session && IsSamePosition(entry.session_position, entry.position);
+  if (!current) return action;
+  action.leader_epoch = entry.position.leader_epoch;
+  action.error = static_cast<ErrorCode>(data.error_code);
+  switch (action.error) {
     case ErrorCode::kNone:
       if (data.diverging_epoch.end_offset >= 0 || data.diverging_epoch.epoch >= 0) {
-        verdict.kind = Kind::kTruncate;
-        verdict.diverging_epoch = {LeaderEpoch(data.diverging_epoch.epoch),
-                                   Offset(data.diverging_epoch.end_offset)};
+        action.kind = Kind::kTruncate;
+        action.diverging_epoch = {LeaderEpoch(data.diverging_epoch.epoch),
+                                  Offset(data.diverging_epoch.end_offset)};
         ++entry.attempts;
-        SetState(key, entry, State::kHeld);
-        return verdict;
+        SetState(key, entry, kHeld);
+        return action;
       }
-      verdict.kind = Kind::kAppend;
+      action.kind = Kind::kAppend;
       if (data.records && !data.records->empty()) last_served_ = key;
-      return verdict;
+      return action;
     case ErrorCode::kOffsetOutOfRange:
-      verdict.kind = Kind::kFindOffsets;
-      verdict.out_of_range = ++entry.out_of_range;
+      action.kind = Kind::kFindOffsets;
+      action.out_of_range = ++entry.out_of_range;
       ++entry.attempts;
-      SetState(key, entry, State::kHeld);
-      return verdict;
+      SetState(key, entry, kHeld);
+      return action;
     case ErrorCode::kFencedLeaderEpoch:
       // The leader has a newer epoch. This broker will receive it with the metadata and call Follow().
-      verdict.kind = Kind::kFailed;
-      SetState(key, entry, State::kFailed);
-      return verdict;
+      action.kind = Kind::kFailed;
+      SetState(key, entry, kFailed);
+      return action;
     default:
       Retry(key, entry, now_ms);
-      return verdict;
+      return action;
   }
 }
 
 void FetchPlan::Retry(const TopicIdPartition& key, Entry& entry, int64_t now_ms) {
   const int64_t delay_ms = kFirstDelayMs << std::min(entry.attempts, kMaxBackoffDoublings);
   ++entry.attempts;
-  SetState(key, entry, State::kDelayed);
-  entry.due_ms = now_ms + std::min<int64_t>(delay_ms, options_.backoff_ms);
-  delayed_.insert({entry.due_ms, key});
+  SetDelayed(key, entry, now_ms + std::min<int64_t>(delay_ms, options_.backoff_ms));
 }
 
 void FetchPlan::MoveTo(const TopicIdPartition& key, const FetchPosition& position,
                        Offset leader_high_watermark) {
   Entry* entry = Find(key, position.leader_epoch);
-  if (entry == nullptr || entry->state == State::kFailed) return;
+  if (entry == nullptr || entry->state == kFailed) return;
   if (leader_high_watermark != kNoOffset) {
     entry->leader_high_watermark = leader_high_watermark;
     entry->attempts = entry->out_of_range = 0;
   }
   entry->position = position;
-  if (entry->state != State::kReady) {
-    SetState(key, *entry, State::kReady);
+  if (entry->state != kReady) {
+    SetState(key, *entry, kReady);
   } else if (!IsSamePosition(entry->session_position, position)) {
     MarkChanged(key, *entry);
   }
@@ -276,20 +273,17 @@ void FetchPlan::MoveTo(const TopicIdPartition& key, const FetchPosition& positio
 
 void FetchPlan::Delay(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t now_ms) {
   Entry* entry = Find(key, leader_epoch);
-  if (entry != nullptr && entry->state != State::kFailed) Retry(key, *entry, now_ms);
+  if (entry != nullptr && entry->state != kFailed) Retry(key, *entry, now_ms);
 }
 
 void FetchPlan::DelayUntil(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t until_ms) {
   Entry* entry = Find(key, leader_epoch);
-  if (entry == nullptr || entry->state != State::kReady) return;
-  SetState(key, *entry, State::kDelayed);
-  entry->due_ms = until_ms;
-  delayed_.insert({until_ms, key});
+  if (entry != nullptr && entry->state == kReady) SetDelayed(key, *entry, until_ms);
 }
 
 void FetchPlan::Fail(const TopicIdPartition& key, LeaderEpoch leader_epoch) {
   Entry* entry = Find(key, leader_epoch);
-  if (entry != nullptr) SetState(key, *entry, State::kFailed);
+  if (entry != nullptr) SetState(key, *entry, kFailed);
 }
 
 int FetchPlan::attempts(const TopicIdPartition& key) const {
@@ -307,12 +301,6 @@ int64_t FetchPlan::lag(const TopicIdPartition& key) const {
   if (found == entries_.end() || found->second.leader_high_watermark == kNoOffset) return -1;
   return std::max<int64_t>(
       0, found->second.leader_high_watermark.value() - found->second.position.fetch_offset.value());
-}
-
-int64_t FetchPlan::max_lag() const {
-  int64_t most = 0;
-  for (const auto& [key, entry] : entries_) most = std::max(most, lag(key));
-  return most;
 }
 
 }  // namespace dohle::replica

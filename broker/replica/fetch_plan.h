@@ -20,15 +20,12 @@
 // for the first request of a session, the cost of Next() depends only on the number of changed partitions.
 #pragma once
 
-#include <cstdint>
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
-#include <utility>
-#include <vector>
 
-#include "broker/replica/partition.h"
-#include "lib/base/ids.h"
+#include "broker/replica/replica_follower.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"
@@ -39,7 +36,6 @@ struct TopicIdPartition {
   TopicId topic_id;
   PartitionIndex partition;
 
-  friend bool operator==(const TopicIdPartition&, const TopicIdPartition&) = default;
   friend auto operator<=>(const TopicIdPartition&, const TopicIdPartition&) = default;
   template <typename H>
   friend H AbslHashValue(H h, const TopicIdPartition& key) {
@@ -137,24 +133,22 @@ class FetchPlan {
   const FetchPosition* Position(const TopicIdPartition& key) const;
   bool empty() const { return entries_.empty(); }
   size_t size() const { return entries_.size(); }
-  size_t failed() const { return failed_; }
-  // Returns the largest lag() of all partitions, or 0 if none is known.
-  int64_t max_lag() const;
+  size_t failed() const { return counts_[kFailed]; }
   // Returns the number of offsets by which the partition is behind the leader's high watermark, or -1 if that
   // is not known yet.
   int64_t lag(const TopicIdPartition& key) const;
 
  private:
-  enum class State : uint8_t { kReady, kDelayed, kHeld, kFailed };
+  enum State : uint8_t { kReady, kDelayed, kHeld, kFailed, kStateCount };
   struct Entry {
     FetchPosition position;
-    FetchPosition
-        session_position;  // The position that the leader's session has. It is valid if `in_session` is true.
+    // The position that the leader's session has. It is valid if `in_session` is true.
+    FetchPosition session_position;
     Offset leader_high_watermark{-1};
     int64_t due_ms = 0;  // The end of the delay, if the state is kDelayed.
     int attempts = 0;
     int out_of_range = 0;  // The number of attempts that failed with OFFSET_OUT_OF_RANGE.
-    State state = State::kReady;
+    State state = kReady;
     bool in_session = false;
     bool changed = false;  // True if the partition is in `changed_`.
   };
@@ -168,14 +162,15 @@ class FetchPlan {
   void AddEverything(kafka::FetchRequest* request);
   void AddChanges(kafka::FetchRequest* request);
   void AddToRequest(const TopicIdPartition& key, Entry& entry, kafka::FetchRequest* request) const;
+  void SetDelayed(const TopicIdPartition& key, Entry& entry, int64_t until_ms);
   void Retry(const TopicIdPartition& key, Entry& entry, int64_t now_ms);
   int32_t MaxWaitMs(int64_t now_ms) const;
 
   FetchPlanOptions options_;
   Entries entries_;
-  size_t ready_ = 0, held_ = 0, failed_ = 0;
-  std::vector<TopicIdPartition> changed_;  // The partitions that may differ from the leader's session.
-  std::set<TopicIdPartition> forgotten_;   // The removed partitions that are still in the leader's session.
+  std::array<size_t, kStateCount> counts_{};  // The number of entries in each state.
+  std::vector<TopicIdPartition> changed_;     // The partitions that may differ from the leader's session.
+  std::set<TopicIdPartition> forgotten_;  // The removed partitions that are still in the leader's session.
   std::set<std::pair<int64_t, TopicIdPartition>> delayed_;
   int32_t session_id_ = 0;
   int32_t session_epoch_ = 0;  // If this is 0, the next fetch starts a new session.

@@ -20,7 +20,9 @@ constexpr TopicId kOther{0, 8};
 constexpr BrokerEpoch kBrokerEpoch{55};
 constexpr int32_t kSession = 9;
 
-TopicIdPartition Key(int32_t partition, TopicId topic = kTopic) { return {topic, PartitionIndex(partition)}; }
+TopicIdPartition PlanKey(int32_t partition, TopicId topic = kTopic) {
+  return {topic, PartitionIndex(partition)};
+}
 
 FetchPosition At(int64_t offset, int32_t leader_epoch = 3, int32_t last_epoch = 2) {
   FetchPosition position;
@@ -91,7 +93,7 @@ TEST_F(FetchPlanTest, RequestContainsReplicaStateAndPosition) {
   EXPECT_EQ(Show(Next()), "nothing");
   FetchPosition position = At(100);
   position.log_start_offset = Offset(40);
-  EXPECT_TRUE(plan_.Follow(Key(0), position));
+  EXPECT_TRUE(plan_.Follow(PlanKey(0), position));
   const auto request = Next();
   ASSERT_TRUE(request);
   EXPECT_EQ(request->replica_id, 1);
@@ -110,16 +112,15 @@ TEST_F(FetchPlanTest, RequestContainsReplicaStateAndPosition) {
 }
 
 TEST_F(FetchPlanTest, IncrementalFetchListsOnlyChangedPartitions) {
-  for (int i = 0; i < 3; ++i) plan_.Follow(Key(i), At(100));
-  plan_.Follow(Key(0, kOther), At(7));
+  for (int i = 0; i < 3; ++i) plan_.Follow(PlanKey(i), At(100));
+  plan_.Follow(PlanKey(0, kOther), At(7));
   EXPECT_EQ(Fetch(), "7:0@100 7:1@100 7:2@100 8:0@7 ");
   EXPECT_EQ(Fetch(), "");
   EXPECT_EQ(HandlePartitionResponse(1), Kind::kAppend);
-  plan_.MoveTo(Key(1), At(120), Offset(130));
-  EXPECT_EQ(plan_.lag(Key(1)), 10);
-  EXPECT_EQ(plan_.max_lag(), 10);
-  plan_.Forget(Key(2));
-  plan_.Follow(Key(5), At(1));
+  plan_.MoveTo(PlanKey(1), At(120), Offset(130));
+  EXPECT_EQ(plan_.lag(PlanKey(1)), 10);
+  plan_.Forget(PlanKey(2));
+  plan_.Follow(PlanKey(5), At(1));
   EXPECT_EQ(Fetch(), "7:1@120 7:5@1 -7:2 ");
   EXPECT_EQ(Fetch(), "");
   const auto request = Next();
@@ -128,22 +129,22 @@ TEST_F(FetchPlanTest, IncrementalFetchListsOnlyChangedPartitions) {
 }
 
 TEST_F(FetchPlanTest, ReaddedPartitionIsNotListedAsForgotten) {
-  plan_.Follow(Key(0), At(100));
-  plan_.Follow(Key(1), At(100));
+  plan_.Follow(PlanKey(0), At(100));
+  plan_.Follow(PlanKey(1), At(100));
   EXPECT_EQ(Fetch(), "7:0@100 7:1@100 ");
-  plan_.Forget(Key(0));
-  plan_.Follow(Key(0), At(90, 4));
+  plan_.Forget(PlanKey(0));
+  plan_.Follow(PlanKey(0), At(90, 4));
   EXPECT_EQ(Fetch(), "7:0@90 ");
 }
 
 TEST_F(FetchPlanTest, OnlyANewerLeaderEpochChangesThePosition) {
-  EXPECT_TRUE(plan_.Follow(Key(0), At(100, 3)));
-  EXPECT_FALSE(plan_.Follow(Key(0), At(5, 3)));
-  EXPECT_FALSE(plan_.Follow(Key(0), At(5, 2)));
+  EXPECT_TRUE(plan_.Follow(PlanKey(0), At(100, 3)));
+  EXPECT_FALSE(plan_.Follow(PlanKey(0), At(5, 3)));
+  EXPECT_FALSE(plan_.Follow(PlanKey(0), At(5, 2)));
   EXPECT_EQ(Fetch(), "7:0@100 ");
-  EXPECT_TRUE(plan_.Follow(Key(0), At(50, 4)));
+  EXPECT_TRUE(plan_.Follow(PlanKey(0), At(50, 4)));
   EXPECT_EQ(Fetch(), "7:0@50 ");
-  plan_.MoveTo(Key(0), At(70, 3), Offset(1));
+  plan_.MoveTo(PlanKey(0), At(70, 3), Offset(1));
   EXPECT_EQ(Fetch(), "");
 }
 
@@ -151,7 +152,7 @@ TEST_F(FetchPlanTest, StartsNewSessionAfterSessionError) {
   struct Case {
     ErrorCode error;
     int32_t session;
-    SessionResult verdict;
+    SessionResult result;
     int32_t next_id;
   };
   for (const Case& c : {Case{ErrorCode::kFetchSessionIdNotFound, 0, SessionResult::kNewSession, 0},
@@ -161,12 +162,12 @@ TEST_F(FetchPlanTest, StartsNewSessionAfterSessionError) {
                         Case{ErrorCode::kNone, 77, SessionResult::kNewSession, kSession}}) {
     SCOPED_TRACE(static_cast<int>(c.error));
     plan_ = FetchPlan(Options());
-    plan_.Follow(Key(0), At(100));
-    plan_.Follow(Key(1), At(200));
+    plan_.Follow(PlanKey(0), At(100));
+    plan_.Follow(PlanKey(1), At(200));
     Fetch();
-    plan_.Forget(Key(1));
+    plan_.Forget(PlanKey(1));
     EXPECT_EQ(Show(Next()), "-7:1 ");
-    EXPECT_EQ(Answer(c.error, c.session), c.verdict);
+    EXPECT_EQ(Answer(c.error, c.session), c.result);
     const auto request = Next();
     EXPECT_EQ(Show(request), "7:0@100 ");
     EXPECT_EQ(request->session_id, c.next_id);
@@ -177,10 +178,10 @@ TEST_F(FetchPlanTest, StartsNewSessionAfterSessionError) {
 }
 
 TEST_F(FetchPlanTest, LostResponseEndsSession) {
-  plan_.Follow(Key(0), At(100));
-  plan_.Follow(Key(1), At(100));
+  plan_.Follow(PlanKey(0), At(100));
+  plan_.Follow(PlanKey(1), At(100));
   Fetch();
-  plan_.Forget(Key(1));
+  plan_.Forget(PlanKey(1));
   Next();
   plan_.OnConnectionLost();
   const auto request = Next();
@@ -190,13 +191,13 @@ TEST_F(FetchPlanTest, LostResponseEndsSession) {
 }
 
 TEST_F(FetchPlanTest, RotatesPartitionsWithoutSession) {
-  for (int i = 0; i < 3; ++i) plan_.Follow(Key(i), At(100));
+  for (int i = 0; i < 3; ++i) plan_.Follow(PlanKey(i), At(100));
   EXPECT_EQ(Show(Next()), "7:0@100 7:1@100 7:2@100 ");
   Answer(ErrorCode::kNone, 0);
   FetchResponse::PartitionData data = Data(0);
   data.records = kafka::Records(std::string("bytes"));
   EXPECT_EQ(plan_.HandlePartitionResponse(kTopic, data, now_ms_).kind, Kind::kAppend);
-  plan_.MoveTo(Key(0), At(110), Offset(200));
+  plan_.MoveTo(PlanKey(0), At(110), Offset(200));
   const auto request = Next();
   EXPECT_EQ(Show(request), "7:1@100 7:2@100 7:0@110 ");
   EXPECT_EQ(request->session_epoch, 0);
@@ -225,37 +226,37 @@ TEST_F(FetchPlanTest, HandlesEachPartitionError) {
        }) {
     SCOPED_TRACE(static_cast<int>(c.error));
     plan_ = FetchPlan(Options());
-    plan_.Follow(Key(0), At(100));
-    plan_.Follow(Key(1), At(100));
+    plan_.Follow(PlanKey(0), At(100));
+    plan_.Follow(PlanKey(1), At(100));
     Fetch();
-    const FetchAction verdict = plan_.HandlePartitionResponse(kTopic, Data(0, c.error), now_ms_);
-    EXPECT_EQ(verdict.kind, c.kind);
-    EXPECT_EQ(verdict.leader_epoch, LeaderEpoch(3));
+    const FetchAction result = plan_.HandlePartitionResponse(kTopic, Data(0, c.error), now_ms_);
+    EXPECT_EQ(result.kind, c.kind);
+    EXPECT_EQ(result.leader_epoch, LeaderEpoch(3));
     EXPECT_EQ(plan_.failed(), c.failed);
     EXPECT_EQ(Fetch(), c.next);
     now_ms_ += 1000;
     EXPECT_EQ(Fetch(), c.later);
     // A newer leader epoch resets the partition after any error.
-    plan_.Follow(Key(0), At(60, 4));
+    plan_.Follow(PlanKey(0), At(60, 4));
     EXPECT_EQ(Fetch(), "7:0@60 ");
     EXPECT_EQ(plan_.failed(), 0U);
   }
 }
 
 TEST_F(FetchPlanTest, HoldsDivergingPartitionUntilItIsTruncated) {
-  plan_.Follow(Key(0), At(100));
-  plan_.Follow(Key(1), At(100));
+  plan_.Follow(PlanKey(0), At(100));
+  plan_.Follow(PlanKey(1), At(100));
   Fetch();
   FetchResponse::PartitionData data = Data(0);
   data.diverging_epoch = {1, 80};
-  const FetchAction verdict = plan_.HandlePartitionResponse(kTopic, data, now_ms_);
-  EXPECT_EQ(verdict.kind, Kind::kTruncate);
-  EXPECT_EQ(verdict.diverging_epoch, (storage::EpochEnd{LeaderEpoch(1), Offset(80)}));
+  const FetchAction result = plan_.HandlePartitionResponse(kTopic, data, now_ms_);
+  EXPECT_EQ(result.kind, Kind::kTruncate);
+  EXPECT_EQ(result.diverging_epoch, (storage::EpochEnd{LeaderEpoch(1), Offset(80)}));
   const auto meanwhile = Next();
   EXPECT_EQ(Show(meanwhile), "-7:0 ");
   EXPECT_EQ(meanwhile->max_wait_ms, 10);  // The held partition will rejoin soon.
   Answer();
-  plan_.MoveTo(Key(0), At(80, 3, 1), kNoOffset);
+  plan_.MoveTo(PlanKey(0), At(80, 3, 1), kNoOffset);
   const auto next = Next();
   EXPECT_EQ(Show(next), "7:0@80 ");
   EXPECT_EQ(next->max_wait_ms, 500);
@@ -267,13 +268,13 @@ TEST_F(FetchPlanTest, HoldsDivergingPartitionUntilItIsTruncated) {
 }
 
 TEST_F(FetchPlanTest, IgnoresResponsesForChangedPartitions) {
-  for (int i = 0; i < 5; ++i) plan_.Follow(Key(i), At(100));
+  for (int i = 0; i < 5; ++i) plan_.Follow(PlanKey(i), At(100));
   Next();
-  plan_.Follow(Key(0), At(100, 4));
-  plan_.Forget(Key(1));
-  plan_.MoveTo(Key(2), At(90), kNoOffset);
-  plan_.Delay(Key(3), LeaderEpoch(3), now_ms_);
-  plan_.Follow(Key(9), At(1));
+  plan_.Follow(PlanKey(0), At(100, 4));
+  plan_.Forget(PlanKey(1));
+  plan_.MoveTo(PlanKey(2), At(90), kNoOffset);
+  plan_.Delay(PlanKey(3), LeaderEpoch(3), now_ms_);
+  plan_.Follow(PlanKey(9), At(1));
   Answer();
   for (const int i : {0, 1, 2, 3, 9, 77}) EXPECT_EQ(HandlePartitionResponse(i), Kind::kNothing) << i;
   EXPECT_EQ(HandlePartitionResponse(4), Kind::kAppend);
@@ -283,7 +284,7 @@ TEST_F(FetchPlanTest, IgnoresResponsesForChangedPartitions) {
 }
 
 TEST_F(FetchPlanTest, DelaysGrowUpToTheBackOff) {
-  plan_.Follow(Key(0), At(100));
+  plan_.Follow(PlanKey(0), At(100));
   std::vector<int64_t> delays;
   for (int i = 0; i < 10; ++i) {
     Fetch();
@@ -294,16 +295,16 @@ TEST_F(FetchPlanTest, DelaysGrowUpToTheBackOff) {
   }
   EXPECT_EQ(delays, (std::vector<int64_t>{10, 20, 40, 80, 160, 320, 640, 1000, 1000, 1000}));
   Fetch();
-  plan_.MoveTo(Key(0), At(101), Offset(200));
-  EXPECT_EQ(plan_.attempts(Key(0)), 0);
+  plan_.MoveTo(PlanKey(0), At(101), Offset(200));
+  EXPECT_EQ(plan_.attempts(PlanKey(0)), 0);
 }
 
 TEST_F(FetchPlanTest, QuotaDelayDoesNotCountAsFailure) {
-  plan_.Follow(Key(0), At(100));
-  plan_.Follow(Key(1), At(100));
+  plan_.Follow(PlanKey(0), At(100));
+  plan_.Follow(PlanKey(1), At(100));
   Fetch();
-  plan_.DelayUntil(Key(0), LeaderEpoch(3), now_ms_ + 300);
-  EXPECT_EQ(plan_.attempts(Key(0)), 0);
+  plan_.DelayUntil(PlanKey(0), LeaderEpoch(3), now_ms_ + 300);
+  EXPECT_EQ(plan_.attempts(PlanKey(0)), 0);
   const auto request = Next();
   EXPECT_EQ(Show(request), "-7:0 ");
   EXPECT_EQ(request->max_wait_ms, 300);
@@ -313,8 +314,8 @@ TEST_F(FetchPlanTest, QuotaDelayDoesNotCountAsFailure) {
 }
 
 TEST_F(FetchPlanTest, AChangedQuotaEndsTheDelay) {
-  plan_.Follow(Key(0), At(100));
-  plan_.DelayUntil(Key(0), LeaderEpoch(3), now_ms_ + 1'000'000);
+  plan_.Follow(PlanKey(0), At(100));
+  plan_.DelayUntil(PlanKey(0), LeaderEpoch(3), now_ms_ + 1'000'000);
   EXPECT_FALSE(plan_.AnyReady(now_ms_));
   plan_.EndDelays();
   EXPECT_TRUE(plan_.AnyReady(now_ms_));
@@ -322,11 +323,11 @@ TEST_F(FetchPlanTest, AChangedQuotaEndsTheDelay) {
 
 TEST_F(FetchPlanTest, CostOfFetchDependsOnlyOnChangedPartitions) {
   constexpr int kPartitions = 20000;
-  for (int i = 0; i < kPartitions; ++i) plan_.Follow(Key(i), At(100));
+  for (int i = 0; i < kPartitions; ++i) plan_.Follow(PlanKey(i), At(100));
   Fetch();
   // A hundred thousand fetches over all partitions would take minutes.
   for (int i = 0; i < 100'000; ++i) {
-    plan_.MoveTo(Key(i % 7), At(101 + i), Offset(1'000'000));
+    plan_.MoveTo(PlanKey(i % 7), At(101 + i), Offset(1'000'000));
     ASSERT_EQ(Fetch(), fmt::format("7:{}@{} ", i % 7, 101 + i));
   }
 }

@@ -12,10 +12,10 @@ bool Is(const std::weak_ptr<FetchListener>& weak, const std::shared_ptr<FetchLis
 }  // namespace
 
 bool SessionListener::Begin(std::shared_ptr<FetchWaiter> waiter, int64_t now_ms) {
-  int told = unconsumed_notifications_.load();
+  int count = unconsumed_notifications_.load();
   do {
-    if (told >= kMaxUnconsumedNotifications) return false;
-  } while (!unconsumed_notifications_.compare_exchange_weak(told, 0));
+    if (count >= kMaxUnconsumedNotifications) return false;
+  } while (!unconsumed_notifications_.compare_exchange_weak(count, 0));
   last_fetch_ms_.store(now_ms, std::memory_order_relaxed);
   waiter_.store(std::move(waiter));
   return true;

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "broker/storage/batch_header.h"
+#include "lib/base/check.h"
 
 namespace dohle::replica {
 namespace {
@@ -69,6 +70,7 @@ StatusOr<std::span<const char>> SelectBatchesToAppend(std::span<const char> batc
     batch = next;
     next = after_next;
   }
+  DOHLE_CHECK(selected <= batches.size() && batch->leader_epoch <= log.leader_epoch);
   return batches.first(selected);
 }
 

@@ -23,7 +23,6 @@ struct Leadership {
   std::vector<NodeId> replicas;
   std::vector<NodeId> adding_replicas;
   std::vector<NodeId> removing_replicas;
-  bool recovered = true;  // The leader recovery state (KIP-704).
 
   bool reassigning() const { return !adding_replicas.empty() || !removing_replicas.empty(); }
 };

@@ -1,9 +1,5 @@
 #include "broker/replica/log_verification.h"
 
-#include <algorithm>
-#include <memory>
-#include <optional>
-
 #include "broker/storage/segment_verifier.h"
 
 namespace dohle::replica {
@@ -22,8 +18,9 @@ env::Task<Status> RunSteps(SegmentVerifier& verifier, env::BlockingPool& pool, V
     const bool reached_start = verifier.next_offset() >= options.from;
     uint64_t step_bytes = options.throttle == nullptr ? kStepBytes : options.throttle->step_bytes();
     if (reached_start) step_bytes = std::min(step_bytes, options.max_bytes);
-    auto step = [&] { return verifier.Step(step_bytes); };
-    const StatusOr<uint64_t> bytes = co_await env::RunBlocking<StatusOr<uint64_t>>(pool, step);
+    // A step of zero bytes would never make progress.
+    DOHLE_CHECK(step_bytes > 0);
+    const StatusOr<uint64_t> bytes = co_await OnIoThread(pool, [&] { return verifier.Step(step_bytes); });
     if (!bytes.ok()) co_return bytes.status();
     if (reached_start) options.max_bytes -= std::min(options.max_bytes, *bytes);
     if (options.verified_bytes != nullptr) *options.verified_bytes += *bytes;
@@ -76,10 +73,10 @@ env::Task<Status> VerifyLog(Partition& partition, env::BlockingPool& pool, Verif
 env::Task<Status> VerifyBeforeLoading(Partition& partition, env::BlockingPool& pool, Offset from,
                                       uint64_t max_bytes) {
   // The caller retries while a repair is pending, and those retries need not read anything.
-  if (!partition.damaged() || !partition.needs_repair()) {
+  if (!partition.local_log().damaged() || !partition.local_log().needs_repair()) {
     const VerificationOptions options{.from = from, .max_bytes = max_bytes};
     const Status verified = co_await VerifyLog(partition, pool, options);
-    if (!verified.ok() || !partition.damaged()) co_return verified;
+    if (!verified.ok() || !partition.local_log().damaged()) co_return verified;
   }
   auto check = [&partition](const ReplicaAccess& replica) -> Status {
     if (replica.leadership.replicas.size() <= 1 || !replica.damage.HasRepairableDamage()) return OkStatus();

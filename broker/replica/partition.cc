@@ -1,355 +1,431 @@
 #include "broker/replica/partition.h"
 
-#include <algorithm>
-#include <utility>
-
-#include "broker/replica/rules.h"
-#include "broker/replica/warm_up.h"
 #include "lib/base/log.h"
 
 namespace dohle::replica {
+namespace {
 
-Partition::~Partition() { delete attachment_.load(); }
+// The delay before a proposal is sent again after an unexpected error.
+constexpr absl::Duration kProposeAgainAfter = absl::Seconds(1);
+
+const ReplicationContext& ContextOrDefault(const ReplicationContext* context) {
+  static const auto* const kWithoutOtherBrokers = new ReplicationContext();
+  return context == nullptr ? *kWithoutOtherBrokers : *context;
+}
+
+}  // namespace
 
 Partition::Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_watermark,
                      env::BlockingPool& pool, storage::FlushTimes flush_times, StorageListener* listener,
                      const ReplicationContext* replication)
-    : node_id_(node_id),
-      topic_id_(loaded.topic_id),
-      name_(loaded.partition),
-      pool_(pool),
-      flush_times_(std::move(flush_times)),
-      listener_(listener),
-      replication_(replication),
+    : topic_id_(loaded.topic_id),
       config_(loaded.log->shared_config()),
-      log_(std::move(loaded.log)),
-      high_watermark_(high_watermark),
-      cleaned_to_(loaded.cleaned_to),
-      directories_{loaded.directory_id} {
-  directory_id_ = &directories_.front();
-  announced_id_ = directory_id_.load();
-  // A cleaner checkpoint beyond the log end belongs to an earlier log with the same name.
-  if (cleaned_to_ && *cleaned_to_ > log_->log_end_offset()) cleaned_to_.reset();
-  if (const storage::LoadFindings* findings = log_->load_findings()) damage_.Load(*findings);
-  SyncStateWithLog();
-}
+      local_(std::move(loaded), high_watermark, pool, listener),
+      role_(node_id, local_, ContextOrDefault(replication)),
+      flusher_(local_, role_, std::move(flush_times)),
+      log_move_(local_, role_, flusher_, listener),
+      follower_(local_, role_, flusher_, log_move_) {}
 
-void Partition::SyncStateWithLog() {
-  const Offset end = log_->log_end_offset();
-  high_watermark_ = std::clamp(high_watermark_, log_->log_start_offset(), end);
-  // The producer state was rebuilt from the batches, so all its completed transactions count as unreplicated.
-  // Without this call, the last stable offset would not advance until the next append.
-  log_->OnHighWatermark(high_watermark_);
-  // Records that are appended after a truncation are not compacted, even if they reuse compacted offsets.
-  if (cleaned_to_) cleaned_to_ = std::min(*cleaned_to_, end);
-  unreadable_.Truncate(end);
-  damage_.Trim(log_->log_start_offset(), end);
-  PublishDamage();
-  unflushed_bytes_.store(log_->unflushed_bytes(), std::memory_order_relaxed);
-}
-
-void Partition::PublishDamage() {
-  damaged_.store(damage_.damaged(), std::memory_order_relaxed);
-  needs_repair_.store(damage_.has_work(), std::memory_order_relaxed);
-  repair_count_.store(damage_.repair_count(), std::memory_order_relaxed);
-}
-
-void Partition::RequestVerificationAfter(const Status& failure) {
-  if (!storage::IndicatesDamage(failure)) return;
-  damage_.RequestVerification({.read_failed = true});
-  PublishDamage();
-}
-
-Status Partition::NotLeaderError() const {
-  if (!offline_.ok()) return offline_;
-  return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not the leader of {}", ToString(name_));
-}
-
-Status Partition::UnavailablePartitionError() const {
-  if (!offline_.ok()) return offline_;
-  return MakeStatus(StatusCode::kFailedPrecondition, "{} is no longer on this broker", ToString(name_));
-}
-
-void Partition::ReportFailure(std::string_view what, const Status& failure) {
-  if (env::IsDeviceFailure(failure) && offline_.ok()) {
-    // The partition goes offline immediately and permanently, because the content of the disk is unknown
-    // after a failed write or sync.
-    offline_ = failure;
-    MarkChanged();
-    unflushed_bytes_.store(0, std::memory_order_relaxed);
-    if (listener_ != nullptr) listener_->DirectoryFailed(directory_id(), name_, failure);
-  } else if (listener_ != nullptr) {
-    listener_->RequestFailed(name_, what, failure);
+const Attachment& Partition::Attach(std::unique_ptr<const Attachment> attachment) {
+  const Attachment* stored = nullptr;
+  if (attachment_.compare_exchange_strong(stored, attachment.get(), std::memory_order_acq_rel)) {
+    return *attachment.release();
   }
+  return *stored;
+}
+
+// ---- Metadata and life cycle
+
+env::Task<StatusOr<LeadershipChange>> Partition::SetLeadership(Leadership leadership) {
+  Notifications notifications;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  StatusOr<LeadershipChange> change = role_.Apply(std::move(leadership), notifications);
+  if (change.ok()) LeaveAndNotify(in_lane, std::move(notifications));
+  co_return change;
 }
 
 env::Task<void> Partition::SetConfig(std::shared_ptr<const storage::LogConfig> config) {
   config_.store(config);
   Notifications notifications;
-  {
-    env::LaneGuard in_lane = co_await lane_.Enter();
-    if (log_ != nullptr) log_->set_config(std::move(config));
-    // A lower min.insync.replicas may allow the high watermark to advance.
-    if (replicating_ != nullptr && !gone()) UpdateDurableEnd(Offset(0), notifications);
-  }
-  Notify(std::move(notifications));
-}
-
-FetchError Partition::CheckEpoch(LeaderEpoch current, bool only_from_leader) const {
-  if (!offline_.ok()) return FetchError::kStorage;
-  if (log_ == nullptr) return FetchError::kNotLeader;
-  if (current != kNoLeaderEpoch) {
-    if (current < leadership_.leader_epoch) return FetchError::kFencedLeaderEpoch;
-    if (current > leadership_.leader_epoch) return FetchError::kUnknownLeaderEpoch;
-  }
-  const bool serves = leads() || (!only_from_leader && leadership_.leader_epoch != kNoLeaderEpoch);
-  return serves ? FetchError::kNone : FetchError::kNotLeader;
-}
-
-Offset Partition::LastStableOffset() const {
-  const auto unstable = log_->first_unstable_offset();
-  return unstable ? std::min(*unstable, high_watermark_) : high_watermark_;
-}
-
-StatusOr<storage::ReadResult> Partition::ReadUndamaged(storage::ReadOptions read,
-                                                       bool from_debugging_replica) {
-  const bool has_peers = leadership_.replicas.size() > 1;
-  const bool waits_for_repair = has_peers && !from_debugging_replica;
-  const auto retry_later = [] { return MakeStatus(StatusCode::kAborted, "the records are being repaired"); };
-  if (damage_.damaged() && read.offset >= log_->log_start_offset()) {
-    const ReadDecision decision = damage_.DecideRead(read.offset, waits_for_repair);
-    if (decision.action == ReadDecision::Action::kRetry) return retry_later();
-    if (decision.action == ReadDecision::Action::kCorrupt)
-      return MakeStatus(StatusCode::kDataLoss, "offset {} in {} is corrupt", read.offset.value(),
-                        log_->directory());
-    read.upper_bound = std::min(read.upper_bound, decision.upper_bound);
-  }
-  StatusOr<storage::ReadResult> result = log_->Read(read);
-  if (!result.ok()) {
-    if (!storage::IndicatesDamage(result.status())) return result;
-    damage_.RequestVerification(
-        {.from = read.offset, .max_bytes = std::max<uint64_t>(1, read.max_bytes), .read_failed = true});
-    PublishDamage();
-    if (waits_for_repair && damage_.ExpectsRepair()) return retry_later();
-    return result;
-  }
-  const std::optional<storage::Damage>& irregularity = result->irregularity;
-  if (irregularity && waits_for_repair &&
-      (irregularity->kind != storage::Damage::Kind::kMissing || !GapsExpected()) &&
-      damage_.Add(*irregularity)) {
-    PublishDamage();
-    return retry_later();
-  }
-  const auto now_ms = [this] { return View().now_ms; };
-  if (result->records.length > 0 && !from_debugging_replica &&
-      damage_.RecordFetch(read.offset, result->records.length, now_ms))
-    PublishDamage();
-  return result;
-}
-
-bool Partition::ReadInto(const FetchOptions& options, bool may_block, FetchedPartition* fetched) {
-  fetched->high_watermark = high_watermark_;
-  fetched->last_stable_offset = LastStableOffset();
-  fetched->log_start_offset = log_->log_start_offset();
-  if (options.last_fetched_epoch != kNoLeaderEpoch && g_rules.find_divergence) {
-    const storage::EpochEnd end = log_->EndOffsetForEpoch(options.last_fetched_epoch);
-    const bool unknown = end.epoch == kNoLeaderEpoch || end.end_offset == kNoOffset;
-    if (unknown || options.offset < log_->log_start_offset()) {
-      fetched->problem = FetchError::kOffsetOutOfRange;
-      return true;
-    }
-    if (end.epoch < options.last_fetched_epoch || end.end_offset < options.offset) {
-      fetched->diverging_epoch = end;
-      return true;
-    }
-  }
-  storage::ReadOptions read;
-  read.offset = options.offset;
-  read.max_bytes = options.max_bytes;
-  read.upper_bound = options.read_committed ? fetched->last_stable_offset : high_watermark_;
-  if (options.follower || !g_rules.read_below_high_watermark) read.upper_bound = log_->log_end_offset();
-  fetched->at_end = options.offset >= read.upper_bound;
-  read.min_one_batch = options.min_one_batch;
-  read.may_block = may_block;
-  read.aborted_transactions = options.read_committed;
-  auto result = ReadUndamaged(read, options.from_debugging_replica);
-  if (result.ok()) {
-    // A partial batch is useless to the client, so no records are returned. The partition then comes earlier
-    // in the next fetch.
-    if (!result->first_batch_incomplete) fetched->records = std::move(result->records);
-    fetched->has_more = result->has_more && fetched->records.length > 0;
-    fetched->aborted = std::move(result->aborted);
-  } else if (absl::IsOutOfRange(result.status())) {
-    // A follower may lack committed records, and a consumer would reset its position needlessly. A replica
-    // that asks for a repair must learn that the records are not here.
-    const bool is_final = (leads() && !deposed()) || options.from_debugging_replica;
-    fetched->problem = is_final ? FetchError::kOffsetOutOfRange : FetchError::kNotLeader;
-  } else if (!may_block && absl::IsUnavailable(result.status())) {
-    return false;
-  } else if (absl::IsAborted(result.status())) {
-    // All clients retry after this error, and they also find the new leader if there is one.
-    fetched->problem = FetchError::kNotLeader;
-  } else {
-    fetched->problem = FetchError::kStorage;
-    fetched->storage_status = result.status();
-    ReportFailure("fetch", result.status());
-  }
-  return true;
-}
-
-env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener) {
-  FetchedPartition fetched;
-  Notifications notifications;
-  bool fresh = false;
-  {
-    env::LaneGuard in_lane = co_await lane_.Enter();
-    fetched.leader = leadership_.leader;
-    fetched.leader_epoch = leadership_.leader_epoch;
-    fetched.reassigning = leadership_.reassigning();
-    fetched.problem = CheckEpoch(options.current_leader_epoch, options.only_from_leader);
-    fetched.storage_status = offline_;
-    if (options.follower && fetched.problem == FetchError::kNone) fetched.problem = CheckFollower(options);
-    if (fetched.problem == FetchError::kNone && !ReadInto(options, false, &fetched)) {
-      // The batch headers or index pages are not cached. The read is repeated on an I/O thread, which holds
-      // the lane but does not block the event loop.
-      auto read = [&] { return ReadInto(options, true, &fetched); };
-      co_await env::RunBlocking<bool>(pool_, read);
-    }
-    if (options.follower && fetched.problem == FetchError::kNone && !fetched.diverging_epoch) {
-      fetched.catching_up = !replicating_->machine.InSync(options.follower->fetch.follower);
-      fetched.withheld_by_quota = fetched.catching_up && options.follower->throttled;
-      if (fetched.withheld_by_quota) fetched.records = {};
-      fetched.problem = UpdateFollowerState(options, fetched.records.length > 0, notifications);
-      fetched.high_watermark = high_watermark_;
-    }
-    fetched.changes = changes();
-    if (listener != nullptr && fetched.problem == FetchError::kNone) {
-      if (!options.follower) {
-        consumers_.Add(listener);
-      } else if (fetched.withheld_by_quota) {
-        replicating_->followers.Remove(listener);
-      } else {
-        replicating_->followers.Add(listener);
-      }
-    }
-    // Unflushed records at the end of the log were written recently, so they are in the page cache.
-    fresh = fetched.records.length == 0 || (!fetched.has_more && options.offset >= log_->recovery_point());
-  }
-  if (options.follower) Notify(std::move(notifications));
-  if (!fresh && !SeemsCached(fetched.records)) co_await WarmUp(pool_, fetched.records);
-  co_return fetched;
-}
-
-env::Task<void> Partition::RemoveListener(std::shared_ptr<FetchListener> listener) {
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  consumers_.Remove(listener);
-  if (replicating_ != nullptr) replicating_->followers.Remove(listener);
-}
-
-env::Task<EpochCheck> Partition::CheckEpochAndBounds(LeaderEpoch current_leader_epoch,
-                                                     bool only_from_leader) {
-  EpochCheck check;
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  check.problem = CheckEpoch(current_leader_epoch, only_from_leader);
-  if (check.problem != FetchError::kNone) co_return check;
-  check.high_watermark = high_watermark_;
-  check.last_stable_offset = LastStableOffset();
-  check.log_start_offset = log_->log_start_offset();
-  check.log_end_offset = log_->log_end_offset();
-  check.high_watermark_lags = replicating_ != nullptr && high_watermark_ < epoch_start_;
-  co_return check;
-}
-
-env::Task<Status> Partition::WithLog(Look look) {
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  if (!leads()) co_return NotLeaderError();
-  co_return look(*log_, high_watermark_);
-}
-
-env::Task<Status> Partition::SearchLog(Look look) {
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  if (!leads()) co_return NotLeaderError();
-  auto search = [this, look] { return look(*log_, high_watermark_); };
-  Status searched = co_await env::RunBlocking<Status>(pool_, search);
-  RequestVerificationAfter(searched);
-  co_return searched;
-}
-
-env::Task<Status> Partition::Inspect(absl::FunctionRef<Status(const ReplicaAccess&)> inspect) {
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  if (gone()) co_return UnavailablePartitionError();
-  auto run = [this, inspect] {
-    return inspect({*log_, damage_, leadership_, high_watermark_, GapsExpected()});
-  };
-  const uint32_t old_repair_count = damage_.repair_count();
-  Status inspected = co_await env::RunBlocking<Status>(pool_, run);
-  // A move may have copied the damage before it was found, so the copy starts again after a repair.
-  if (future_ != nullptr && damage_.repair_count() != old_repair_count) future_->log->OnTruncation(Offset(0));
-  if (env::IsDeviceFailure(inspected)) ReportFailure("verification or repair", inspected);
-  PublishDamage();
-  co_return inspected;
-}
-
-env::Task<PartitionSummary> Partition::Summarize() {
-  PartitionSummary summary;
-  summary.partition = name_;
-  summary.topic_id = topic_id_;
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  summary.directory_id = directory_id();
-  summary.offline = !offline_.ok();
-  if (gone()) co_return summary;
-  summary.leader = leads();
-  summary.leader_epoch = leadership_.leader_epoch;
-  summary.log_start_offset = log_->log_start_offset();
-  summary.log_end_offset = log_->log_end_offset();
-  summary.high_watermark = high_watermark_;
-  summary.last_stable_offset = LastStableOffset();
-  summary.size_bytes = log_->size_bytes();
-  summary.segment_count = log_->segment_count();
-  summary.producer_ids = log_->producer_count();
-  if (future_ != nullptr) {
-    const storage::FutureLog::Progress& progress = future_->log->progress();
-    FutureSummary& future = summary.future.emplace();
-    future.directory_id = future_->log->directory_id();
-    future.size_bytes = progress.size_bytes;
-    future.offset_lag = log_->log_end_offset() - progress.end_offset;
-  }
-  co_return summary;
-}
-
-const Attachment& Partition::Attach(std::unique_ptr<const Attachment> attachment) {
-  const Attachment* there = nullptr;
-  if (attachment_.compare_exchange_strong(there, attachment.get(), std::memory_order_acq_rel)) {
-    return *attachment.release();
-  }
-  return *there;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (local_.has_log()) local_.log().set_config(std::move(config));
+  // A lower min.insync.replicas may allow the high watermark to advance.
+  if (LeaderState* leader = role_.leader_state()) leader->UpdateHighWatermark(notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
 }
 
 env::Task<std::unique_ptr<storage::Log>> Partition::GoOffline(DirectoryId directory, Status cause) {
-  std::unique_ptr<storage::Log> log;
   Notifications notifications;
-  {
-    env::LaneGuard in_lane = co_await lane_.Enter();
-    if (directory != directory_id()) co_return nullptr;
-    if (offline_.ok()) offline_ = std::move(cause);
-    unflushed_bytes_.store(0, std::memory_order_relaxed);
-    log = std::move(log_);
-    FailAllWaiters(notifications);
-  }
-  Notify(std::move(notifications));
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (directory != directory_id()) co_return nullptr;
+  local_.MarkOffline(std::move(cause));
+  std::unique_ptr<storage::Log> log = local_.Release();
+  role_.FailAllWaiters(notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
   co_return log;
 }
 
 env::Task<std::unique_ptr<storage::Log>> Partition::Release() {
-  std::unique_ptr<storage::Log> log;
   Notifications notifications;
-  {
-    env::LaneGuard in_lane = co_await lane_.Enter();
-    log = std::move(log_);
-    FailAllWaiters(notifications);
-  }
-  Notify(std::move(notifications));
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  std::unique_ptr<storage::Log> log = local_.Release();
+  role_.FailAllWaiters(notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
   co_return log;
+}
+
+// ---- Produce and DeleteRecords
+
+env::Task<StatusOr<Appended>> Partition::Append(std::span<char> batches, AppendOptions options) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  const Status allowed = role_.CheckAppend(options.acks_all);
+  if (!allowed.ok()) co_return rejected_producers_.OnAppend(batches, allowed).status();
+  if (options.origin == storage::AppendOrigin::kClient) DOHLE_CO_RETURN_IF_ERROR(CheckOrder(batches));
+  Status created;
+  if (!local_.log().has_files()) created = co_await local_.CreateFiles();
+  const LeaderEpoch epoch = role_.leadership().leader_epoch;
+  const auto origin =
+      role_.context().rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
+  auto appended = created.ok() ? local_.log().Append(batches, origin, epoch, options.now_ms)
+                               : StatusOr<storage::AppendResult>(created);
+  LeaderState::Proposal handover;
+  if (!appended.ok()) {
+    // CreateFiles() reports its own failure.
+    if (created.ok()) local_.ReportFailure("append", appended.status());
+    if (LeaderState* leader = role_.leader_state()) handover = leader->OnAppendFailure(appended.status());
+  }
+  appended = rejected_producers_.OnAppend(batches, std::move(appended));
+  if (!appended.ok()) {
+    in_lane.Leave();
+    Send(std::move(handover));
+    co_return appended.status();
+  }
+  Appended result{*std::move(appended), epoch};
+  Notifications notifications;
+  OnAppend(result, options.now_ms, notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
+  if (!result.flush_due) co_return result;
+
+  DOHLE_CO_RETURN_IF_ERROR(co_await flusher_.FlushTo(result.last_offset + 1, options.now_ms));
+  env::LaneGuard in_lane_again = co_await local_.EnterLane();
+  if (!role_.led_since(epoch)) co_return local_.NotLeaderError();
+  Notifications after_flush;
+  role_.UpdateDurableEnd(result.last_offset + 1, after_flush);
+  result.committed = role_.leader_state() == nullptr;
+  LeaveAndNotify(in_lane_again, std::move(after_flush));
+  co_return result;
+}
+
+Status Partition::CheckOrder(std::span<const char> batches) {
+  if (rejected_producers_.empty() && !role_.took_over()) return OkStatus();
+  const auto sequence = SequenceOf(batches);
+  if (!sequence || local_.log().KnowsProducer(sequence->producer)) return OkStatus();
+  DOHLE_RETURN_IF_ERROR(rejected_producers_.TakeErrorBefore(*sequence));
+  if (sequence->base_sequence == 0 || !role_.took_over()) return OkStatus();
+  if (!role_.leader_state()->ShouldWaitForEarlierBatch(sequence->producer)) return OkStatus();
+  return MakeStatus(StatusCode::kFailedPrecondition,
+                    "an earlier batch from producer {} for {} may still arrive", sequence->producer.value(),
+                    ToString(name()));
+}
+
+void Partition::OnAppend(Appended& result, int64_t now_ms, Notifications& notifications) {
+  DOHLE_CHECK(role_.led_since(result.leader_epoch));
+  result.flush_due = result.flush_due && role_.context().rules.flush_before_response;
+  local_.OnAppend(result.bytes, now_ms);
+  LeaderState* leader = role_.leader_state();
+  if (leader != nullptr) leader->OnAppend(result, notifications);
+  // The offset comes from the result and not from the log end. A duplicate shows only that its own records
+  // are durable, whereas later records may still be waiting for their flush.
+  if (!result.flush_due) role_.UpdateDurableEnd(result.last_offset + 1, notifications);
+  result.committed = leader == nullptr && !result.flush_due;
+  // A consumer can read new records as soon as the producer learns that they are committed.
+  DOHLE_CHECK(!result.committed || result.bytes == 0 || local_.high_watermark() == result.last_offset + 1);
+}
+
+env::Task<Status> Partition::WaitUntilCommitted(Offset end, LeaderEpoch appended_under,
+                                                absl::Duration timeout) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  const auto current_result = [&] {
+    if (!role_.led_since(appended_under)) return local_.NotLeaderError();
+    if (local_.high_watermark() >= end) return role_.CheckCommitted();
+    return MakeStatus(StatusCode::kDeadlineExceeded, "{} was not replicated up to offset {} in time",
+                      ToString(name()), end.value());
+  };
+  const bool pending = role_.led_since(appended_under) && local_.high_watermark() < end;
+  if (!pending || role_.leader_state() == nullptr || timeout <= absl::ZeroDuration())
+    co_return current_result();
+  const CommitWaiter waiter{end};
+  role_.leader_state()->commits().Add(waiter);
+  in_lane.Leave();
+
+  const std::optional<CommitOutcome> outcome = co_await waiter.outcome->WaitFor(timeout);
+  if (outcome == CommitOutcome::kCommitted) co_return OkStatus();
+  if (outcome == CommitOutcome::kNotEnoughReplicas) co_return role_.TooFewReplicas(StatusCode::kAborted);
+  env::LaneGuard in_lane_again = co_await local_.EnterLane();
+  if (outcome == CommitOutcome::kLost) co_return local_.NotLeaderError();
+  if (LeaderState* leader = role_.leader_state()) leader->commits().Remove(waiter);
+  co_return current_result();
+}
+
+env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::Duration timeout) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!role_.leads()) co_return local_.NotLeaderError();
+  const Offset target = offset == kNoOffset ? local_.high_watermark() : offset;
+  if (target > local_.high_watermark() || target < Offset(0)) {
+    co_return MakeStatus(StatusCode::kOutOfRange, "offset {} is beyond the high watermark {} of {}",
+                         target.value(), local_.high_watermark().value(), ToString(name()));
+  }
+  DOHLE_CO_RETURN_IF_ERROR(local_.log().AdvanceLogStartOffset(target));
+  local_.MarkChanged();
+  DOHLE_CHECK(local_.log().log_start_offset() >= target);
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr) co_return local_.log().log_start_offset();
+  if (const Offset low = leader->LowWatermark(); low >= target) co_return low;
+  const CommitWaiter waiter{target};
+  leader->deletions().Add(waiter);
+  in_lane.Leave();
+
+  const std::optional<CommitOutcome> outcome = co_await waiter.outcome->WaitFor(timeout);
+  env::LaneGuard in_lane_again = co_await local_.EnterLane();
+  leader = role_.leader_state();
+  if (leader == nullptr) co_return local_.NotLeaderError();
+  leader->deletions().Remove(waiter);
+  // The low watermark is checked again after a timeout, because a replica that has died during the wait no
+  // longer counts.
+  if (const Offset low = leader->LowWatermark(); outcome || low >= target) co_return low;
+  co_return MakeStatus(StatusCode::kDeadlineExceeded,
+                       "not all replicas of {} have advanced their log start offset to {} yet",
+                       ToString(name()), target.value());
+}
+
+// ---- Reading
+
+env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener) {
+  FetchedPartition fetched;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  fetched.leader = role_.leadership().leader;
+  fetched.leader_epoch = role_.leadership().leader_epoch;
+  fetched.reassigning = role_.leadership().reassigning();
+  fetched.problem = CheckLeaderEpoch(local_, role_, options.current_leader_epoch, options.only_from_leader);
+  fetched.storage_status = local_.offline_cause();
+  const auto ok = [&fetched] { return fetched.problem == FetchError::kNone; };
+  LeaderState* leader = role_.leader_state();
+  if (options.follower && ok() &&
+      (leader == nullptr || !leader->replication().HasReplica(options.follower->fetch.follower))) {
+    // The follower may know about an assignment that has not reached this broker yet, so the error is
+    // retriable.
+    const bool has_epoch = options.current_leader_epoch != kNoLeaderEpoch;
+    fetched.problem = has_epoch ? FetchError::kUnknownLeaderEpoch : FetchError::kNotLeader;
+  }
+  if (ok() && !ReadForFetch(local_, role_, options, /*may_block=*/false, fetched)) {
+    // The batch headers or index pages are not cached. The read is repeated on an I/O thread, which holds
+    // the lane but does not block the event loop.
+    co_await OnIoThread(local_.pool(),
+                        [&] { ReadForFetch(local_, role_, options, /*may_block=*/true, fetched); });
+  }
+  Notifications notifications;
+  LeaderState::Proposal proposal;
+  if (options.follower && ok() && !fetched.diverging_epoch) {
+    DOHLE_CHECK(role_.leads() && leader == role_.leader_state());
+    FollowerFetch& fetch = options.follower->fetch;
+    fetched.catching_up = !leader->replication().InSync(fetch.follower);
+    fetched.withheld_by_quota = fetched.catching_up && options.follower->throttled;
+    if (fetched.withheld_by_quota) fetched.records = {};
+    fetch.fetch_offset = options.offset;
+    fetch.gets_records = fetched.records.length > 0;
+    if (options.follower->update_follower_state && !leader->OnFetch(fetch, notifications, proposal))
+      fetched.problem = FetchError::kNotLeader;
+    fetched.high_watermark = local_.high_watermark();
+  }
+  fetched.changes = changes();
+  if (listener != nullptr && ok()) {
+    FetchListeners& listeners = options.follower ? leader->followers() : local_.consumers();
+    if (fetched.withheld_by_quota) {
+      listeners.Remove(listener);
+    } else {
+      listeners.Add(listener);
+    }
+  }
+  // Unflushed records at the end of the log were written recently, so they are in the page cache.
+  const bool fresh =
+      fetched.records.length == 0 || (!fetched.has_more && options.offset >= local_.log().recovery_point());
+  LeaveAndNotify(in_lane, std::move(notifications));
+  Send(std::move(proposal));
+  if (!fresh && !SeemsCached(fetched.records))
+    co_await OnIoThread(local_.pool(), [&fetched] { LoadIntoPageCache(fetched.records); });
+  co_return fetched;
+}
+
+env::Task<void> Partition::RemoveListener(std::shared_ptr<FetchListener> listener) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  local_.consumers().Remove(listener);
+  if (LeaderState* leader = role_.leader_state()) leader->followers().Remove(listener);
+}
+
+env::Task<std::vector<ReadReplica>> Partition::ReadReplicas(Offset offset) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr) co_return std::vector<ReadReplica>();
+  co_return leader->replication().ReadReplicas(offset, leader->View());
+}
+
+env::Task<EpochCheck> Partition::CheckEpochAndBounds(LeaderEpoch current_leader_epoch,
+                                                     bool only_from_leader) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  EpochCheck check{CheckLeaderEpoch(local_, role_, current_leader_epoch, only_from_leader)};
+  if (check.problem != FetchError::kNone) co_return check;
+  check.high_watermark = local_.high_watermark();
+  check.last_stable_offset = local_.LastStableOffset();
+  check.log_start_offset = local_.log().log_start_offset();
+  check.log_end_offset = local_.log().log_end_offset();
+  check.high_watermark_lags = role_.high_watermark_lags();
+  co_return check;
+}
+
+env::Task<Status> Partition::WithLog(LogQuery query) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  co_return role_.leads() ? query(local_.log(), local_.high_watermark()) : local_.NotLeaderError();
+}
+
+env::Task<Status> Partition::SearchLog(LogQuery query) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!role_.leads()) co_return local_.NotLeaderError();
+  Status searched =
+      co_await OnIoThread(local_.pool(), [&] { return query(local_.log(), local_.high_watermark()); });
+  local_.RequestVerificationAfter(searched);
+  co_return searched;
+}
+
+env::Task<Status> Partition::Inspect(absl::FunctionRef<Status(const ReplicaAccess&)> inspect) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!local_.usable()) co_return local_.UnusableError();
+  const ReplicaAccess access{local_.log(), local_.damage(), role_.leadership(), local_.high_watermark(),
+                             local_.GapsExpected()};
+  const uint32_t old_repair_count = access.damage.repair_count();
+  Status inspected = co_await OnIoThread(local_.pool(), [&] { return inspect(access); });
+  // A repair never truncates the log.
+  DOHLE_CHECK(access.high_watermark <= access.log.log_end_offset());
+  // A move may have copied the damage before it was found, so the copy starts again after a repair.
+  if (access.damage.repair_count() != old_repair_count) log_move_.InvalidateFrom(Offset(0));
+  if (env::IsDeviceFailure(inspected)) local_.ReportFailure("verification or repair", inspected);
+  local_.PublishDamage();
+  co_return inspected;
+}
+
+env::Task<PartitionSummary> Partition::Summarize() {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  PartitionSummary summary{name(), topic_id_, directory_id()};
+  summary.offline = !local_.offline_cause().ok();
+  if (!local_.usable()) co_return summary;
+  const storage::Log& log = local_.log();
+  summary.leader = role_.leads();
+  summary.leader_epoch = role_.leadership().leader_epoch;
+  summary.log_start_offset = log.log_start_offset();
+  summary.log_end_offset = log.log_end_offset();
+  summary.high_watermark = local_.high_watermark();
+  summary.last_stable_offset = local_.LastStableOffset();
+  summary.size_bytes = log.size_bytes();
+  summary.segment_count = log.segment_count();
+  summary.producer_ids = log.producer_count();
+  if (const storage::FutureLog* future = log_move_.future()) {
+    const int64_t lag = log.log_end_offset() - future->progress().end_offset;
+    summary.future = FutureSummary{future->directory_id(), future->progress().size_bytes, lag};
+  }
+  co_return summary;
+}
+
+env::Task<std::vector<storage::PartitionCheckpoint>> Partition::Checkpoints() {
+  std::vector<storage::PartitionCheckpoint> checkpoints;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (local_.usable()) checkpoints.push_back(local_.Checkpoint());
+  if (checkpoints.empty() || log_move_.future() == nullptr) co_return checkpoints;
+  // The next start uses the entry for the future log only if the copy is complete and has replaced the
+  // current log.
+  storage::PartitionCheckpoint future = checkpoints.front();
+  future.directory_id = log_move_.future()->directory_id();
+  DOHLE_CHECK(future.directory_id != checkpoints.front().directory_id);
+  future.recovery_point = log_move_.future()->progress().recovery_point;
+  future.log_start_offset = local_.log().log_start_offset();
+  if (future.cleaned_to) future.cleaned_to = std::min(*future.cleaned_to, future.recovery_point);
+  checkpoints.push_back(std::move(future));
+  co_return checkpoints;
+}
+
+// ---- Changes of the ISR
+
+env::Task<void> Partition::CheckFollowers() {
+  if (!has_followers()) co_return;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (role_.leader_state() == nullptr) co_return;
+  Notifications notifications;
+  LeaderState::Proposal proposal = role_.leader_state()->CheckFollowers(notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
+  Send(std::move(proposal));
+}
+
+env::Task<void> Partition::OnBrokerUnfenced(NodeId broker) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr) co_return;
+  LeaderState::Proposal proposal = leader->replication().ProposeExpansionAfterUnfencing(
+      broker, leader->View(), role_.context().broker_state);
+  in_lane.Leave();
+  Send(std::move(proposal));
+}
+
+env::Task<bool> Partition::TryHandOver(LeaderEpoch leader_epoch, Offset required_end) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr || role_.leadership().leader_epoch != leader_epoch) co_return false;
+  if (!leader->replication().CanHandOver(leader->View())) co_return false;
+  role_.set_resigning(true);
+  if (role_.deposed()) co_return true;
+  LeaderState::Proposal proposal = leader->replication().ProposeHandover(leader->View(), required_end);
+  in_lane.Leave();
+  if (proposal)
+    log::Info("replica", "Handing over the leadership of {}, because this replica is damaged.",
+              ToString(name()));
+  Send(std::move(proposal));
+  co_return true;
+}
+
+env::Task<void> Partition::EndHandover() {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  role_.set_resigning(false);
+}
+
+void Partition::Send(LeaderState::Proposal proposal) {
+  if (!proposal || role_.context().isr_updates == nullptr) return;
+  DOHLE_CHECK(role_.context().executor != nullptr);
+  env::Spawn(*role_.context().executor, Propose(shared_from_this(), std::move(proposal)));
+}
+
+env::Task<void> Partition::Propose(std::shared_ptr<Partition> partition, LeaderState::Proposal proposal) {
+  IsrUpdates& updates = *partition->role_.context().isr_updates;
+  while (proposal) {
+    proposal->isr.partition = partition->name();
+    proposal->isr.topic_id = partition->topic_id_;
+    const StatusOr<IsrUpdateResult> result = co_await updates.Propose(std::move(proposal->isr));
+    if (!result.ok()) co_return;  // The broker is stopping.
+    proposal = co_await partition->HandleIsrUpdateResult(proposal->id, *result);
+  }
+}
+
+env::Task<LeaderState::Proposal> Partition::HandleIsrUpdateResult(uint64_t id,
+                                                                  const IsrUpdateResult& result) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (role_.leader_state() == nullptr) co_return std::nullopt;
+  Notifications notifications;
+  const Replication::Outcome outcome = role_.OnIsrUpdateResult(id, result, notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
+  if (outcome != Replication::Outcome::kRetry) co_return std::nullopt;
+  log::Warning("replica", "The ISR update of {} failed with {} and will be retried.", ToString(name()),
+               kafka::Name(result.error));
+  auto pause = std::make_shared<env::OneShot<bool>>();
+  co_await pause->WaitFor(kProposeAgainAfter);
+  env::LaneGuard in_lane_again = co_await local_.EnterLane();
+  if (role_.leader_state() == nullptr) co_return std::nullopt;
+  co_return role_.leader_state()->replication().ProposalToRetry(id);
 }
 
 }  // namespace dohle::replica

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/replica/io_throttle.h"
+#include "broker/replica/log_maintenance.h"
 #include "broker/replica/testing/test_lead.h"
 
 namespace dohle::replica {
@@ -380,7 +381,7 @@ TEST_F(PartitionLeadTest, RetentionAndSearchesDoNotBlockEventLoop) {
   EXPECT_FALSE(searched->has_value());
   world_.RunFor(absl::Milliseconds(100));
   EXPECT_TRUE(searched->has_value());
-  const auto maintained = Begin(partition->Maintain(2000));
+  const auto maintained = Begin(RollAndApplyRetention(*partition, 2000));
   Settle();
   EXPECT_FALSE(maintained->has_value());
   world_.RunFor(absl::Milliseconds(100));
@@ -391,7 +392,7 @@ TEST_F(PartitionLeadTest, LargeFetchedAppendDoesNotBlockEventLoop) {
   auto follower = Open(2);
   Lead(*follower, {1, 2});
   const auto append = [&](const std::string& batch, int64_t now_ms) {
-    return Begin(follower->AppendFetched(LeaderEpoch(0), batch, Offset(0), Offset(0), now_ms));
+    return Begin(follower->follower().Append(LeaderEpoch(0), batch, Offset(0), Offset(0), now_ms));
   };
   const std::string first = storage::testing::SimpleBatch(1, 1000);
   const auto with_files = append(first, 1000);
@@ -408,91 +409,6 @@ TEST_F(PartitionLeadTest, LargeFetchedAppendDoesNotBlockEventLoop) {
   world_.RunFor(absl::Milliseconds(100));
   ASSERT_TRUE(appended->has_value());
   EXPECT_TRUE((*appended)->ok()) << **appended;
-}
-
-TEST_F(PartitionLeadTest, FailedRollDoesNotPreventRetention) {
-  auto partition = Open(1);
-  Lead(*partition, {1});
-  ASSERT_TRUE(Run(AppendTo(partition, 1, false)).ok());
-  ASSERT_TRUE(Run(AppendTo(partition, 5, false)).ok());
-  auto shorter = std::make_shared<storage::LogConfig>(config_);
-  shorter->segment_ms = 1;
-  shorter->retention_ms = 1000;
-  Begin([](std::shared_ptr<Partition> p, std::shared_ptr<const storage::LogConfig> c) -> env::Task<bool> {
-    co_await p->SetConfig(std::move(c));
-    co_return true;
-  }(partition, shorter));
-  Settle();
-  node_.disk().AddFault({.op = env::DiskOp::kWrite, .kind = env::DiskFaultKind::kNoSpace});
-  const auto deleted = Run(partition->Maintain(1'000'000));
-  ASSERT_TRUE(deleted.ok()) << deleted.status();
-  EXPECT_FALSE(deleted->empty());
-}
-
-TEST_F(PartitionLeadTest, DeletedSegmentsDoNotCountAsUnflushed) {
-  config_.retention_ms = 1000;
-  auto partition = Open(1);
-  Lead(*partition, {1});
-  ASSERT_TRUE(Run(AppendTo(partition, 3, false)).ok());
-  EXPECT_GT(partition->unflushed_bytes(), 0U);
-  ASSERT_TRUE(Run(partition->Maintain(1'000'000)).ok());
-  EXPECT_EQ(partition->unflushed_bytes(), 0U);
-}
-
-class PartitionCompactionTest : public LeadTest {
- protected:
-  // Creates a leader with several flushed segments, whose records all have the same key.
-  void SetUp() override {
-    config_.cleanup_compact = true;
-    config_.cleanup_delete = false;
-    config_.segment_bytes = 1000;
-    partition_ = Open(1);
-    Lead(*partition_, {1});
-    for (int i = 0; i < 20; ++i) {
-      storage::testing::TestBatch batch;
-      batch.records.push_back({.key = "k", .value = std::string(300, 'v')});
-      std::string bytes = storage::testing::Encode(batch);
-      ASSERT_TRUE(Run(partition_->Append({bytes.data(), bytes.size()}, {})).ok());
-    }
-    ASSERT_TRUE(Run(partition_->Flush(1000)).ok());
-  }
-  StatusOr<storage::CleaningResult> Clean(Offset checkpointed = Offset(20)) {
-    return Run(partition_->Clean(checkpointed, {}, {1, 2}, 1000, stop_, throttle_));
-  }
-
-  std::shared_ptr<Partition> partition_;
-  const std::atomic<bool> stop_{false};
-  IoThrottle throttle_{node_.env().clock, nullptr};
-};
-
-// The old segments are already removed when the swap file gets its final name.
-TEST_F(PartitionCompactionTest, GoesOfflineIfTheCleanedSegmentCannotReplaceTheOldOnes) {
-  node_.disk().AddFault(
-      {.pattern = "*.log.swap", .op = env::DiskOp::kRename, .kind = env::DiskFaultKind::kNoSpace});
-  EXPECT_TRUE(env::IsDeviceFailure(Clean().status()));
-  EXPECT_TRUE(Run(partition_->Summarize()).offline);
-}
-
-TEST_F(PartitionCompactionTest, GoesOfflineAfterAnIoError) {
-  node_.disk().AddFault({.pattern = "*.log.cleaned", .op = env::DiskOp::kOpen});
-  EXPECT_TRUE(env::IsDeviceFailure(Clean().status()));
-  EXPECT_TRUE(Run(partition_->Summarize()).offline);
-}
-
-TEST_F(PartitionCompactionTest, StaysOnlineIfTheDiskHasNoRoomForTheCleanedSegment) {
-  node_.disk().AddFault(
-      {.pattern = "*.log.cleaned", .op = env::DiskOp::kOpen, .kind = env::DiskFaultKind::kNoSpace});
-  EXPECT_FALSE(Clean().ok());
-  EXPECT_FALSE(Run(partition_->Summarize()).offline);
-}
-
-TEST_F(PartitionCompactionTest, CompactsOnlyBelowTheCheckpointedRecoveryPoint) {
-  const auto before_checkpoint = Clean(Offset(0));
-  ASSERT_TRUE(before_checkpoint.ok()) << before_checkpoint.status();
-  EXPECT_EQ(before_checkpoint->segments_before, 0U);
-  const auto after_checkpoint = Clean(Offset(20));
-  ASSERT_TRUE(after_checkpoint.ok()) << after_checkpoint.status();
-  EXPECT_GT(after_checkpoint->segments_before, 0U);
 }
 
 }  // namespace

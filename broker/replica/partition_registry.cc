@@ -1,10 +1,6 @@
 #include "broker/replica/partition_registry.h"
 
-#include <algorithm>
 #include <array>
-#include <functional>
-#include <string>
-#include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "lib/base/check.h"
@@ -43,21 +39,19 @@ struct PartitionRegistry::Table {
   Shards<ByName> by_name;
   Shards<ById> by_id;
 
-  const Topic* Find(std::string_view name) const {
-    const auto& shard = by_name[ShardOf(name)];
+  const Topic* Find(std::string_view name) const { return FindIn(by_name, name); }
+  const Topic* Find(const TopicId& id) const { return FindIn(by_id, id); }
+  template <typename Map, typename Key>
+  static const Topic* FindIn(const Shards<Map>& shards, const Key& key) {
+    const auto& shard = shards[ShardOf(key)];
     if (shard == nullptr) return nullptr;
-    const auto found = shard->find(name);
-    return found == shard->end() ? nullptr : found->second.get();
-  }
-  const Topic* Find(const TopicId& id) const {
-    const auto& shard = by_id[ShardOf(id)];
-    if (shard == nullptr) return nullptr;
-    const auto found = shard->find(id);
+    const auto found = shard->find(key);
     return found == shard->end() ? nullptr : found->second.get();
   }
 
   // Replaces `old` with `topic`. Either of them may be null, but not both.
   void Put(const Topic* old, std::shared_ptr<const Topic> topic) {
+    DOHLE_CHECK(old != nullptr || topic != nullptr);
     const Topic& named = old != nullptr ? *old : *topic;
     auto& name_shard = by_name[ShardOf(named.name)];
     auto names = name_shard == nullptr ? std::make_shared<ByName>() : std::make_shared<ByName>(*name_shard);
@@ -76,18 +70,15 @@ struct PartitionRegistry::Table {
 };
 
 PartitionRegistry::PartitionRegistry() : table_(std::make_shared<const Table>()) {}
-PartitionRegistry::~PartitionRegistry() = default;
-
-std::shared_ptr<const PartitionRegistry::Table> PartitionRegistry::Current() const { return table_.load(); }
 
 std::shared_ptr<Partition> PartitionRegistry::Find(std::string_view topic, PartitionIndex partition) const {
-  const auto table = Current();
+  const auto table = table_.load();
   const Topic* found = table->Find(topic);
   return found == nullptr ? nullptr : found->Find(partition);
 }
 
 std::shared_ptr<Partition> PartitionRegistry::Find(const TopicId& topic, PartitionIndex partition) const {
-  const auto table = Current();
+  const auto table = table_.load();
   const Topic* found = table->Find(topic);
   return found == nullptr ? nullptr : found->Find(partition);
 }
@@ -98,7 +89,7 @@ std::vector<std::shared_ptr<Partition>> PartitionRegistry::All() const {
 
 std::vector<std::shared_ptr<Partition>> PartitionRegistry::Filter(
     absl::FunctionRef<bool(const Partition&)> chosen) const {
-  const auto table = Current();
+  const auto table = table_.load();
   // The filter runs before the sort, because it usually selects only a few of many partitions.
   std::vector<std::pair<std::string_view, std::shared_ptr<Partition>>> named;
   for (const auto& shard : table->by_name) {
@@ -120,7 +111,7 @@ std::vector<std::shared_ptr<Partition>> PartitionRegistry::Filter(
 }
 
 void PartitionRegistry::Add(std::vector<std::shared_ptr<Partition>> partitions) {
-  auto table = std::make_shared<Table>(*Current());
+  auto table = std::make_shared<Table>(*table_.load());
   size_t next = 0;
   while (next < partitions.size()) {
     const TopicId id = partitions[next]->topic_id();
@@ -141,15 +132,14 @@ void PartitionRegistry::Add(std::vector<std::shared_ptr<Partition>> partitions) 
 }
 
 void PartitionRegistry::Remove(const std::vector<std::shared_ptr<Partition>>& partitions) {
-  auto table = std::make_shared<Table>(*Current());
+  auto table = std::make_shared<Table>(*table_.load());
   for (const auto& partition : partitions) {
     const Topic* old = table->Find(partition->topic_id());
     DOHLE_CHECK(old != nullptr && old->Find(partition->name().partition) == partition);
     auto topic = std::make_shared<Topic>(*old);
     topic->partitions[static_cast<size_t>(partition->name().partition.value())] = nullptr;
     --size_;
-    const bool any = std::any_of(topic->partitions.begin(), topic->partitions.end(),
-                                 [](const auto& left) { return left != nullptr; });
+    const bool any = std::ranges::any_of(topic->partitions, [](const auto& left) { return left != nullptr; });
     table->Put(old, any ? topic : nullptr);
   }
   table_.store(std::move(table));

@@ -4,21 +4,13 @@
 // prepared. Only the metadata publisher changes the registry, from one coroutine at a time.
 #pragma once
 
-#include <atomic>
-#include <memory>
-#include <string_view>
-#include <vector>
-
-#include "absl/functional/function_ref.h"
 #include "broker/replica/partition.h"
-#include "lib/base/ids.h"
 
 namespace dohle::replica {
 
 class PartitionRegistry {
  public:
   PartitionRegistry();
-  ~PartitionRegistry();
 
   // These methods return null if this broker has no replica of the partition.
   std::shared_ptr<Partition> Find(std::string_view topic, PartitionIndex partition) const;
@@ -38,7 +30,6 @@ class PartitionRegistry {
  private:
   struct Topic;
   struct Table;
-  std::shared_ptr<const Table> Current() const;
 
   std::atomic<std::shared_ptr<const Table>> table_;
   std::atomic<size_t> size_{0};

@@ -238,11 +238,11 @@ TEST(PartitionFlushTest, DoesNotWaitForFlushOfTruncatedRecords) {
     EXPECT_TRUE((co_await its.SetLeadership(std::move(leadership))).ok());
   };
   const auto append = [](Partition& its, std::span<const char> batch, Status* result) -> env::Task<void> {
-    *result = co_await its.AppendFetched(LeaderEpoch(0), batch, Offset(0), Offset(0), 1);
+    *result = co_await its.follower().Append(LeaderEpoch(0), batch, Offset(0), Offset(0), 1);
   };
   const auto truncate = [](Partition& its) -> env::Task<void> {
     const storage::EpochEnd nothing{LeaderEpoch(0), Offset(0)};
-    EXPECT_TRUE((co_await its.TruncateToDiverging(LeaderEpoch(1), nothing)).ok());
+    EXPECT_TRUE((co_await its.follower().TruncateToDiverging(LeaderEpoch(1), nothing)).ok());
   };
   env::Executor& executor = *node.env().executors.front();
   env::Spawn(executor, follow(*partition, 0));

@@ -1,13 +1,15 @@
 #include "broker/replica/rejected_producers.h"
 
 #include <algorithm>
-#include <utility>
+
+#include "lib/base/check.h"
+#include "lib/kafka/record_batch.h"
 
 namespace dohle::replica {
 namespace {
 
 constexpr int kMaxLaterBatches = 4;
-constexpr size_t kMaxProducers = 64;
+constexpr size_t kMaxRejections = 64;
 
 // Returns true if `one` precedes `other` in the same epoch. Sequence numbers wrap, but those of a producer's
 // in-flight batches are close to each other.
@@ -20,36 +22,58 @@ bool Precedes(const ProducerSequence& one, const ProducerSequence& other) {
 
 }  // namespace
 
-std::vector<RejectedProducers::Refused>::iterator RejectedProducers::Find(ProducerId producer) {
-  return std::find_if(refused_.begin(), refused_.end(),
-                      [producer](const Refused& one) { return one.first.producer == producer; });
+std::optional<ProducerSequence> SequenceOf(std::span<const char> batches) {
+  const auto batch = kafka::BatchCursor({batches.data(), batches.size()}).Next();
+  if (!batch || !batch->has_producer_id() || batch->is_control()) return std::nullopt;
+  return ProducerSequence{batch->producer_id(), batch->producer_epoch(), batch->base_sequence()};
+}
+
+StatusOr<storage::AppendResult> RejectedProducers::OnAppend(std::span<const char> batches,
+                                                            StatusOr<storage::AppendResult> appended) {
+  if (appended.ok() && empty()) return appended;
+  const auto sequence = SequenceOf(batches);
+  if (!sequence) return appended;
+  if (!appended.ok()) {
+    RecordRejection(*sequence, appended.status());
+  } else if (appended->rejection == storage::AppendRejection::kOutOfOrderSequenceNumber) {
+    DOHLE_RETURN_IF_ERROR(TakeError(sequence->producer));
+  } else if (appended->rejection == storage::AppendRejection::kNone) {
+    Forget(sequence->producer);
+  }
+  return appended;
+}
+
+std::vector<RejectedProducers::Rejection>::iterator RejectedProducers::Find(ProducerId producer) {
+  return std::ranges::find(rejections_, producer, [](const Rejection& one) { return one.first.producer; });
 }
 
 void RejectedProducers::RecordRejection(const ProducerSequence& batch, Status cause) {
+  DOHLE_CHECK(!cause.ok() && rejections_.size() <= kMaxRejections);
   ProducerSequence first = batch;
-  if (const auto found = Find(batch.producer); found != refused_.end()) {
+  if (const auto found = Find(batch.producer); found != rejections_.end()) {
     if (Precedes(found->first, batch)) first = found->first;
-    refused_.erase(found);
+    rejections_.erase(found);
   }
-  if (refused_.size() == kMaxProducers) refused_.erase(refused_.begin());
-  refused_.push_back({first, std::move(cause), kMaxLaterBatches});
+  if (rejections_.size() == kMaxRejections) rejections_.erase(rejections_.begin());
+  rejections_.push_back({first, std::move(cause), kMaxLaterBatches});
 }
 
 void RejectedProducers::Forget(ProducerId producer) {
-  if (const auto found = Find(producer); found != refused_.end()) refused_.erase(found);
+  if (const auto found = Find(producer); found != rejections_.end()) rejections_.erase(found);
 }
 
 Status RejectedProducers::TakeError(ProducerId producer) {
   const auto found = Find(producer);
-  if (found == refused_.end()) return OkStatus();
+  if (found == rejections_.end()) return OkStatus();
+  DOHLE_CHECK(found->left > 0);
   Status cause = found->cause;
-  if (--found->left == 0) refused_.erase(found);
+  if (--found->left == 0) rejections_.erase(found);
   return cause;
 }
 
 Status RejectedProducers::TakeErrorBefore(const ProducerSequence& batch) {
   const auto found = Find(batch.producer);
-  if (found == refused_.end() || !Precedes(found->first, batch)) return OkStatus();
+  if (found == rejections_.end() || !Precedes(found->first, batch)) return OkStatus();
   return TakeError(batch.producer);
 }
 

@@ -11,12 +11,11 @@
 // first batch would then be out of order permanently.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
+#include <optional>
+#include <span>
 #include <vector>
 
-#include "lib/base/ids.h"
-#include "lib/base/status.h"
+#include "broker/storage/log.h"
 
 namespace dohle::replica {
 
@@ -26,11 +25,20 @@ struct ProducerSequence {
   int32_t base_sequence = 0;
 };
 
+// Returns the producer and sequence number of the first batch if it comes from an idempotent producer. A
+// client sends only one batch for each partition in a request.
+std::optional<ProducerSequence> SequenceOf(std::span<const char> batches);
+
 // This class is not thread-safe. It belongs to the lane of its partition.
 class RejectedProducers {
  public:
-  // Records that `batch` was rejected with the error `cause`. If too many producers are tracked, the oldest one
-  // is forgotten.
+  // Returns the final result of an append of `batches`. It remembers a failure for the producer's next
+  // batches, and replaces an out-of-order rejection with the remembered failure.
+  StatusOr<storage::AppendResult> OnAppend(std::span<const char> batches,
+                                           StatusOr<storage::AppendResult> appended);
+
+  // Records that `batch` was rejected with the error `cause`. If too many producers are tracked, the oldest
+  // one is forgotten.
   void RecordRejection(const ProducerSequence& batch, Status cause);
   // Forgets the producer, because one of its batches was accepted.
   void Forget(ProducerId producer);
@@ -42,18 +50,18 @@ class RejectedProducers {
   // unless a rejected batch precedes `batch` in the same producer epoch.
   Status TakeErrorBefore(const ProducerSequence& batch);
 
-  bool empty() const { return refused_.empty(); }
-  size_t size() const { return refused_.size(); }
+  bool empty() const { return rejections_.empty(); }
+  size_t size() const { return rejections_.size(); }
 
  private:
-  struct Refused {
+  struct Rejection {
     ProducerSequence first;  // The earliest rejected batch of the producer's current epoch.
     Status cause;
     int left = 0;  // The number of later batches that may still receive `cause`.
   };
-  std::vector<Refused>::iterator Find(ProducerId producer);
+  std::vector<Rejection>::iterator Find(ProducerId producer);
 
-  std::vector<Refused> refused_;  // The oldest entry comes first.
+  std::vector<Rejection> rejections_;  // The oldest entry comes first.
 };
 
 }  // namespace dohle::replica

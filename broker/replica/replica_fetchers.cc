@@ -1,8 +1,5 @@
 #include "broker/replica/replica_fetchers.h"
 
-#include <algorithm>
-#include <utility>
-
 namespace dohle::replica {
 namespace {
 
@@ -25,13 +22,15 @@ ReplicaFetchers::ReplicaFetchers(FetcherOptions options, env::Env& env, FetcherC
 
 std::shared_ptr<ReplicaFetcher> ReplicaFetchers::FetcherOf(const Change& change,
                                                            const TopicIdPartition& key) {
+  // A fetcher that is created after Stop() would never be stopped.
+  DOHLE_CHECK(!stopped_ && change.leader != kNoNode);
   const int per_leader = std::max(1, context_.options.fetchers_per_leader);
   const int index = FetcherIndex(key, per_leader) + (change.copies ? per_leader : 0);
   std::shared_ptr<ReplicaFetcher>& fetcher = fetchers_[{change.leader, index}];
   if (fetcher == nullptr) {
     const size_t loop = static_cast<size_t>(change.leader.value() + index) % env_.executors.size();
-    fetcher = std::make_shared<ReplicaFetcher>(context_, *env_.executors[loop], change.leader, index,
-                                               change.copies);
+    fetcher = std::make_shared<ReplicaFetcher>(context_, *env_.executors[loop],
+                                               FetcherId(change.leader, index), change.copies);
     fetcher->Start();
   }
   return fetcher;
@@ -43,7 +42,7 @@ env::Task<void> ReplicaFetchers::Follow(std::vector<Change> changes) {
   env::LaneGuard in_lane = co_await lane_.Enter();
   if (stopped_) co_return;
   for (Change& change : changes) {
-    const TopicIdPartition key{change.partition->topic_id(), change.partition->name().partition};
+    const TopicIdPartition key = KeyOf(*change.partition);
     std::shared_ptr<ReplicaFetcher> to = change.leader == kNoNode ? nullptr : FetcherOf(change, key);
     if (const auto found = placement_.find(key); found != placement_.end() && found->second.fetcher != to) {
       by_fetcher[found->second.fetcher->id()].push_back({change.partition, false});
@@ -53,11 +52,11 @@ env::Task<void> ReplicaFetchers::Follow(std::vector<Change> changes) {
     placement_[key] = {to, change.partition.get(), change.leader_epoch};
     by_fetcher[to->id()].push_back({std::move(change.partition), true, change.leader_epoch});
   }
-  for (auto& [id, its] : by_fetcher) fetchers_.at(id)->PostChanges(std::move(its));
+  for (auto& [id, fetcher_changes] : by_fetcher) fetchers_.at(id)->PostChanges(std::move(fetcher_changes));
 }
 
 env::Task<void> ReplicaFetchers::EndCopy(FetcherId from, std::shared_ptr<Partition> partition) {
-  const TopicIdPartition key{partition->topic_id(), partition->name().partition};
+  const TopicIdPartition key = KeyOf(*partition);
   env::LaneGuard in_lane = co_await lane_.Enter();
   const auto found = placement_.find(key);
   if (stopped_ || found == placement_.end()) co_return;
@@ -67,6 +66,7 @@ env::Task<void> ReplicaFetchers::EndCopy(FetcherId from, std::shared_ptr<Partiti
   if (place.fetcher->id() != from || place.partition != partition.get()) co_return;
   place.fetcher->PostChanges({{partition, false}});
   place.fetcher = FetcherOf({partition, from.first, false}, key);
+  DOHLE_CHECK(place.fetcher->id() != from);
   place.fetcher->PostChanges({{std::move(partition), true, place.leader_epoch}});
 }
 

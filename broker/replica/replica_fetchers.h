@@ -10,14 +10,9 @@
 #pragma once
 
 #include <map>
-#include <memory>
-#include <utility>
-#include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "broker/replica/replica_fetcher.h"
 #include "lib/env/env.h"
-#include "lib/env/lane.h"
 
 namespace dohle::replica {
 

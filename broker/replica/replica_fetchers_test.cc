@@ -168,7 +168,7 @@ TEST_F(ReplicaFetchersTest, NothingIsAppendedBeforeTheCheckpointOfATruncation) {
   EXPECT_TRUE(CatchesUp(0));
   Follow({0}, 2, kSelf);
   AppendTo(*logs_[0], LeaderEpoch(2), 4, 'x');
-  EXPECT_TRUE(Get(Replica(0)->Flush(1000)).ok());
+  EXPECT_TRUE(Get(Replica(0)->flusher().Flush(1000)).ok());
   EXPECT_EQ(logs_[0]->recovery_point(), Offset(14));
   AppendTo(Lead(0, 3), LeaderEpoch(3), 7);
   checkpoint_ = MakeStatus(StatusCode::kResourceExhausted, "no space");
@@ -210,7 +210,7 @@ TEST_F(ReplicaFetchersTest, LogsFailedListOffsetsRequests) {
       [](const kafka::ListOffsetsRequest&, int16_t) { return std::optional(kafka::ListOffsetsResponse()); });
   AppendTo(Lead(0, 1), LeaderEpoch(1), 5);
   SetLeader(0, NodeId(3), 0);
-  ASSERT_TRUE(Get(Replica(0)->RestartAt(LeaderEpoch(0), Offset(40))).ok());
+  ASSERT_TRUE(Get(Replica(0)->follower().RestartAt(LeaderEpoch(0), Offset(40))).ok());
   const log::Level level = log::CurrentLevel();
   log::SetLevel(log::Level::kWarning);
   ::testing::internal::CaptureStdout();
@@ -224,7 +224,7 @@ TEST_F(ReplicaFetchersTest, LogsFailedListOffsetsRequests) {
 TEST_F(ReplicaFetchersTest, TruncatesLogWithoutEpochsToLeaderEnd) {
   AppendTo(Lead(0, 1), LeaderEpoch(1), 5);
   SetLeader(0, NodeId(3), 0);
-  ASSERT_TRUE(Get(Replica(0)->RestartAt(LeaderEpoch(0), Offset(40))).ok());
+  ASSERT_TRUE(Get(Replica(0)->follower().RestartAt(LeaderEpoch(0), Offset(40))).ok());
   Follow({0}, 1);
   EXPECT_TRUE(world_.RunUntil([&] { return End(0) == Offset(5); }, absl::Seconds(5)));
 }

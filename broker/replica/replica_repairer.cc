@@ -1,14 +1,7 @@
 #include "broker/replica/replica_repairer.h"
 
-#include <algorithm>
-#include <map>
-#include <optional>
-#include <utility>
-#include <vector>
-
 #include "broker/replica/log_verification.h"
 #include "broker/storage/segment_repair.h"
-#include "lib/base/log.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/record_batch.h"
@@ -71,11 +64,12 @@ ReplicaRepairer::ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionR
 int64_t ReplicaRepairer::NowMs() const { return env_.clock.Now().nanoseconds() / 1'000'000; }
 
 size_t ReplicaRepairer::CountDamagedReplicas() const {
-  return partitions_.Filter([](const Partition& partition) { return partition.damaged(); }).size();
+  return partitions_.Filter([](const Partition& partition) { return partition.local_log().damaged(); })
+      .size();
 }
 
 env::Task<void> ReplicaRepairer::RepairAll() {
-  const auto has_work = [](const Partition& partition) { return partition.needs_repair(); };
+  const auto has_work = [](const Partition& partition) { return partition.local_log().needs_repair(); };
   const std::vector<std::shared_ptr<Partition>> partitions = partitions_.Filter(has_work);
   std::erase_if(resume_offsets_, [&](const auto& entry) {
     return std::ranges::none_of(partitions, [&](const auto& other) { return other.get() == entry.first; });
@@ -109,6 +103,7 @@ env::Task<void> ReplicaRepairer::RunRequestedVerification(Partition& partition) 
   if (!verified.ok())
     log::Debug("replica", "The replica of {} was not verified: {}", ToString(partition.name()),
                Message(verified));
+  DOHLE_CHECK(!resume_at || verified.ok());
   if (resume_at) resume_offsets_[&partition] = *resume_at;
   auto finish = [&](const ReplicaAccess& replica) {
     if (resume_at) {
@@ -156,6 +151,8 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
   if (!attempt.damage) co_return;
   attempt.reader = make_reader_();
   const Status result = co_await Repair(attempt);
+  // Installing an incomplete copy would lose the rest of the segment.
+  DOHLE_CHECK(!result.ok() || attempt.repair->done());
   auto record = [&](const ReplicaAccess& replica) {
     // The installation and its result are recorded without leaving the lane, so that no reader sees a state
     // in between.
@@ -167,11 +164,8 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
   const Status recorded = co_await partition.Inspect(record);
   // A repair cancels the verifications that failed reads have requested.
   if (recorded.ok()) resume_offsets_.erase(&partition);
-  auto remove_leftovers = [&attempt] {
-    attempt.repair.reset();
-    return true;
-  };
-  co_await env::RunBlocking<bool>(env_.blocking_pool, remove_leftovers);
+  // The destructor removes the files of a copy that was not installed.
+  co_await OnIoThread(env_.blocking_pool, [&attempt] { attempt.repair.reset(); });
 }
 
 void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica) {
@@ -192,8 +186,8 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
     return;
   }
   if (absl::IsCancelled(result)) return;
-  const bool may_pass = absl::IsUnavailable(result) || absl::IsAborted(result);
-  Failure failure = may_pass ? Failure::kPostponed : Failure::kFailed;
+  const bool is_temporary = absl::IsUnavailable(result) || absl::IsAborted(result);
+  Failure failure = is_temporary ? Failure::kPostponed : Failure::kFailed;
   if (attempt.leadership.replicas.size() <= 1) failure = Failure::kImpossible;
   if (replica.damage.RecordFailure(damage, failure, NowMs())) {
     log::Error(
@@ -231,7 +225,7 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
   auto step = [&attempt] { return attempt.repair->Step(kCopyStepBytes); };
   while (status.ok() && !attempt.repair->done()) {
     if (throttle_.stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
-    status = co_await env::RunBlocking<Status>(env_.blocking_pool, step);
+    status = co_await OnIoThread(env_.blocking_pool, step);
     const std::optional<Offset> needed = attempt.repair->needed_offset();
     if (status.ok() && needed) status = co_await FetchFromPeers(attempt, *needed);
   }
@@ -285,8 +279,7 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
 
 env::Task<StatusOr<bool>> ReplicaRepairer::Offer(Attempt& attempt, const std::string& batches) {
   if (attempt.repair == nullptr) co_return true;
-  auto offer = [&] { return attempt.repair->Offer(batches); };
-  co_return co_await env::RunBlocking<StatusOr<bool>>(env_.blocking_pool, offer);
+  co_return co_await OnIoThread(env_.blocking_pool, [&] { return attempt.repair->Offer(batches); });
 }
 
 // A failed handover is harmless, because the repair also works while this broker leads.

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/replica/log_maintenance.h"
 #include "broker/replica/log_scrubber.h"
 #include "broker/replica/log_verification.h"
 #include "broker/replica/testing/test_lead.h"
@@ -93,7 +94,7 @@ TEST_F(ReplicaRepairerTest, ADamagedLeaderHandsOverAndIsRepaired) {
   EXPECT_EQ(updates_.proposals[0].in_sync_replicas.size(), 2u);
   EXPECT_EQ(SegmentBytes(), original_);
   EXPECT_EQ(repairer_.repairs(), 1u);
-  EXPECT_FALSE(partition_->needs_repair());
+  EXPECT_FALSE(partition_->local_log().needs_repair());
   EXPECT_FALSE(node_.env().file_system.Exists(kDamageCheckpoint));
 }
 
@@ -150,7 +151,7 @@ TEST_F(ReplicaRepairerTest, ACompactedLogIsReadAndRepairedWhileAReplicaIsDown) {
   peer_errors_[3] = StatusCode::kUnavailable;
   Scrub();
   EXPECT_GT(Consume(2).records.length, 0u);
-  EXPECT_FALSE(partition_->damaged());
+  EXPECT_FALSE(partition_->local_log().damaged());
 
   ASSERT_TRUE(node_.disk().Corrupt(kSegment, peer_batches_.size() / 3 + 70));
   Scrub();
@@ -163,11 +164,11 @@ TEST_F(ReplicaRepairerTest, ALeaderGivesUpIfNoOtherReplicaEverHadTheBatch) {
   peer_errors_ = {{2, StatusCode::kNotFound}, {3, StatusCode::kUnavailable}};
   Scrub();
   RepairRepeatedly();
-  EXPECT_TRUE(partition_->needs_repair());
+  EXPECT_TRUE(partition_->local_log().needs_repair());
   peer_errors_[3] = StatusCode::kNotFound;
   RepairRepeatedly();
-  EXPECT_FALSE(partition_->needs_repair());
-  EXPECT_TRUE(partition_->damaged());
+  EXPECT_FALSE(partition_->local_log().needs_repair());
+  EXPECT_TRUE(partition_->local_log().damaged());
 }
 
 TEST_F(ReplicaRepairerTest, AFailedWriteOfTheDamageCheckpointIsRetried) {
@@ -192,11 +193,11 @@ TEST_F(ReplicaRepairerTest, AWholeLogIsVerifiedInSlices) {
   };
   ASSERT_TRUE(Run(partition_->Inspect(suspect)).ok());
   for (int pass = 0; pass < 3; ++pass) {
-    EXPECT_FALSE(partition_->damaged());
+    EXPECT_FALSE(partition_->local_log().damaged());
     Repair();
     world_.RunFor(absl::Seconds(10));
   }
-  EXPECT_TRUE(partition_->damaged());
+  EXPECT_TRUE(partition_->local_log().damaged());
 }
 
 TEST_F(ReplicaRepairerTest, AMoveWaitsForTheRepairAndThenCopiesAgain) {
@@ -207,12 +208,12 @@ TEST_F(ReplicaRepairerTest, AMoveWaitsForTheRepairAndThenCopiesAgain) {
   const std::string with_hole = std::string(original_).erase(original_.size() / 3, original_.size() / 3);
   ASSERT_TRUE(copy->AppendReplicated(with_hole, 1000).ok());
   auto future = std::make_unique<storage::FutureLog>(std::move(copy), DirectoryId(0, 200));
-  ASSERT_EQ(Run(partition_->BeginMove(std::move(future))), nullptr);
+  ASSERT_EQ(Run(partition_->log_move().Begin(std::move(future))), nullptr);
   Scrub();
-  EXPECT_EQ(Run(partition_->CopyToFuture(1000)).next, MoveStep::Next::kPause);
-  EXPECT_EQ(Run(partition_->ReplaceLog(Uuid(), 1000)), nullptr);
+  EXPECT_EQ(Run(partition_->log_move().CopyChunk(1000)).next, MoveStep::Next::kPause);
+  EXPECT_EQ(Run(partition_->log_move().ReplaceLog(Uuid(), 1000)), nullptr);
   Repair();
-  for (int i = 0; i < 3; ++i) Run(partition_->CopyToFuture(1000));
+  for (int i = 0; i < 3; ++i) Run(partition_->log_move().CopyChunk(1000));
   EXPECT_EQ(node_.env().file_system.ReadFileToString("/data-2/t-0/00000000000000000000.log").value(),
             original_);
 }
@@ -220,7 +221,7 @@ TEST_F(ReplicaRepairerTest, AMoveWaitsForTheRepairAndThenCopiesAgain) {
 TEST_F(ReplicaRepairerTest, RetentionSyncsTheFilesOfARoll) {
   config_.retention_ms = 1;
   Prepare({1});
-  ASSERT_TRUE(Run(partition_->Maintain(1'000'000)).ok());
+  ASSERT_TRUE(Run(RollAndApplyRetention(*partition_, 1'000'000)).ok());
   auto check = [](const ReplicaAccess& replica) {
     EXPECT_EQ(replica.log.log_start_offset(), Offset(6));
     EXPECT_FALSE(replica.log.has_unsynced_files());

@@ -1,157 +1,198 @@
 #include "broker/replica/replica_set.h"
 
-#include <algorithm>
-#include <iterator>
-#include <map>
-#include <utility>
-
 #include "absl/strings/str_join.h"
-#include "broker/replica/closing_logs.h"
-#include "broker/storage/disk_diagnosis.h"
-#include "lib/base/log.h"
+#include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
-#include "lib/env/time_slice.h"
 
 namespace dohle::replica {
 namespace {
 
-// The summary has sizes only if the disk is full or write-protected. The operator takes an offline directory
-// without sizes for a failed disk, and replaces it.
-DirectorySummary DescribeOfflineDirectory(env::FileSystem& file_system, const storage::LogRegistry& logs,
-                                          const std::string& path) {
-  // A file system that turns read-only while it is in use does so after an I/O error.
-  const bool was_opened = std::ranges::any_of(
-      logs.directories(), [&](const auto& directory) { return directory->path() == path; });
-  const bool disk_works =
-      storage::IsDiskFull(file_system, path) || (!was_opened && storage::IsWriteProtected(file_system, path));
-  if (!disk_works) return {path, true, -1, -1, {}, {}};
-  const env::SpaceInfo space = file_system.Space(path).value_or(env::SpaceInfo());
-  return {path, true, static_cast<int64_t>(space.total_bytes), static_cast<int64_t>(space.free_bytes),
-          {},   {}};
+// The number of partitions whose leadership is set concurrently, so that a partition that is waiting for its
+// disk does not delay all others.
+constexpr size_t kMaxConcurrentLeadershipChanges = 64;
+
+Leadership LeadershipOf(const metadata::PartitionRegistration& registration) {
+  const auto copy = [](const auto& ids) { return std::vector<NodeId>(ids.begin(), ids.end()); };
+  return {.leader = registration.leader,
+          .leader_epoch = registration.leader_epoch,
+          .partition_epoch = registration.partition_epoch,
+          .in_sync_replicas = copy(registration.isr),
+          .replicas = copy(registration.replicas),
+          .adding_replicas = copy(registration.adding_replicas),
+          .removing_replicas = copy(registration.removing_replicas)};
+}
+
+// Sets the leadership of `partition`. If its leader epoch has changed, it fills in `change` for the fetchers.
+env::Task<void> SetLeadershipOf(NodeId node_id, std::shared_ptr<Partition> partition, Leadership leadership,
+                                ReplicaFetchers::Change* change) {
+  auto applied = co_await partition->SetLeadership(std::move(leadership));
+  if (!applied.ok()) {
+    log::Error("replica", "Cannot apply the leadership change to {}: {}", ToString(partition->name()),
+               Message(applied.status()));
+    co_return;
+  }
+  if (applied->kind == LeadershipChange::Kind::kNothing) co_return;
+  const bool leads = applied->kind == LeadershipChange::Kind::kLeader;
+  // A broker must never fetch from itself.
+  DOHLE_CHECK(leads == (applied->leader == node_id));
+  log::Debug("replica", "Broker {} is the {} of {} in leader epoch {}.", node_id.value(),
+             leads ? "leader" : "follower", ToString(partition->name()), applied->leader_epoch.value());
+  *change = {std::move(partition), leads ? kNoNode : applied->leader, applied->copies, applied->leader_epoch};
+}
+
+// Returns true if the checkpoints of the previous process list partitions that have no log in that directory.
+bool CheckpointsListUnknownLogs(const storage::LogRegistry& logs) {
+  for (const auto& directory : logs.directories()) {
+    if (directory->offline()) continue;
+    const auto is_elsewhere = [&](const auto& entry) {
+      return logs.DirectoryOf(entry.first) != directory->properties().directory_id;
+    };
+    for (const auto* offsets : {&directory->recovery_points(), &directory->log_start_offsets()}) {
+      if (std::any_of(offsets->begin(), offsets->end(), is_elsewhere)) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
 
-using metadata::MetadataImage;
-using metadata::MetadataUpdate;
-
 ReplicaSet::ReplicaSet(ReplicaSetOptions options, env::Env& env, storage::LogRegistry& logs,
                        PartitionRegistry& partitions, LogConfigOf log_config_of)
-    : options_(options),
+    : options_(std::move(options)),
       env_(env),
-      logs_(logs),
       partitions_(partitions),
       log_config_of_(std::move(log_config_of)),
-      leader_quota_(ReplicationQuota::Side::kLeader, options_.node_id),
-      follower_quota_(ReplicationQuota::Side::kFollower, options_.node_id),
-      moves_quota_(ReplicationQuota::Side::kDirectories, options_.node_id),
-      own_registration_(options_.node_id, options_.incarnation_id),
-      cleaner_ran_ms_(MonotonicMs()) {}
+      directories_(env, logs, partitions, options_.recovery_threads) {}
 
-std::shared_ptr<const storage::LogConfig> ReplicaSet::ConfigOf(const MetadataImage& image,
+env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
+  const bool first = default_config_ == nullptr;
+  if (first || ChangesTopicDefaults(update, options_.node_id))
+    default_config_ = log_config_of_(*update.after, "");
+  DOHLE_CHECK(default_config_ != nullptr);
+  if (first) co_await LoadLogs(update);
+  mover_.quota().Update(update);
+  leader_quota_.Update(update);
+  const uint64_t quota_version = follower_quota_.version();
+  follower_quota_.Update(update);
+  if (fetchers_ != nullptr && follower_quota_.version() != quota_version) co_await fetchers_->WakeAll();
+  co_await RemovePartitions(update);
+  co_await unloadable_.Remove(unloadable_.FindUnassigned(update), default_config_->file_delete_delay_ms);
+  // The partitions that this broker leads were skipped until the metadata contained its registration, so all
+  // partitions are processed at that point.
+  const bool all = own_registration_.ObserveImage(*update.after) || update.changes.everything;
+  const std::vector<AssignedPartition> changed = ChangedPartitions(update, options_.node_id, all);
+  if (own_registration_.begun())
+    co_await unloadable_.Remove(unloadable_.FindReplaceable(changed), default_config_->file_delete_delay_ms);
+  co_await CreateMissingLogs(update, changed);
+  co_await SetLeadership(changed);
+  co_await ApplyBrokerChanges(update);
+  if (!first) co_await ApplyConfigChanges(update);
+  mover_.set_image(update.after);
+}
+
+std::shared_ptr<const storage::LogConfig> ReplicaSet::ConfigOf(const metadata::MetadataImage& image,
                                                                std::string_view topic) const {
   return image.configs.Topic(topic).empty() ? default_config_ : log_config_of_(image, topic);
 }
 
-std::optional<TopicId> ReplicaSet::TopicIdOf(const MetadataImage& image, const TopicPartition& partition,
-                                             const TopicId& stored) const {
-  const metadata::TopicImage* topic = image.topics.Find(partition.topic);
-  if (topic == nullptr || (!stored.is_zero() && stored != topic->id)) return std::nullopt;
-  const metadata::PartitionRegistration* registration = topic->Partition(partition.partition);
-  if (registration == nullptr || !registration->HasReplica(options_.node_id)) return std::nullopt;
-  return topic->id;
+std::shared_ptr<Partition> ReplicaSet::MakePartition(storage::LoadedLog loaded, Offset high_watermark) {
+  return std::make_shared<Partition>(options_.node_id, std::move(loaded), high_watermark, env_.blocking_pool,
+                                     options_.flush_times, &directories_, options_.replication);
 }
 
-bool ReplicaSet::SetAsideIfStray(const MetadataImage& image, const storage::LoadFailure& failure) {
-  const storage::LogDirectory* directory = logs_.FindDirectory(failure.directory_id);
-  if (failure.partition.topic.empty() || directory == nullptr) return false;
-  if (TopicIdOf(image, failure.partition, failure.topic_id)) return false;
-  if (directory->offline()) return true;  // The next start with that directory sets the log aside.
-  const auto path = logs_.RemoveUnloaded(failure, storage::PartitionDirectoryKind::kStray);
-  if (!path.ok()) return false;
-  logs_.ForgetUnloaded(failure.partition);
-  log::Warning("replica", "The log in {} belongs to no topic of this cluster. Renaming it as a stray log.",
-               failure.path);
-  return true;
-}
-
-env::Task<std::vector<storage::InterruptedMove>> ReplicaSet::LoadStored(const MetadataUpdate& update) {
-  env::LaneGuard in_lane = co_await registry_lane_.Enter();
+env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
+  DOHLE_CHECK(partitions_.size() == 0);
+  env::LaneGuard in_lane = co_await directories_.EnterLane();
+  storage::LogRegistry& logs = directories_.registry();
   storage::LogRegistry::ConfigOf config_of = [this, image = update.after](const std::string& topic) {
     return ConfigOf(*image, topic);
   };
   storage::LogRegistry::IsAssigned belongs = [this, image = update.after](const TopicPartition& partition,
                                                                           const TopicId& stored) {
-    return TopicIdOf(*image, partition, stored).has_value();
+    return TopicIdOfLog(*image, options_.node_id, partition, stored).has_value();
   };
   const int64_t now_ms = env_.clock.WallTimeMs();
-  storage::LoadReport report = co_await logs_.Load(env_.blocking_pool, std::move(config_of),
-                                                   std::move(belongs), now_ms, options_.recovery_threads);
-  PublishOffline();
-  for (std::string& path : report.to_be_removed) removals_.Add(std::move(path), now_ms);
-  for (const storage::LoadFailure& failure : report.failures) {
-    if (SetAsideIfStray(*update.after, failure)) continue;
-    unloadable_[failure.partition] = failure;
-    log::Error("replica",
-               "Cannot load the log in {}, so the partition stays offline{}: {}. Repair or remove the log, "
-               "then restart the broker.",
-               failure.path, failure.corrupt() ? " unless another broker has a complete copy" : "",
-               Message(failure.status));
-  }
-  const storage::OffsetCheckpoint high_watermarks = logs_.ReadHighWatermarks();
+  storage::LoadReport report = co_await logs.Load(env_.blocking_pool, std::move(config_of),
+                                                  std::move(belongs), now_ms, options_.recovery_threads);
+  directories_.PublishOffline();
+  for (std::string& path : report.to_be_removed) directories_.RemoveLater(std::move(path), now_ms);
+  for (const storage::LoadFailure& failure : report.failures)
+    unloadable_.OnLoadFailure(*update.after, failure);
+  const storage::OffsetCheckpoint high_watermarks = logs.ReadHighWatermarks();
   std::vector<std::shared_ptr<Partition>> found;
   for (storage::LoadedLog& loaded : report.logs) {
-    const std::optional<TopicId> topic_id = TopicIdOf(*update.after, loaded.partition, loaded.topic_id);
-    if (const auto* directory = logs_.FindDirectory(loaded.directory_id); directory->offline()) {
-      if (topic_id)
-        unloadable_[loaded.partition] = {loaded.partition, "", OkStatus(), loaded.directory_id, *topic_id};
+    const std::optional<TopicId> topic_id =
+        TopicIdOfLog(*update.after, options_.node_id, loaded.partition, loaded.topic_id);
+    if (const auto* directory = logs.FindDirectory(loaded.directory_id); directory->offline()) {
+      if (topic_id) unloadable_.Add({loaded.partition, "", OkStatus(), loaded.directory_id, *topic_id});
       continue;
     }
     if (!topic_id) {
       log::Warning("replica",
                    "The log in {} belongs to no topic of this cluster. Renaming it as a stray log.",
                    loaded.log->directory());
-      auto removed = logs_.Remove(*loaded.log, storage::PartitionDirectoryKind::kStray);
+      auto removed = logs.Remove(*loaded.log, storage::PartitionDirectoryKind::kStray);
       if (!removed.ok()) log::Error("replica", "Cannot rename the stray log: {}", Message(removed.status()));
       continue;
     }
     loaded.topic_id = *topic_id;
     const Offset high_watermark = storage::OffsetOf(high_watermarks, loaded.partition).value_or(Offset(0));
-    found.push_back(std::make_shared<Partition>(options_.node_id, std::move(loaded), high_watermark,
-                                                env_.blocking_pool, options_.flush_times, this,
-                                                options_.replication));
+    found.push_back(MakePartition(std::move(loaded), high_watermark));
   }
-  std::sort(found.begin(), found.end(), [](const auto& a, const auto& b) { return a->name() < b->name(); });
+  std::ranges::sort(found, {}, &Partition::name);
   partitions_.Add(std::move(found));
-  co_return std::move(report.moves);
+  const bool checkpoints_outdated = CheckpointsListUnknownLogs(logs);
+  in_lane.Leave();
+  if (checkpoints_outdated) co_await directories_.DropCheckpointsOfRemovedLogs();
+  co_await mover_.Resume(std::move(report.moves));
+}
+
+bool ReplicaSet::MayCreate(const MetadataUpdate& update, const AssignedPartition& assigned) {
+  storage::LogRegistry& logs = directories_.registry();
+  const TopicPartition partition{assigned.topic->name, assigned.partition};
+  if (unloadable_.Contains(partition)) return false;
+  if (logs.offline_paths().empty()) return true;
+  // The metadata assigns the replica to an online directory (KIP-858). As it is not there, it never had
+  // files.
+  const auto* directory = logs.FindDirectory(assigned.registration->DirectoryOf(options_.node_id));
+  if (directory != nullptr && !directory->offline()) return true;
+  // An existing replica may have its log in the offline directory. Creating an empty log would lose its
+  // records.
+  const auto* topic = update.before == nullptr ? nullptr : update.before->topics.Find(assigned.topic->id);
+  const auto* before = topic == nullptr ? nullptr : topic->Partition(assigned.partition);
+  const bool was_here = before != nullptr && before->HasReplica(options_.node_id);
+  if (!update.changes.everything && !was_here) return true;
+  log::Warning(
+      "replica",
+      "Partition {} has no log in any online log directory. It stays offline until {} is online again.",
+      ToString(partition), absl::StrJoin(logs.offline_paths(), " or "));
+  return false;
 }
 
 // Creates the missing logs in memory only, so that a topic with thousands of partitions is available
-// immediately. Each log gets its files with its first record or from CreateFiles().
+// immediately. Each log gets its files with its first record or from LogMaintenance::CreateFiles().
 env::Task<void> ReplicaSet::CreateMissingLogs(const MetadataUpdate& update,
-                                              const std::vector<Touched>& touched) {
-  const auto missing = [&](const Touched& each) {
+                                              const std::vector<AssignedPartition>& changed) {
+  const auto missing = [&](const AssignedPartition& each) {
     return partitions_.Find(each.topic->id, each.partition) == nullptr;
   };
   // Most updates create nothing. They avoid the lane, which a checkpoint write may hold for a long time.
-  if (update.changes.deleted_topics.empty() && std::none_of(touched.begin(), touched.end(), missing))
-    co_return;
+  if (update.changes.deleted_topics.empty() && std::ranges::none_of(changed, missing)) co_return;
   std::vector<std::shared_ptr<Partition>> begun;
-  env::LaneGuard in_lane = co_await registry_lane_.Enter();
-  const int64_t now_ms = env_.clock.WallTimeMs();
+  env::LaneGuard in_lane = co_await directories_.EnterLane();
+  storage::LogRegistry& logs = directories_.registry();
   const std::vector<std::string> cordoned =
       options_.cordoned ? options_.cordoned() : std::vector<std::string>();
-  for (const auto& [id, name] : update.changes.deleted_topics) {
-    std::erase_if(preferred_directories_, [&](const auto& one) { return one.first.topic_id == id; });
-  }
+  const int64_t now_ms = env_.clock.WallTimeMs();
+  for (const auto& [id, name] : update.changes.deleted_topics) mover_.ForgetPreferredDirectories(id);
   const metadata::TopicImage* topic = nullptr;
   std::shared_ptr<const storage::LogConfig> config;
-  for (const Touched& each : touched) {
+  for (const AssignedPartition& each : changed) {
     if (!missing(each) || !MayCreate(update, each)) continue;
     if (std::exchange(topic, each.topic) != each.topic) config = ConfigOf(*update.after, topic->name);
     const DirectoryId directory = each.registration->DirectoryOf(options_.node_id);
     std::optional<DirectoryId> where;
-    if (logs_.FindDirectory(directory) != nullptr) {
+    if (logs.FindDirectory(directory) != nullptr) {
       where = directory;
     } else if (directory != kUnassignedDirectory && directory != kLostDirectory &&
                directory != kMigratingDirectory) {
@@ -161,147 +202,124 @@ env::Task<void> ReplicaSet::CreateMissingLogs(const MetadataUpdate& update,
           "is a mistake, stop the broker and restore log.dirs before clients write to the partition.",
           topic->name, each.partition.value(), ToString(directory));
     }
-    const TopicIdPartition key{each.topic->id, each.partition};
-    const auto preferred = preferred_directories_.extract(key);
-    if (!preferred.empty() && !logs_.FindDirectory(preferred.mapped())->offline()) where = preferred.mapped();
+    const std::optional<DirectoryId> preferred = mover_.TakePreferredDirectory({topic->id, each.partition});
+    if (preferred && !logs.FindDirectory(*preferred)->offline()) where = preferred;
     const TopicPartition name{topic->name, each.partition};
-    auto log = logs_.Begin(name, topic->id, config, now_ms, where, cordoned);
+    auto log = logs.Begin(name, topic->id, config, now_ms, where, cordoned);
     if (!log.ok()) {
       log::Error("replica", "Cannot create the replica of {} on this broker: {}", ToString(name),
                  Message(log.status()));
       continue;
     }
-    begun.push_back(std::make_shared<Partition>(options_.node_id, std::move(*log), Offset(0),
-                                                env_.blocking_pool, options_.flush_times, this,
-                                                options_.replication));
+    begun.push_back(MakePartition(std::move(*log), Offset(0)));
+    maintenance_.AddNewPartition(begun.back());
   }
-  new_partitions_.insert(new_partitions_.end(), begun.begin(), begun.end());
   partitions_.Add(std::move(begun));
 }
 
-env::Task<void> ReplicaSet::CreateFiles() {
-  std::vector<std::shared_ptr<Partition>> due = std::exchange(without_files_, {});
-  {
-    env::LaneGuard in_lane = co_await registry_lane_.Enter();
-    without_files_ = std::exchange(new_partitions_, {});
+env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
+  const std::vector<std::shared_ptr<Partition>> removed =
+      RemovedPartitions(update, options_.node_id, partitions_);
+  if (removed.empty()) co_return;
+  partitions_.Remove(removed);
+  if (fetchers_ != nullptr) {
+    std::vector<ReplicaFetchers::Change> changes;
+    for (const auto& partition : removed) changes.push_back({partition, kNoNode});
+    co_await fetchers_->Follow(std::move(changes));
   }
-  for (auto& partition : due) {
-    const Status created = co_await partition->CreateFiles();
-    if (absl::IsResourceExhausted(created)) without_files_.push_back(std::move(partition));
+  std::vector<std::unique_ptr<storage::Log>> logs;
+  std::set<DirectoryId> directories;
+  for (const auto& partition : removed) {
+    auto log = co_await partition->Release();
+    // The future log is removed first, because the next start would promote a future log that has no current
+    // log.
+    co_await mover_.Abandon(*partition);
+    // A released partition cannot begin another move, which would leave a future log behind.
+    DOHLE_CHECK(!partition->log_move().active());
+    if (log == nullptr) continue;
+    directories.insert(partition->directory_id());
+    logs.push_back(std::move(log));
   }
-}
-
-env::Task<std::vector<storage::PartitionCheckpoint>> ReplicaSet::CollectCheckpoints(
-    std::optional<DirectoryId> only) {
-  std::vector<storage::PartitionCheckpoint> checkpoints;
-  const auto asked = [&only](const Partition& partition) {
-    return !only || *only == partition.directory_id() || partition.moving();
-  };
-  for (const auto& partition : partitions_.Filter(asked)) {
-    std::vector<storage::PartitionCheckpoint> own = co_await partition->Checkpoints();
-    std::move(own.begin(), own.end(), std::back_inserter(checkpoints));
-  }
-  co_return checkpoints;
-}
-
-env::Task<Status> ReplicaSet::WriteCheckpoints(std::optional<DirectoryId> only) {
-  using Failures = storage::LogRegistry::DirectoryFailures;
-  const uint64_t turn = ++checkpoint_turns_;
-  const std::vector<storage::PartitionCheckpoint> checkpoints = co_await CollectCheckpoints(only);
-  env::LaneGuard in_lane = co_await registry_lane_.Enter();
-  auto write = [&] { return logs_.WriteCheckpoints(checkpoints, turn, only); };
-  const Failures failures = co_await env::RunBlocking<Failures>(env_.blocking_pool, write);
-  for (const auto& [directory, failure] : failures) {
-    if (env::IsDeviceFailure(failure)) env::Spawn(*env_.executors.front(), TakeOffline(directory, failure));
-  }
-  co_return failures.empty() ? OkStatus() : failures.begin()->second;
-}
-
-env::Task<void> ReplicaSet::ApplyRetention() {
-  for (const auto& partition : partitions_.All()) {
+  for (const DirectoryId& directory : directories)
+    co_await directories_.DropCheckpointsOfRemovedLogs(directory);
+  env::LaneGuard in_lane = co_await directories_.EnterLane();
+  auto remove = [&] {
     const int64_t now_ms = env_.clock.WallTimeMs();
-    auto deleted = co_await partition->Maintain(now_ms);
-    if (!deleted.ok()) {
-      if (absl::IsFailedPrecondition(deleted.status())) continue;  // The partition was deleted.
-      log::Error("replica", "Cannot apply retention to {}: {}", ToString(partition->name()),
-                 Message(deleted.status()));
-      continue;
+    for (auto& log : logs) {
+      auto path = directories_.registry().Remove(*log);
+      if (path.ok()) {
+        directories_.RemoveLater(std::move(*path), now_ms + log->config().file_delete_delay_ms);
+      } else {
+        log::Error("replica", "Cannot remove {}: {}", log->directory(), Message(path.status()));
+      }
     }
-    if (deleted->empty()) continue;
-    const int64_t due_ms = now_ms + partition->config()->file_delete_delay_ms;
-    env::LaneGuard in_lane = co_await registry_lane_.Enter();
-    for (std::string& path : *deleted) removals_.Add(std::move(path), due_ms);
-  }
+  };
+  co_await OnIoThread(env_.blocking_pool, remove);
 }
 
-env::Task<std::shared_ptr<Partition>> ReplicaSet::FindDirtiest() {
-  std::shared_ptr<Partition> dirtiest;
-  double ratio = -1;
-  double dirtiest_ratio = 0;
-  for (const auto& partition : partitions_.All()) {
-    const auto config = partition->config();
-    if (!config->cleanup_compact || uncleanable_.contains(partition)) continue;
-    auto judged = co_await partition->ComputeCleanliness(env_.clock.WallTimeMs());
-    if (!judged.ok()) continue;
-    dirtiest_ratio = std::max(dirtiest_ratio, judged->ratio());
-    if (!judged->due(config->min_cleanable_dirty_ratio) || judged->ratio() <= ratio) continue;
-    if (skipped_logs_.contains(partition->name()) || unwritable_.contains(partition->directory_id()))
-      continue;
-    ratio = judged->ratio();
-    dirtiest = partition;
-  }
-  max_dirty_ratio_ = dirtiest_ratio;
-  cleaner_ran_ms_ = MonotonicMs();
-  co_return dirtiest;
+env::Task<void> ReplicaSet::SetLeadership(const std::vector<AssignedPartition>& changed) {
+  std::vector<ReplicaFetchers::Change> changes(changed.size());
+  const auto nothing = []() -> env::Task<void> { co_return; };
+  const auto set = [&](size_t i) -> env::Task<void> {
+    // Until this process is registered, the metadata may name an epoch in which the previous process led and
+    // appended records that are lost now. Leading in that epoch again could put different records at the same
+    // offsets.
+    if (changed[i].registration->leader == options_.node_id && !own_registration_.begun()) return nothing();
+    auto partition = partitions_.Find(changed[i].topic->id, changed[i].partition);
+    if (partition == nullptr) return nothing();
+    return SetLeadershipOf(options_.node_id, std::move(partition), LeadershipOf(*changed[i].registration),
+                           &changes[i]);
+  };
+  co_await env::ForEachBounded(changed.size(), kMaxConcurrentLeadershipChanges, set);
+  std::erase_if(changes, [](const auto& change) { return change.partition == nullptr; });
+  if (fetchers_ == nullptr || changes.empty()) co_return;
+  co_await fetchers_->Follow(std::move(changes));
 }
 
-// The log is flushed and its recovery point is checkpointed first. Compaction creates gaps, and recovery
-// treats a gap above the checkpointed recovery point as a lost tail.
-env::Task<StatusOr<storage::CleaningResult>> ReplicaSet::Clean(Partition& partition) {
-  DOHLE_CO_RETURN_IF_ERROR(co_await partition.Flush(env_.clock.WallTimeMs()));
-  // The recovery point is read before the write, because a concurrent flush can raise it at any time.
-  const std::vector<storage::PartitionCheckpoint> checkpoints = co_await partition.Checkpoints();
-  const Offset checkpointed = checkpoints.empty() ? Offset(0) : checkpoints.front().recovery_point;
-  Status written = co_await WriteCheckpoints(partition.directory_id());
-  if (!written.ok()) {
-    unwritable_.insert(partition.directory_id());
-    co_return written;
-  }
-  const storage::CleaningLimits limits{options_.cleaner_memory_bytes()};
-  const storage::HashKey hash_key{env_.random.Next(), env_.random.Next()};
-  co_return co_await partition.Clean(checkpointed, limits, hash_key, env_.clock.WallTimeMs(),
-                                     cleaning_stopped_, cleaner_throttle_);
-}
-
-env::Task<void> ReplicaSet::CleanLogs() {
-  skipped_logs_.clear();
-  unwritable_.clear();
-  std::erase_if(uncleanable_, [](const auto& entry) {
-    const std::shared_ptr<Partition> partition = entry.first.lock();
-    return partition == nullptr || partition->repair_count() != entry.second;
-  });
-  while (!cleaning_stopped_) {
-    std::shared_ptr<Partition> partition = co_await FindDirtiest();
-    if (partition == nullptr) co_return;
-    const uint32_t repair_count = partition->repair_count();
-    auto cleaned = co_await Clean(*partition);
-    if (!cleaned.ok()) {
-      if (absl::IsCancelled(cleaned.status())) co_return;
-      skipped_logs_.insert(partition->name());
-      // The partition was deleted, or it is being moved or repaired.
-      if (absl::IsFailedPrecondition(cleaned.status())) continue;
-      // Other failures, such as a concurrent truncation or a full disk, are retried by the next call.
-      if (absl::IsDataLoss(cleaned.status())) uncleanable_.emplace(partition, repair_count);
-      log::Warning("replica", "Cannot compact {}{}: {}", ToString(partition->name()),
-                   absl::IsDataLoss(cleaned.status()) ? " until it is repaired or the broker restarts" : "",
-                   Message(cleaned.status()));
-      continue;
+env::Task<void> ReplicaSet::ApplyBrokerChanges(const MetadataUpdate& update) {
+  if (update.before == nullptr) co_return;
+  const auto serves = [](const metadata::BrokerRegistration* broker) {
+    return broker != nullptr && !broker->fenced;
+  };
+  for (const NodeId broker : update.changes.brokers) {
+    const bool is_back = serves(update.after->cluster.Broker(broker));
+    if (serves(update.before->cluster.Broker(broker)) == is_back) continue;
+    const auto concerned = [&](const Partition& partition) {
+      const TopicPartition& name = partition.name();
+      const auto* registration = update.after->topics.Partition(name.topic, name.partition);
+      return registration != nullptr && registration->leader == options_.node_id &&
+             registration->HasReplica(broker) && !(is_back && registration->InIsr(broker));
+    };
+    for (const auto& partition : partitions_.Filter(concerned)) {
+      // A single co_await of a conditional expression would destroy a task twice in GCC 12.
+      if (is_back) {
+        co_await partition->OnBrokerUnfenced(broker);
+      } else {
+        co_await partition->CheckFollowers();
+      }
     }
-    log::Info("replica", "Compacted {} from {} segments with {} bytes to {} segments with {} bytes.",
-              ToString(partition->name()), cleaned->segments_before, cleaned->bytes_before,
-              cleaned->segments_after, cleaned->bytes_after);
-    Status written = co_await WriteCheckpoints(partition->directory_id());
-    if (!written.ok()) log::Error("replica", "Cannot write cleaner-offset-checkpoint: {}", Message(written));
+  }
+}
+
+env::Task<void> ReplicaSet::ApplyConfigChanges(const MetadataUpdate& update) {
+  using metadata::ConfigResourceType;
+  if (ChangesTopicDefaults(update, options_.node_id)) {
+    std::map<std::string, std::shared_ptr<const storage::LogConfig>> configs;
+    for (const auto& partition : partitions_.All()) {
+      auto& config = configs[partition->name().topic];
+      if (config == nullptr) config = ConfigOf(*update.after, partition->name().topic);
+      co_await partition->SetConfig(config);
+    }
+    co_return;
+  }
+  for (const metadata::ConfigResource& resource : update.changes.configs) {
+    if (resource.type != ConfigResourceType::kTopic) continue;
+    const metadata::TopicImage* topic = update.after->topics.Find(resource.name);
+    if (topic == nullptr || update.changes.created_topics.contains(topic->id)) continue;
+    const auto config = ConfigOf(*update.after, resource.name);
+    for (PartitionIndex index(0); index < PartitionIndex(topic->partition_count()); ++index) {
+      if (auto partition = partitions_.Find(topic->id, index)) co_await partition->SetConfig(config);
+    }
   }
 }
 
@@ -310,104 +328,33 @@ env::Task<void> ReplicaSet::CheckFollowers() {
   for (const auto& partition : partitions_.Filter(followed)) co_await partition->CheckFollowers();
 }
 
-env::Task<void> ReplicaSet::CloseIdleFiles() {
-  for (const auto& partition : partitions_.All()) co_await partition->CloseIdleFiles(env_.clock.WallTimeMs());
-}
-
-env::Task<void> ReplicaSet::ExpireProducers() {
-  for (const auto& partition : partitions_.All())
-    co_await partition->ExpireProducers(env_.clock.WallTimeMs());
-}
-
-env::Task<void> ReplicaSet::RemoveDueFiles() {
-  std::vector<std::string> due;
-  {
-    env::LaneGuard in_lane = co_await registry_lane_.Enter();
-    due = removals_.TakeDue(env_.clock.WallTimeMs());
-  }
-  if (due.empty()) co_return;
-  auto remove = [&] {
-    for (const std::string& path : due) {
-      Status removed = logs_.RemovePath(path);
-      if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
-    }
-    return true;
-  };
-  co_await env::RunBlocking<bool>(env_.blocking_pool, remove);
-}
-
-env::Task<std::vector<DirectorySummary>> ReplicaSet::DescribeDirectories() {
-  std::map<DirectoryId, DirectorySummary> by_directory;
-  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  for (const auto& partition : partitions_.All()) {
-    if (slice.IsOver()) co_await slice.Pause();
-    PartitionSummary own = co_await partition->Summarize();
-    if (own.future) by_directory[own.future->directory_id].futures.emplace_back(own.partition, *own.future);
-    by_directory[own.directory_id].partitions.push_back(std::move(own));
-  }
-  std::vector<DirectorySummary> summaries;
-  env::LaneGuard in_lane = co_await registry_lane_.Enter();
-  auto look = [&] {
-    for (const auto& directory : logs_.directories()) {
-      if (directory->offline()) continue;  // The next loop lists it.
-      DirectorySummary summary = std::move(by_directory[directory->properties().directory_id]);
-      summary.path = directory->path();
-      if (auto space = directory->Space(); space.ok()) {
-        summary.total_bytes = static_cast<int64_t>(space->total_bytes);
-        summary.usable_bytes = static_cast<int64_t>(space->free_bytes);
-      }
-      summaries.push_back(std::move(summary));
-    }
-    for (const std::string& path : logs_.offline_paths()) {
-      // A path must not be listed twice. A directory that failed while it was in use appears in both lists.
-      const bool told = std::any_of(summaries.begin(), summaries.end(),
-                                    [&](const DirectorySummary& summary) { return summary.path == path; });
-      if (!told) summaries.push_back(DescribeOfflineDirectory(env_.file_system, logs_, path));
-    }
-    return true;
-  };
-  co_await env::RunBlocking<bool>(env_.blocking_pool, look);
-  co_return summaries;
-}
-
 env::Task<LogsHealth> ReplicaSet::CheckHealth() {
   LogsHealth health;
-  health.storage_errors = storage_errors_.load(std::memory_order_relaxed);
-  health.max_dirty_ratio = max_dirty_ratio_;
-  health.ms_since_cleaner_ran = MonotonicMs() - cleaner_ran_ms_;
+  health.storage_errors = directories_.storage_errors();
+  health.max_dirty_ratio = compactor_.max_dirty_ratio();
+  health.ms_since_cleaner_ran = compactor_.ms_since_cleaner_ran();
   if (fetchers_ != nullptr) health.fetchers = co_await fetchers_->Health();
-  env::LaneGuard in_lane = co_await registry_lane_.Enter();
-  health.offline_directories = logs_.offline_paths();
+  env::LaneGuard in_lane = co_await directories_.EnterLane();
+  health.offline_directories = directories_.registry().offline_paths();
   health.directories = health.offline_directories;
-  for (const auto& directory : logs_.directories()) {
+  for (const auto& directory : directories_.registry().directories()) {
     if (!directory->offline()) health.directories.push_back(directory->path());
   }
   co_return health;
 }
 
-int64_t ReplicaSet::MonotonicMs() const { return env_.clock.Now().nanoseconds() / 1'000'000; }
-
-env::Task<Status> ReplicaSet::ShutDown(BrokerEpoch broker_epoch, Uuid unacknowledged_incarnation) {
-  std::vector<storage::PartitionCheckpoint> checkpoints;
-  std::vector<ClosingLog> logs;
+std::vector<DirectoryAssignment> ReplicaSet::UnknownDirectories(const metadata::MetadataImage& image,
+                                                                size_t max) const {
+  std::vector<DirectoryAssignment> unknown;
   for (const auto& partition : partitions_.All()) {
-    std::vector<storage::PartitionCheckpoint> own = co_await partition->Checkpoints();
-    auto log = co_await partition->Release();
-    if (log == nullptr || own.empty()) continue;
-    own.front().recovery_point = log->log_end_offset();
-    checkpoints.push_back(std::move(own.front()));
-    logs.push_back({std::move(log), nullptr});
+    if (unknown.size() >= max) break;
+    const auto* registration = image.topics.Partition(partition->name().topic, partition->name().partition);
+    if (registration == nullptr || !registration->HasReplica(options_.node_id)) continue;
+    const DirectoryId directory = partition->log_move().announced_directory_id();
+    if (registration->DirectoryOf(options_.node_id) == directory) continue;
+    unknown.push_back({partition->topic_id(), partition->name().partition, directory});
   }
-  env::LaneGuard in_lane = co_await registry_lane_.Enter();
-  for (size_t i = 0; i < logs.size(); ++i)
-    logs[i].directory = logs_.FindDirectory(checkpoints[i].directory_id);
-  (void)co_await CloseLogs(env_.blocking_pool, logs, options_.recovery_threads);
-  storage::LogRegistry::DirectoryFailures unclosed;
-  for (size_t i = 0; i < logs.size(); ++i) {
-    if (!logs[i].closed.ok()) unclosed.emplace(checkpoints[i].directory_id, logs[i].closed);
-  }
-  auto mark = [&] { return logs_.ShutDown(checkpoints, broker_epoch, unacknowledged_incarnation, unclosed); };
-  co_return co_await env::RunBlocking<Status>(env_.blocking_pool, mark);
+  return unknown;
 }
 
 }  // namespace dohle::replica

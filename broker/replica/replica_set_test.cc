@@ -14,7 +14,6 @@
 namespace dohle::replica {
 namespace {
 
-using metadata::PartitionRegistration;
 using Names = std::vector<std::string>;
 
 TEST_F(ReplicaSetTest, LeadsAndFollowsAccordingToMetadata) {
@@ -25,9 +24,9 @@ TEST_F(ReplicaSetTest, LeadsAndFollowsAccordingToMetadata) {
   Assign(3, {kThree, kTwo}, kThree);
   Publish();
   EXPECT_EQ(Directories(), Names()) << "nothing is written while the metadata waits";
-  Run(replicas_->CreateFiles());
+  Run(replicas_->maintenance().CreateFiles());
   EXPECT_EQ(Directories(), Names()) << "file creation must not slow down topic creation";
-  Run(replicas_->CreateFiles());
+  Run(replicas_->maintenance().CreateFiles());
   EXPECT_EQ(Directories(), (Names{"t-0", "t-1", "t-2"}));
   EXPECT_TRUE(Summary(0).leader);
   EXPECT_EQ(Find(3), nullptr);
@@ -164,11 +163,11 @@ TEST_F(ReplicaSetTest, CompactionFailureDoesNotAffectOtherLogs) {
   // This non-empty directory blocks one of the first files that the cleaner creates.
   const std::string obstacle = Path() + "/t-0/00000000000000000000.index.cleaned";
   ASSERT_TRUE(directory_.file_system().CreateDirectories(obstacle + "/x").ok());
-  Run(replicas_->CleanLogs());
+  Run(replicas_->compactor().CleanLogs());
   EXPECT_EQ(Summary(0).size_bytes, bytes);
   for (int i = 1; i < 3; ++i) EXPECT_LT(Summary(i).size_bytes, bytes / 2) << i;
   ASSERT_TRUE(directory_.file_system().RemoveRecursively(obstacle).ok());
-  Run(replicas_->CleanLogs());
+  Run(replicas_->compactor().CleanLogs());
   EXPECT_LT(Summary(0).size_bytes, bytes / 2);
 }
 
@@ -235,55 +234,6 @@ TEST_F(ReplicaSetTest, AStartFindsItsReplicasAndSetsStraysAside) {
   EXPECT_EQ(*directory_.file_system().ReadFileToString(stray), "no records");
 }
 
-TEST_F(ReplicaSetTest, UnloadableLogDoesNotBlockRecreatedTopic) {
-  const TopicId kNext{0, 9}, kLast{0, 10};
-  Publish(true);
-  Assign(0, {kSelf}, kSelf);
-  Publish();
-  Append(0);
-  StartWithoutLog();
-  Publish(true);
-  EXPECT_EQ(Find(0), nullptr);
-  // The first update also contains the deletion of an older topic with this name, which must not remove this
-  // log.
-  StartWithoutLog();
-  changes_.deleted_topics[TopicId{0, 6}] = "t";
-  Publish(true);
-  EXPECT_EQ(Find(0), nullptr);
-  EXPECT_EQ(Directories(), (Names{"t-0"}));
-  // The topic is recreated while the broker is running.
-  Delete(kTopic, "t");
-  Publish();
-  Assign(0, {kSelf}, kSelf, kNext);
-  Publish();
-  ASSERT_NE(Find(0, kNext), nullptr);
-  Append(0, kNext);
-  EXPECT_EQ(Directories(), (Names{"t-0", "t-0-delete"}));
-  // The topic is recreated while the broker is down.
-  StartWithoutLog();
-  Delete(kNext, "t");
-  Assign(0, {kSelf}, kSelf, kLast);
-  Publish(true);
-  ASSERT_NE(Find(0, kLast), nullptr);
-  Append(0, kLast);
-  EXPECT_EQ(Directories(), (Names{"t-0", "t-0-delete", "t-0-stray"}));
-}
-
-TEST_F(ReplicaSetTest, AReplicaThatCouldNotBeLoadedMayLeaveAndComeBack) {
-  Publish(true);
-  Assign(0, {kSelf}, kSelf);
-  Publish();
-  Append(0);
-  StartWithoutLog();
-  Publish(true);
-  ASSERT_EQ(Find(0), nullptr);
-  Assign(0, {kTwo}, kTwo);
-  Publish();
-  Assign(0, {kTwo, kSelf}, kTwo);
-  Publish();
-  EXPECT_NE(Find(0), nullptr);
-}
-
 // The metadata on the broker's disk still names it as the leader, in an epoch whose records it may have lost.
 TEST_F(ReplicaSetTest, LeadsNothingBeforeItsRegistration) {
   constexpr Uuid kBefore{0, 1}, kOurs{0, 2};
@@ -311,57 +261,6 @@ TEST_F(ReplicaSetTest, LeadsNothingBeforeItsRegistration) {
   Assign(2, {kSelf, kTwo}, kSelf);
   Publish();
   EXPECT_TRUE(Summary(2).leader);
-}
-
-TEST_F(ReplicaSetTest, RemovesCorruptLogOncePartitionDoesNotDependOnIt) {
-  constexpr Uuid kBefore{0, 1}, kOurs{0, 2};
-  Register(kBefore);
-  Publish(true);
-  for (int i = 0; i < 5; ++i) Assign(i, {kSelf, kTwo, kThree}, kSelf);
-  Publish();
-  for (int i = 0; i < 5; ++i) {
-    for (int batches = 0; batches < 200; ++batches) Append(i);
-  }
-  Stop();
-  for (int i = 0; i < 4; ++i) Corrupt(i);
-  incarnation_ = kOurs;
-  Start();
-  // After the downtime, replica 0 is out of sync, 1 is an eligible leader replica, 2 is in sync, and 3 has no
-  // leader.
-  const auto away = [&](int index, NodeId leader) -> PartitionRegistration& {
-    Assign(index, {kSelf, kTwo, kThree}, leader);
-    Change(index).isr.assign({kTwo, kThree});
-    return Change(index);
-  };
-  away(0, kTwo);
-  away(1, kTwo).elr.assign({kSelf});
-  away(2, kTwo).isr.assign({kSelf, kTwo});
-  away(3, kNoNode);
-  away(4, kTwo);
-  Publish(true);
-  EXPECT_EQ(Find(0), nullptr) << "the ISR in the metadata may be outdated";
-  Register(kOurs);
-  Publish();
-  ASSERT_NE(Find(0), nullptr);
-  EXPECT_EQ(Summary(0).log_end_offset, Offset(0));
-  for (int i = 1; i < 4; ++i) EXPECT_EQ(Find(i), nullptr) << i;
-  EXPECT_EQ(Summary(4).log_end_offset, Offset(600));
-  EXPECT_TRUE(Follows("2: 2"));
-  CreateFiles();
-  EXPECT_EQ(Directories(), (Names{"t-0", "t-0-delete", "t-1", "t-2", "t-3", "t-4"}));
-  // Replica 1 is no longer an eligible leader replica.
-  away(1, kTwo).elr.clear();
-  Publish();
-  ASSERT_NE(Find(1), nullptr);
-  EXPECT_TRUE(Follows("2: 3"));
-  // After a crash, the new empty log is loaded unchanged.
-  closes_logs_ = false;
-  Stop();
-  incarnation_ = {};
-  Start();
-  Publish(true);
-  ASSERT_NE(Find(0), nullptr);
-  EXPECT_EQ(Summary(0).log_end_offset, Offset(0));
 }
 
 TEST_F(ReplicaSetTest, ManyPartitionsChangeLeadersAtOnce) {

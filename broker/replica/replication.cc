@@ -1,9 +1,6 @@
 #include "broker/replica/replication.h"
 
-#include <algorithm>
-#include <utility>
-
-#include "broker/replica/rules.h"
+#include "lib/base/check.h"
 
 namespace dohle::replica {
 // Returns true if `in_sync` is the proposed ISR.
@@ -29,6 +26,8 @@ void Replication::SetInSync(std::vector<NodeId> in_sync) {
 }
 
 Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, const LeaderView& view) {
+  DOHLE_CHECK(leadership.leader == self_);
+  DOHLE_CHECK(leadership.leader_epoch >= leader_epoch_);
   const bool began = leader_epoch_ == kNoLeaderEpoch;
   const bool new_epoch = leadership.leader_epoch != leader_epoch_;
   std::vector<Follower> followers;
@@ -44,7 +43,7 @@ Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, co
     follower.last_fetch_ms = !began && in_sync ? view.now_ms : kNever;
     follower.leader_end_at_last_fetch = began ? kNoOffset : view.log_end_offset;
     follower.got_records = false;
-    follower.refuses_since_ms = kNever;
+    follower.stalled_since_ms = kNever;
     follower.has_fetched = false;
     // An epoch was skipped, and the leader of that epoch may have made the follower truncate its log.
     if (leadership.leader_epoch > leader_epoch_ + 1) follower.end = Offset(-1);
@@ -68,7 +67,7 @@ FollowerFetchResult Replication::OnFetch(const FollowerFetch& fetch, const Leade
                                          BrokerStateOf brokers) {
   const auto found = std::ranges::find(followers_, fetch.follower, &Follower::id);
   if (found == followers_.end()) return FollowerFetchResult::kNotReplica;
-  if (fetch.broker_epoch != BrokerEpoch(-1) && g_rules.check_broker_epochs) {
+  if (fetch.broker_epoch != BrokerEpoch(-1) && rules_.check_broker_epochs) {
     // The fetch comes from before the broker's restart, and the broker may have lost those records since
     // (KIP-903).
     const BrokerState state = brokers(fetch.follower);
@@ -104,16 +103,16 @@ void Replication::OnIdleSessionFetch(const ActiveFollower& active_follower, Offs
 void Replication::UpdateStallState(const FollowerFetch& fetch, int64_t now_ms, Follower& follower) {
   if (fetch.fetch_offset != follower.end) {
     follower.got_records = false;
-    follower.refuses_since_ms = kNever;
-  } else if (follower.got_records && follower.refuses_since_ms == kNever) {
-    follower.refuses_since_ms = now_ms;
+    follower.stalled_since_ms = kNever;
+  } else if (follower.got_records && follower.stalled_since_ms == kNever) {
+    follower.stalled_since_ms = now_ms;
   }
   follower.got_records = follower.got_records || fetch.gets_records;
 }
 
 bool Replication::IsStalled(const Follower& follower, const LeaderView& view) const {
-  return follower.refuses_since_ms != kNever &&
-         view.now_ms - follower.refuses_since_ms > std::min(kMaxStallMs, max_lag_ms_);
+  return follower.stalled_since_ms != kNever &&
+         view.now_ms - follower.stalled_since_ms > std::min(kMaxStallMs, max_lag_ms_);
 }
 
 bool Replication::BlocksCommits(NodeId follower, const LeaderView& view) const {
@@ -126,16 +125,16 @@ bool Replication::CaughtUp(const Follower& follower, const LeaderView& view) con
   return view.now_ms - follower.caught_up_ms <= max_lag_ms_ && !IsStalled(follower, view);
 }
 
-bool Replication::Eligible(const Follower& follower, BrokerStateOf brokers) {
+bool Replication::Eligible(const Follower& follower, BrokerStateOf brokers) const {
   if (!follower.broker_epoch) return false;
   const BrokerState state = brokers(follower.id);
   if (!state.alive || state.shutting_down) return false;
   return *follower.broker_epoch == BrokerEpoch(-1) || *follower.broker_epoch == state.epoch ||
-         !g_rules.check_broker_epochs;
+         !rules_.check_broker_epochs;
 }
 
 int32_t Replication::EffectiveMinimum(const LeaderView& view) const {
-  if (!g_rules.min_in_sync_replicas) return 1;
+  if (!rules_.min_in_sync_replicas) return 1;
   return std::min(view.min_in_sync_replicas, static_cast<int32_t>(followers_.size()) + 1);
 }
 
@@ -149,9 +148,10 @@ bool Replication::EnoughAfterAppend(const LeaderView& view) const {
 }
 
 Offset Replication::ComputeHighWatermark(const LeaderView& view, BrokerStateOf brokers) const {
+  DOHLE_CHECK(!pending_ || pending_->proposal.isr.leader_epoch == leader_epoch_);
   if (!EnoughInSync(view)) return view.high_watermark;
   Offset committed = own_end_;
-  if (!g_rules.high_watermark_waits) return std::max(committed, view.high_watermark);
+  if (!rules_.high_watermark_waits) return std::max(committed, view.high_watermark);
   for (const Follower& follower : followers_) {
     if (follower.end >= committed) continue;
     // A follower whose addition is pending counts, because the controller may already have added it to the
@@ -166,6 +166,10 @@ Offset Replication::ComputeHighWatermark(const LeaderView& view, BrokerStateOf b
 }
 
 std::optional<Replication::Proposal> Replication::Propose(std::vector<NodeId> in_sync, NodeId joins) {
+  DOHLE_CHECK(!pending_ && !in_flight_);
+  // The ISR in the metadata is accepted as it is, but this leader never adds a broker that is not a replica.
+  DOHLE_CHECK(joins == kNoNode || (HasReplica(joins) && !Contains(in_sync_, joins)));
+  DOHLE_CHECK(joins != kNoNode || in_sync.size() <= in_sync_.size());
   Proposal proposal;
   proposal.id = ++last_id_;
   proposal.isr.leader_epoch = leader_epoch_;
@@ -188,7 +192,7 @@ std::optional<Replication::Proposal> Replication::ProposeExpansion(NodeId id, co
   // A new leader's high watermark may be too low, but everything that earlier leaders have committed is below
   // the start of its epoch. The follower must therefore reach both offsets.
   const bool lacks = follower->end < view.high_watermark || follower->end < epoch_start_;
-  if (lacks && g_rules.join_caught_up) return std::nullopt;
+  if (lacks && rules_.join_caught_up) return std::nullopt;
   if (!Eligible(*follower, brokers) || IsStalled(*follower, view)) return std::nullopt;
   std::vector<NodeId> in_sync = in_sync_;
   in_sync.push_back(id);
@@ -200,10 +204,10 @@ std::optional<Replication::Proposal> Replication::ProposeExpansionAfterUnfencing
                                                                                  BrokerStateOf brokers) {
   const Follower* follower = Find(id);
   // Only a recent fetch from this leader epoch and the broker's current epoch shows which records it has now.
-  const bool told = follower != nullptr && follower->has_fetched &&
-                    view.now_ms - follower->last_fetch_ms <= kMaxFetchAgeMs &&
-                    follower->broker_epoch == brokers(id).epoch;
-  return told ? ProposeExpansion(id, view, brokers) : std::nullopt;
+  const bool has_recent_fetch = follower != nullptr && follower->has_fetched &&
+                                view.now_ms - follower->last_fetch_ms <= kMaxFetchAgeMs &&
+                                follower->broker_epoch == brokers(id).epoch;
+  return has_recent_fetch ? ProposeExpansion(id, view, brokers) : std::nullopt;
 }
 
 std::optional<Replication::Proposal> Replication::ProposeShrinking(const LeaderView& view) {
@@ -214,6 +218,7 @@ std::optional<Replication::Proposal> Replication::ProposeShrinking(const LeaderV
     if (id == self_ || (follower != nullptr && CaughtUp(*follower, view))) stay.push_back(id);
   }
   if (stay.size() == in_sync_.size()) return std::nullopt;
+  DOHLE_CHECK(Contains(stay, self_) == Contains(in_sync_, self_));
   return Propose(std::move(stay), kNoNode);
 }
 
@@ -238,17 +243,19 @@ std::optional<Replication::Proposal> Replication::ProposeHandover(const LeaderVi
   return proposal;
 }
 
-Replication::Outcome Replication::OnIsrUpdateResult(uint64_t id, const IsrUpdateResult& verdict) {
+Replication::Outcome Replication::OnIsrUpdateResult(uint64_t id, const IsrUpdateResult& result) {
   using kafka::ErrorCode;
   if (in_flight_ == id) in_flight_.reset();
   if (!pending_ || pending_->proposal.id != id) return Outcome::kNothing;
-  if (pending_->hands_over && verdict.error == ErrorCode::kInvalidRequest) {
+  // Newer metadata would have discarded the proposal.
+  DOHLE_CHECK(pending_->proposal.isr.partition_epoch == partition_epoch_);
+  if (pending_->hands_over && result.error == ErrorCode::kInvalidRequest) {
     // The controller does not support handovers. The epochs were valid, and it has changed nothing.
     handover_refused_ = leader_epoch_;
     pending_.reset();
     return Outcome::kNothing;
   }
-  switch (verdict.error) {
+  switch (result.error) {
     case ErrorCode::kNone:
       break;
     case ErrorCode::kOperationNotAttempted:
@@ -271,13 +278,13 @@ Replication::Outcome Replication::OnIsrUpdateResult(uint64_t id, const IsrUpdate
       in_flight_ = id;
       return Outcome::kRetry;
   }
-  if (verdict.leader_epoch != leader_epoch_ || verdict.partition_epoch < partition_epoch_) {
+  if (result.leader_epoch != leader_epoch_ || result.partition_epoch < partition_epoch_) {
     return Outcome::kNothing;
   }
   const Outcome outcome = pending_->outcome();
   pending_.reset();
-  partition_epoch_ = verdict.partition_epoch;
-  SetInSync(verdict.in_sync_replicas);
+  partition_epoch_ = result.partition_epoch;
+  SetInSync(result.in_sync_replicas);
   return outcome;
 }
 

@@ -7,8 +7,6 @@
 // monotonic milliseconds. The cost of a call depends only on the number of replicas.
 #pragma once
 
-#include <algorithm>
-#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -16,7 +14,7 @@
 #include "broker/replica/fetch_waiter.h"
 #include "broker/replica/isr_updates.h"
 #include "broker/replica/leadership.h"
-#include "lib/base/ids.h"
+#include "broker/replica/rules.h"
 
 namespace dohle::replica {
 
@@ -61,12 +59,13 @@ class Replication {
   // cannot write them, usually because its disk is full. It is removed from the ISR early, because it would
   // otherwise block acks=all for the whole of replica.lag.time.max.ms.
   static constexpr int64_t kMaxStallMs = 2000;
-  // The maximum age of the last fetch that ProposeExpansionAfterUnfencing() relies on. A follower that has been silent for
-  // longer may have lost its log.
+  // The maximum age of the last fetch that ProposeExpansionAfterUnfencing() relies on. A follower that has
+  // been silent for longer may have lost its log.
   static constexpr int64_t kMaxFetchAgeMs = 1000;
 
   // `self` is this broker, and `max_lag_ms` is replica.lag.time.max.ms.
-  Replication(NodeId self, int64_t max_lag_ms) : self_(self), max_lag_ms_(max_lag_ms) {}
+  Replication(NodeId self, int64_t max_lag_ms, ReplicationRules rules = {})
+      : self_(self), max_lag_ms_(max_lag_ms), rules_(rules) {}
 
   // The effect of a controller response or a metadata update on the pending proposal.
   enum class Outcome : uint8_t {
@@ -76,8 +75,8 @@ class Replication {
     kRetry,     // The caller should wait, and then send the proposal that ProposalToRetry() returns.
   };
 
-  // Applies `leadership`, which must be newer than the current state, and discards the pending proposal. A
-  // new leader epoch resets the followers' timers, and treats the members of the ISR as having just caught
+  // Applies `leadership`, which must not be older than the current state, and discards the pending proposal.
+  // A new leader epoch resets the followers' timers, and treats the members of the ISR as having just caught
   // up.
   Outcome ApplyMetadata(const Leadership& leadership, const LeaderView& view);
   // Records that the leader's own records below `end` are as durable as the topic requires. The high
@@ -108,8 +107,8 @@ class Replication {
   bool EnoughAfterAppend(const LeaderView& view) const;
 
   // An ISR change to send to the controller. The caller fills in the partition and the topic id, and passes
-  // `id` to OnIsrUpdateResult() with the response. Only one proposal is pending at a time. The following methods
-  // return nothing if another proposal is pending or if no change is needed.
+  // `id` to OnIsrUpdateResult() with the response. Only one proposal is pending at a time. The following
+  // methods return nothing if another proposal is pending or if no change is needed.
   struct Proposal {
     uint64_t id = 0;
     IsrProposal isr;
@@ -136,7 +135,7 @@ class Replication {
   bool CanHandOver(const LeaderView& view) const;
 
   // Applies the controller's response to the proposal `id`.
-  Outcome OnIsrUpdateResult(uint64_t id, const IsrUpdateResult& verdict);
+  Outcome OnIsrUpdateResult(uint64_t id, const IsrUpdateResult& result);
   // Returns true if the controller has reported a newer leader epoch that is not in the local metadata yet.
   // The caller must then neither append nor treat its own log as authoritative.
   bool deposed() const { return deposed_; }
@@ -163,7 +162,7 @@ class Replication {
     bool has_fetched = false;                 // True if it has fetched in this leader epoch.
     int64_t caught_up_ms = kNever;            // The last time at which it had the leader's whole log.
     bool got_records = false;                 // True if it was sent the records at `end`.
-    int64_t refuses_since_ms = kNever;        // The time at which it first requested them again.
+    int64_t stalled_since_ms = kNever;        // The time at which it first requested them again.
     std::optional<BrokerEpoch> broker_epoch;  // The broker epoch in its last fetch.
   };
   struct Pending {
@@ -179,13 +178,14 @@ class Replication {
   static void UpdateStallState(const FollowerFetch& fetch, int64_t now_ms, Follower& follower);
   bool IsStalled(const Follower& follower, const LeaderView& view) const;
   bool CaughtUp(const Follower& follower, const LeaderView& view) const;
-  static bool Eligible(const Follower& follower, BrokerStateOf brokers);
+  bool Eligible(const Follower& follower, BrokerStateOf brokers) const;
   int32_t EffectiveMinimum(const LeaderView& view) const;
   std::optional<Proposal> Propose(std::vector<NodeId> in_sync, NodeId joins);
   void SetInSync(std::vector<NodeId> in_sync);
 
   const NodeId self_;
   const int64_t max_lag_ms_;
+  const ReplicationRules rules_;
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
   Offset epoch_start_{0};
   PartitionEpoch partition_epoch_{0};

@@ -16,13 +16,17 @@ namespace dohle::replica {
 struct ReplicationContext {
   IsrUpdates* isr_updates = nullptr;  // If this is null, only the metadata changes ISRs.
   env::Executor* executor = nullptr;  // The executor that runs proposals. `isr_updates` requires it.
-  const env::Clock* clock = nullptr;
+  const env::Clock* clock = nullptr;  // If this is null, the time stands still.
   // Returns the current state of a broker. It is called from any thread and within lanes.
-  std::function<BrokerState(NodeId)> broker_state;
+  std::function<BrokerState(NodeId)> broker_state = [](NodeId) { return BrokerState(); };
   int64_t max_lag_ms = 30'000;  // replica.lag.time.max.ms
+  ReplicationRules rules;
   metrics::Counter isr_expands;
   metrics::Counter isr_shrinks;
   metrics::Counter failed_isr_updates;
+
+  // Returns the monotonic time in milliseconds.
+  int64_t NowMs() const { return clock == nullptr ? 0 : clock->Now().nanoseconds() / 1'000'000; }
 };
 
 }  // namespace dohle::replica

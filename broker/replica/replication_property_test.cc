@@ -17,13 +17,13 @@ namespace {
 
 using kafka::ErrorCode;
 
-constexpr int64_t kLagMs = 100;
-constexpr int kReplicas = 4;
+constexpr int64_t kModelLagMs = 100;
+constexpr int kModelReplicas = 4;
 
 class World {
  public:
   explicit World(uint64_t seed) : random_(seed) {
-    for (int id = 1; id <= kReplicas; ++id) {
+    for (int id = 1; id <= kModelReplicas; ++id) {
       truth_.replicas.push_back(NodeId(id));
       truth_.in_sync_replicas.push_back(NodeId(id));
       brokers_[NodeId(id)] = {true, false, BrokerEpoch(id)};
@@ -46,7 +46,7 @@ class World {
       case 2:
       case 3:
       case 4:
-        Fetch(NodeId(2 + Below(kReplicas - 1)));
+        Fetch(NodeId(2 + Below(kModelReplicas - 1)));
         break;
       case 5:
         Send(machine_.ProposeShrinking(view_));
@@ -73,13 +73,13 @@ class World {
       while (!proposals_.empty()) Decide();
       while (!metadata_.empty()) DeliverMetadata();
       while (!verdicts_.empty()) DeliverIsrUpdateResult();
-      for (int id = 2; id <= kReplicas; ++id) {
+      for (int id = 2; id <= kModelReplicas; ++id) {
         positions_[NodeId(id)] = view_.log_end_offset;
         Fetch(NodeId(id));
       }
       Advance();
     }
-    EXPECT_EQ(machine_.in_sync_replicas().size(), size_t{kReplicas});
+    EXPECT_EQ(machine_.in_sync_replicas().size(), size_t{kModelReplicas});
     EXPECT_EQ(view_.high_watermark, view_.log_end_offset);
   }
 
@@ -114,19 +114,19 @@ class World {
     if (proposals_.empty()) return;
     const Replication::Proposal proposal = proposals_.front();
     proposals_.pop_front();
-    IsrUpdateResult verdict;
-    verdict.error = Judge(proposal.isr);
-    if (verdict.error == ErrorCode::kNone) {
+    IsrUpdateResult result;
+    result.error = Judge(proposal.isr);
+    if (result.error == ErrorCode::kNone) {
       truth_.in_sync_replicas.clear();
       for (const IsrMember& member : proposal.isr.in_sync_replicas)
         truth_.in_sync_replicas.push_back(member.id);
       Announce();
-      verdict.leader = truth_.leader;
-      verdict.leader_epoch = truth_.leader_epoch;
-      verdict.partition_epoch = truth_.partition_epoch;
-      verdict.in_sync_replicas = truth_.in_sync_replicas;
+      result.leader = truth_.leader;
+      result.leader_epoch = truth_.leader_epoch;
+      result.partition_epoch = truth_.partition_epoch;
+      result.in_sync_replicas = truth_.in_sync_replicas;
     }
-    verdicts_.emplace_back(proposal.id, verdict);
+    verdicts_.emplace_back(proposal.id, result);
   }
 
   ErrorCode Judge(const IsrProposal& isr) {
@@ -144,9 +144,9 @@ class World {
 
   void DeliverIsrUpdateResult() {
     if (verdicts_.empty()) return;
-    const auto [id, verdict] = verdicts_.front();
+    const auto [id, result] = verdicts_.front();
     verdicts_.pop_front();
-    const Replication::Outcome outcome = machine_.OnIsrUpdateResult(id, verdict);
+    const Replication::Outcome outcome = machine_.OnIsrUpdateResult(id, result);
     expansions_ += outcome == Replication::Outcome::kExpanded;
     if (outcome == Replication::Outcome::kRetry) {
       if (auto again = machine_.ProposalToRetry(id)) proposals_.push_back(*std::move(again));
@@ -172,7 +172,7 @@ class World {
 
   // Fences or restarts a follower, or gives the leader a new epoch.
   void Disturb() {
-    const NodeId id(2 + Below(kReplicas - 1));
+    const NodeId id(2 + Below(kModelReplicas - 1));
     BrokerState& state = brokers_[id];
     if (Below(5) == 0) {
       truth_.leader_epoch = LeaderEpoch(truth_.leader_epoch.value() + 1);
@@ -181,7 +181,7 @@ class World {
       std::erase(truth_.in_sync_replicas, id);
     } else {
       state.alive = true;
-      state.epoch = BrokerEpoch(state.epoch.value() + kReplicas);
+      state.epoch = BrokerEpoch(state.epoch.value() + kModelReplicas);
     }
     Announce();
   }
@@ -200,7 +200,7 @@ class World {
 
   std::mt19937_64 random_;
   LeaderView view_{.log_end_offset = Offset(0), .high_watermark = Offset(0), .now_ms = 1000};
-  Replication machine_{NodeId(1), kLagMs};
+  Replication machine_{NodeId(1), kModelLagMs};
   LeaderEpoch leader_epoch_{0};            // The epoch that the leader knows.
   Leadership truth_;                       // The partition's state on the controller.
   std::map<NodeId, BrokerState> brokers_;  // The brokers' states on the controller.

@@ -12,19 +12,13 @@ namespace {
 // The length of idle time whose unused quota may be spent in a burst. The burst between brokers is short,
 // because with a window of one second, as in Kafka, a reassignment would start at full speed and delay
 // producers. The burst between directories must cover a whole second, because moves are continued only that
-// often (MaintenanceOptions::move_interval).
+// often (see Maintenance).
 constexpr int64_t kBurstUs = 100'000;
 constexpr int64_t kBurstOfMovesUs = 1'000'000;
 
 std::string_view RateName(ReplicationQuota::Side side) {
-  switch (side) {
-    case ReplicationQuota::Side::kLeader:
-      return "leader.replication.throttled.rate";
-    case ReplicationQuota::Side::kFollower:
-      return "follower.replication.throttled.rate";
-    case ReplicationQuota::Side::kDirectories:
-      break;
-  }
+  if (side == ReplicationQuota::Side::kLeader) return "leader.replication.throttled.rate";
+  if (side == ReplicationQuota::Side::kFollower) return "follower.replication.throttled.rate";
   return "replica.alter.log.dirs.io.max.bytes.per.second";
 }
 

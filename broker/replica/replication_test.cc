@@ -15,7 +15,7 @@ namespace {
 using kafka::ErrorCode;
 using Outcome = Replication::Outcome;
 
-constexpr int64_t kLagMs = 1000;
+constexpr int64_t kMaxLagMs = 1000;
 
 // Broker 1 is the leader, and brokers 2 and 3 are followers. All are alive, with the broker epoch 100 + id.
 class ReplicationTest : public ::testing::Test {
@@ -42,13 +42,13 @@ class ReplicationTest : public ::testing::Test {
   FollowerFetchResult Fetch(int32_t follower, int64_t offset, int64_t broker_epoch = 0) {
     FollowerFetch fetch{NodeId(follower), BrokerEpoch(broker_epoch == 0 ? 100 + follower : broker_epoch),
                         Offset(offset), Offset(0), Offset(offset) < view_.log_end_offset};
-    const FollowerFetchResult verdict = machine_->OnFetch(fetch, view_, states());
-    if (verdict != FollowerFetchResult::kAccepted) return verdict;
+    const FollowerFetchResult result = machine_->OnFetch(fetch, view_, states());
+    if (result != FollowerFetchResult::kAccepted) return result;
     if (auto proposal = machine_->ProposeExpansion(NodeId(follower), view_, states())) {
       proposal_ = std::move(proposal);
     }
     Advance();
-    return verdict;
+    return result;
   }
   void Append(int64_t records) {
     view_.log_end_offset += records;
@@ -58,13 +58,13 @@ class ReplicationTest : public ::testing::Test {
   void Advance() { view_.high_watermark = machine_->ComputeHighWatermark(view_, states()); }
   Outcome Answer(ErrorCode error, std::vector<int32_t> in_sync = {}, int32_t partition_epoch = 2,
                  int32_t leader_epoch = 1) {
-    IsrUpdateResult verdict;
-    verdict.error = error;
-    verdict.leader = NodeId(1);
-    verdict.leader_epoch = LeaderEpoch(leader_epoch);
-    verdict.partition_epoch = PartitionEpoch(partition_epoch);
-    for (const int32_t id : in_sync) verdict.in_sync_replicas.push_back(NodeId(id));
-    const Outcome outcome = machine_->OnIsrUpdateResult(proposal_->id, verdict);
+    IsrUpdateResult result;
+    result.error = error;
+    result.leader = NodeId(1);
+    result.leader_epoch = LeaderEpoch(leader_epoch);
+    result.partition_epoch = PartitionEpoch(partition_epoch);
+    for (const int32_t id : in_sync) result.in_sync_replicas.push_back(NodeId(id));
+    const Outcome outcome = machine_->OnIsrUpdateResult(proposal_->id, result);
     Advance();
     return outcome;
   }
@@ -83,7 +83,7 @@ class ReplicationTest : public ::testing::Test {
   using Ids = std::vector<int32_t>;
   std::map<NodeId, BrokerState> brokers_;
   LeaderView view_;
-  std::optional<Replication> machine_{std::in_place, NodeId(1), kLagMs};
+  std::optional<Replication> machine_{std::in_place, NodeId(1), kMaxLagMs};
   std::optional<Replication::Proposal> proposal_;
   Outcome last_outcome_ = Outcome::kNothing;
 };
@@ -252,7 +252,7 @@ TEST_F(ReplicationTest, LaggingFollowerLeavesIsr) {
   Fetch(2, 10);
   Fetch(3, 10);
   Append(10);
-  view_.now_ms += kLagMs;
+  view_.now_ms += kMaxLagMs;
   EXPECT_FALSE(machine_->ProposeShrinking(view_));
   view_.now_ms += 1;
   Fetch(2, 20);
@@ -312,7 +312,7 @@ TEST_F(ReplicationTest, FollowerAtLogEndNeverLags) {
   Lead({1, 2, 3});
   Fetch(2, 10);
   Fetch(3, 10);
-  view_.now_ms += 100 * kLagMs;
+  view_.now_ms += 100 * kMaxLagMs;
   EXPECT_FALSE(machine_->ProposeShrinking(view_));
 }
 
@@ -321,7 +321,7 @@ TEST_F(ReplicationTest, FollowerThatKeepsUpWithSteadyLoadStaysInIsr) {
   for (int i = 0; i < 100; ++i) {
     const Offset seen = view_.log_end_offset;
     Append(7);  // These records arrive while the response is in flight.
-    view_.now_ms += kLagMs / 2;
+    view_.now_ms += kMaxLagMs / 2;
     Fetch(2, seen.value());
     EXPECT_FALSE(machine_->ProposeShrinking(view_)) << i;
   }
@@ -335,14 +335,14 @@ TEST_F(ReplicationTest, HighWatermarkWaitsForFollowerAboutToJoin) {
   EXPECT_EQ(Answer(ErrorCode::kIneligibleReplica), Outcome::kNothing);
   Append(5);
   EXPECT_EQ(high_watermark(), 5) << "the follower was caught up a moment ago";
-  view_.now_ms += kLagMs + 1;
+  view_.now_ms += kMaxLagMs + 1;
   Advance();
   EXPECT_EQ(high_watermark(), 10);
 }
 
 TEST_F(ReplicationTest, NewLeaderGivesInSyncFollowersFullLagTime) {
   Lead({1, 2, 3});
-  view_.now_ms += kLagMs;
+  view_.now_ms += kMaxLagMs;
   EXPECT_FALSE(machine_->ProposeShrinking(view_));
   view_.now_ms += 1;
   proposal_ = machine_->ProposeShrinking(view_);
@@ -369,7 +369,7 @@ TEST_F(ReplicationTest, HandlesEachAlterPartitionError) {
   };
   for (const Refusal& refusal : refusals) {
     SCOPED_TRACE(kafka::Name(refusal.error));
-    machine_.emplace(NodeId(1), kLagMs);
+    machine_.emplace(NodeId(1), kMaxLagMs);
     proposal_.reset();
     Lead({1});
     Fetch(2, 10);
@@ -423,7 +423,7 @@ TEST_F(ReplicationTest, DoesNotRetryHandoverThatControllerRejected) {
   EXPECT_EQ(Answer(ErrorCode::kInvalidRequest), Outcome::kNothing);
   EXPECT_FALSE(machine_->ProposeHandover(view_));
   // Other ISR changes still work.
-  view_.now_ms += kLagMs + 1;
+  view_.now_ms += kMaxLagMs + 1;
   Append(1);
   Fetch(2, 11);
   proposal_ = machine_->ProposeShrinking(view_);

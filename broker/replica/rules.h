@@ -1,6 +1,6 @@
 // Defines a switch for each rule that makes replication safe, so that tests can prove that every rule is
 // needed. If any of them is turned off, the cluster simulation finds a violated guarantee
-// (tests/sim/sim_rules_test.cc). Only tests turn a rule off, and they do so before any broker starts.
+// (tests/sim/sim_rules_test.cc). Only tests turn a rule off, through ReplicationContext::rules.
 #pragma once
 
 namespace dohle::replica {
@@ -23,7 +23,5 @@ struct ReplicationRules {
   // An append is acknowledged only after the flush that flush.messages requires.
   bool flush_before_response = true;
 };
-
-inline constinit ReplicationRules g_rules;
 
 }  // namespace dohle::replica

@@ -3,11 +3,10 @@
 // Every partition has one, and most partitions are idle, so an unused instance allocates no memory.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <utility>
 #include <vector>
 
+#include "lib/base/check.h"
 #include "lib/base/ids.h"
 
 namespace dohle::replica {
@@ -20,6 +19,7 @@ class UncommittedAppends {
 
   // Records an append of `bytes` that ends at `end`. The offsets must increase from call to call.
   void Add(Offset end, int64_t bytes) {
+    DOHLE_CHECK(bytes > 0 && first_ <= appends_.size());
     if (appends_.size() - first_ < kMaxEntries) {
       appends_.emplace_back(end, bytes);
     } else {

@@ -76,7 +76,7 @@ void DataPlane::MakeFetchers() {
   options.on_leader_lost = [this](NodeId leader) { components_.suspected_brokers.OnConnectionLost(leader); };
   options.on_leader_response = [this](NodeId leader) { components_.suspected_brokers.OnResponse(leader); };
   options.write_checkpoints = [this](DirectoryId directory) {
-    return replicas_->WriteCheckpoints(directory);
+    return replicas_->directories().WriteCheckpoints(directory);
   };
   replica::FetcherCounters counters;
   counters.bytes = components_.metrics.replication_bytes_in;

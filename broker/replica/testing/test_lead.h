@@ -25,9 +25,9 @@ class FakeIsrUpdates : public IsrUpdates {
   env::Task<StatusOr<IsrUpdateResult>> Propose(IsrProposal proposal) override {
     proposals.push_back(std::move(proposal));
     if (error) {
-      IsrUpdateResult verdict;
-      verdict.error = *error;
-      co_return verdict;
+      IsrUpdateResult result;
+      result.error = *error;
+      co_return result;
     }
     answer = std::make_shared<env::OneShot<bool>>();
     co_await answer->WaitForever();
@@ -35,12 +35,12 @@ class FakeIsrUpdates : public IsrUpdates {
   }
 
   static IsrUpdateResult Accept(const IsrProposal& proposal) {
-    IsrUpdateResult verdict;
-    verdict.leader = NodeId(1);
-    verdict.leader_epoch = proposal.leader_epoch;
-    verdict.partition_epoch = PartitionEpoch(proposal.partition_epoch.value() + 1);
-    for (const IsrMember& member : proposal.in_sync_replicas) verdict.in_sync_replicas.push_back(member.id);
-    return verdict;
+    IsrUpdateResult result;
+    result.leader = NodeId(1);
+    result.leader_epoch = proposal.leader_epoch;
+    result.partition_epoch = PartitionEpoch(proposal.partition_epoch.value() + 1);
+    for (const IsrMember& member : proposal.in_sync_replicas) result.in_sync_replicas.push_back(member.id);
+    return result;
   }
 
   std::vector<IsrProposal> proposals;
@@ -63,9 +63,13 @@ class LeadTest : public ::testing::Test {
   ~LeadTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
   std::shared_ptr<Partition> Open(int32_t node_id, Offset high_watermark = Offset(0)) {
+    return PartitionOf(node_id, LoadLog(node_id).log, high_watermark);
+  }
+  // Opens the log on the disk of `node_id`, or creates an empty one.
+  storage::LoadedLog LoadLog(int32_t node_id) {
     const storage::LogOpenOptions options = OptionsOf(node_id);
     EXPECT_TRUE(options.file_system->CreateDirectories(options.directory).ok());
-    return PartitionOf(node_id, *storage::Log::Open(options), high_watermark);
+    return {.partition = options.partition, .log = *storage::Log::Open(options)};
   }
   // Opens the partition of a new topic, whose log has no files yet.
   std::shared_ptr<Partition> OpenNew(int32_t node_id) {
@@ -149,14 +153,14 @@ class LeadTest : public ::testing::Test {
 
   // Lets the follower fetch once and apply the response. Returns true if it appended or truncated anything.
   bool Follow(Partition& leader, Partition& follower, int32_t id) {
-    const FetchPosition at = Run(follower.FollowPosition());
+    const FetchPosition at = Run(follower.follower().Position());
     EXPECT_EQ(at.leader, NodeId(1));
     const FetchedPartition fetched =
         Fetch(leader, id, at.fetch_offset.value(), at.leader_epoch.value(), at.last_fetched_epoch.value());
     EXPECT_EQ(fetched.problem, FetchError::kNone);
     if (fetched.diverging_epoch) {
-      auto cut = Run(follower.TruncateToDiverging(at.leader_epoch, *fetched.diverging_epoch));
-      EXPECT_TRUE(cut.ok()) << cut.status();
+      auto cut = Run(follower.follower().TruncateToDiverging(at.leader_epoch, *fetched.diverging_epoch));
+      EXPECT_TRUE(cut.ok()) << cut;
       return true;
     }
     std::string bytes(fetched.records.length, '\0');
@@ -164,8 +168,8 @@ class LeadTest : public ::testing::Test {
       EXPECT_EQ(*fetched.records.file->ReadAt(fetched.records.position, bytes.data(), bytes.size()),
                 bytes.size());
     }
-    const Status taken = Run(follower.AppendFetched(at.leader_epoch, bytes, fetched.high_watermark,
-                                                    fetched.log_start_offset, 1000));
+    const Status taken = Run(follower.follower().Append(at.leader_epoch, bytes, fetched.high_watermark,
+                                                        fetched.log_start_offset, 1000));
     EXPECT_TRUE(taken.ok()) << taken;
     return !bytes.empty();
   }

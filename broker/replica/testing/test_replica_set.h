@@ -72,7 +72,7 @@ class ReplicaSetTest : public ::testing::Test {
     fetching.broker_epoch = [] { return BrokerEpoch(5); };
     fetching.metadata_version = [] { return int16_t{30}; };
     fetching.write_checkpoints = [this](DirectoryId directory) {
-      return replicas_->WriteCheckpoints(directory);
+      return replicas_->directories().WriteCheckpoints(directory);
     };
     fetchers_ = std::make_unique<ReplicaFetchers>(fetching, posix_.env());
     replicas_->SetFetchers(fetchers_.get());
@@ -81,7 +81,7 @@ class ReplicaSetTest : public ::testing::Test {
   void Stop() {
     Run(fetchers_->Stop());
     if (closes_logs_) {
-      EXPECT_TRUE(Run(replicas_->ShutDown(BrokerEpoch(5))).ok());
+      EXPECT_TRUE(Run(replicas_->directories().ShutDown(BrokerEpoch(5))).ok());
     }
     replicas_.reset();
     logs_.reset();
@@ -184,8 +184,8 @@ class ReplicaSetTest : public ::testing::Test {
   }
   // A new log gets its files only from the second call.
   void CreateFiles() {
-    Run(replicas_->CreateFiles());
-    Run(replicas_->CreateFiles());
+    Run(replicas_->maintenance().CreateFiles());
+    Run(replicas_->maintenance().CreateFiles());
   }
   // Returns the names of the partition directories, without the unique part of the renamed ones.
   std::vector<std::string> Directories() { return DirectoriesIn(Path()); }

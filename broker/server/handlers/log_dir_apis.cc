@@ -34,7 +34,7 @@ struct Destination {
 env::Task<Destination> FindDestination(replica::ReplicaSet& replicas, const LiveConfig& live_config,
                                        std::string path) {
   Destination destination;
-  const StatusOr<DirectoryId> found = co_await replicas.FindDirectory(path);
+  const StatusOr<DirectoryId> found = co_await replicas.directories().Find(path);
   if (!found.ok()) {
     destination.error =
         absl::IsNotFound(found.status()) ? ErrorCode::kLogDirNotFound : ErrorCode::kKafkaStorageError;
@@ -55,11 +55,11 @@ env::Task<ErrorCode> Move(replica::ReplicaSet& replicas, const metadata::Metadat
   const auto* registration = topic == nullptr ? nullptr : topic->Partition(name.partition);
   if (registration == nullptr) co_return ErrorCode::kUnknownTopicOrPartition;
   const replica::TopicIdPartition id{topic->id, name.partition};
-  const Status moved = co_await replicas.MoveTo(id, destination.directory_id);
+  const Status moved = co_await replicas.mover().MoveTo(id, destination.directory_id);
   if (moved.ok()) co_return ErrorCode::kNone;
   // kafka-reassign-partitions retries REPLICA_NOT_AVAILABLE until the replica exists. A replica in an offline
   // directory will never appear, so it needs a different error.
-  const bool lost = registration->HasReplica(node_id) && !replicas.offline_directories()->paths.empty();
+  const bool lost = registration->HasReplica(node_id) && !replicas.directories().offline()->paths.empty();
   const bool not_yet = absl::IsUnavailable(moved) && !lost;
   co_return not_yet ? ErrorCode::kReplicaNotAvailable : ErrorCode::kKafkaStorageError;
 }
@@ -156,7 +156,7 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
     wanted = co_await RequestedPartitions(request);
   }
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  for (const replica::DirectorySummary& directory : co_await replicas.DescribeDirectories()) {
+  for (const replica::DirectorySummary& directory : co_await replicas.directories().Describe()) {
     DescribeLogDirsResponse::DescribeLogDirsResult result;
     result.log_dir = kafka::Text::Copy(directory.path);
     result.total_bytes = directory.total_bytes;

@@ -92,7 +92,7 @@ Status FindOffset(storage::Log& log, int64_t timestamp, Offset upper, storage::D
 
 // Runs `search` in the partition's lane, and decompresses expensive batches on a worker outside the lane.
 env::Task<Status> SearchWithWorkers(RequestContext& context, RecordWorkers& workers,
-                                    replica::Partition& partition, replica::Partition::Look search,
+                                    replica::Partition& partition, replica::Partition::LogQuery search,
                                     storage::DeferredRecordSearch& deferred) {
   // A search reads very few batches, so it needs more attempts only if the log keeps changing.
   constexpr int kMaxAttempts = 10;

@@ -1,4 +1,4 @@
-// Tests what followers and consumers can read from a partition, and how followers apply it.
+// Tests what followers and consumers can read from a partition.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -9,9 +9,9 @@
 namespace dohle::replica {
 namespace {
 
-class PartitionReadersTest : public LeadTest {};
+class LogReaderTest : public LeadTest {};
 
-TEST_F(PartitionReadersTest, FollowersReadToTheEndConsumersToTheHighWatermark) {
+TEST_F(LogReaderTest, FollowersReadToTheEndConsumersToTheHighWatermark) {
   auto partition = Open(1);
   Lead(*partition, {1, 2});
   ASSERT_TRUE(Run(AppendTo(partition, 1, false)).ok());
@@ -23,7 +23,7 @@ TEST_F(PartitionReadersTest, FollowersReadToTheEndConsumersToTheHighWatermark) {
   EXPECT_GT(Run(partition->Fetch(consumer, nullptr)).records.length, 0u);
 }
 
-TEST_F(PartitionReadersTest, RefusesFollowersAsKafkaDoes) {
+TEST_F(LogReaderTest, RefusesFollowersAsKafkaDoes) {
   auto partition = Open(1);
   Lead(*partition, {1, 2}, 1, 5);
   EXPECT_EQ(Fetch(*partition, 2, 0, 4).problem, FetchError::kFencedLeaderEpoch);
@@ -39,7 +39,7 @@ TEST_F(PartitionReadersTest, RefusesFollowersAsKafkaDoes) {
   EXPECT_EQ(Fetch(*partition, 3, 0, 6).problem, FetchError::kNotLeader);
 }
 
-TEST_F(PartitionReadersTest, ConsumersMayReadFromFollowers) {
+TEST_F(LogReaderTest, ConsumersMayReadFromFollowers) {
   auto leader = Open(1);
   auto follower = Open(2);
   Lead(*leader, {1, 2});
@@ -61,7 +61,7 @@ TEST_F(PartitionReadersTest, ConsumersMayReadFromFollowers) {
   EXPECT_TRUE(absl::IsFailedPrecondition(Run(AppendTo(follower, 1, false)).status()));
 }
 
-TEST_F(PartitionReadersTest, AFollowersLongPollWakesOnAppend) {
+TEST_F(LogReaderTest, AFollowersLongPollWakesOnAppend) {
   auto partition = Open(1);
   Lead(*partition, {1, 2});
   FetchOptions options;
@@ -79,30 +79,9 @@ TEST_F(PartitionReadersTest, AFollowersLongPollWakesOnAppend) {
   EXPECT_TRUE(consumer->woken());
 }
 
-TEST_F(PartitionReadersTest, TruncatesDivergingFollower) {
-  auto leader = Open(1);
-  auto follower = Open(2);
-  Lead(*leader, {1, 2});
-  Lead(*follower, {1, 2});
-  ASSERT_TRUE(Run(AppendTo(leader, 3, false)).ok());
-  while (Follow(*leader, *follower, 2)) {
-  }
-  // The follower leads for one epoch and appends records that are never replicated.
-  Lead(*follower, {2, 1}, 2, 1, 1);
-  ASSERT_TRUE(Run(AppendTo(follower, 4, false)).ok());
-  Lead(*leader, {1, 2}, 1, 2, 2);
-  Lead(*follower, {1, 2}, 1, 2, 2);
-  ASSERT_TRUE(Run(AppendTo(leader, 1, false)).ok());
-  while (Follow(*leader, *follower, 2)) {
-  }
-  EXPECT_EQ(Run(follower->FollowPosition()).fetch_offset, Offset(4));
-  EXPECT_EQ(Run(follower->FollowPosition()).last_fetched_epoch, LeaderEpoch(2));
-  EXPECT_EQ(HighWatermark(*leader), Offset(4));
-}
-
 // A restart and a truncation rebuild the producer state from the batches. Its transactions must count as
 // replicated without waiting for another append.
-TEST_F(PartitionReadersTest, FinishedTransactionsOfAnIdlePartitionAreReadable) {
+TEST_F(LogReaderTest, FinishedTransactionsOfAnIdlePartitionAreReadable) {
   auto partition = Open(1);
   Lead(*partition, {1});
   AppendOptions coordinator;
@@ -121,20 +100,9 @@ TEST_F(PartitionReadersTest, FinishedTransactionsOfAnIdlePartitionAreReadable) {
   Lead(*partition, {1});
   EXPECT_EQ(last_stable(), Offset(5));
   Lead(*partition, {1, 2}, 2, 1, 1);
-  ASSERT_TRUE(Run(partition->TruncateToDiverging(LeaderEpoch(1), {LeaderEpoch(0), Offset(4)})).ok());
+  ASSERT_TRUE(
+      Run(partition->follower().TruncateToDiverging(LeaderEpoch(1), {LeaderEpoch(0), Offset(4)})).ok());
   EXPECT_EQ(last_stable(), Offset(4));
-}
-
-TEST_F(PartitionReadersTest, IgnoresFollowerCallsWithStaleLeaderEpoch) {
-  auto follower = Open(2);
-  Lead(*follower, {1, 2}, 1, 3);
-  const std::string bytes = storage::testing::SimpleBatch(1, 1000);
-  const Status stale = Run(follower->AppendFetched(LeaderEpoch(2), bytes, Offset(1), Offset(0), 1000));
-  EXPECT_TRUE(absl::IsFailedPrecondition(stale)) << stale;
-  EXPECT_TRUE(absl::IsFailedPrecondition(Run(follower->RestartAt(LeaderEpoch(2), Offset(7))).status()));
-  EXPECT_EQ(Run(follower->FollowPosition()).fetch_offset, Offset(0));
-  EXPECT_TRUE(Run(follower->RestartAt(LeaderEpoch(3), Offset(7))).ok());
-  EXPECT_EQ(Run(follower->FollowPosition()).fetch_offset, Offset(7));
 }
 
 }  // namespace

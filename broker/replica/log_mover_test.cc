@@ -28,7 +28,7 @@ class ReplicaMovesTest : public ReplicaSetTest {
     for (int i = 0; leader == kSelf && i < 10; ++i) Append(index);
   }
   Status MoveTo(int32_t index, const DirectoryId& directory) {
-    return Run(replicas_->MoveTo({kTopic, PartitionIndex(index)}, directory));
+    return Run(replicas_->mover().MoveTo({kTopic, PartitionIndex(index)}, directory));
   }
   void Crash() {
     closes_logs_ = false;
@@ -38,7 +38,9 @@ class ReplicaMovesTest : public ReplicaSetTest {
     Publish(true);
   }
   // Returns the entry at this index in the result of DescribeDirectories().
-  DirectorySummary Describe(size_t directory) { return Run(replicas_->DescribeDirectories()).at(directory); }
+  DirectorySummary Describe(size_t directory) {
+    return Run(replicas_->directories().Describe()).at(directory);
+  }
 };
 
 TEST_F(ReplicaMovesTest, AReplicaMovesWhileItIsUsed) {
@@ -49,10 +51,10 @@ TEST_F(ReplicaMovesTest, AReplicaMovesWhileItIsUsed) {
   EXPECT_EQ(Describe(1).futures[0].second.offset_lag, 30);
   EXPECT_EQ(Describe(0).partitions.size(), 1U);
   Append(0);
-  Run(replicas_->MoveReplicas());
+  Run(replicas_->mover().MoveReplicas());
   EXPECT_EQ(Find(0)->directory_id(), kSecondDirectory);
-  EXPECT_FALSE(Find(0)->moving());
-  EXPECT_FALSE(Run(Find(0)->BeginFlush(kFirstDirectory)).has_value())
+  EXPECT_FALSE(Find(0)->log_move().active());
+  EXPECT_FALSE(Run(Find(0)->flusher().BeginFlush(kFirstDirectory)).has_value())
       << "a sync of the old directory does not cover the log";
   EXPECT_EQ(Summary(0).log_end_offset, Offset(33));
   EXPECT_TRUE(Summary(0).leader);
@@ -84,7 +86,7 @@ TEST_F(ReplicaMovesTest, WaitsForControllerBeforeSwappingLogs) {
   know(kFirstDirectory);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
   EXPECT_EQ(told(), DirectoryId());
-  Run(replicas_->MoveReplicas());
+  Run(replicas_->mover().MoveReplicas());
   EXPECT_EQ(Find(0)->directory_id(), kFirstDirectory);
   EXPECT_EQ(told(), kSecondDirectory);
   know(kSecondDirectory);
@@ -92,7 +94,7 @@ TEST_F(ReplicaMovesTest, WaitsForControllerBeforeSwappingLogs) {
   ASSERT_TRUE(MoveTo(0, kFirstDirectory).ok());
   EXPECT_EQ(told(), kFirstDirectory);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
-  Run(replicas_->MoveReplicas());
+  Run(replicas_->mover().MoveReplicas());
   EXPECT_EQ(Find(0)->directory_id(), kSecondDirectory);
   EXPECT_EQ(told(), DirectoryId());
 }
@@ -104,7 +106,7 @@ TEST_F(ReplicaMovesTest, MoveToCurrentDirectoryCancelsMove) {
   EXPECT_EQ(DirectoriesIn(SecondPath()), Names{"t-0-future"}) << "the move is already in progress";
   ASSERT_TRUE(MoveTo(0, kFirstDirectory).ok());
   EXPECT_EQ(DirectoriesIn(SecondPath()), Names{"t-0-delete"});
-  Run(replicas_->MoveReplicas());
+  Run(replicas_->mover().MoveReplicas());
   EXPECT_EQ(Find(0)->directory_id(), kFirstDirectory);
   EXPECT_EQ(Summary(0).log_end_offset, Offset(30));
 }
@@ -112,12 +114,12 @@ TEST_F(ReplicaMovesTest, MoveToCurrentDirectoryCancelsMove) {
 TEST_F(ReplicaMovesTest, ResumesMoveAfterCrash) {
   Make(0);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
-  ASSERT_EQ(Run(Find(0)->CopyToFuture(0)).next, MoveStep::Next::kReplace);
+  ASSERT_EQ(Run(Find(0)->log_move().CopyChunk(0)).next, MoveStep::Next::kReplace);
   Crash();
   EXPECT_EQ(Find(0)->directory_id(), kFirstDirectory);
-  EXPECT_TRUE(Find(0)->moving());
+  EXPECT_TRUE(Find(0)->log_move().active());
   EXPECT_EQ(DirectoriesIn(SecondPath()), (Names{"t-0-delete", "t-0-future"}));
-  Run(replicas_->MoveReplicas());
+  Run(replicas_->mover().MoveReplicas());
   EXPECT_EQ(Find(0)->directory_id(), kSecondDirectory);
   EXPECT_EQ(Summary(0).log_end_offset, Offset(30));
 }
@@ -125,12 +127,12 @@ TEST_F(ReplicaMovesTest, ResumesMoveAfterCrash) {
 TEST_F(ReplicaMovesTest, TopicDeletionRemovesBothLogs) {
   Make(0);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
-  ASSERT_EQ(Run(Find(0)->CopyToFuture(0)).next, MoveStep::Next::kReplace);
+  ASSERT_EQ(Run(Find(0)->log_move().CopyChunk(0)).next, MoveStep::Next::kReplace);
   Delete(kTopic, "t");
   Publish();
   EXPECT_EQ(Directories(), Names{"t-0-delete"});
   EXPECT_EQ(DirectoriesIn(SecondPath()), Names{"t-0-delete"});
-  Run(replicas_->MoveReplicas());
+  Run(replicas_->mover().MoveReplicas());
 }
 
 TEST_F(ReplicaMovesTest, CreatesReplicaInPreviouslyRequestedDirectory) {
@@ -156,11 +158,11 @@ TEST_F(ReplicaMovesTest, CompactionWaitsForMove) {
   AppendOneKey(0);
   const uint64_t bytes = Summary(0).size_bytes;
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
-  Run(replicas_->CleanLogs());
+  Run(replicas_->compactor().CleanLogs());
   EXPECT_EQ(Summary(0).size_bytes, bytes);
-  Run(replicas_->MoveReplicas());
+  Run(replicas_->mover().MoveReplicas());
   EXPECT_EQ(Find(0)->directory_id(), kSecondDirectory);
-  Run(replicas_->CleanLogs());
+  Run(replicas_->compactor().CleanLogs());
   EXPECT_LT(Summary(0).size_bytes, bytes / 2);
 }
 
@@ -168,20 +170,20 @@ TEST_F(ReplicaMovesTest, DestinationFailureCancelsOnlyTheMove) {
   Make(0);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
   const Status broken = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the disk has failed"));
-  replicas_->DirectoryFailed(kSecondDirectory, Find(0)->name(), broken);
-  while (Find(0)->moving()) (void)Run(replicas_->CheckHealth());
+  replicas_->directories().DirectoryFailed(kSecondDirectory, Find(0)->name(), broken);
+  while (Find(0)->log_move().active()) (void)Run(replicas_->CheckHealth());
   EXPECT_FALSE(Summary(0).offline);
   Append(0);
   EXPECT_EQ(MoveTo(0, kSecondDirectory).code(), StatusCode::kDataLoss);
-  EXPECT_EQ(Run(replicas_->FindDirectory(SecondPath())).status().code(), StatusCode::kDataLoss);
-  EXPECT_EQ(Run(replicas_->FindDirectory("/elsewhere")).status().code(), StatusCode::kNotFound);
-  EXPECT_EQ(*Run(replicas_->FindDirectory(Path())), kFirstDirectory);
+  EXPECT_EQ(Run(replicas_->directories().Find(SecondPath())).status().code(), StatusCode::kDataLoss);
+  EXPECT_EQ(Run(replicas_->directories().Find("/elsewhere")).status().code(), StatusCode::kNotFound);
+  EXPECT_EQ(*Run(replicas_->directories().Find(Path())), kFirstDirectory);
 }
 
 TEST_F(ReplicaMovesTest, RecreatedTopicAvoidsFailedDisk) {
   Make(0);
   const Status broken = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the disk has failed"));
-  replicas_->DirectoryFailed(kFirstDirectory, Find(0)->name(), broken);
+  replicas_->directories().DirectoryFailed(kFirstDirectory, Find(0)->name(), broken);
   while (!Summary(0).offline) (void)Run(replicas_->CheckHealth());
   Delete(kTopic, "t");
   Assign(0, {kSelf, kTwo}, kSelf, kAgain);

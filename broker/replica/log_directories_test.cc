@@ -36,8 +36,8 @@ TEST_F(ReplicaCheckpointsTest, RecreatedTopicInheritsNoCheckpoints) {
   AppendOneKey(0);
   AppendOneKey(1);
   ASSERT_TRUE(Run(Find(0)->DeleteRecordsBefore(Offset(20), absl::ZeroDuration())).ok());
-  Run(replicas_->CleanLogs());
-  ASSERT_TRUE(Run(replicas_->WriteCheckpoints()).ok());
+  Run(replicas_->compactor().CleanLogs());
+  ASSERT_TRUE(Run(replicas_->directories().WriteCheckpoints()).ok());
   EXPECT_GT(EntriesOf(storage::kCleanerCheckpoint), 0U);
   Delete(kTopic, "t");
   for (int i = 0; i < 2; ++i) Assign(i, {kSelf}, kSelf, kAgain);
@@ -75,13 +75,13 @@ TEST_F(ReplicaCheckpointsTest, DeletedLogWithoutFilesLeavesNoCheckpoints) {
   Assign(0, {kSelf, kTwo}, kSelf);
   Publish();
   Append(0);
-  ASSERT_TRUE(Run(replicas_->WriteCheckpoints()).ok());
+  ASSERT_TRUE(Run(replicas_->directories().WriteCheckpoints()).ok());
   Assign(0, {kSelf, kTwo}, kTwo);
   Publish();
   // This non-empty directory blocks the creation of the first file.
   const std::string obstacle = Path() + "/t-0/00000000000000000040.log";
   ASSERT_TRUE(directory_.file_system().CreateDirectories(obstacle + "/x").ok());
-  EXPECT_FALSE(Run(Find(0)->RestartAt(Summary(0).leader_epoch, Offset(40))).ok());
+  EXPECT_FALSE(Run(Find(0)->follower().RestartAt(Summary(0).leader_epoch, Offset(40))).ok());
   EXPECT_EQ(EntriesOf(storage::kRecoveryPointCheckpoint), 1U);
   Delete(kTopic, "t");
   Publish();

@@ -1,0 +1,169 @@
+#include "broker/replica/log_compactor.h"
+
+#include "lib/base/log.h"
+
+namespace dohle::replica {
+namespace {
+
+using storage::LogCleaner;
+
+// Repeats `step` on an I/O thread until the cleaner has completed it, and waits for the throttle in between.
+env::Task<Status> RunThrottled(env::BlockingPool& pool, const LogCleaner& cleaner, IoThrottle& throttle,
+                               absl::FunctionRef<Status()> step) {
+  do {
+    Status stepped = co_await env::RunBlocking<Status>(pool, step);
+    if (!stepped.ok()) co_return stepped;
+    const bool continues = co_await throttle.Consume(cleaner.step_bytes());
+    if (!continues) co_return MakeStatus(StatusCode::kCancelled, "the compaction was stopped");
+  } while (!cleaner.step_complete());
+  co_return OkStatus();
+}
+
+// Returns OK if the log may be compacted now, and otherwise the reason. It runs in the partition's lane.
+Status CheckCompactable(Partition& partition) {
+  if (!partition.local_log().usable()) return partition.local_log().UnusableError();
+  if (partition.local_log().damage().HasRepairableDamage())
+    return MakeStatus(StatusCode::kFailedPrecondition, "{} is being repaired", ToString(partition.name()));
+  if (!partition.log_move().active()) return OkStatus();
+  return MakeStatus(StatusCode::kFailedPrecondition, "{} is being moved to another log directory",
+                    ToString(partition.name()));
+}
+
+// Determines how much of the log can be compacted.
+env::Task<StatusOr<storage::Cleanliness>> MeasureCleanliness(Partition& partition, int64_t now_ms) {
+  LocalLog& local = partition.local_log();
+  env::LaneGuard in_lane = co_await local.EnterLane();
+  DOHLE_CO_RETURN_IF_ERROR(CheckCompactable(partition));
+  auto measure = [&] {
+    return LogCleaner::MeasureCleanliness(local.log(), local.cleaned_to(), local.high_watermark(), now_ms);
+  };
+  const storage::LogConfig& config = local.log().config();
+  // The measurement reads files only if the topic has a compaction lag.
+  if (config.min_compaction_lag_ms == 0 && config.max_compaction_lag_ms == INT64_MAX) co_return measure();
+  co_return co_await OnIoThread(local.pool(), measure);
+}
+
+}  // namespace
+
+env::Task<StatusOr<storage::CleaningResult>> CompactLog(Partition& partition, Offset checkpointed,
+                                                        storage::CleaningLimits limits,
+                                                        storage::HashKey hash_key, int64_t now_ms,
+                                                        const std::atomic<bool>& stop, IoThrottle& throttle) {
+  LocalLog& local = partition.local_log();
+  env::LaneGuard planning = co_await local.EnterLane();
+  DOHLE_CO_RETURN_IF_ERROR(CheckCompactable(partition));
+  const DirectoryId directory = local.directory_id();
+  std::unique_ptr<LogCleaner> round;
+  auto plan = [&]() -> Status {
+    // Recovery treats a gap above the checkpointed recovery point as a lost tail. The log's own recovery
+    // point is higher after a later flush, and lower after a truncation.
+    const Offset end = std::min({local.high_watermark(), local.log().recovery_point(), checkpointed});
+    DOHLE_ASSIGN_OR_RETURN(const auto cleanliness,
+                           LogCleaner::MeasureCleanliness(local.log(), local.cleaned_to(), end, now_ms));
+    DOHLE_ASSIGN_OR_RETURN(round, LogCleaner::Plan(local.log(), cleanliness, limits, hash_key, now_ms));
+    return OkStatus();
+  };
+  Status done = co_await OnIoThread(local.pool(), plan);
+  if (env::IsDeviceFailure(done)) local.ReportFailure("compaction", done);
+  if (!done.ok()) co_return done;
+  planning.Leave();
+
+  auto map = [&] { return round->BuildOffsetMap(stop, throttle.step_bytes()); };
+  auto clean = [&] { return round->CleanGroup(stop, throttle.step_bytes()); };
+  done = co_await RunThrottled(local.pool(), *round, throttle, map);
+  while (done.ok() && !round->done()) {
+    done = co_await RunThrottled(local.pool(), *round, throttle, clean);
+    if (!done.ok()) break;
+    env::LaneGuard installing = co_await local.EnterLane();
+    DOHLE_CO_RETURN_IF_ERROR(CheckCompactable(partition));
+    done = co_await OnIoThread(local.pool(), [&] { return round->Install(local.log()); });
+    if (env::IsDeviceFailure(done)) {
+      // The log may lack segments now, so it must be offline before the next fetch enters the lane.
+      local.ReportFailure("compaction", done);
+      co_return done;
+    }
+  }
+
+  env::LaneGuard finishing = co_await local.EnterLane();
+  // If the log has moved during the round, the error does not concern its current directory.
+  if (env::IsDeviceFailure(done) && local.usable() && directory == local.directory_id())
+    local.ReportFailure("compaction", done);
+  local.RequestVerificationAfter(done);
+  if (!done.ok()) co_return done;
+  if (!local.usable()) co_return local.UnusableError();
+  local.OnCompaction(round->cleaned_to());
+  co_return round->result();
+}
+
+env::Task<std::shared_ptr<Partition>> LogCompactor::FindDirtiest() {
+  std::shared_ptr<Partition> dirtiest;
+  double ratio = -1;
+  double max_ratio = 0;
+  for (const auto& partition : partitions_.All()) {
+    const auto config = partition->config();
+    if (!config->cleanup_compact || uncleanable_.contains(partition)) continue;
+    auto cleanliness = co_await MeasureCleanliness(*partition, env_.clock.WallTimeMs());
+    if (!cleanliness.ok()) continue;
+    max_ratio = std::max(max_ratio, cleanliness->ratio());
+    if (!cleanliness->due(config->min_cleanable_dirty_ratio) || cleanliness->ratio() <= ratio) continue;
+    if (skipped_logs_.contains(partition->name()) || unwritable_.contains(partition->directory_id()))
+      continue;
+    ratio = cleanliness->ratio();
+    dirtiest = partition;
+  }
+  max_dirty_ratio_ = max_ratio;
+  last_check_ms_ = MonotonicMs();
+  co_return dirtiest;
+}
+
+// The log is flushed and its recovery point is checkpointed first. Compaction creates gaps, and recovery
+// treats a gap above the checkpointed recovery point as a lost tail.
+env::Task<StatusOr<storage::CleaningResult>> LogCompactor::Clean(Partition& partition) {
+  DOHLE_CO_RETURN_IF_ERROR(co_await partition.flusher().Flush(env_.clock.WallTimeMs()));
+  // The recovery point is read before the write, because a concurrent flush can raise it at any time.
+  const std::vector<storage::PartitionCheckpoint> checkpoints = co_await partition.Checkpoints();
+  const Offset checkpointed = checkpoints.empty() ? Offset(0) : checkpoints.front().recovery_point;
+  Status written = co_await directories_.WriteCheckpoints(partition.directory_id());
+  if (!written.ok()) {
+    unwritable_.insert(partition.directory_id());
+    co_return written;
+  }
+  const storage::CleaningLimits limits{memory_bytes_()};
+  const storage::HashKey hash_key{env_.random.Next(), env_.random.Next()};
+  co_return co_await CompactLog(partition, checkpointed, limits, hash_key, env_.clock.WallTimeMs(), stopped_,
+                                throttle_);
+}
+
+env::Task<void> LogCompactor::CleanLogs() {
+  skipped_logs_.clear();
+  unwritable_.clear();
+  std::erase_if(uncleanable_, [](const auto& entry) {
+    const std::shared_ptr<Partition> partition = entry.first.lock();
+    return partition == nullptr || partition->local_log().repair_count() != entry.second;
+  });
+  while (!stopped_) {
+    std::shared_ptr<Partition> partition = co_await FindDirtiest();
+    if (partition == nullptr) co_return;
+    const uint32_t repair_count = partition->local_log().repair_count();
+    auto cleaned = co_await Clean(*partition);
+    if (!cleaned.ok()) {
+      if (absl::IsCancelled(cleaned.status())) co_return;
+      skipped_logs_.insert(partition->name());
+      // The partition was deleted, or it is being moved or repaired.
+      if (absl::IsFailedPrecondition(cleaned.status())) continue;
+      // Other failures, such as a concurrent truncation or a full disk, are retried by the next call.
+      if (absl::IsDataLoss(cleaned.status())) uncleanable_.emplace(partition, repair_count);
+      log::Warning("replica", "Cannot compact {}{}: {}", ToString(partition->name()),
+                   absl::IsDataLoss(cleaned.status()) ? " until it is repaired or the broker restarts" : "",
+                   Message(cleaned.status()));
+      continue;
+    }
+    log::Info("replica", "Compacted {} from {} segments with {} bytes to {} segments with {} bytes.",
+              ToString(partition->name()), cleaned->segments_before, cleaned->bytes_before,
+              cleaned->segments_after, cleaned->bytes_after);
+    Status written = co_await directories_.WriteCheckpoints(partition->directory_id());
+    if (!written.ok()) log::Error("replica", "Cannot write cleaner-offset-checkpoint: {}", Message(written));
+  }
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,192 @@
+#include "broker/replica/log_directories.h"
+
+#include "broker/replica/closing_logs.h"
+#include "broker/storage/disk_diagnosis.h"
+#include "lib/base/log.h"
+#include "lib/env/time_slice.h"
+
+namespace dohle::replica {
+namespace {
+
+// The summary has sizes only if the disk is full or write-protected. The operator takes an offline directory
+// without sizes for a failed disk, and replaces it.
+DirectorySummary DescribeOfflineDirectory(env::FileSystem& file_system, const storage::LogRegistry& logs,
+                                          const std::string& path) {
+  // A file system that turns read-only while it is in use does so after an I/O error.
+  const bool was_opened = std::ranges::any_of(
+      logs.directories(), [&](const auto& directory) { return directory->path() == path; });
+  const bool disk_works =
+      storage::IsDiskFull(file_system, path) || (!was_opened && storage::IsWriteProtected(file_system, path));
+  if (!disk_works) return {path, true};
+  const env::SpaceInfo space = file_system.Space(path).value_or(env::SpaceInfo());
+  return {path, true, static_cast<int64_t>(space.total_bytes), static_cast<int64_t>(space.free_bytes)};
+}
+
+}  // namespace
+
+env::Task<StatusOr<DirectoryId>> LogDirectories::Find(std::string path) {
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  co_return logs_.FindOnline(path);
+}
+
+env::Task<std::vector<DirectorySummary>> LogDirectories::Describe() {
+  std::map<DirectoryId, DirectorySummary> by_directory;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const auto& partition : partitions_.All()) {
+    if (slice.IsOver()) co_await slice.Pause();
+    PartitionSummary own = co_await partition->Summarize();
+    if (own.future) by_directory[own.future->directory_id].futures.emplace_back(own.partition, *own.future);
+    by_directory[own.directory_id].partitions.push_back(std::move(own));
+  }
+  std::vector<DirectorySummary> summaries;
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  auto describe = [&] {
+    for (const auto& directory : logs_.directories()) {
+      if (directory->offline()) continue;  // The next loop lists it.
+      DirectorySummary summary = std::move(by_directory[directory->properties().directory_id]);
+      summary.path = directory->path();
+      if (auto space = directory->Space(); space.ok()) {
+        summary.total_bytes = static_cast<int64_t>(space->total_bytes);
+        summary.usable_bytes = static_cast<int64_t>(space->free_bytes);
+      }
+      summaries.push_back(std::move(summary));
+    }
+    for (const std::string& path : logs_.offline_paths()) {
+      // A path must not be listed twice. A directory that failed while it was in use appears in both lists.
+      if (std::ranges::count(summaries, path, &DirectorySummary::path) == 0)
+        summaries.push_back(DescribeOfflineDirectory(env_.file_system, logs_, path));
+    }
+  };
+  co_await OnIoThread(env_.blocking_pool, describe);
+  co_return summaries;
+}
+
+env::Task<Status> LogDirectories::WriteCheckpoints(std::optional<DirectoryId> only) {
+  const uint64_t turn = ++checkpoint_turns_;
+  std::vector<storage::PartitionCheckpoint> checkpoints;
+  const auto concerned = [&only](const Partition& partition) {
+    return !only || *only == partition.directory_id() || partition.log_move().active();
+  };
+  for (const auto& partition : partitions_.Filter(concerned)) {
+    std::vector<storage::PartitionCheckpoint> own = co_await partition->Checkpoints();
+    std::ranges::move(own, std::back_inserter(checkpoints));
+  }
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  const auto failures = co_await OnIoThread(env_.blocking_pool,
+                                            [&] { return logs_.WriteCheckpoints(checkpoints, turn, only); });
+  for (const auto& [directory, failure] : failures) {
+    if (env::IsDeviceFailure(failure)) env::Spawn(*env_.executors.front(), TakeOffline(directory, failure));
+  }
+  co_return failures.empty() ? OkStatus() : failures.begin()->second;
+}
+
+env::Task<bool> LogDirectories::TryWriteCheckpoints() {
+  const Status written = co_await WriteCheckpoints();
+  if (!written.ok()) log::Error("replica", "Cannot write the checkpoint files: {}", Message(written));
+  co_return written.ok();
+}
+
+env::Task<void> LogDirectories::DropCheckpointsOfRemovedLogs(std::optional<DirectoryId> only) {
+  const Status written = co_await WriteCheckpoints(only);
+  if (!written.ok())
+    log::Error("replica", "Cannot remove deleted logs from the checkpoint files: {}", Message(written));
+}
+
+env::Task<void> LogDirectories::RemoveDueFiles() {
+  std::vector<std::string> due;
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  const int64_t now_ms = env_.clock.WallTimeMs();
+  while (!removals_.empty() && removals_.begin()->first <= now_ms)
+    due.push_back(std::move(removals_.extract(removals_.begin()).mapped()));
+  in_lane.Leave();
+  if (due.empty()) co_return;
+  auto remove = [&] {
+    for (const std::string& path : due) {
+      Status removed = logs_.RemovePath(path);
+      if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
+    }
+  };
+  co_await OnIoThread(env_.blocking_pool, remove);
+}
+
+void LogDirectories::PublishOffline() {
+  auto offline = std::make_shared<OfflineDirectories>();
+  offline->paths = logs_.offline_paths();
+  for (const auto& directory : logs_.directories()) {
+    if (directory->offline()) offline->ids.push_back(directory->properties().directory_id);
+  }
+  offline_.store(std::move(offline));
+}
+
+void LogDirectories::DirectoryFailed(const DirectoryId& directory, const TopicPartition& partition,
+                                     const Status& failure) {
+  // Only a device failure justifies taking all partitions of a directory offline.
+  DOHLE_CHECK(env::IsDeviceFailure(failure));
+  ++storage_errors_;
+  Status cause = MakeStatus(StatusCode::kDataLoss, "{}: {}", ToString(partition), Message(failure));
+  env::Spawn(*env_.executors.front(), TakeOffline(directory, std::move(cause)));
+}
+
+env::Task<void> LogDirectories::TakeOffline(DirectoryId id, Status cause) {
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  if (!logs_.MarkOffline(id)) co_return;
+  const std::string path = logs_.FindDirectory(id)->path();
+  PublishOffline();
+  in_lane.Leave();
+  log::Error("replica",
+             "The log directory {} has failed, so it is offline with all of its partitions: {}. Other log "
+             "directories are not affected. Repair or replace the disk, then restart the broker.",
+             path, Message(cause));
+  const Status offline =
+      env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the log directory {} is offline", path));
+  std::vector<std::unique_ptr<storage::Log>> logs;
+  for (const auto& partition : partitions_.All()) {
+    if (partition->directory_id() != id) continue;
+    std::unique_ptr<storage::Log> log = co_await partition->GoOffline(id, offline);
+    logs.push_back(std::move(log));
+  }
+  // The moves are cancelled last, because Cancel() waits for a copy step, which may hang on the failed disk.
+  for (const auto& partition :
+       partitions_.Filter([](const Partition& one) { return one.log_move().active(); })) {
+    // If the source has failed, the partial copy is left on the destination disk.
+    const std::optional<DirectoryId> to = partition->directory_id() == id ? std::nullopt : std::optional(id);
+    const std::unique_ptr<storage::FutureLog> future = co_await partition->log_move().Cancel(to);
+  }
+  co_await OnIoThread(env_.blocking_pool, [&logs] { logs.clear(); });
+}
+
+void LogDirectories::RequestFailed(const TopicPartition& partition, std::string_view what,
+                                   const Status& failure) {
+  ++storage_errors_;
+  LogRateLimiter& limit = absl::IsResourceExhausted(failure)  ? disk_full_limit_
+                          : absl::IsPermissionDenied(failure) ? read_only_limit_
+                                                              : corruption_limit_;
+  if (const auto suffix = limit.Admit(env_.clock.Now().nanoseconds() / 1'000'000))
+    log::Error("replica", "The {} failed for partition {}: {}{}", what, ToString(partition), Message(failure),
+               *suffix);
+}
+
+env::Task<Status> LogDirectories::ShutDown(BrokerEpoch broker_epoch, Uuid unacknowledged_incarnation) {
+  std::vector<storage::PartitionCheckpoint> checkpoints;
+  std::vector<ClosingLog> logs;
+  for (const auto& partition : partitions_.All()) {
+    std::vector<storage::PartitionCheckpoint> own = co_await partition->Checkpoints();
+    auto log = co_await partition->Release();
+    if (log == nullptr || own.empty()) continue;
+    own.front().recovery_point = log->log_end_offset();
+    checkpoints.push_back(std::move(own.front()));
+    logs.push_back({std::move(log), nullptr});
+  }
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  for (size_t i = 0; i < logs.size(); ++i)
+    logs[i].directory = logs_.FindDirectory(checkpoints[i].directory_id);
+  (void)co_await CloseLogs(env_.blocking_pool, logs, threads_);
+  storage::LogRegistry::DirectoryFailures unclosed;
+  for (size_t i = 0; i < logs.size(); ++i) {
+    if (!logs[i].closed.ok()) unclosed.emplace(checkpoints[i].directory_id, logs[i].closed);
+  }
+  auto mark = [&] { return logs_.ShutDown(checkpoints, broker_epoch, unacknowledged_incarnation, unclosed); };
+  co_return co_await OnIoThread(env_.blocking_pool, mark);
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,100 @@
+// Manages what the replicas in the broker's log directories have in common. It serializes access to the
+// storage::LogRegistry, writes the checkpoint files, removes deleted files after a delay, takes failed
+// directories offline (KIP-112), and marks the directories at a clean shutdown.
+//
+// Unless a comment says otherwise, the methods may be called from any executor, outside of all lanes.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "broker/replica/log_rate_limiter.h"
+#include "broker/replica/partition_registry.h"
+#include "lib/env/env.h"
+
+namespace dohle::replica {
+
+// A log directory and its replicas, for DescribeLogDirs.
+struct DirectorySummary {
+  std::string path;
+  bool offline = false;
+  int64_t total_bytes = -1;
+  int64_t usable_bytes = -1;
+  std::vector<PartitionSummary> partitions;
+  std::vector<std::pair<TopicPartition, FutureSummary>> futures;  // The replicas that are being moved here.
+};
+
+// The log directories that have failed. They stay offline until the broker restarts. A directory that could
+// not be opened at startup appears only in `paths`, because its id is unknown.
+struct OfflineDirectories {
+  std::vector<DirectoryId> ids;
+  std::vector<std::string> paths;
+};
+
+class LogDirectories : public StorageListener {
+ public:
+  // `env`, `logs` and `partitions` must outlive this object. `threads` I/O threads close the logs at
+  // shutdown.
+  LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions, int threads)
+      : env_(env), logs_(logs), partitions_(partitions), threads_(threads) {}
+
+  // Enters the lane that guards the registry. The next three methods must be called in it.
+  env::Lane::Entry EnterLane() { return lane_.Enter(); }
+  storage::LogRegistry& registry() { return logs_; }
+  // Schedules a file or directory for removal at the wall time `due_ms`, so that reads in progress can
+  // finish.
+  void RemoveLater(std::string path, int64_t due_ms) { removals_.emplace(due_ms, std::move(path)); }
+  // Updates offline() from the registry.
+  void PublishOffline();
+
+  // Returns the directories that are offline now. It is thread-safe.
+  std::shared_ptr<const OfflineDirectories> offline() const { return offline_.load(); }
+  // Returns the number of storage failures since the broker started. It is thread-safe.
+  uint64_t storage_errors() const { return storage_errors_; }
+  // Returns the id of the log directory at `path`, for AlterReplicaLogDirs (KIP-113). Returns kNotFound if
+  // there is no such directory, and kDataLoss if it is offline.
+  env::Task<StatusOr<DirectoryId>> Find(std::string path);
+  env::Task<std::vector<DirectorySummary>> Describe();
+
+  // Writes the current recovery points, log start offsets, high watermarks and cleaner offsets to all log
+  // directories, or only to the directory `only`. A failure does not affect the other directories. Returns
+  // the first error.
+  env::Task<Status> WriteCheckpoints(std::optional<DirectoryId> only = std::nullopt);
+  // Writes the checkpoints of all directories. Logs a failure, and returns false in that case.
+  env::Task<bool> TryWriteCheckpoints();
+  // Rewrites the checkpoints without the entries of removed logs, which would otherwise apply to the next
+  // logs with the same names. A failure is logged.
+  env::Task<void> DropCheckpointsOfRemovedLogs(std::optional<DirectoryId> only = std::nullopt);
+  // Removes the files and directories whose deletion delay has elapsed.
+  env::Task<void> RemoveDueFiles();
+
+  // Implements StorageListener. It takes all partitions in `directory` offline asynchronously.
+  void DirectoryFailed(const DirectoryId& directory, const TopicPartition& partition,
+                       const Status& failure) override;
+  // Implements StorageListener. It counts the failure, and logs each kind of failure at most every ten
+  // seconds.
+  void RequestFailed(const TopicPartition& partition, std::string_view what, const Status& failure) override;
+
+  // Closes all logs and marks the directories as cleanly shut down. `unacknowledged_incarnation` is this
+  // process's incarnation id if it never received a response to its registration, and zero otherwise. No
+  // partition can be used afterwards.
+  env::Task<Status> ShutDown(BrokerEpoch broker_epoch, Uuid unacknowledged_incarnation = Uuid());
+
+ private:
+  env::Task<void> TakeOffline(DirectoryId directory, Status cause);
+
+  env::Env& env_;
+  storage::LogRegistry& logs_;
+  const PartitionRegistry& partitions_;
+  const int threads_;
+  env::Lane lane_;  // The lane guards `logs_` and `removals_`.
+  std::multimap<int64_t, std::string> removals_;
+  std::atomic<uint64_t> checkpoint_turns_{0};
+  std::atomic<uint64_t> storage_errors_{0};
+  std::atomic<std::shared_ptr<const OfflineDirectories>> offline_{
+      std::make_shared<const OfflineDirectories>()};
+  // Each kind of failure has its own limit, because each requires a different action from the administrator.
+  LogRateLimiter disk_full_limit_, read_only_limit_, corruption_limit_;
+};
+
+}  // namespace dohle::replica

@@ -1,0 +1,176 @@
+#include "broker/replica/log_maintenance.h"
+
+#include "broker/storage/flush_schedule.h"
+#include "lib/base/log.h"
+
+namespace dohle::replica {
+namespace {
+
+constexpr int64_t kCheckpointWhileFlushingMs = 5000;
+constexpr size_t kFewFlushes = 16;
+constexpr int kMaxFlushChecks = 10;
+
+}  // namespace
+
+env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& partition, int64_t now_ms) {
+  LocalLog& local = partition.local_log();
+  env::LaneGuard in_lane = co_await local.EnterLane();
+  if (!local.usable()) co_return local.UnusableError();
+  storage::Log& log = local.log();
+  // This runs on an I/O thread, because it reads timestamps from files that may not be cached.
+  auto maintain = [&]() -> Status {
+    Status rolled = log.MaybeRoll(now_ms);
+    if (env::IsDeviceFailure(rolled)) return rolled;
+    // On a full disk, a roll fails until retention has deleted old segments.
+    Status retained = log.ApplyRetention(now_ms, local.high_watermark()).status();
+    return retained.ok() ? rolled : retained;
+  };
+  const Offset old_start = log.log_start_offset();
+  const size_t old_segments = log.segment_count();
+  const Status maintained = co_await OnIoThread(local.pool(), maintain);
+  if (log.log_start_offset() != old_start) local.MarkChanged();
+  local.RequestVerificationAfter(maintained);
+  local.OnRetention();
+  if (env::IsDeviceFailure(maintained)) {
+    local.ReportFailure("retention", maintained);
+    co_return maintained;
+  }
+  std::vector<std::string> deleted = log.TakeDeletedFiles();
+  // Thousands of partitions can roll in one pass, and each keeps its written files open until a sync.
+  const bool changed = log.segment_count() != old_segments || log.log_start_offset() != old_start;
+  auto plan = changed ? partition.flusher().PlanSyncOfOpenFiles() : std::nullopt;
+  in_lane.Leave();
+  if (plan) co_await partition.flusher().SyncOpenFiles(*std::move(plan), now_ms);
+  if (maintained.ok()) co_return deleted;
+  if (deleted.empty()) co_return maintained;
+  log::Warning("replica", "Retention did not complete for {}: {}", ToString(local.name()),
+               Message(maintained));
+  co_return deleted;
+}
+
+env::Task<void> LogMaintenance::ApplyRetention() {
+  for (const auto& partition : partitions_.All()) {
+    const int64_t now_ms = env_.clock.WallTimeMs();
+    auto deleted = co_await RollAndApplyRetention(*partition, now_ms);
+    if (!deleted.ok()) {
+      if (absl::IsFailedPrecondition(deleted.status())) continue;  // The partition was deleted.
+      log::Error("replica", "Cannot apply retention to {}: {}", ToString(partition->name()),
+                 Message(deleted.status()));
+      continue;
+    }
+    if (deleted->empty()) continue;
+    const int64_t due_ms = now_ms + partition->config()->file_delete_delay_ms;
+    env::LaneGuard in_lane = co_await directories_.EnterLane();
+    for (std::string& path : *deleted) directories_.RemoveLater(std::move(path), due_ms);
+  }
+}
+
+env::Task<void> LogMaintenance::ExpireProducers() {
+  for (const auto& partition : partitions_.All()) {
+    const int64_t now_ms = env_.clock.WallTimeMs();
+    LocalLog& local = partition->local_log();
+    env::LaneGuard in_lane = co_await local.EnterLane();
+    if (local.usable()) local.log().ExpireProducers(now_ms);
+  }
+}
+
+env::Task<void> LogMaintenance::CloseIdleFiles() {
+  for (const auto& partition : partitions_.All()) {
+    const int64_t now_ms = env_.clock.WallTimeMs();
+    LocalLog& local = partition->local_log();
+    env::LaneGuard in_lane = co_await local.EnterLane();
+    if (local.has_log()) local.log().CloseIdleFiles();
+    // The background flush visits only logs with new records, but a roll or a truncation writes files too.
+    if (!local.usable() || local.log().unflushed_bytes() > 0) continue;
+    auto plan = partition->flusher().PlanSyncOfOpenFiles();
+    in_lane.Leave();
+    if (plan) co_await partition->flusher().SyncOpenFiles(*std::move(plan), now_ms);
+  }
+}
+
+env::Task<void> LogMaintenance::CreateFiles() {
+  env::LaneGuard in_lane = co_await directories_.EnterLane();
+  Partitions due = std::exchange(without_files_, std::exchange(new_partitions_, {}));
+  in_lane.Leave();
+  for (const auto& partition : due) {
+    LocalLog& local = partition->local_log();
+    env::LaneGuard in_partition_lane = co_await local.EnterLane();
+    if (!local.usable() || local.log().has_files()) continue;
+    const Status created = co_await local.CreateFiles();
+    if (absl::IsResourceExhausted(created)) without_files_.push_back(partition);
+  }
+}
+
+env::Task<void> LogMaintenance::FlushTails() {
+  for (int round = 0; round < kMaxFlushChecks; ++round) {
+    const bool more = co_await FlushDueLogs();
+    if (!more) co_return;
+  }
+}
+
+env::Task<bool> LogMaintenance::FlushDueLogs() {
+  const Partitions all = partitions_.Filter(
+      [](const Partition& partition) { return partition.local_log().unflushed_bytes() > 0; });
+  std::vector<storage::UnflushedLog> unflushed;
+  const int64_t now_ms = env_.clock.WallTimeMs();
+  for (size_t i = 0; i < all.size(); ++i) {
+    const LocalLog& local = all[i]->local_log();
+    if (const uint64_t bytes = local.unflushed_bytes(); bytes > 0)
+      unflushed.push_back({i, bytes, now_ms - local.unflushed_since_ms(), all[i]->config()->flush_ms});
+  }
+  std::map<DirectoryId, Partitions> due;
+  for (const size_t i : storage::PlanBackgroundFlush(unflushed, storage::FlushLimits())) {
+    due[all[i]->directory_id()].push_back(all[i]);
+  }
+  bool many = false;
+  for (const auto& [directory, partitions] : due) {
+    // Each fsync commits the file system's journal, so thousands of them could not keep up with the
+    // producers.
+    bool together = false;
+    if (partitions.size() >= kFewFlushes) together = co_await FlushTogether(directory, partitions);
+    if (!together) co_await FlushOneByOne(partitions);
+    many = many || together;
+  }
+  if (due.empty()) co_return false;
+  // A flush shortens recovery only after the new recovery point is in the checkpoint.
+  const bool written = co_await directories_.TryWriteCheckpoints();
+  co_return written&& many;
+}
+
+env::Task<bool> LogMaintenance::FlushTogether(DirectoryId id, const Partitions& partitions) {
+  env::LaneGuard in_lane = co_await directories_.EnterLane();
+  const storage::LogDirectory* directory = directories_.registry().FindDirectory(id);
+  if (directory == nullptr || directory->offline()) co_return false;
+  const std::shared_ptr<env::FileSystemSyncer> whole = directory->whole_file_system();
+  in_lane.Leave();
+  if (whole == nullptr) co_return false;
+  std::vector<std::pair<std::shared_ptr<Partition>, storage::FlushPlan>> begun;
+  for (const auto& partition : partitions) {
+    auto plan = co_await partition->flusher().BeginFlush(id);
+    if (plan) begun.emplace_back(partition, *std::move(plan));
+  }
+  auto sync = [this, &whole] {
+    return flush_times_.Measure([&whole] { return storage::FlushPlan::ClassifySyncResult(whole->Sync()); });
+  };
+  const Status synced = co_await OnIoThread(env_.blocking_pool, sync);
+  const int64_t now_ms = env_.clock.WallTimeMs();
+  for (auto& [partition, plan] : begun)
+    co_await partition->flusher().EndFlush(std::move(plan), synced, now_ms);
+  co_return true;
+}
+
+env::Task<void> LogMaintenance::FlushOneByOne(const Partitions& partitions) {
+  int64_t written_ms = env_.clock.WallTimeMs();
+  for (const auto& partition : partitions) {
+    Status flushed = co_await partition->flusher().Flush(env_.clock.WallTimeMs());
+    if (!flushed.ok() && !absl::IsFailedPrecondition(flushed) && !env::IsDeviceFailure(flushed)) {
+      log::Error("replica", "Cannot flush {}: {}", ToString(partition->name()), Message(flushed));
+    }
+    // On a slow disk, the loop can take long, so the completed flushes are checkpointed in between.
+    if (env_.clock.WallTimeMs() - written_ms <= kCheckpointWhileFlushingMs) continue;
+    co_await directories_.TryWriteCheckpoints();
+    written_ms = env_.clock.WallTimeMs();
+  }
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,57 @@
+// Implements the periodic tasks that visit the logs of all partitions: retention, background flushes, and the
+// creation and closing of files. Maintenance schedules them. Failures are logged or reported to the
+// partition's StorageListener.
+//
+// Each task may run concurrently with the other tasks, but not with itself.
+#pragma once
+
+#include "broker/replica/log_directories.h"
+
+namespace dohle::replica {
+
+// Rolls the active segment of `partition` if it is too old, and applies retention. Returns the files that the
+// caller should remove after file.delete.delay.ms. `now_ms` is the wall time.
+env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& partition, int64_t now_ms);
+
+class LogMaintenance {
+ public:
+  // The references must outlive this object. `flush_times` records the syncs of whole file systems.
+  LogMaintenance(env::Env& env, LogDirectories& directories, const PartitionRegistry& partitions,
+                 storage::FlushTimes flush_times)
+      : env_(env), directories_(directories), partitions_(partitions), flush_times_(std::move(flush_times)) {}
+
+  // Rolls old segments, applies retention and expires producers, for one partition after the other. The
+  // deleted files are scheduled for removal after file.delete.delay.ms.
+  env::Task<void> ApplyRetention();
+  // Forgets the producers that have been idle for producer.id.expiration.ms.
+  env::Task<void> ExpireProducers();
+  // Flushes the logs whose unflushed data is large or old, so that a recovery has little to read.
+  env::Task<void> FlushTails();
+  // Closes the files that were not used since the last call. It also syncs written files that the background
+  // flush would skip, so that a later call can close them.
+  env::Task<void> CloseIdleFiles();
+  // Creates the directories and files of the logs that were new at the previous call and still have none.
+  env::Task<void> CreateFiles();
+  // Registers a partition whose log has no files yet. It must be called in the lane of the LogDirectories.
+  void AddNewPartition(std::shared_ptr<Partition> partition) {
+    new_partitions_.push_back(std::move(partition));
+  }
+
+ private:
+  using Partitions = std::vector<std::shared_ptr<Partition>>;
+
+  // Flushes the logs that are due now. Returns true if the caller should check again immediately.
+  env::Task<bool> FlushDueLogs();
+  // Flushes `partitions` with one sync of their file system. Returns false if that is not supported.
+  env::Task<bool> FlushTogether(DirectoryId directory, const Partitions& partitions);
+  env::Task<void> FlushOneByOne(const Partitions& partitions);
+
+  env::Env& env_;
+  LogDirectories& directories_;
+  const PartitionRegistry& partitions_;
+  const storage::FlushTimes flush_times_;
+  Partitions new_partitions_;  // The lane of `directories_` guards this member.
+  Partitions without_files_;   // The partitions whose files the next CreateFiles() creates.
+};
+
+}  // namespace dohle::replica
