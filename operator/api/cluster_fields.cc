@@ -334,6 +334,35 @@ void DescribeUpgrade(FieldVisitor& v, Upgrade& upgrade) {
       kFeatureModes, upgrade.features);
 }
 
+// Describes the fields that control what the operator does to a running cluster.
+void DescribeAutomation(FieldVisitor& v, ClusterSpec& s) {
+  v.Group({.name = "balance", .doc = "Configures how the operator moves replicas between brokers."},
+          [&](FieldVisitor& w) { DescribeBalance(w, s.balance); });
+  v.OptionalObject(
+      {.name = "autoscaling",
+       .doc = "Lets the operator change `brokers` to match the load. Leave `brokers` out of your manifest, "
+              "because every apply would reset the number. If omitted, the number of brokers stays as it is.",
+       .rules = BrokerAutoscalingRules()},
+      s.autoscaling, DescribeSpecAutoscaling);
+  v.Group({.name = "roll",
+           .doc = "Configures the rolling restart that follows a change to the brokers' settings."},
+          [&](FieldVisitor& w) { DescribeRoll(w, s.roll); });
+  v.Group({.name = "healing",
+           .doc = "Configures how the operator repairs brokers that do not recover on their own."},
+          [&](FieldVisitor& w) { DescribeHealing(w, s.healing); });
+  v.Group({.name = "upgrade", .doc = "Configures how the brokers are upgraded to another version."},
+          [&](FieldVisitor& w) { DescribeUpgrade(w, s.upgrade); });
+  v.Boolean(
+      {.name = "paused",
+       .doc =
+           "If true, the operator only reports the status of the cluster and does not change the cluster."},
+      s.paused);
+  v.Boolean({.name = "hibernated",
+             .doc = "If true, the operator stops all brokers and keeps their volumes. Set it to false to "
+                    "start the cluster again with all its data."},
+            s.hibernated);
+}
+
 void DescribeSpec(FieldVisitor& v, ClusterSpec& s) {
   v.Integer32(
       {.name = "brokers",
@@ -395,31 +424,7 @@ void DescribeSpec(FieldVisitor& v, ClusterSpec& s) {
                .minimum = 1,
                .maximum = 3600},
               s.termination_grace_period_seconds);
-  v.Group({.name = "balance", .doc = "Configures how the operator moves replicas between brokers."},
-          [&](FieldVisitor& w) { DescribeBalance(w, s.balance); });
-  v.OptionalObject(
-      {.name = "autoscaling",
-       .doc = "Lets the operator change `brokers` to match the load. Leave `brokers` out of your manifest, "
-              "because every apply would reset the number. If omitted, the number of brokers stays as it is.",
-       .rules = BrokerAutoscalingRules()},
-      s.autoscaling, DescribeSpecAutoscaling);
-  v.Group({.name = "roll",
-           .doc = "Configures the rolling restart that follows a change to the brokers' settings."},
-          [&](FieldVisitor& w) { DescribeRoll(w, s.roll); });
-  v.Group({.name = "healing",
-           .doc = "Configures how the operator repairs brokers that do not recover on their own."},
-          [&](FieldVisitor& w) { DescribeHealing(w, s.healing); });
-  v.Group({.name = "upgrade", .doc = "Configures how the brokers are upgraded to another version."},
-          [&](FieldVisitor& w) { DescribeUpgrade(w, s.upgrade); });
-  v.Boolean(
-      {.name = "paused",
-       .doc =
-           "If true, the operator only reports the status of the cluster and does not change the cluster."},
-      s.paused);
-  v.Boolean({.name = "hibernated",
-             .doc = "If true, the operator stops all brokers and keeps their volumes. Set it to false to "
-                    "start the cluster again with all its data."},
-            s.hibernated);
+  DescribeAutomation(v, s);
 }
 
 }  // namespace

@@ -22,8 +22,7 @@ void Cut(std::string& message) {
 void SetCondition(std::vector<Condition>& conditions, Condition condition, int64_t now_ms) {
   Cut(condition.message);
   condition.last_transition_time_ms = now_ms;
-  const auto found = std::find_if(conditions.begin(), conditions.end(),
-                                  [&](const Condition& other) { return other.type == condition.type; });
+  const auto found = std::ranges::find(conditions, condition.type, &Condition::type);
   if (found == conditions.end()) {
     conditions.push_back(std::move(condition));
     return;
@@ -35,8 +34,7 @@ void SetCondition(std::vector<Condition>& conditions, Condition condition, int64
 }
 
 const Condition* FindCondition(const std::vector<Condition>& conditions, std::string_view type) {
-  const auto found = std::find_if(conditions.begin(), conditions.end(),
-                                  [&](const Condition& condition) { return condition.type == type; });
+  const auto found = std::ranges::find(conditions, type, &Condition::type);
   return found == conditions.end() ? nullptr : &*found;
 }
 

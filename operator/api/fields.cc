@@ -105,8 +105,6 @@ std::span<const std::string_view> DeletionPolicyNames() { return kDeletionPolici
 std::span<const std::string_view> AdoptionPolicyNames() { return kAdoptionPolicies; }
 std::span<const std::string_view> ListenerTypeNames() { return kListenerTypes; }
 std::span<const std::string_view> KeyOrderNames() { return kKeyOrders; }
-std::string_view Name(DeletionPolicy policy) { return kDeletionPolicies[static_cast<size_t>(policy)]; }
-std::string_view Name(AdoptionPolicy policy) { return kAdoptionPolicies[static_cast<size_t>(policy)]; }
 std::string_view Name(ListenerType type) { return kListenerTypes[static_cast<size_t>(type)]; }
 
 }  // namespace dohle::api

@@ -27,8 +27,8 @@ struct CelRule {
   std::string message;
 };
 
-// The format of a string. The CRD contains `pattern`, and decoding calls `matches`. A test checks that the
-// two agree.
+// The format of a string. The CRD contains `pattern`, and decoding calls `matches`, which applies that
+// pattern.
 struct StringFormat {
   std::string_view pattern;  // An RE2 expression that is anchored at both ends and contains no quotes.
   std::string_view message;  // Continues the field's name in an error message: "must be a size ...".
@@ -173,8 +173,6 @@ std::span<const std::string_view> DeletionPolicyNames();
 std::span<const std::string_view> AdoptionPolicyNames();
 std::span<const std::string_view> ListenerTypeNames();
 std::span<const std::string_view> KeyOrderNames();
-std::string_view Name(DeletionPolicy policy);
-std::string_view Name(AdoptionPolicy policy);
 std::string_view Name(ListenerType type);
 
 }  // namespace dohle::api

@@ -3,13 +3,12 @@
 #include <algorithm>
 #include <numeric>
 #include <vector>
+#include "absl/strings/ascii.h"
 
 namespace dohle::api {
 namespace {
 
 constexpr size_t kMaxNameBytes = 64;
-
-char Lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
 
 // Returns the Levenshtein distance, ignoring case.
 size_t Distance(std::string_view a, std::string_view b) {
@@ -19,7 +18,7 @@ size_t Distance(std::string_view a, std::string_view b) {
     size_t diagonal = row[0];
     row[0] = i + 1;
     for (size_t j = 0; j < b.size(); ++j) {
-      const size_t changed = diagonal + (Lower(a[i]) == Lower(b[j]) ? 0 : 1);
+      const size_t changed = diagonal + (absl::ascii_tolower(a[i]) == absl::ascii_tolower(b[j]) ? 0 : 1);
       diagonal = row[j + 1];
       row[j + 1] = std::min({row[j + 1] + 1, row[j] + 1, changed});
     }

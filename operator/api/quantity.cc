@@ -37,8 +37,7 @@ constexpr std::array<Suffix, 16> kSuffixes = {{{"", 0, 0},
                                                {"Ei", 60, 0}}};
 
 std::optional<Suffix> ParseSuffix(std::string_view text) {
-  const auto known = std::find_if(kSuffixes.begin(), kSuffixes.end(),
-                                  [&](const Suffix& suffix) { return suffix.text == text; });
+  const auto known = std::ranges::find(kSuffixes, text, &Suffix::text);
   if (known != kSuffixes.end()) return *known;
   if (text.front() != 'e' && text.front() != 'E') return std::nullopt;
   text.remove_prefix(1);

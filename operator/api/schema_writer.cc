@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "operator/api/string_formats.h"
 #include "operator/api/writer.h"
 
@@ -18,12 +19,7 @@ constexpr char kIntOrString[] = "x-kubernetes-int-or-string";
 
 // Returns `text` as a single-quoted CEL string. Quotes are not escaped, because patterns contain none.
 std::string Literal(std::string_view text) {
-  std::string literal = "'";
-  for (const char c : text) {
-    if (c == '\\') literal += '\\';
-    literal += c;
-  }
-  return literal + "'";
+  return "'" + absl::StrReplaceAll({text.data(), text.size()}, {{"\\", "\\\\"}}) + "'";
 }
 
 bool HasDefault(const Json& schema) {
@@ -146,8 +142,7 @@ void SchemaWriter::Pairs(const Field& field, StringPairs&) {
 }
 
 void SchemaWriter::Raw(const Field& field, RawJson& value) {
-  Json anything = {{"type", "object"}, {kPreserve, true}};
-  Json property = std::move(anything);
+  Json property = {{"type", "object"}, {kPreserve, true}};
   if (field.raw_list) {
     property = {{"type", "array"}, {"items", std::move(property)}, {"x-kubernetes-list-type", "atomic"}};
     if (field.max_items != 0) property["maxItems"] = field.max_items;

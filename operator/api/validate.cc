@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/quantity.h"
 #include "operator/api/string_formats.h"
@@ -40,17 +41,13 @@ std::string_view UnknownPlaceholder(std::string_view text) {
     const size_t close = text.find('}', open);
     const std::string_view found =
         text.substr(open, close == std::string_view::npos ? std::string_view::npos : close - open + 1);
-    if (std::find(kAdvertisedPlaceholders.begin(), kAdvertisedPlaceholders.end(), found) ==
-        kAdvertisedPlaceholders.end()) {
-      return found;
-    }
+    if (std::ranges::find(kAdvertisedPlaceholders, found) == kAdvertisedPlaceholders.end()) return found;
     text = text.substr(close + 1);
   }
 }
 
 bool IsHostCharacter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         std::string_view(".-_:{}[]").find(c) != std::string_view::npos;
+  return absl::ascii_isalnum(c) || std::string_view(".-_:{}[]").find(c) != std::string_view::npos;
 }
 
 void ValidateListener(const std::string& path, const Listener& listener, FieldErrors& errors) {

@@ -7,6 +7,8 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
+#include "absl/strings/ascii.h"
+
 namespace dohle::api {
 namespace {
 
@@ -17,8 +19,7 @@ using Json = nlohmann::json;
 bool IsPlainText(std::string_view text) {
   constexpr std::array<std::string_view, 11> kWords = {"true", "false", "yes",  "no",  "on", "off",
                                                        "y",    "n",     "null", "nan", "inf"};
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+  const std::string lower = absl::AsciiStrToLower(std::string(text));
   if (std::find(kWords.begin(), kWords.end(), lower) != kWords.end()) return false;
   const bool printable = std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c != 0x7f; });
   if (!printable || text.ends_with(' ')) return false;

@@ -1,16 +1,14 @@
 dohle_library(operator_local
-  SRCS api_store.cc api_store_deletion.cc cel.cc cel_parser.cc claim_directories.cc container_runner.cc container_log.cc
-       admission_error.cc field_ownership.cc kinds.cc manifest_directory.cc object_follower.cc object_log.cc object_store.cc
-       pod_plan.cc pod_runner.cc regular_expression.cc schema.cc schema_validator.cc selector.cc
-       service_proxy.cc store_watch.cc yaml_document.cc
-       deletion_request.cc yaml_builder.cc yaml_scalar.cc
+  SRCS admission_error.cc api_store.cc cel.cc cel_parser.cc claim_directories.cc container_log.cc container_runner.cc
+       deletion_request.cc field_ownership.cc garbage_collector.cc kinds.cc manifest_directory.cc object_fields.cc
+       object_follower.cc object_log.cc object_registry.cc object_store.cc pod_plan.cc pod_runner.cc schema.cc
+       schema_validator.cc selector.cc service_proxy.cc store_watch.cc yaml_builder.cc yaml_document.cc yaml_scalar.cc
   DEPS k8s operator_api http nlohmann_json::nlohmann_json yaml-cpp)
 
 dohle_test(operator_local_test
-  SRCS api_store_test.cc cel_test.cc crd_admission_test.cc field_ownership_test.cc
-       manifest_directory_test.cc pod_plan_test.cc pod_runner_test.cc regular_expression_test.cc
+  SRCS api_store_test.cc cel_test.cc crd_admission_test.cc field_ownership_test.cc garbage_collector_test.cc
+       manifest_directory_test.cc manifest_mistakes_test.cc object_registry_test.cc pod_plan_test.cc pod_runner_test.cc
        schema_validator_test.cc service_proxy_test.cc yaml_document_test.cc
-       manifest_mistakes_test.cc
   DEPS operator_local env_sim env_posix)
 
 dohle_fuzz(cel_fuzz SRCS cel_fuzz.cc DEPS operator_local)

@@ -1,11 +1,9 @@
 #include "operator/local/cel.h"
 
 #include <algorithm>
-#include <cmath>
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "operator/api/quantity.h"
 #include "operator/local/cel_node.h"
 
@@ -47,13 +45,6 @@ size_t Weight(const Json& json) {
 size_t CountCharacters(const std::string& text) {
   return static_cast<size_t>(std::count_if(text.begin(), text.end(),
                                            [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; }));
-}
-
-std::string MapAscii(std::string text, char from, char to, int add) {
-  for (char& c : text) {
-    if (c >= from && c <= to) c = static_cast<char>(c + add);
-  }
-  return text;
 }
 
 class Evaluation {
@@ -255,49 +246,21 @@ class Evaluation {
     const auto& text = values[0].json().get_ref<const std::string&>();
     const auto& other = values[1].json().get_ref<const std::string&>();
     if (node.name == "startsWith") return Own(text.starts_with(other));
-    if (node.name == "endsWith") return Own(text.ends_with(other));
-    if (node.name == "contains") return Own(text.find(other) != std::string::npos);
     if (node.name != "matches") return NoOverload(node.name);
     DOHLE_RETURN_IF_ERROR(Pay(text.size() * (other.size() / 16 + 1)));
     if (node.expression) return Own(node.expression->MatchesPartOf(text));
-    DOHLE_ASSIGN_OR_RETURN(const RegularExpression expression, RegularExpression::Parse(other));
+    DOHLE_ASSIGN_OR_RETURN(const auto expression, api::RegularExpression::Parse(other));
     return Own(expression.MatchesPartOf(text));
   }
 
   static StatusOr<Value> CallOfOne(const std::string& name, const Json& value) {
     // Types are only compared with each other, so their names can stand for them.
     if (name == "type") return Own(IsInteger(value) ? "int" : value.type_name());
-    if (name == "size") {
-      if (value.is_string()) return Own(CountCharacters(value.get_ref<const std::string&>()));
-      if (value.is_array() || value.is_object()) return Own(value.size());
-    } else if (name == "string") {
-      if (value.is_string()) return Own(value);
-      if (value.is_number() || value.is_boolean()) return Own(k8s::WriteJson(value));
-    } else if (name == "int") {
-      int64_t number = 0;
-      if (IsInteger(value)) return Own(value);
-      if (value.is_number_float() && std::abs(value.get<double>()) < 9.2e18)
-        return Own(static_cast<int64_t>(value.get<double>()));
-      if (value.is_string() && absl::SimpleAtoi(value.get_ref<const std::string&>(), &number))
-        return Own(number);
-      if (value.is_string()) return EvaluationError("cannot convert to int");
-    } else if (name == "double") {
-      double number = 0;
-      if (value.is_number()) return Own(value.get<double>());
-      if (value.is_string() && absl::SimpleAtod(value.get_ref<const std::string&>(), &number))
-        return Own(number);
-      if (value.is_string()) return EvaluationError("cannot convert to double");
-    } else if (value.is_string()) {
-      const auto& text = value.get_ref<const std::string&>();
-      if (name == "isQuantity") return Own(api::ParseQuantity(text).has_value());
-      if (name == "lowerAscii") return Own(MapAscii(text, 'A', 'Z', 32));
-      if (name == "upperAscii") return Own(MapAscii(text, 'a', 'z', -32));
-      if (name == "trim") {
-        const size_t from = text.find_first_not_of(" \t\n\r");
-        if (from == std::string::npos) return Own("");
-        return Own(text.substr(from, text.find_last_not_of(" \t\n\r") - from + 1));
-      }
-    }
+    if (name == "size" && value.is_structured()) return Own(value.size());
+    if (!value.is_string()) return NoOverload(name);
+    const auto& text = value.get_ref<const std::string&>();
+    if (name == "size") return Own(CountCharacters(text));
+    if (name == "isQuantity") return Own(api::ParseQuantity(text).has_value());
     return NoOverload(name);
   }
 
@@ -317,40 +280,27 @@ class Evaluation {
   StatusOr<Value> Macro(const CelNode& node) {
     DOHLE_ASSIGN_OR_RETURN(const Value range, Run(node.parts[0]));
     DOHLE_ASSIGN_OR_RETURN(const std::vector<Value> elements, Elements(range));
-    const bool quantifier = node.name == "all" || node.name == "exists";
-    const bool decided = node.name == "exists";
-    Json result = Json::array();
+    const bool counts = node.name == "exists_one";
+    // For all() and exists(), one element with this result decides, and errors in other elements are ignored.
+    const bool decisive = node.name == "exists";
     int64_t matched = 0;
     Status failed;
     for (const Value& element : elements) {
       variables_.emplace_back(node.variable, Borrow(element.json()));
-      const StatusOr<Value> value = Run(node.parts[1]);
-      StatusOr<Value> mapped = value;
-      const bool maps = node.name == "map";
-      const bool chosen = value.ok() && value->json().is_boolean() && value->json().get<bool>();
-      if (maps && node.parts.size() == 3 && chosen) mapped = Run(node.parts[2]);
+      StatusOr<Value> value = Run(node.parts[1]);
       variables_.pop_back();
-      Status status = mapped.status();
-      if (status.ok() && (!maps || node.parts.size() == 3) && !value->json().is_boolean())
-        status = NoOverload(node.name);
-      if (!status.ok()) {
-        if (!quantifier || status.code() == StatusCode::kResourceExhausted) return status;
-        failed = status;
+      if (value.ok() && !value->json().is_boolean()) value = NoOverload(node.name);
+      if (!value.ok()) {
+        if (counts || absl::IsResourceExhausted(value.status())) return value;
+        failed = value.status();
         continue;
       }
-      if (quantifier && chosen == decided) return Own(decided);
-      matched += chosen ? 1 : 0;
-      const Json* added = nullptr;
-      if (maps && (node.parts.size() == 2 || chosen)) added = &mapped->json();
-      if (node.name == "filter" && chosen) added = &element.json();
-      if (added == nullptr) continue;
-      DOHLE_RETURN_IF_ERROR(Pay(Weight(*added)));
-      result.push_back(*added);
+      const bool holds = value->json().get<bool>();
+      if (!counts && holds == decisive) return Own(decisive);
+      if (holds) ++matched;
     }
     if (!failed.ok()) return failed;
-    if (quantifier) return Own(!decided);
-    if (node.name == "exists_one") return Own(matched == 1);
-    return Own(std::move(result));
+    return Own(counts ? matched == 1 : !decisive);
   }
 
   std::vector<std::pair<std::string, Value>> variables_;
@@ -372,11 +322,11 @@ StatusOr<Json> CelProgram::EvaluateToJson(const Json& self, const Json* old_self
 }
 
 StatusOr<bool> CelProgram::Evaluate(const Json& self, const Json* old_self) const {
-  DOHLE_ASSIGN_OR_RETURN(const Value value, Evaluation(self, old_self).Run(*root_));
-  if (!value.json().is_boolean())
+  DOHLE_ASSIGN_OR_RETURN(const Json value, EvaluateToJson(self, old_self));
+  if (!value.is_boolean())
     return MakeStatus(StatusCode::kInvalidArgument,
                       "evaluation error: the result of the rule is not a boolean");
-  return value.json().get<bool>();
+  return value.get<bool>();
 }
 
 }  // namespace dohle::local

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "lib/base/status.h"
-#include "operator/local/regular_expression.h"
+#include "operator/api/regular_expression.h"
 
 namespace dohle::local {
 
@@ -25,14 +25,14 @@ struct CelNode {
     kTernary,   // parts[0] ? parts[1] : parts[2]
     kOperator,  // The unary or binary operator `name`: ! - + * / % == != < <= > >= in
     kCall,      // name(parts...), where parts[0] is the receiver of a method
-    kMacro,     // parts[0].name(variable, parts[1]...)
+    kMacro,     // parts[0].name(variable, parts[1])
   };
   Kind kind = Kind::kLiteral;
   std::string name;
   std::string variable;
   nlohmann::json literal;
   std::vector<CelNode> parts;
-  std::optional<RegularExpression> expression;  // The compiled pattern of matches(), if it is a literal.
+  std::optional<api::RegularExpression> expression;  // The compiled pattern of matches(), if it is a literal.
 };
 
 // Parses `text`, and sets `*uses_old_self` to whether it refers to oldSelf. Returns kInvalidArgument with the

@@ -1,18 +1,18 @@
-#include "absl/strings/numbers.h"
-
 #include <algorithm>
 #include <array>
 #include <cctype>
 #include <charconv>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/numbers.h"
 #include "operator/local/cel.h"
 #include "operator/local/cel_node.h"
 
 namespace dohle::local {
 namespace {
 
-constexpr std::array<std::string_view, 5> kMacros{"all", "exists", "exists_one", "filter", "map"};
+constexpr std::array<std::string_view, 3> kMacros{"all", "exists", "exists_one"};
 
 struct Token {
   enum class Kind { kEnd, kName, kNumber, kString, kSign };
@@ -116,11 +116,12 @@ CelNode Node(CelNode::Kind kind, std::string name, std::vector<CelNode> parts) {
   return node;
 }
 
-CelNode Operator(std::string name, CelNode left, CelNode right) {
+// An initializer list would copy the subtrees.
+template <typename... Nodes>
+std::vector<CelNode> Parts(Nodes... nodes) {
   std::vector<CelNode> parts;
-  parts.push_back(std::move(left));
-  parts.push_back(std::move(right));
-  return Node(CelNode::Kind::kOperator, std::move(name), std::move(parts));
+  (parts.push_back(std::move(nodes)), ...);
+  return parts;
 }
 
 class Parser {
@@ -154,22 +155,15 @@ class Parser {
   StatusOr<CelNode> Expression() {
     // All nesting passes through this function. Chains of operators and selections also deepen the tree, so
     // they have their own limits.
-    struct Depth {
-      explicit Depth(int& d) : depth(++d) {}
-      ~Depth() { --depth; }
-      int& depth;
-    } depth(depth_);
+    ++depth_;
+    const absl::Cleanup leave = [this] { --depth_; };
     if (depth_ > kMaxCelDepth) return Malformed(Now().at, "the expression is nested too deeply");
     DOHLE_ASSIGN_OR_RETURN(CelNode condition, Level(0));
     if (!Take("?")) return condition;
     DOHLE_ASSIGN_OR_RETURN(CelNode yes, Expression());
     DOHLE_RETURN_IF_ERROR(Expect(":"));
     DOHLE_ASSIGN_OR_RETURN(CelNode no, Expression());
-    std::vector<CelNode> parts;
-    parts.push_back(std::move(condition));
-    parts.push_back(std::move(yes));
-    parts.push_back(std::move(no));
-    return Node(CelNode::Kind::kTernary, "", std::move(parts));
+    return Node(CelNode::Kind::kTernary, "", Parts(std::move(condition), std::move(yes), std::move(no)));
   }
 
   // Parses the binary operators of one precedence level. Level 0 has the lowest precedence.
@@ -187,7 +181,7 @@ class Parser {
       if (chained >= kMaxCelDepth) return Malformed(Now().at, "too many operators in one chain");
       ++at_;
       DOHLE_ASSIGN_OR_RETURN(CelNode right, Level(level + 1));
-      left = Operator(name, std::move(left), std::move(right));
+      left = Node(CelNode::Kind::kOperator, name, Parts(std::move(left), std::move(right)));
       if (level == 0) left.kind = CelNode::Kind::kOr;
       if (level == 1) left.kind = CelNode::Kind::kAnd;
     }
@@ -201,11 +195,8 @@ class Parser {
       if (signs.size() > kMaxCelDepth) return Unexpected();
     }
     DOHLE_ASSIGN_OR_RETURN(CelNode node, Member());
-    for (; !signs.empty(); signs.pop_back()) {
-      std::vector<CelNode> parts;
-      parts.push_back(std::move(node));
-      node = Node(CelNode::Kind::kOperator, signs.back(), std::move(parts));
-    }
+    for (; !signs.empty(); signs.pop_back())
+      node = Node(CelNode::Kind::kOperator, signs.back(), Parts(std::move(node)));
     return node;
   }
 
@@ -216,16 +207,14 @@ class Parser {
       if (Take("[")) {
         DOHLE_ASSIGN_OR_RETURN(CelNode index, Expression());
         DOHLE_RETURN_IF_ERROR(Expect("]"));
-        node = Operator("[]", std::move(node), std::move(index));
-        node.kind = CelNode::Kind::kIndex;
+        node = Node(CelNode::Kind::kIndex, "[]", Parts(std::move(node), std::move(index)));
         continue;
       }
       if (!Take(".")) return node;
       if (Now().kind != Token::Kind::kName) return Unexpected();
       std::string name = Now().text;
       ++at_;
-      std::vector<CelNode> parts;
-      parts.push_back(std::move(node));
+      std::vector<CelNode> parts = Parts(std::move(node));
       if (!IsSign("(")) {
         node = Node(CelNode::Kind::kSelect, std::move(name), std::move(parts));
         continue;
@@ -255,7 +244,7 @@ class Parser {
     }
     const bool macro = receivers == 1 && std::find(kMacros.begin(), kMacros.end(), name) != kMacros.end();
     if (macro) {
-      if (arguments < 2 || arguments > (name == "map" ? 3 : 2) || parts[1].kind != CelNode::Kind::kName)
+      if (arguments != 2 || parts[1].kind != CelNode::Kind::kName)
         return Malformed(begin, name + "() takes a variable and an expression");
       CelNode node = Node(CelNode::Kind::kMacro, name, {});
       node.variable = parts[1].name;
@@ -267,7 +256,7 @@ class Parser {
     if (node.name == "matches" && node.parts.size() == 2 && node.parts[1].kind == CelNode::Kind::kLiteral &&
         node.parts[1].literal.is_string()) {
       DOHLE_ASSIGN_OR_RETURN(node.expression,
-                             RegularExpression::Parse(node.parts[1].literal.get<std::string>()));
+                             api::RegularExpression::Parse(node.parts[1].literal.get<std::string>()));
     }
     return node;
   }

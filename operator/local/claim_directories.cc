@@ -5,6 +5,7 @@
 
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
+#include "operator/local/object_fields.h"
 #include "operator/local/pod_plan.h"
 #include "operator/local/pod_runner.h"
 
@@ -15,27 +16,14 @@ using k8s::Json;
 using k8s::ObjectName;
 
 constexpr const char* kProtection = "kubernetes.io/pvc-protection";
-constexpr absl::Duration kRetryDelay = absl::Seconds(1);
+constexpr absl::Duration kClaimRetryDelay = absl::Seconds(1);
 constexpr absl::Duration kUseInterval = absl::Milliseconds(100);
 
-bool IsProtected(const Json& claim) {
-  const Json* finalizers = k8s::Find(claim, "metadata.finalizers");
-  if (finalizers == nullptr || !finalizers->is_array()) return false;
-  for (const Json& finalizer : *finalizers) {
-    if (finalizer == kProtection) return true;
-  }
-  return false;
-}
+bool IsProtected(const Json& claim) { return HasFinalizer(claim, kProtection); }
 
 // Returns a patch that adds or removes the finalizer. It applies only to this resource version of the claim.
 Json ProtectionPatch(const Json& claim, bool keep) {
-  Json rest = Json::array();
-  const Json* finalizers = k8s::Find(claim, "metadata.finalizers");
-  if (finalizers != nullptr && finalizers->is_array()) {
-    for (const Json& finalizer : *finalizers) {
-      if (finalizer != kProtection) rest.push_back(finalizer);
-    }
-  }
+  Json rest = FinalizersExcept(claim, kProtection);
   if (keep) rest.push_back(kProtection);
   Json patch = {{"metadata", {{"resourceVersion", k8s::FindString(claim, "metadata.resourceVersion")}}}};
   patch["metadata"]["finalizers"] = rest.empty() ? Json(nullptr) : std::move(rest);
@@ -45,7 +33,7 @@ Json ProtectionPatch(const Json& claim, bool keep) {
 Json BoundStatus(const ObjectName& name, const Json& claim) {
   const std::string size = k8s::FindString(claim, "spec.resources.requests.storage");
   Json bound = k8s::NewObject(k8s::kPersistentVolumeClaims, name);
-  bound["metadata"]["uid"] = k8s::FindString(claim, "metadata.uid");
+  bound["metadata"]["uid"] = UidOf(claim);
   bound["status"] = {{"phase", "Bound"}, {"capacity", {{"storage", size}}}};
   return bound;
 }
@@ -72,8 +60,8 @@ void ClaimDirectories::Stop() {
 void ClaimDirectories::OnClaim(const ObjectName& name, const std::shared_ptr<const Json>& object) {
   if (object == nullptr) {
     env::Spawn(executor_, Forget(name));
-  } else if (k8s::Find(*object, "metadata.deletionTimestamp") != nullptr) {
-    const std::string uid = k8s::FindString(*object, "metadata.uid");
+  } else if (IsDeleting(*object)) {
+    const std::string uid = UidOf(*object);
     if (releasing_.insert(uid).second) env::Spawn(executor_, Release(name, uid));
   } else {
     env::Spawn(executor_, Bind(name, object));
@@ -104,7 +92,7 @@ env::Task<void> ClaimDirectories::Bind(ObjectName name, std::shared_ptr<const Js
   if (status.ok() || status.code() == StatusCode::kAborted || status.code() == StatusCode::kNotFound)
     co_return;
   log::Error("pods", "Cannot bind the claim {}: {}", k8s::ToString(name), Message(status));
-  const bool stopped = co_await stop_.SleepFor(kRetryDelay);
+  const bool stopped = co_await stop_.SleepFor(kClaimRetryDelay);
   if (stopped) co_return;
   const auto now = follower_.objects().find(name);
   if (now != follower_.objects().end()) OnClaim(name, now->second);
@@ -132,7 +120,7 @@ env::Task<void> ClaimDirectories::Release(ObjectName name, std::string uid) {
   co_await RemoveDirectory(name);
   for (;;) {
     const StatusOr<Json> claim = co_await client_.Get(k8s::kPersistentVolumeClaims, name);
-    const bool there = claim.ok() && k8s::FindString(*claim, "metadata.uid") == uid && IsProtected(*claim);
+    const bool there = claim.ok() && UidOf(*claim) == uid && IsProtected(*claim);
     if (claim.ok() ? !there : absl::IsNotFound(claim.status())) break;
     if (there) {
       const Json patch = ProtectionPatch(*claim, false);
@@ -140,7 +128,7 @@ env::Task<void> ClaimDirectories::Release(ObjectName name, std::string uid) {
           co_await client_.MergePatch(k8s::kPersistentVolumeClaims, name, patch, k8s::Subresource::kNone);
       if (freed.ok()) break;
     }
-    const bool ended = co_await stop_.SleepFor(kRetryDelay);
+    const bool ended = co_await stop_.SleepFor(kClaimRetryDelay);
     if (ended) co_return;
   }
   releasing_.erase(uid);

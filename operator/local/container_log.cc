@@ -22,7 +22,7 @@ StatusOr<std::string> ReadEnd(env::FileSystem& files, const std::string& path, u
   return text;
 }
 
-StatusOr<uint64_t> SizeOnceShort(env::FileSystem& files, const std::string& path) {
+StatusOr<uint64_t> RotateIfLong(env::FileSystem& files, const std::string& path) {
   if (!files.Exists(path)) return 0;
   DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file, files.Open(path, env::OpenMode::kReadOnly));
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
@@ -34,7 +34,7 @@ StatusOr<uint64_t> SizeOnceShort(env::FileSystem& files, const std::string& path
 }  // namespace
 
 uint64_t BeginContainerLog(env::FileSystem& files, const std::string& path) {
-  const StatusOr<uint64_t> size = SizeOnceShort(files, path);
+  const StatusOr<uint64_t> size = RotateIfLong(files, path);
   if (!size.ok()) log::Warning("pods", "{}", Message(size.status()));
   return size.value_or(0);
 }

@@ -44,8 +44,6 @@ ContainerRunner::ContainerRunner(env::Env& env, env::Executor& executor, env::Pr
       on_change_(std::move(on_change)),
       restarts_(settings_.restarts) {}
 
-int64_t ContainerRunner::pid() const { return run_ == nullptr ? 0 : run_->process->pid(); }
-
 void ContainerRunner::SetWaiting(std::string reason, std::string message) {
   state_ = State::kWaiting;
   reason_ = std::move(reason);

@@ -77,7 +77,6 @@ class ContainerRunner : public std::enable_shared_from_this<ContainerRunner> {
   // Returns true if the container has exited and will not be restarted.
   bool ended() const { return state_ == State::kTerminated; }
   bool succeeded() const { return ended() && last_exit_.code == 0 && last_exit_.signal == 0; }
-  int64_t pid() const;
   // Returns the status as a core/v1 ContainerStatus.
   k8s::Json StatusJson() const;
 

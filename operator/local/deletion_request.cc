@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/k8s/object.h"
+#include "operator/local/object_fields.h"
 
 namespace dohle::local {
 namespace {
@@ -47,10 +48,7 @@ std::vector<DeletionRequest> TakeDeletionRequests(env::Env& env, const std::stri
     for (const Json& object : *objects) {
       const Kind* kind = FindKind(k8s::FindString(object, "apiVersion"), k8s::FindString(object, "kind"));
       if (kind == nullptr) continue;
-      requests.push_back(
-          {kind,
-           {k8s::FindString(object, "metadata.namespace"), k8s::FindString(object, "metadata.name")},
-           k8s::FindString(object, "metadata.uid")});
+      requests.push_back({kind, NameOf(object), UidOf(object)});
     }
   }
   return requests;

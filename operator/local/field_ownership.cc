@@ -42,13 +42,12 @@ constexpr std::array<ListKeys, 20> kLists{{
 
 enum class Shape { kLeaf, kMap, kList };
 
-std::string Below(const std::string& path, const std::string& key) {
+std::string ChildPath(const std::string& path, const std::string& key) {
   return path.empty() ? key : path + "." + key;
 }
 
 const ListKeys* FindKeys(const std::string& path) {
-  const auto* found =
-      std::find_if(kLists.begin(), kLists.end(), [&](const ListKeys& list) { return list.path == path; });
+  const auto* found = std::ranges::find(kLists, path, &ListKeys::path);
   return found == kLists.end() ? nullptr : found;
 }
 
@@ -81,14 +80,16 @@ Shape ShapeOf(const Json& value, const std::string& path) {
 }
 
 // Gives uniform access to the children of a map or a keyed list.
-class Node {
+class ChildAccess {
  public:
-  Node(Shape shape, std::string path) : shape_(shape), path_(std::move(path)) {
+  ChildAccess(Shape shape, std::string path) : shape_(shape), path_(std::move(path)) {
     if (shape_ == Shape::kList) keys_ = FindKeys(path_);
   }
 
   // Returns the path of a child. Paths contain no indices, so the items of a list have the list's own path.
-  std::string PathOf(const std::string& id) const { return shape_ == Shape::kMap ? Below(path_, id) : path_; }
+  std::string PathOf(const std::string& id) const {
+    return shape_ == Shape::kMap ? ChildPath(path_, id) : path_;
+  }
   template <typename J>
   J* Child(J& node, const std::string& id) const {
     if (shape_ == Shape::kMap) {
@@ -137,12 +138,12 @@ Json Merge(const Json* live, const Json& applied, const std::string& path) {
   const Shape shape = ShapeOf(applied, path);
   if (shape == Shape::kLeaf) return applied;
   if (live != nullptr && ShapeOf(*live, path) != shape) live = nullptr;
-  const Node node(shape, path);
+  const ChildAccess node(shape, path);
   if (shape == Shape::kMap) {
     Json merged = live == nullptr ? Json::object() : *live;
     for (const auto& [key, value] : applied.items()) {
       if (value.is_null()) continue;
-      merged[key] = Merge(live == nullptr ? nullptr : node.Child(*live, key), value, Below(path, key));
+      merged[key] = Merge(live == nullptr ? nullptr : node.Child(*live, key), value, ChildPath(path, key));
     }
     return merged;
   }
@@ -163,7 +164,7 @@ void Remove(Json& live, const Json& previous, const Json* next, const std::vecto
   const Shape shape = ShapeOf(previous, path);
   if (shape == Shape::kLeaf || ShapeOf(live, path) != shape) return;
   if (next != nullptr && ShapeOf(*next, path) != shape) next = nullptr;
-  const Node node(shape, path);
+  const ChildAccess node(shape, path);
   for (const std::string& id : node.Ids(previous)) {
     Json* live_child = node.Child(live, id);
     if (live_child == nullptr) continue;
@@ -188,7 +189,7 @@ void Remove(Json& live, const Json& previous, const Json* next, const std::vecto
 
 void Take(Json& other, const Json& applied, const std::string& path, std::vector<std::string>& taken) {
   const Shape shape = ShapeOf(applied, path);
-  const Node node(shape, path);
+  const ChildAccess node(shape, path);
   for (const std::string& id : node.Ids(applied)) {
     Json* theirs = node.Child(other, id);
     if (theirs == nullptr) continue;
@@ -205,6 +206,24 @@ void Take(Json& other, const Json& applied, const std::string& path, std::vector
 }
 
 }  // namespace
+
+Status ApplyFields(Json& live, Json& applied, const std::string& manager, Json desired, bool force) {
+  std::vector<Json> others;
+  for (auto& [name, fields] : applied.items()) {
+    if (name == manager) continue;
+    const std::vector<std::string> taken = TakeOver(fields, desired);
+    if (!taken.empty() && !force) {
+      return MakeStatus(StatusCode::kAborted, "Apply failed with {} conflict(s) with \"{}\": {}",
+                        taken.size(), name, taken.front());
+    }
+    others.push_back(fields);
+  }
+  const auto previous = applied.find(manager);
+  if (previous != applied.end()) RemoveFields(live, *previous, desired, others);
+  live = MergeFields(live, desired);
+  applied[manager] = std::move(desired);
+  return OkStatus();
+}
 
 Json MergeFields(const Json& live, const Json& applied) { return Merge(&live, applied, ""); }
 

@@ -12,9 +12,18 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/status.h"
 #include "operator/k8s/json.h"
 
 namespace dohle::local {
+
+// Performs a server-side apply of the fields `desired` by `manager`. It updates the object `live`, and
+// `applied`, which maps each manager to the fields that it applied last. Returns kAborted if another manager
+// has a different value for a field and `force` is false. The caller must then discard `applied`.
+Status ApplyFields(k8s::Json& live, k8s::Json& applied, const std::string& manager, k8s::Json desired,
+                   bool force);
+
+// The following functions are the steps of ApplyFields().
 
 // Returns `live` with the fields of `applied` set. Null values in `applied` are ignored.
 k8s::Json MergeFields(const k8s::Json& live, const k8s::Json& applied);

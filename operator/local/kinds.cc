@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "operator/api/regular_expression.h"
 #include "operator/k8s/object.h"
 
 namespace dohle::local {
@@ -35,35 +36,24 @@ constexpr std::array<Kind, 14> kKinds{{
     {.resource = k8s::kCustomResourceDefinitions, .has_status = true},
 }};
 
-bool IsAlphanumeric(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z'); }
-char Lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
+// The following patterns are those of k8s.io/apimachinery/pkg/util/validation.
 
 bool IsLabel(std::string_view text) {
-  return !text.empty() && text.size() <= kMaxLabel && IsAlphanumeric(text.front()) &&
-         IsAlphanumeric(text.back()) &&
-         std::all_of(text.begin(), text.end(), [](char c) { return IsAlphanumeric(c) || c == '-'; });
+  static const auto pattern = api::RegularExpression::Constant("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$");
+  return text.size() <= kMaxLabel && pattern.MatchesPartOf(text);
 }
 
+// Kubernetes does not limit the parts of a subdomain to the length of a label.
 bool IsSubdomain(std::string_view text) {
-  if (text.empty() || text.size() > kMaxSubdomain) return false;
-  for (;;) {
-    const size_t dot = text.find('.');
-    const std::string_view part = text.substr(0, dot);
-    // Kubernetes does not limit the parts of a subdomain to the length of a label.
-    if (part.empty() || !IsAlphanumeric(part.front()) || !IsAlphanumeric(part.back())) return false;
-    if (!std::all_of(part.begin(), part.end(), [](char c) { return IsAlphanumeric(c) || c == '-'; }))
-      return false;
-    if (dot == std::string_view::npos) return true;
-    text.remove_prefix(dot + 1);
-  }
+  static const auto pattern =
+      api::RegularExpression::Constant("^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$");
+  return text.size() <= kMaxSubdomain && pattern.MatchesPartOf(text);
 }
 
 // Returns true if `text` is valid as the name part of a label's key, or as a label's value.
 bool IsQualified(std::string_view text) {
-  return !text.empty() && text.size() <= kMaxLabel && IsAlphanumeric(Lower(text.front())) &&
-         IsAlphanumeric(Lower(text.back())) && std::all_of(text.begin(), text.end(), [](char c) {
-           return IsAlphanumeric(Lower(c)) || c == '-' || c == '_' || c == '.';
-         });
+  static const auto pattern = api::RegularExpression::Constant("^([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]$");
+  return text.size() <= kMaxLabel && pattern.MatchesPartOf(text);
 }
 
 bool IsKey(std::string_view text) {
@@ -109,8 +99,7 @@ Status CheckPairs(const Json& object, std::string_view field, bool values_are_la
 std::span<const Kind> AllKinds() { return kKinds; }
 
 const Kind* FindKind(const k8s::Resource& resource) {
-  const auto* found =
-      std::find_if(kKinds.begin(), kKinds.end(), [&](const Kind& kind) { return kind.resource == resource; });
+  const auto* found = std::ranges::find(kKinds, resource, &Kind::resource);
   return found == kKinds.end() ? nullptr : found;
 }
 

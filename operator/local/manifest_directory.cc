@@ -9,17 +9,18 @@
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
 #include "operator/local/admission_error.h"
+#include "operator/local/object_fields.h"
 
 namespace dohle::local {
 namespace {
 
 using k8s::Json;
 
-constexpr int kAppliesInTurn = 50;
+constexpr int kAppliesPerYield = 50;
 constexpr size_t kMaxListedKeptResources = 20;
 
 // Returns the field path at the start of an error message such as "metadata.name: Invalid value: ...".
-std::string FieldAtBegin(std::string_view message) {
+std::string LeadingFieldPath(std::string_view message) {
   const size_t colon = message.find(": ");
   if (colon == std::string_view::npos) return "";
   const std::string_view field = message.substr(0, colon);
@@ -186,8 +187,7 @@ void ManifestDirectory::AddItem(const std::string& name, YamlDocument document, 
     return error("metadata.annotations", "Invalid value: must be a map");
   annotations[kManifestAnnotation] = name;
   Item item;
-  item.key = {kind,
-              {k8s::FindString(object, "metadata.namespace"), k8s::FindString(object, "metadata.name")}};
+  item.key = {kind, NameOf(object)};
   item.object = k8s::WriteJson(object);
   item.object.shrink_to_fit();
   item.line = document.line;
@@ -225,9 +225,12 @@ env::Task<void> ManifestDirectory::ApplyItem(const std::string& name, Item& item
   item.errors.clear();
   // The document may have been restored while its old object is still being deleted. The apply then either
   // disappears with that object or is rejected because of it, so repeat it until it creates a new object.
-  bool deleting = applied.ok() && k8s::Find(*applied, "metadata.deletionTimestamp") != nullptr;
+  bool deleting = applied.ok() && IsDeleting(*applied);
   const bool refused = !applied.ok() && !IsTransient(applied.status());
-  if (refused) deleting = co_await IsBeingDeleted(item.key);
+  if (refused) {
+    const StatusOr<Json> stored = co_await client_.Get(item.key.first->resource, item.key.second);
+    deleting = stored.ok() && IsDeleting(*stored);
+  }
   item.settled = !deleting && (applied.ok() || refused);
   if (deleting) co_return;
   if (applied.ok()) {
@@ -239,14 +242,9 @@ env::Task<void> ManifestDirectory::ApplyItem(const std::string& name, Item& item
     item.errors.push_back({name, LineOf(item, error.path), error.path, error.message});
   if (!item.errors.empty()) co_return;
   std::string message(Message(applied.status()));
-  const std::string field = FieldAtBegin(message);
+  const std::string field = LeadingFieldPath(message);
   if (!field.empty()) message = message.substr(field.size() + 2);
   item.errors.push_back({name, LineOf(item, field), field, std::move(message)});
-}
-
-env::Task<bool> ManifestDirectory::IsBeingDeleted(Key key) {
-  const StatusOr<Json> stored = co_await client_.Get(key.first->resource, key.second);
-  co_return stored.ok() && k8s::Find(*stored, "metadata.deletionTimestamp") != nullptr;
 }
 
 std::set<ManifestDirectory::Key> ManifestDirectory::DescribedResources() const {
@@ -336,11 +334,11 @@ void ManifestDirectory::ReportErrors() {
 }
 
 env::Task<void> ManifestDirectory::Synchronise() {
-  const std::string fault_before = directory_error_;
+  const std::string error_before = directory_error_;
   // The requests are taken first, so that the scan sees the edits that the command made before storing them.
   std::vector<DeletionRequest> requests = TakeDeletionRequests(env_, directory_);
   const bool changed = Scan();
-  if (done_ && !changed && requests.empty() && directory_error_ == fault_before) co_return;
+  if (done_ && !changed && requests.empty() && directory_error_ == error_before) co_return;
   done_ = false;
   if (!requests.empty()) co_await DeleteRequested(std::move(requests));
   bool settled = true;
@@ -355,7 +353,7 @@ env::Task<void> ManifestDirectory::Synchronise() {
       co_await ApplyItem(name, item);
       settled = settled && item.settled;
       // The store never suspends, so yield from time to time to let other work run on this executor.
-      if (++applied % kAppliesInTurn != 0) continue;
+      if (++applied % kAppliesPerYield != 0) continue;
       const bool stopped = co_await stop_.SleepFor(absl::ZeroDuration());
       if (stopped) co_return;
     }

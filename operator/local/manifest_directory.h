@@ -93,7 +93,6 @@ class ManifestDirectory {
   static int LineOf(const Item& item, const std::string& path);
   void FindDuplicates();
   env::Task<void> ApplyItem(const std::string& name, Item& item);
-  env::Task<bool> IsBeingDeleted(Key key);
   std::set<Key> DescribedResources() const;
   env::Task<void> DeleteRequested(std::vector<DeletionRequest> requests);
   // Fills in `kept_`.

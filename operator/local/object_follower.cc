@@ -5,16 +5,13 @@
 
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
+#include "operator/local/object_fields.h"
 
 namespace dohle::local {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Minutes(5);
-constexpr absl::Duration kRetryDelay = absl::Seconds(1);
-
-k8s::ObjectName NameOf(const k8s::Json& object) {
-  return {k8s::FindString(object, "metadata.namespace"), k8s::FindString(object, "metadata.name")};
-}
+constexpr absl::Duration kWatchTimeout = absl::Minutes(5);
+constexpr absl::Duration kWatchRetryDelay = absl::Seconds(1);
 
 }  // namespace
 
@@ -57,7 +54,7 @@ env::Task<Status> ObjectFollower::WatchFrom(std::string* version) {
   if (!watch.ok()) co_return watch.status();
   watch_ = std::move(*watch);
   while (!stop_.stopped()) {
-    const StatusOr<k8s::WatchEvent> event = co_await watch_->Next(kPatience);
+    const StatusOr<k8s::WatchEvent> event = co_await watch_->Next(kWatchTimeout);
     if (!event.ok() && event.status().code() == StatusCode::kDeadlineExceeded) continue;
     if (!event.ok()) co_return event.status();
     *version = k8s::FindString(*event->object, "metadata.resourceVersion");
@@ -78,7 +75,7 @@ env::Task<void> ObjectFollower::Run() {
     }
     if (stop_.stopped() || status.code() == StatusCode::kOutOfRange) continue;
     log::Warning("local", "Cannot watch {}: {}", resource_.plural, Message(status));
-    co_await stop_.SleepFor(kRetryDelay);
+    co_await stop_.SleepFor(kWatchRetryDelay);
   }
 }
 

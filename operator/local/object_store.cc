@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
+#include "operator/local/object_fields.h"
 
 namespace dohle::local {
 namespace {
@@ -18,9 +19,8 @@ constexpr uint64_t kLogSlackBytes = uint64_t{8} << 20;
 
 std::vector<std::string> OwnersOf(const Json& object) {
   std::vector<std::string> uids;
-  const Json* owners = k8s::Find(object, "metadata.ownerReferences");
-  if (owners == nullptr || !owners->is_array()) return uids;
-  for (const Json& owner : *owners) uids.push_back(k8s::FindString(owner, "uid"));
+  for (const Json& owner : ArrayAt(object, "metadata.ownerReferences"))
+    uids.push_back(k8s::FindString(owner, "uid"));
   return uids;
 }
 
@@ -126,7 +126,7 @@ const ObjectStore::Record* ObjectStore::Find(const Kind& kind, const ObjectName&
 
 void ObjectStore::Insert(const Kind& kind, const ObjectName& name, Record record, const Json& object) {
   Remove(kind, name);
-  uids_.insert(k8s::FindString(object, "metadata.uid"));
+  uids_.insert(UidOf(object));
   for (const std::string& owner : OwnersOf(object)) dependents_[owner].insert({&kind, name});
   objects_[&kind][name] = std::move(record);
   ++count_;
@@ -136,7 +136,7 @@ void ObjectStore::Remove(const Kind& kind, const ObjectName& name) {
   const Record* record = Find(kind, name);
   if (record == nullptr) return;
   const Json object = record->Object();
-  uids_.erase(k8s::FindString(object, "metadata.uid"));
+  uids_.erase(UidOf(object));
   for (const std::string& owner : OwnersOf(object)) {
     const auto found = dependents_.find(owner);
     if (found == dependents_.end()) continue;

@@ -61,7 +61,6 @@ class ObjectStore {
   const Record* Find(const Kind& kind, const k8s::ObjectName& name) const;
   const Objects& All(const Kind& kind) const;
   uint64_t version() const { return version_; }
-  size_t object_count() const { return count_; }
 
   // Stores `object` under the next version, which it writes to metadata.resourceVersion. `applied` has the
   // form of Record::Applied(). Fails on a disk error, or with kResourceExhausted at kMaxObjects. Nothing

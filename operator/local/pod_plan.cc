@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/ascii.h"
 #include "lib/base/crc32c.h"
 #include "lib/env/file_system.h"
 #include "operator/k8s/object.h"
+#include "operator/local/object_fields.h"
 
 namespace dohle::local {
 namespace {
@@ -18,12 +20,6 @@ struct Mount {
   std::string directory;
 };
 
-const Json& ArrayAt(const Json& object, const char* path) {
-  static const Json* const none = new Json(Json::array());
-  const Json* found = k8s::Find(object, path);
-  return found != nullptr && found->is_array() ? *found : *none;
-}
-
 Status InvalidFieldError(const std::string& path, std::string_view reason) {
   return MakeStatus(StatusCode::kInvalidArgument, "{}: {}", path, reason);
 }
@@ -34,8 +30,7 @@ bool IsSafeName(const std::string& name) {
 }
 
 bool IsPathCharacter(char c) {
-  return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-         std::string_view("._-/").find(c) != std::string_view::npos;
+  return absl::ascii_isalnum(c) || std::string_view("._-/").find(c) != std::string_view::npos;
 }
 
 // Replaces the mount paths in `text` at path boundaries. `mounts` must be sorted with the longest path first.
@@ -66,7 +61,7 @@ class Planner {
   Planner(const Json& pod, const PodContext& pod_context)
       : pod_(pod),
         pod_context_(pod_context),
-        name_{k8s::FindString(pod, "metadata.namespace"), k8s::FindString(pod, "metadata.name")},
+        name_(NameOf(pod)),
         directory_(PodDirectory(pod_context.data_directory, name_)),
         domain_(fmt::format(".{}.svc", name_.ns)) {}
 
@@ -348,14 +343,11 @@ StatusOr<PodPlan> PlanPod(const Json& pod, const PodContext& pod_context) {
 std::string ExpandVariables(const std::string& text, const Pairs& environment) {
   std::string result;
   for (size_t i = 0; i < text.size();) {
-    const bool escaped = text.compare(i, 3, "$$(") == 0;
     const size_t close = text.find(')', i);
-    if (escaped || (text.compare(i, 2, "$(") == 0 && close != std::string::npos)) {
-      if (escaped) {
-        result += "$(";
-        i += 3;
-        continue;
-      }
+    if (text.compare(i, 3, "$$(") == 0) {
+      result += "$(";
+      i += 3;
+    } else if (text.compare(i, 2, "$(") == 0 && close != std::string::npos) {
       const std::string name = text.substr(i + 2, close - i - 2);
       // If a variable is defined twice, the last definition wins.
       const auto found = std::find_if(environment.rbegin(), environment.rend(),

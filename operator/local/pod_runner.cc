@@ -7,6 +7,7 @@
 
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
+#include "operator/local/object_fields.h"
 
 namespace dohle::local {
 namespace {
@@ -15,11 +16,9 @@ using k8s::Json;
 using k8s::ObjectName;
 
 constexpr absl::Duration kRetryDelay = absl::Seconds(1);
-constexpr int64_t kDefaultGraceSeconds = 30;
 
 absl::Duration GraceOf(const Json& pod) {
-  return absl::Seconds(
-      std::max<int64_t>(k8s::FindInt(pod, "spec.terminationGracePeriodSeconds", kDefaultGraceSeconds), 0));
+  return absl::Seconds(std::max<int64_t>(GracePeriodSeconds(pod), 0));
 }
 
 RestartPolicy PolicyOf(const Json& pod) {
@@ -29,9 +28,7 @@ RestartPolicy PolicyOf(const Json& pod) {
 }
 
 int RestartsOf(const Json& pod, const std::string& container) {
-  const Json* statuses = k8s::Find(pod, "status.containerStatuses");
-  if (statuses == nullptr || !statuses->is_array()) return 0;
-  for (const Json& status : *statuses) {
+  for (const Json& status : ArrayAt(pod, "status.containerStatuses")) {
     // The container ran under the previous operator process, so starting it now counts as a restart.
     if (k8s::FindString(status, "name") == container)
       return static_cast<int>(k8s::FindInt(status, "restartCount", 0)) + 1;
@@ -126,7 +123,7 @@ void PodRunner::OnPod(const ObjectName& name, const std::shared_ptr<const Json>&
     return;
   }
   const std::shared_ptr<Pod> pod = found->second;
-  if (object == nullptr || k8s::FindString(*object, "metadata.uid") != pod->uid) {
+  if (object == nullptr || UidOf(*object) != pod->uid) {
     // The Pod was force-deleted. A new Pod with the same name starts after this one has ended.
     pod->deleting = true;
     return StopPod(*pod, absl::ZeroDuration());
@@ -144,14 +141,14 @@ void PodRunner::Begin(const ObjectName& name, const std::shared_ptr<const Json>&
   if (stop_.stopped()) return;
   auto pod = std::make_shared<Pod>();
   pod->name = name;
-  pod->uid = k8s::FindString(*object, "metadata.uid");
+  pod->uid = UidOf(*object);
   pod->object = object;
   pod->claims = DependenciesOf(*object).claims;
   pod->start_time_ms = env_.clock.WallTimeMs();
   const std::string before = k8s::FindString(*object, "status.podIP");
   if (!before.empty() && !addresses_.contains(name) && !Taken(before)) addresses_[name] = before;
   pod->ip = AddressOf(name);
-  pod->deleting = k8s::Find(*object, "metadata.deletionTimestamp") != nullptr;
+  pod->deleting = IsDeleting(*object);
   if (pod->deleting) pod->stop.Stop();
   pods_[name] = pod;
   env::Spawn(executor_, RunPod(pod));
@@ -214,7 +211,7 @@ env::Task<void> PodRunner::Remove(std::shared_ptr<Pod> pod) {
   pods_.erase(pod->name);
   // Start a new Pod with the same name if one was created in the meantime.
   const auto next = pod_follower_.objects().find(pod->name);
-  if (next != pod_follower_.objects().end() && k8s::FindString(*next->second, "metadata.uid") != pod->uid)
+  if (next != pod_follower_.objects().end() && UidOf(*next->second) != pod->uid)
     Begin(pod->name, next->second);
 }
 
@@ -224,7 +221,7 @@ env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
     const ObjectName name{pod->name.ns, claim};
     const StatusOr<Json> found = co_await client_.Get(k8s::kPersistentVolumeClaims, name);
     if (!found.ok()) co_return found.status();
-    if (k8s::Find(*found, "metadata.deletionTimestamp") != nullptr)
+    if (IsDeleting(*found))
       co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is being deleted", claim);
     if (k8s::FindString(*found, "status.phase") != "Bound")
       co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is not bound yet", claim);
@@ -386,9 +383,8 @@ Json PodRunner::StatusOf(Pod& pod) const {
   if (ended) phase = succeeded ? "Succeeded" : "Failed";
   Json containers = Json::array();
   for (const auto& container : pod.containers) containers.push_back(container->StatusJson());
-  const Json* specs = k8s::Find(*pod.object, "spec.containers");
-  if (!pod.begun && specs != nullptr && specs->is_array()) {
-    for (const Json& spec : *specs) {
+  if (!pod.begun) {
+    for (const Json& spec : ArrayAt(*pod.object, "spec.containers")) {
       containers.push_back({{"name", k8s::FindString(spec, "name")},
                             {"image", k8s::FindString(spec, "image")},
                             {"imageID", ""},

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "operator/k8s/object.h"
+#include "operator/local/object_fields.h"
 
 namespace dohle::local {
 namespace {
@@ -23,9 +24,7 @@ std::optional<int64_t> Count(const json& schema, const char* name) {
 
 std::vector<std::string> Strings(const json& schema, const char* name) {
   std::vector<std::string> strings;
-  const auto found = schema.find(name);
-  if (found == schema.end() || !found->is_array()) return strings;
-  for (const json& item : *found) {
+  for (const json& item : ArrayAt(schema, name)) {
     if (item.is_string()) strings.push_back(item.get<std::string>());
   }
   return strings;
@@ -36,18 +35,11 @@ Status At(const std::string& path, const Status& status) {
 }
 
 Status ReadRules(const json& definition, const std::string& path, Schema& schema) {
-  const auto rules = definition.find("x-kubernetes-validations");
-  if (rules == definition.end() || !rules->is_array()) return OkStatus();
-  for (const json& rule : *rules) {
+  for (const json& rule : ArrayAt(definition, "x-kubernetes-validations")) {
     StatusOr<CelProgram> program = CelProgram::Parse(k8s::FindString(rule, "rule"));
     if (!program.ok()) return At(path + ": " + k8s::FindString(rule, "rule"), program.status());
-    SchemaRule read{std::move(*program), std::nullopt, k8s::FindString(rule, "message")};
+    SchemaRule read{std::move(*program), k8s::FindString(rule, "message")};
     if (read.message.empty()) read.message = "failed rule: " + k8s::FindString(rule, "rule");
-    if (const std::string text = k8s::FindString(rule, "messageExpression"); !text.empty()) {
-      StatusOr<CelProgram> message = CelProgram::Parse(text);
-      if (!message.ok()) return At(path + ": " + text, message.status());
-      read.message_expression = std::move(*message);
-    }
     schema.rules.push_back(std::move(read));
   }
   return OkStatus();
@@ -84,14 +76,12 @@ StatusOr<Schema> ReadSchema(const json& definition, const std::string& path, int
   schema.preserve_unknown = k8s::FindBool(definition, "x-kubernetes-preserve-unknown-fields", false) ||
                             k8s::FindBool(definition, "x-kubernetes-embedded-resource", false);
   ReadBounds(definition, schema);
-  if (const auto found = definition.find("enum"); found != definition.end() && found->is_array())
-    schema.choices.assign(found->begin(), found->end());
-  if (const json* excluded = k8s::Find(definition, "not.enum"); excluded != nullptr && excluded->is_array())
-    schema.excluded.assign(excluded->begin(), excluded->end());
+  schema.choices = ArrayAt(definition, "enum").get_ref<const json::array_t&>();
+  schema.excluded = ArrayAt(definition, "not.enum").get_ref<const json::array_t&>();
   if (const auto found = definition.find("default"); found != definition.end()) schema.default_value = *found;
   schema.pattern = k8s::FindString(definition, "pattern");
   if (!schema.pattern.empty()) {
-    StatusOr<RegularExpression> expression = RegularExpression::Parse(schema.pattern);
+    StatusOr<api::RegularExpression> expression = api::RegularExpression::Parse(schema.pattern);
     if (!expression.ok()) return At(path + ".pattern", expression.status());
     schema.expression = std::move(*expression);
   }

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "operator/api/regular_expression.h"
 #include "operator/local/cel.h"
-#include "operator/local/regular_expression.h"
 
 namespace dohle::local {
 
@@ -18,7 +18,6 @@ inline constexpr int kMaxSchemaDepth = 40;
 
 struct SchemaRule {
   CelProgram program;
-  std::optional<CelProgram> message_expression;
   std::string message;
 };
 
@@ -34,7 +33,7 @@ struct Schema {
   bool exclusive_minimum = false, exclusive_maximum = false;
   std::optional<int64_t> min_length, max_length, min_items, max_items, min_properties, max_properties;
   std::string pattern;
-  std::optional<RegularExpression> expression;
+  std::optional<api::RegularExpression> expression;
   std::string format;
   bool nullable = false;
   bool int_or_string = false;

@@ -5,6 +5,7 @@
 
 #include "operator/api/nearest_name.h"
 #include "operator/k8s/object.h"
+#include "operator/local/object_fields.h"
 #include "operator/local/schema.h"
 
 namespace dohle::local {
@@ -20,7 +21,7 @@ std::string Below(const std::string& path, const std::string& field) {
 std::string At(const std::string& path, size_t index) { return fmt::format("{}[{}]", path, index); }
 
 // Formats a value for an error message. Like the API server, it shows only the type of an object or array.
-std::string Shown(const Json& value) {
+std::string FormatValue(const Json& value) {
   if (value.is_object()) return "\"object\"";
   if (value.is_array()) return "\"array\"";
   std::string text = k8s::WriteJson(value);
@@ -41,7 +42,7 @@ const Json* Child(const Json* object, const std::string& name) {
 }
 
 // Returns the item of `before` that has the same keys as `item`. Returns null for a list without keys.
-const Json* Former(const Schema& list, const Json& item, const Json* before) {
+const Json* PreviousItem(const Schema& list, const Json& item, const Json* before) {
   if (before == nullptr || !before->is_array() || list.list_keys.empty() || !item.is_object()) return nullptr;
   for (const Json& former : *before) {
     const bool same = std::all_of(list.list_keys.begin(), list.list_keys.end(), [&](const std::string& key) {
@@ -112,7 +113,7 @@ class Validation {
     for (const SchemaRule& rule : schema.rules) EvaluateRule(rule, value, before, path);
     if (value.is_array() && schema.items != nullptr) {
       for (size_t i = 0; i < value.size(); ++i)
-        EvaluateRules(*schema.items, value[i], Former(schema, value[i], before), At(path, i));
+        EvaluateRules(*schema.items, value[i], PreviousItem(schema, value[i], before), At(path, i));
     }
     if (!value.is_object()) return;
     for (const auto& [name, inner] : value.items()) {
@@ -128,21 +129,15 @@ class Validation {
  private:
   bool Full() const { return errors.size() > kMaxAdmissionErrors; }
   void Invalid(const std::string& path, const Json& value, const std::string& reason) {
-    errors.push_back({path, fmt::format("Invalid value: {}: {}", Shown(value), reason)});
+    errors.push_back({path, fmt::format("Invalid value: {}: {}", FormatValue(value), reason)});
   }
 
   void EvaluateRule(const SchemaRule& rule, const Json& value, const Json* before, const std::string& path) {
     if (rule.program.uses_old_self() && before == nullptr) return;
     const StatusOr<bool> holds = rule.program.Evaluate(value, before);
     if (holds.ok() && *holds) return;
-    std::string message = rule.message;
-    if (!holds.ok()) {
-      message = fmt::format("{} ({})", rule.message, Message(holds.status()));
-    } else if (rule.message_expression) {
-      const StatusOr<Json> made = rule.message_expression->EvaluateToJson(value, before);
-      if (made.ok() && made->is_string()) message = made->get<std::string>();
-    }
-    Invalid(path, value, message);
+    Invalid(path, value,
+            holds.ok() ? rule.message : fmt::format("{} ({})", rule.message, Message(holds.status())));
   }
 
   void CheckChoices(const Schema& schema, const Json& value, const std::string& path) {
@@ -151,9 +146,10 @@ class Validation {
     if (schema.choices.empty()) return;
     if (std::find(schema.choices.begin(), schema.choices.end(), value) != schema.choices.end()) return;
     std::string supported;
-    for (const Json& choice : schema.choices) supported += (supported.empty() ? "" : ", ") + Shown(choice);
+    for (const Json& choice : schema.choices)
+      supported += (supported.empty() ? "" : ", ") + FormatValue(choice);
     errors.push_back(
-        {path, fmt::format("Unsupported value: {}: supported values: {}", Shown(value), supported)});
+        {path, fmt::format("Unsupported value: {}: supported values: {}", FormatValue(value), supported)});
   }
 
   void CheckNumber(const Schema& schema, const Json& value, const std::string& path) {
@@ -202,7 +198,7 @@ class Validation {
     CheckDuplicates(schema, value, path);
     if (schema.items == nullptr) return;
     for (size_t i = 0; i < value.size() && !Full(); ++i)
-      Check(*schema.items, value[i], Former(schema, value[i], before), At(path, i));
+      Check(*schema.items, value[i], PreviousItem(schema, value[i], before), At(path, i));
   }
 
   void CheckDuplicates(const Schema& schema, const Json& value, const std::string& path) {
@@ -253,22 +249,19 @@ class Validation {
 }  // namespace
 
 StatusOr<SchemaValidator> SchemaValidator::FromDefinition(const Json& definition, std::string_view version) {
-  const Json* versions = k8s::Find(definition, "spec.versions");
-  if (versions != nullptr && versions->is_array()) {
-    for (const Json& candidate : *versions) {
-      const Json* schema = k8s::Find(candidate, "schema.openAPIV3Schema");
-      if (k8s::FindString(candidate, "name") != version || schema == nullptr) continue;
-      DOHLE_ASSIGN_OR_RETURN(Schema read, ReadSchema(*schema, "openAPIV3Schema", 0));
-      // Every object has these fields, and ApiStore validates them.
-      for (const char* field : {"apiVersion", "kind", "metadata"}) {
-        Schema& property = read.properties[field];
-        property = Schema();
-        property.preserve_unknown = true;
-      }
-      SchemaValidator validator;
-      validator.schema_ = std::make_shared<const Schema>(std::move(read));
-      return validator;
+  for (const Json& candidate : ArrayAt(definition, "spec.versions")) {
+    const Json* schema = k8s::Find(candidate, "schema.openAPIV3Schema");
+    if (k8s::FindString(candidate, "name") != version || schema == nullptr) continue;
+    DOHLE_ASSIGN_OR_RETURN(Schema read, ReadSchema(*schema, "openAPIV3Schema", 0));
+    // Every object has these fields, and ApiStore validates them.
+    for (const char* field : {"apiVersion", "kind", "metadata"}) {
+      Schema& property = read.properties[field];
+      property = Schema();
+      property.preserve_unknown = true;
     }
+    SchemaValidator validator;
+    validator.schema_ = std::make_shared<const Schema>(std::move(read));
+    return validator;
   }
   return MakeStatus(StatusCode::kInvalidArgument,
                     "the CustomResourceDefinition {} has no schema of version {}",

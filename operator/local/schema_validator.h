@@ -6,7 +6,7 @@
 // minimum, maximum, exclusiveMinimum, exclusiveMaximum, minLength, maxLength, pattern, minItems, maxItems,
 // minProperties, maxProperties, format (int32 and int64), nullable and default. The supported x-kubernetes
 // extensions are int-or-string, preserve-unknown-fields, embedded-resource, list-type, list-map-keys and
-// validations.
+// validations (without messageExpression).
 //
 // A real API server only warns about an unknown field by default. Here it is an error, unless the stored
 // object already has that field. The error names the field that was probably meant.
@@ -20,7 +20,7 @@
 #include "lib/base/status.h"
 #include "operator/k8s/json.h"
 #include "operator/local/admission_error.h"
-#include "operator/local/api_store.h"
+#include "operator/local/object_registry.h"
 
 namespace dohle::local {
 

@@ -31,7 +31,7 @@ const char* kDefinition =
           "class": {"type": "string",
             "x-kubernetes-validations": [{"rule": "self == oldSelf", "message": "can't change"}]}}}}},
       "x-kubernetes-validations": [{"rule": "!has(self.ratio) || self.partitions > 1",
-        "messageExpression": "'a ratio needs more than ' + string(self.partitions)", "message": "x"}]},
+        "message": "a ratio needs more than 1"}]},
     "status": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}}}}}]}})json";
 
 class SchemaValidatorTest : public testing::Test {

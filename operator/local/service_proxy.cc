@@ -9,6 +9,7 @@
 
 #include "absl/strings/numbers.h"
 #include "operator/k8s/object.h"
+#include "operator/local/object_fields.h"
 #include "operator/local/selector.h"
 
 namespace dohle::local {
@@ -17,9 +18,7 @@ namespace {
 using k8s::Json;
 
 bool IsReady(const Json& pod) {
-  const Json* conditions = k8s::Find(pod, "status.conditions");
-  if (conditions == nullptr || !conditions->is_array()) return false;
-  for (const Json& condition : *conditions) {
+  for (const Json& condition : ArrayAt(pod, "status.conditions")) {
     if (k8s::FindString(condition, "type") == "Ready") return k8s::FindString(condition, "status") == "True";
   }
   return false;
@@ -43,12 +42,9 @@ uint16_t TargetPort(const Json& service_port, const Json& pod) {
   const Json* target = k8s::Find(service_port, "targetPort");
   if (target == nullptr) return AsPort(k8s::FindInt(service_port, "port", 0));
   if (target->is_number_integer()) return AsPort(target->get<int64_t>());
-  const Json* containers = k8s::Find(pod, "spec.containers");
-  if (!target->is_string() || containers == nullptr || !containers->is_array()) return 0;
-  for (const Json& container : *containers) {
-    const Json* ports = k8s::Find(container, "ports");
-    if (ports == nullptr || !ports->is_array()) continue;
-    for (const Json& port : *ports) {
+  if (!target->is_string()) return 0;
+  for (const Json& container : ArrayAt(pod, "spec.containers")) {
+    for (const Json& port : ArrayAt(container, "ports")) {
       if (k8s::FindString(port, "name") == target->get<std::string>())
         return AsPort(k8s::FindInt(port, "containerPort", 0));
     }
@@ -104,8 +100,7 @@ std::map<uint16_t, ServiceProxy::Wanted> ServiceProxy::WantedPorts() {
   std::map<uint16_t, Wanted> wanted;
   for (const auto& [created, name] : by_age) {
     const std::shared_ptr<const Json>& object = services_.objects().at(name);
-    const Json* ports = k8s::Find(*object, "spec.ports");
-    if (ports == nullptr || !ports->is_array()) continue;
+    const Json& ports = ArrayAt(*object, "spec.ports");
     const auto want = [&](uint16_t port, size_t index) {
       if (port == 0) return;
       const auto [holder, is_first] = wanted.try_emplace(port, Wanted{name, object, index});
@@ -115,8 +110,8 @@ std::map<uint16_t, ServiceProxy::Wanted> ServiceProxy::WantedPorts() {
                       "them another port.",
                       k8s::ToString(name), port, k8s::ToString(holder->second.service)));
     };
-    for (size_t i = 0; i < ports->size(); ++i) want(AsPort(k8s::FindInt((*ports)[i], "nodePort", 0)), i);
-    if (!ports->empty()) want(LocalPortOf(*object), 0);
+    for (size_t i = 0; i < ports.size(); ++i) want(AsPort(k8s::FindInt(ports[i], "nodePort", 0)), i);
+    if (!ports.empty()) want(LocalPortOf(*object), 0);
   }
   return wanted;
 }

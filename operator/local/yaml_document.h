@@ -23,7 +23,7 @@ inline constexpr size_t kMaxYamlAliasBytes = size_t{64} << 20;
 
 struct YamlError {
   int line = 1;
-  std::string field;  // Empty if the fault is not about one field.
+  std::string field;  // Empty if the error is not about one field.
   std::string message;
 };
 

@@ -1,11 +1,11 @@
-#include "operator/local/regular_expression.h"
+#include "operator/api/regular_expression.h"
 
 #include <gtest/gtest.h>
 
 #include <regex>
 #include <string>
 
-namespace dohle::local {
+namespace dohle::api {
 namespace {
 
 // std::regex agrees with RE2 on this subset. The operator does not use it, because it recurses over the text.
@@ -37,12 +37,20 @@ TEST(RegularExpression, AgreesWithTheStandardLibrary) {
   EXPECT_TRUE(RegularExpression::Parse("^[]a]$")->MatchesPartOf("]"));
 }
 
-TEST(RegularExpression, RefusesWhatItDoesNotKnow) {
-  for (const char* bad : {"(", ")", "a)", "[", "[b-a]", "*", "a{3,2}", "a{2000}", "(?i)a", "\\pL", "\\",
-                          "\\b", "[[:alpha:]]", "((((a{1000}){1000}))", "(?P<n>a)", "a***"}) {
-    EXPECT_FALSE(RegularExpression::Parse(bad).ok()) << bad;
+TEST(RegularExpression, RejectsInvalidPatternsWithoutLogging) {
+  testing::internal::CaptureStderr();
+  for (const char* bad :
+       {"(", ")", "a)", "[", "[b-a]", "*", "a{3,2}", "a{2000}", "\\", "((((a{1000}){1000}))", "a***"}) {
+    EXPECT_TRUE(absl::IsInvalidArgument(RegularExpression::Parse(bad).status())) << bad;
   }
-  EXPECT_FALSE(RegularExpression::Parse(std::string(200, '(') + std::string(200, ')')).ok());
+  EXPECT_FALSE(RegularExpression::Parse(std::string(5000, 'a')).ok());
+  EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
+}
+
+TEST(RegularExpression, BehavesLikeGo) {
+  EXPECT_TRUE(RegularExpression::Constant("(?i)^a[[:digit:]]$").MatchesPartOf("A1"));
+  EXPECT_TRUE(RegularExpression::Constant("^.$").MatchesPartOf("é"));
+  EXPECT_FALSE(RegularExpression::Constant("^a$").MatchesPartOf("a\n"));
 }
 
 TEST(RegularExpression, MatchesInLinearTime) {
@@ -52,4 +60,4 @@ TEST(RegularExpression, MatchesInLinearTime) {
 }
 
 }  // namespace
-}  // namespace dohle::local
+}  // namespace dohle::api

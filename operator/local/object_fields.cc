@@ -1,0 +1,53 @@
+#include "operator/local/object_fields.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "operator/k8s/object.h"
+
+namespace dohle::local {
+
+using k8s::Json;
+
+const Json& ArrayAt(const Json& object, std::string_view path) {
+  static const Json* const none = new Json(Json::array());
+  const Json* found = k8s::Find(object, path);
+  return found != nullptr && found->is_array() ? *found : *none;
+}
+
+k8s::ObjectName NameOf(const Json& object) {
+  return {k8s::FindString(object, "metadata.namespace"), k8s::FindString(object, "metadata.name")};
+}
+
+std::string UidOf(const Json& object) { return k8s::FindString(object, "metadata.uid"); }
+
+bool IsDeleting(const Json& object) { return k8s::Find(object, "metadata.deletionTimestamp") != nullptr; }
+
+int64_t GracePeriodSeconds(const Json& pod) {
+  return k8s::FindInt(pod, "spec.terminationGracePeriodSeconds", 30);
+}
+
+bool HasFinalizer(const Json& object, std::string_view finalizer) {
+  const Json& finalizers = ArrayAt(object, "metadata.finalizers");
+  return std::find(finalizers.begin(), finalizers.end(), Json(finalizer)) != finalizers.end();
+}
+
+Json FinalizersExcept(const Json& object, std::string_view finalizer) {
+  Json others = Json::array();
+  for (const Json& other : ArrayAt(object, "metadata.finalizers")) {
+    if (other != Json(finalizer)) others.push_back(other);
+  }
+  return others;
+}
+
+void KeepServerFields(Json& object, const Json* stored) {
+  Json& metadata = object["metadata"];
+  const Json* kept = stored == nullptr ? nullptr : k8s::Find(*stored, "metadata");
+  for (const char* field : {"uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp",
+                            "deletionGracePeriodSeconds", "selfLink", "managedFields"}) {
+    metadata.erase(field);
+    if (kept != nullptr && kept->contains(field)) metadata[field] = (*kept)[field];
+  }
+}
+
+}  // namespace dohle::local
