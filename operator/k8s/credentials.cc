@@ -53,8 +53,7 @@ RotatingFile::RotatingFile(std::string path, std::string content, env::FileSyste
 StatusOr<std::string> RotatingFile::Read() {
   if (clock_.Now() < read_again_ && !content_.empty()) return content_;
   StatusOr<std::string> now = files_.ReadFileToString(path_, kMaxFileBytes);
-  const bool says_something = now.ok() && !Stripped(*now).empty();
-  if (says_something) {
+  if (now.ok() && !Stripped(*now).empty()) {
     content_ = *std::move(now);
     read_again_ = clock_.Now() + kReadAgainAfter;
   }

@@ -45,13 +45,6 @@ bool WorthRetrying(const Status& status) {
 
 }  // namespace
 
-ObjectReference ObjectReferenceOf(const Json& object) {
-  return {.api_version = FindString(object, "apiVersion"),
-          .kind = FindString(object, "kind"),
-          .name = {FindString(object, "metadata.namespace"), FindString(object, "metadata.name")},
-          .uid = FindString(object, "metadata.uid")};
-}
-
 EventRecorder::EventRecorder(Client& client, env::Env& env, Options options)
     : client_(client),
       env_(env),

@@ -32,8 +32,6 @@ struct ObjectReference {
   ObjectName name;
   std::string uid;
 };
-// Returns the reference to `object`, which was read from the API server.
-ObjectReference ObjectReferenceOf(const Json& object);
 
 class EventRecorder {
  public:

@@ -222,16 +222,5 @@ TEST_F(EventRecorderTest, Stops) {
   EXPECT_TRUE(server_.seen.empty());
 }
 
-TEST(RegardingTest, IsReadFromAnObject) {
-  const ObjectReference regarding =
-      ObjectReferenceOf({{"apiVersion", "v1"},
-                         {"kind", "Pod"},
-                         {"metadata", {{"name", "p"}, {"namespace", "n"}, {"uid", "u"}}}});
-  EXPECT_EQ(regarding.api_version, "v1");
-  EXPECT_EQ(regarding.kind, "Pod");
-  EXPECT_EQ(regarding.name, (ObjectName{"n", "p"}));
-  EXPECT_EQ(regarding.uid, "u");
-}
-
 }  // namespace
 }  // namespace dohle::k8s

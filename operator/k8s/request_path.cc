@@ -1,5 +1,7 @@
 #include "operator/k8s/request_path.h"
 
+#include "absl/strings/ascii.h"
+
 namespace dohle::k8s {
 namespace {
 
@@ -9,9 +11,7 @@ constexpr size_t kMaxNameBytes = 253;
 std::string Encode(std::string_view text) {
   std::string out;
   for (const char c : text) {
-    const bool unreserved = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                            c == '-' || c == '.' || c == '_' || c == '~';
-    if (unreserved) {
+    if (absl::ascii_isalnum(c) || c == '-' || c == '.' || c == '_' || c == '~') {
       out += c;
     } else {
       out += fmt::format("%{:02X}", static_cast<unsigned char>(c));

@@ -214,7 +214,7 @@ class Channel : public HttpChannel {
     const pplx::cancellation_token_source cancel;
     try {
       client_->request(MessageOf(std::move(request), report), cancel.get_token())
-          .then([report](const pplx::task<http::http_response>& answered) { OnAnswer(report, answered); });
+          .then([report](const pplx::task<http::http_response>& result) { OnResponse(report, result); });
     } catch (...) {
       report->End(CurrentFailure(report->what));
     }
@@ -246,10 +246,10 @@ class Channel : public HttpChannel {
   }
 
   // The exception of every failed task must be retrieved, or cpprestsdk terminates the process.
-  static void OnAnswer(const std::shared_ptr<const Report>& report,
-                       const pplx::task<http::http_response>& answered) {
+  static void OnResponse(const std::shared_ptr<const Report>& report,
+                         const pplx::task<http::http_response>& result) {
     try {
-      const http::http_response response = answered.get();
+      const http::http_response response = result.get();
       report->Head(HeadOf(response));
       response.content_ready().then([report](const pplx::task<http::http_response>& ended) {
         try {

@@ -20,7 +20,6 @@ class BackOff {
   // current delay, which doubles for the next call.
   absl::Duration Next(env::Random& random);
   void Reset() { failures_ = 0; }
-  int failures() const { return failures_; }
 
  private:
   BackOffLimits limits_;

@@ -38,7 +38,6 @@ class Controller {
   env::Task<void> Stop();
 
   WorkQueue& queue() { return *queue_; }
-  const std::string& name() const { return name_; }
 
  private:
   env::Task<void> Work();

@@ -13,7 +13,7 @@ namespace {
 
 using Action = Election::Action;
 
-Election::ObservedLease SeenIn(const k8s::Json& lease) {
+Election::ObservedLease ObserveLease(const k8s::Json& lease) {
   Election::ObservedLease seen;
   seen.holder = k8s::FindString(lease, "spec.holderIdentity");
   seen.version = k8s::FindString(lease, "metadata.resourceVersion");
@@ -57,7 +57,7 @@ env::Task<Status> LeaderElection::TryAcquireOrRenew() {
   StatusOr<k8s::Json> stored = co_await env::Within(timeout, client_.Get(k8s::kLeases, lease_));
   if (!stored.ok() && !absl::IsNotFound(stored.status())) co_return stored.status();
   std::optional<Election::ObservedLease> seen;
-  if (stored.ok()) seen = SeenIn(*stored);
+  if (stored.ok()) seen = ObserveLease(*stored);
   const Action action = election_.Decide(seen, clock_.Now());
   if (action == Action::kWait) co_return OkStatus();
   k8s::Json object = stored.ok() ? std::move(*stored) : k8s::NewObject(k8s::kLeases, lease_);
@@ -92,7 +92,7 @@ env::Task<void> LeaderElection::Release() {
   const absl::Duration timeout = election_.limits().request;
   StatusOr<k8s::Json> stored = co_await env::Within(timeout, client_.Get(k8s::kLeases, lease_));
   election_.Lost();
-  if (!stored.ok() || SeenIn(*stored).holder != election_.identity()) co_return;
+  if (!stored.ok() || ObserveLease(*stored).holder != election_.identity()) co_return;
   (*stored)["spec"]["holderIdentity"] = "";
   (*stored)["spec"]["renewTime"] = k8s::FormatMicroTime(clock_.WallTimeMs());
   const StatusOr<k8s::Json> written = co_await env::Within(

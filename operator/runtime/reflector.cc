@@ -23,25 +23,24 @@ env::Task<void> Reflector::Run(env::StopSignal& stop) {
   const env::Clock& clock = env::Executor::Current()->clock();
   while (!stop.stopped()) {
     Status status = OkStatus();
-    bool fruitful = false;
+    bool made_progress = false;
     if (resource_version_.empty()) {
       status = co_await List();
-      fruitful = status.ok();
+      made_progress = status.ok();
     } else {
       const env::MonotonicTime began = clock.Now();
       status = co_await FollowWatch();
-      fruitful = clock.Now() - began >= kShortWatch;
+      made_progress = clock.Now() - began >= kShortWatch;
     }
     if (stop.stopped()) break;
     if (absl::IsOutOfRange(status)) {
       resource_version_.clear();
     } else if (!status.ok()) {
-      ++failures_;
       log::Warning("operator", "Cannot {} {}: {}. Retrying.", resource_version_.empty() ? "list" : "watch",
                    scope_.resource.plural, Message(status));
     }
-    if (fruitful) back_off.Reset();
-    if (fruitful && status.ok()) continue;
+    if (made_progress) back_off.Reset();
+    if (made_progress && status.ok()) continue;
     absl::Duration delay = back_off.Next(random_);
     if (const auto retry_after = k8s::RetryAfter(status)) delay = std::max(delay, *retry_after);
     const bool stopped = co_await stop.SleepFor(delay);
@@ -55,7 +54,6 @@ void Reflector::Interrupt() {
 }
 
 env::Task<Status> Reflector::List() {
-  ++lists_;
   k8s::ListOptions options;
   options.ns = scope_.ns;
   options.selector = scope_.selector;

@@ -51,9 +51,6 @@ class Reflector {
 
   // Returns true once a complete list has been delivered to the sink.
   bool synced() const { return synced_; }
-  // Return the number of lists that were started and the number of failures, for metrics.
-  int64_t lists() const { return lists_; }
-  int64_t failures() const { return failures_; }
 
  private:
   env::Task<Status> List();
@@ -68,8 +65,6 @@ class Reflector {
   std::unique_ptr<k8s::Watch> watch_;
   bool interrupted_ = false;
   bool synced_ = false;
-  int64_t lists_ = 0;
-  int64_t failures_ = 0;
 };
 
 }  // namespace dohle::runtime

@@ -14,7 +14,7 @@ WorkQueue::~WorkQueue() {
 void WorkQueue::Add(const Name& name) {
   if (stopped_ || !waiting_.insert(name).second) return;
   if (working_.contains(name)) return;  // Done() will queue the name.
-  ready_.push_back({name, executor_.clock().Now()});
+  ready_.push_back(name);
   WakeOne();
 }
 
@@ -49,7 +49,7 @@ env::Task<std::optional<WorkQueue::Name>> WorkQueue::Next() {
     co_await woken->WaitForever();
   }
   if (stopped_) co_return std::nullopt;
-  Name name = std::move(ready_.front().name);
+  Name name = std::move(ready_.front());
   ready_.pop_front();
   waiting_.erase(name);
   working_.insert(name);
@@ -59,7 +59,7 @@ env::Task<std::optional<WorkQueue::Name>> WorkQueue::Next() {
 void WorkQueue::Done(const Name& name) {
   working_.erase(name);
   if (stopped_ || !waiting_.contains(name)) return;
-  ready_.push_back({name, executor_.clock().Now()});
+  ready_.push_back(name);
   WakeOne();
 }
 
@@ -76,11 +76,6 @@ void WorkQueue::Stop() {
   timers_.clear();
   ready_.clear();
   while (!idle_.empty()) WakeOne();
-}
-
-std::optional<env::MonotonicTime> WorkQueue::oldest() const {
-  if (ready_.empty()) return std::nullopt;
-  return ready_.front().since;
 }
 
 }  // namespace dohle::runtime

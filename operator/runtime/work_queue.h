@@ -48,15 +48,8 @@ class WorkQueue {
   void Stop();
 
   size_t depth() const { return ready_.size(); }
-  size_t delayed() const { return timers_.size(); }
-  // Returns the time at which the name at the front was queued, or nothing if the queue is empty.
-  std::optional<env::MonotonicTime> oldest() const;
 
  private:
-  struct Ready {
-    Name name;
-    env::MonotonicTime since;
-  };
   struct Timer {
     env::TimerId id;
     env::MonotonicTime due;
@@ -66,7 +59,7 @@ class WorkQueue {
   env::Executor& executor_;
   env::Random& random_;
   const BackOffLimits limits_;
-  std::deque<Ready> ready_;
+  std::deque<Name> ready_;
   // The names that are in ready_, or that Done() will put there.
   absl::flat_hash_set<Name> waiting_;
   absl::flat_hash_set<Name> working_;
