@@ -6,9 +6,6 @@ add_subdirectory(volumes)
 add_subdirectory(healing)
 add_subdirectory(upgrading)
 add_subdirectory(cluster)
-
-dohle_library(reconcile_topics
-  SRCS topic_controller.cc
-  DEPS reconcile_topic operator_runtime)
-
 add_subdirectory(autoscaling)
+add_subdirectory(scalers)
+add_subdirectory(scraping)

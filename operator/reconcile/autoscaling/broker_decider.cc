@@ -6,8 +6,10 @@
 #include <cmath>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/autoscaling/number_format.h"
+#include "operator/reconcile/byte_size_text.h"
 #include "operator/reconcile/message_text.h"
 
 namespace dohle::reconcile::autoscaling {
@@ -33,32 +35,22 @@ struct Requirements {
 struct Target {
   std::string_view reason;
   std::optional<double> (*get)(const BrokerReading& reading);
-  std::string (*note)(int32_t reporting, double mean, double target);
+  std::string_view noun;                 // The name of the load in a note.
+  std::string (*format)(double amount);  // Formats an amount of the load with its unit.
 };
 
+std::string ShareText(double share) { return fmt::format("{:.0f} %", 100 * share); }
+
+std::optional<double> DiskShare(const BrokerReading& reading) {
+  if (!reading.disk_used_bytes || reading.disk_bytes.value_or(0) <= 0) return std::nullopt;
+  return *reading.disk_used_bytes / *reading.disk_bytes;
+}
+
 const Target kBytes = {reason::kBytes, [](const BrokerReading& reading) { return reading.bytes_per_second; },
-                       [](int32_t reporting, double mean, double target) {
-                         return fmt::format("The average traffic of {} is {}, and the target is {}.",
-                                            CountText(reporting, "broker"), PerSecond(mean),
-                                            PerSecond(target));
-                       }};
+                       "traffic", [](double rate) { return BytesText(rate) + "/s"; }};
 const Target kCpu = {reason::kCpu, [](const BrokerReading& reading) { return reading.cpu_share; },
-                     [](int32_t reporting, double mean, double target) {
-                       return fmt::format(
-                           "The average CPU usage of {} is {:.0f} %, and the target is {:.0f} %.",
-                           CountText(reporting, "broker"), 100 * mean, 100 * target);
-                     }};
-const Target kDisk = {reason::kDisk,
-                      [](const BrokerReading& reading) -> std::optional<double> {
-                        if (!reading.disk_used_bytes || reading.disk_bytes.value_or(0) <= 0)
-                          return std::nullopt;
-                        return *reading.disk_used_bytes / *reading.disk_bytes;
-                      },
-                      [](int32_t reporting, double mean, double target) {
-                        return fmt::format(
-                            "The average disk usage of {} is {:.0f} %, and the target is {:.0f} %.",
-                            CountText(reporting, "broker"), 100 * mean, 100 * target);
-                      }};
+                     "CPU usage", ShareText};
+const Target kDisk = {reason::kDisk, DiskShare, "disk usage", ShareText};
 
 BrokerScalingState::Demand Smooth(BrokerScalingState::Demand now, int64_t now_ms,
                                   BrokerScalingState::Smoothed& smoothed) {
@@ -74,8 +66,8 @@ BrokerScalingState::Demand Smooth(BrokerScalingState::Demand now, int64_t now_ms
   return *smoothed.value;
 }
 
-// Evaluates one target and records it in `requirements` if it is the most demanding one so far. `smoothed` is null
-// for a load that changes slowly and needs no smoothing.
+// Evaluates one target and records it in `requirements` if it is the most demanding one so far. `smoothed` is
+// null for a load that changes slowly and needs no smoothing.
 void EvaluateTarget(const Target& kind, double target, const BrokerObservation& observed,
                     BrokerScalingState::Smoothed* smoothed, Requirements& requirements) {
   if (target <= 0) return;
@@ -91,7 +83,9 @@ void EvaluateTarget(const Target& kind, double target, const BrokerObservation& 
   BrokerScalingState::Demand demand = {known / target,
                                        known / target + std::max(observed.brokers - reporting, 0)};
   if (smoothed != nullptr) demand = Smooth(demand, observed.time_ms, *smoothed);
-  const std::string note = kind.note(reporting, demand.out * target / reporting, target);
+  const std::string note = fmt::format("The average {} of {} is {}, and the target is {}.", kind.noun,
+                                       CountText(reporting, "broker"),
+                                       kind.format(demand.out * target / reporting), kind.format(target));
   if (!requirements.out || demand.out > requirements.out->brokers)
     requirements.out = Requirement{kind.reason, demand.out, note};
   if (!requirements.in || demand.in > requirements.in->brokers)
@@ -149,6 +143,7 @@ std::optional<BrokerDecision> ScaleOut(const BrokerLimits& limits, const BrokerO
   }
   const int32_t recent_demand =
       state.scale_out_demand.Min(limits.scale_out_window_ms / 3).value_or(*sustained_demand);
+  DOHLE_CHECK(recent_demand >= *sustained_demand);  // A shorter window cannot have a lower minimum.
   const int32_t wanted = std::min(recent_demand, limits.max_brokers);
   return Decision(true, wanted, demand.reason,
                   fmt::format("{} The load needs {}.", demand.note, CountText(recent_demand, "broker")));
@@ -194,28 +189,8 @@ void DetectBrokerCountChange(const BrokerObservation& observed, BrokerScalingSta
   state.brokers = observed.brokers;
 }
 
-}  // namespace
-
-BrokerLimits LimitsOf(const api::ClusterAutoscaling& autoscaling) {
-  BrokerLimits limits;
-  limits.min_brokers = autoscaling.min_brokers;
-  limits.max_brokers = autoscaling.max_brokers;
-  if (autoscaling.target_bytes_per_second) {
-    limits.bytes_per_second =
-        static_cast<double>(api::ParseQuantity(*autoscaling.target_bytes_per_second).value_or(0));
-  }
-  limits.cpu_share = autoscaling.target_cpu_percent.value_or(0) / 100.0;
-  limits.disk_share = autoscaling.target_disk_percent.value_or(0) / 100.0;
-  limits.scale_out_window_ms = int64_t{1000} * autoscaling.out_stabilization_seconds;
-  limits.scale_in_window_ms = int64_t{1000} * autoscaling.in_stabilization_seconds;
-  limits.cooldown_ms = int64_t{1000} * autoscaling.cooldown_seconds;
-  limits.dry_run = autoscaling.dry_run;
-  return limits;
-}
-
-BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& observed,
-                             BrokerScalingState& state) {
-  DetectBrokerCountChange(observed, state);
+BrokerDecision DecideSize(const BrokerLimits& limits, const BrokerObservation& observed,
+                          BrokerScalingState& state) {
   // The configured bounds apply without stabilization or cooldown. Only safety can delay them.
   if (observed.brokers < limits.min_brokers) {
     return Decision(
@@ -241,6 +216,41 @@ BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation
                             kMaxObservationGapMs);
   if (auto out = ScaleOut(limits, observed, state, *requirements.out)) return *std::move(out);
   return ScaleIn(limits, observed, state, *requirements.in);
+}
+
+}  // namespace
+
+BrokerLimits LimitsOf(const api::ClusterAutoscaling& autoscaling) {
+  BrokerLimits limits;
+  limits.min_brokers = autoscaling.min_brokers;
+  limits.max_brokers = autoscaling.max_brokers;
+  if (autoscaling.target_bytes_per_second) {
+    limits.bytes_per_second =
+        static_cast<double>(api::ParseQuantity(*autoscaling.target_bytes_per_second).value_or(0));
+  }
+  limits.cpu_share = autoscaling.target_cpu_percent.value_or(0) / 100.0;
+  limits.disk_share = autoscaling.target_disk_percent.value_or(0) / 100.0;
+  limits.scale_out_window_ms = int64_t{1000} * autoscaling.out_stabilization_seconds;
+  limits.scale_in_window_ms = int64_t{1000} * autoscaling.in_stabilization_seconds;
+  limits.cooldown_ms = int64_t{1000} * autoscaling.cooldown_seconds;
+  limits.dry_run = autoscaling.dry_run;
+  return limits;
+}
+
+BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& observed,
+                             BrokerScalingState& state) {
+  DetectBrokerCountChange(observed, state);
+  BrokerDecision decision = DecideSize(limits, observed, state);
+  DOHLE_CHECK(decision.scale == (decision.wanted != observed.brokers));
+  if (decision.scale && limits.min_brokers <= limits.max_brokers) {
+    DOHLE_CHECK(limits.min_brokers <= decision.wanted && decision.wanted <= limits.max_brokers);
+  }
+  if (decision.wanted < observed.brokers) {
+    DOHLE_CHECK(observed.scale_in_blocker.empty());
+    // Only maxBrokers, and never the load, can ask for fewer brokers than a topic has replicas.
+    DOHLE_CHECK(decision.wanted >= observed.max_replication_factor || observed.brokers > limits.max_brokers);
+  }
+  return decision;
 }
 
 }  // namespace dohle::reconcile::autoscaling

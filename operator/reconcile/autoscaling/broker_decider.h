@@ -97,9 +97,9 @@ struct BrokerScalingState {
   int32_t brokers = 0;               // The desired number of brokers in the previous observation.
 };
 
-// Returns the scaling decision for the observation `observed` and updates `state`. Call it for every observation,
-// in chronological order. The caller need not report that it has scaled, because any change of the number of
-// brokers is detected in the next observation.
+// Returns the scaling decision for the observation `observed` and updates `state`. Call it for every
+// observation, in chronological order. The caller need not report that it has scaled, because any change of
+// the number of brokers is detected in the next observation.
 BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& observed,
                              BrokerScalingState& state);
 

@@ -1,23 +1,11 @@
 #include "operator/reconcile/autoscaling/broker_page.h"
 
 #include <algorithm>
-#include <cmath>
-
-#include "absl/strings/numbers.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
 
-constexpr size_t kMaxLineBytes = 4096;  // The lines of interest are much shorter.
-
-std::optional<double> ValueOf(std::string_view line, std::string_view name) {
-  if (!line.starts_with(name) || line.size() <= name.size() || line[name.size()] != ' ') return std::nullopt;
-  line.remove_prefix(name.size() + 1);
-  line = line.substr(0, line.find_first_of(" \r"));
-  double value = 0;
-  if (!absl::SimpleAtod(std::string(line), &value) || !std::isfinite(value) || value < 0) return std::nullopt;
-  return value;
-}
+constexpr std::string_view kCpuMetric = "process_cpu_seconds_total";
 
 std::optional<double> Rate(std::optional<double> before, std::optional<double> now, double seconds) {
   if (!before || !now || *now < *before) return std::nullopt;
@@ -26,29 +14,16 @@ std::optional<double> Rate(std::optional<double> before, std::optional<double> n
 
 }  // namespace
 
-void BrokerPageReader::ParseLine(std::string_view line) {
-  if (const auto v = ValueOf(line, "process_cpu_seconds_total")) totals_.cpu_seconds = v;
-  if (const auto v = ValueOf(line, "kafka_server_brokertopicmetrics_bytesin_total")) totals_.bytes_in = v;
-  if (const auto v = ValueOf(line, "kafka_server_brokertopicmetrics_bytesout_total")) totals_.bytes_out = v;
-}
-
-void BrokerPageReader::Feed(std::string_view piece) {
-  for (size_t end = piece.find('\n'); end != std::string_view::npos; end = piece.find('\n')) {
-    if (line_.empty()) {
-      ParseLine(piece.substr(0, end));
-    } else {
-      line_ += piece.substr(0, end);
-      ParseLine(line_);
-      line_.clear();
-    }
-    piece.remove_prefix(end + 1);
-  }
-  if (line_.size() < kMaxLineBytes) line_ += piece.substr(0, kMaxLineBytes);
-}
+BrokerPageReader::BrokerPageReader()
+    : parser_({kCpuMetric, kBytesInMetric, kBytesOutMetric}, [this](const MetricSample& sample) {
+        if (!sample.labels.empty() || !sample.value) return;
+        if (sample.name == kCpuMetric) totals_.cpu_seconds = sample.value;
+        if (sample.name == kBytesInMetric) totals_.bytes_in = sample.value;
+        if (sample.name == kBytesOutMetric) totals_.bytes_out = sample.value;
+      }) {}
 
 BrokerTotals BrokerPageReader::Finish() {
-  ParseLine(line_);
-  line_.clear();
+  parser_.Finish();
   return totals_;
 }
 

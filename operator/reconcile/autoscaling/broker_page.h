@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "operator/reconcile/scraping/metrics_parser.h"
+
 namespace dohle::reconcile::autoscaling {
 
 // The counters of one broker since its start. A field is nullopt if the page does not contain it.
@@ -18,18 +20,19 @@ struct BrokerTotals {
   std::optional<double> bytes_out;    // kafka_server_brokertopicmetrics_bytesout_total, for all topics.
 };
 
-// An incremental parser for the Prometheus text format 0.0.4.
+// Reads the counters from a page that arrives in pieces.
 class BrokerPageReader {
  public:
-  // Parses the next piece of the page. A piece may end in the middle of a line.
-  void Feed(std::string_view piece);
+  BrokerPageReader();
+  BrokerPageReader(const BrokerPageReader&) = delete;
+
+  void Feed(std::string_view piece) { parser_.Feed(piece); }
   // Finishes the page and returns its counters.
   BrokerTotals Finish();
 
  private:
-  void ParseLine(std::string_view line);
-  std::string line_;  // The incomplete last line.
   BrokerTotals totals_;
+  MetricsParser parser_;
 };
 
 struct BrokerRates {

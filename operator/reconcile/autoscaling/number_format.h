@@ -1,6 +1,10 @@
-// Rounds and formats the numbers in autoscaling decisions.
+// Rounds and formats the numbers in autoscaling decisions. The functions are pure.
 #pragma once
 
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <string>
 
@@ -8,10 +12,13 @@ namespace dohle::reconcile::autoscaling {
 
 // Rounds `count` up to an integer and limits it to `limit`. An excess of up to 1e-9 is treated as a rounding
 // error and ignored.
-int32_t RoundedUp(double count, double limit);
+inline int32_t RoundedUp(double count, double limit) {
+  return static_cast<int32_t>(std::ceil(std::min(count, limit) - 1e-9));
+}
 
-std::string Bytes(double bytes);                 // Returns text such as "12.3 MiB".
-std::string PerSecond(double bytes_per_second);  // Returns text such as "12.3 MiB/s".
-std::string Seconds(int64_t ms);                 // Returns text such as "3 s" or "2.5 s".
+// Returns text such as "3 s" or "2.5 s".
+inline std::string Seconds(int64_t ms) {
+  return fmt::format("{:.{}f} s", static_cast<double>(ms) / 1000.0, ms % 1000 == 0 || ms >= 10'000 ? 0 : 1);
+}
 
 }  // namespace dohle::reconcile::autoscaling

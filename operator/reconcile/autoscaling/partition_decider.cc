@@ -7,8 +7,10 @@
 #include <cmath>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/autoscaling/number_format.h"
+#include "operator/reconcile/byte_size_text.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -51,12 +53,12 @@ std::optional<PartitionDecision> DecideByThroughput(const PartitionLimits& limit
     if (!thirds || thirds->min < threshold.factor * target_rate) continue;
     const int32_t wanted = ApplyMinGrowth(observed.partitions, thirds->median / limits.bytes_per_second);
     if (found && found->wanted >= wanted) continue;
-    found = PartitionDecision{
-        true, wanted, std::string(partition_reason::kBytes),
-        fmt::format(
-            "Producers have written {} for {}, which is {} for each of {} partitions. The target is {}.",
-            PerSecond(thirds->median), Seconds(window_ms), PerSecond(thirds->median / observed.partitions),
-            observed.partitions, PerSecond(limits.bytes_per_second))};
+    found = PartitionDecision{true, wanted, std::string(partition_reason::kBytes),
+                              fmt::format("Producers have written {}/s for {}, which is {}/s for each of {} "
+                                          "partitions. The target is {}/s.",
+                                          BytesText(thirds->median), Seconds(window_ms),
+                                          BytesText(thirds->median / observed.partitions),
+                                          observed.partitions, BytesText(limits.bytes_per_second))};
   }
   return found;
 }
@@ -189,6 +191,7 @@ std::optional<PartitionDecision> DecideByLag(const PartitionObservation& observe
 // Applies the key order and the limits to a decision to grow.
 PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObservation& observed,
                               PartitionDecision decision) {
+  DOHLE_CHECK(decision.grow);
   const auto blocked_decision = [&](std::string_view cause, std::string note) {
     decision.grow = false;
     decision.reason = std::string(cause);
@@ -237,6 +240,7 @@ PartitionDecision DecideNow(const PartitionLimits& limits, const PartitionObserv
 // Keeps reporting why growth is prevented while the load fluctuates around the threshold.
 PartitionDecision KeepBlockedDecision(const PartitionObservation& observed, PartitionDecision decision,
                                       PartitionScalingState& state) {
+  DOHLE_CHECK(!decision.grow && !state.blocked_decision.grow);
   const bool is_blocked =
       decision.reason != partition_reason::kWithinTargets && decision.reason != partition_reason::kNoData;
   const bool recently_blocked = state.blocked_ms &&
@@ -284,6 +288,10 @@ PartitionDecision DecidePartitions(const PartitionLimits& limits, const Partitio
   }
   PartitionDecision decision = DecideNow(limits, observed, state);
   if (decision.grow) {
+    // Partitions cannot be removed again, so no path may bypass the limits or the key order.
+    DOHLE_CHECK(observed.partitions < limits.max_partitions);
+    DOHLE_CHECK(decision.wanted <= std::min(limits.max_partitions, observed.max_partitions_that_fit));
+    DOHLE_CHECK(limits.key_order == api::KeyOrder::kRelaxed || observed.has_records == false);
     state.grown_ms = observed.time_ms;
     state.blocked_ms.reset();
     // Measure the lag from scratch, because the group will rebalance over the new partitions.

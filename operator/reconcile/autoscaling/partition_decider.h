@@ -54,8 +54,8 @@ struct PartitionObservation {
   // The produce rate since the previous observation, or nullopt if unknown.
   std::optional<double> bytes_in_per_second;
   std::optional<bool> has_records;  // True if the topic has ever had a record, or nullopt if unknown.
-  int32_t max_partitions_that_fit =
-      INT32_MAX;  // The most partitions that the brokers can hold for this topic.
+  // The largest number of partitions that the brokers can hold for this topic.
+  int32_t max_partitions_that_fit = INT32_MAX;
   // The consumer groups, or nullopt if there is no new measurement. Lag is measured only every few seconds.
   std::optional<std::vector<GroupLag>> groups;
 };
@@ -79,7 +79,9 @@ inline constexpr std::string_view kUneven = "FewPartitionsBehind";
 
 struct PartitionDecision {
   bool grow = false;
-  int32_t wanted = 0;  // The number of partitions that the load requires. It is at least the current number.
+  // The number of partitions that the load requires. If `grow` is true, it is within the limits. It can be
+  // below the current number if the topic has grown since the lag was evaluated.
+  int32_t wanted = 0;
   std::string reason;
   std::string note;  // A sentence that explains the decision with the measured figures.
 };

@@ -4,6 +4,8 @@
 #include <array>
 #include <cmath>
 
+#include "lib/base/check.h"
+
 namespace dohle::reconcile::autoscaling {
 
 void RateHistory::Add(int64_t from_ms, int64_t to_ms, double per_second) {
@@ -12,6 +14,7 @@ void RateHistory::Add(int64_t from_ms, int64_t to_ms, double per_second) {
   intervals_.push_back({from_ms, to_ms, per_second});
   while (intervals_.size() > max_intervals_ || intervals_.front().to_ms < to_ms - keep_ms_) {
     intervals_.pop_front();
+    DOHLE_CHECK(!intervals_.empty());  // The newest interval is always kept.
   }
 }
 
@@ -26,6 +29,7 @@ std::optional<double> RateHistory::Mean(int64_t from_ms, int64_t to_ms) const {
   }
   if (to_ms <= from_ms || known_ms <= kMinKnownFraction * static_cast<double>(to_ms - from_ms))
     return std::nullopt;
+  DOHLE_CHECK(known_ms <= static_cast<double>(to_ms - from_ms));  // The intervals do not overlap.
   return total / known_ms;
 }
 

@@ -11,8 +11,8 @@ namespace dohle::reconcile::autoscaling {
 
 class SlidingExtremes {
  public:
-  // Adds a value and drops those older than `keep_ms`. After a gap of `max_gap_ms` or more, it drops all
-  // earlier values.
+  // Adds a value and drops those older than `keep_ms`, which must not be negative. After a gap of
+  // `max_gap_ms` or more, it drops all earlier values.
   void Add(int64_t time_ms, int32_t value, int64_t keep_ms, int64_t max_gap_ms);
 
   // These return the extreme of the `window_ms` that end at the newest value, or nullopt if the history does

@@ -1,7 +1,5 @@
 // Parses the byte counters of each topic from a broker's metrics page and computes rates from them. These
 // classes do no I/O and are not thread-safe.
-//
-// The page is in the Prometheus text format 0.0.4. Series that the operator does not need are ignored.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +10,7 @@
 #include <vector>
 
 #include "lib/base/string_map.h"
+#include "operator/reconcile/scraping/metrics_parser.h"
 
 namespace dohle::reconcile {
 
@@ -35,24 +34,23 @@ struct BrokerPageInfo {
   PartialLag partial_lag;  // Stays empty if the broker publishes complete lag.
 };
 
-// Adds the counters in `page` to `topics`, and updates `info` unless it is null. Ignores malformed lines.
-void ReadTopicBytes(std::string_view page, StringMap<TopicBytes>* topics, BrokerPageInfo* info = nullptr);
-
-// An incremental version of ReadTopicBytes() for a page that arrives in pieces.
+// Reads a page that arrives in pieces.
 class TopicBytesReader {
  public:
-  // `topics` and `info` must outlive the reader. `info` may be null.
-  explicit TopicBytesReader(StringMap<TopicBytes>* topics, BrokerPageInfo* info = nullptr)
-      : topics_(topics), info_(info) {}
-  void Feed(std::string_view piece);
+  // Adds the counters of the page to `topics`, and updates `info` unless it is null. Both must outlive the
+  // reader.
+  explicit TopicBytesReader(StringMap<TopicBytes>* topics, BrokerPageInfo* info = nullptr);
+
+  void Feed(std::string_view piece) { parser_.Feed(piece); }
   // Parses the last line. Call it after the final piece.
-  void Finish();
+  void Finish() { parser_.Finish(); }
 
  private:
-  StringMap<TopicBytes>* const topics_;
-  BrokerPageInfo* const info_;
-  std::string line_;  // The incomplete last line.
+  MetricsParser parser_;
 };
+
+// Returns by how much a counter has risen. A counter that has decreased was reset to zero by a restart.
+inline double CounterIncrease(double before, double now) { return now >= before ? now - before : now; }
 
 // Computes the byte rates of each topic from consecutive readings of the brokers.
 class TopicByteRates {

@@ -7,9 +7,11 @@ namespace {
 
 using Totals = StringMap<TopicBytes>;
 
-Totals Read(std::string_view page) {
+Totals Read(std::string_view page, BrokerPageInfo* info = nullptr) {
   Totals totals;
-  ReadTopicBytes(page, &totals);
+  TopicBytesReader reader(&totals, info);
+  reader.Feed(page);
+  reader.Finish();
   return totals;
 }
 
@@ -60,13 +62,12 @@ TEST(BrokerBytesTest, ReadsThePartialLagOfAnOlderBroker) {
       "kafka_consumergroup_members{consumergroup=\"b\"} 2\n"
       "kafka_consumergroup_lag{consumergroup=\"b\",topic=\"t\",partition=\"3\"} 5\n"
       "process_start_time_seconds 1700000000.5\n";
-  Totals totals;
   BrokerPageInfo older;
-  ReadTopicBytes(page, &totals, &older);
+  Read(page, &older);
   EXPECT_EQ(older.start_time_ms, 1'700'000'000'500);
   EXPECT_EQ(older.partial_lag, (PartialLag{{"a", {}}, {"b", {{"t", 3}}}}));
   BrokerPageInfo current;
-  ReadTopicBytes("dohle_group_coordinator_partitions 50\n" + page, &totals, &current);
+  Read("dohle_group_coordinator_partitions 50\n" + page, &current);
   EXPECT_TRUE(current.partial_lag.empty());
 }
 

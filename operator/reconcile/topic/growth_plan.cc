@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/check.h"
 #include "lib/kafka/group_partition.h"
 #include "lib/kafka/growth_announcement.h"
 
@@ -41,6 +42,7 @@ std::optional<PartitionGrowth> PlanGrowth(const TopicInput& input, const TopicDe
   // A decision that does not manage the topic, for example after a conflict, keeps the old count.
   const bool interrupted = decision.status.partitions >= existing && WasGrowthInterrupted(input);
   if (!decision.grow && !interrupted) return std::nullopt;
+  DOHLE_CHECK(!decision.grow || decision.grow->partitions > existing);
   return PartitionGrowth{.topic = input.resource->KafkaName(),
                          .topic_id = input.topic->id,
                          .first_new = interrupted ? input.status->partitions : existing,
@@ -49,6 +51,7 @@ std::optional<PartitionGrowth> PlanGrowth(const TopicInput& input, const TopicDe
 }
 
 std::vector<std::string> AnnouncementGroupIds(int32_t shard_count) {
+  DOHLE_CHECK(shard_count > 0);
   std::vector<std::string> ids(static_cast<size_t>(shard_count));
   // Java's hash spreads consecutive numbers badly, so the suffixes advance by a large odd step.
   constexpr uint64_t kSuffixStep = 0x9e3779b97f4a7c15;
@@ -65,6 +68,7 @@ std::vector<std::string> AnnouncementGroupIds(int32_t shard_count) {
 
 std::vector<int32_t> PartitionsWithoutOffset(const PartitionGrowth& growth,
                                              const std::vector<kafka::client::CommittedOffset>& committed) {
+  DOHLE_CHECK(growth.first_new <= growth.existing && growth.existing <= growth.wanted);
   std::set<int32_t> with_offset;
   for (const kafka::client::CommittedOffset& offset : committed) {
     if (offset.topic == growth.topic) with_offset.insert(offset.partition);
@@ -80,8 +84,7 @@ std::optional<TopicEvent> DescribeRisk(const PartitionGrowth& growth, const Grou
   if (risk.groups.empty() && risk.lookup.ok()) return std::nullopt;
   std::string note = fmt::format(
       "Topic {} grew from {} to {} partitions, and consumers with auto.offset.reset=latest may skip the "
-      "first "
-      "records of the new partitions.",
+      "first records of the new partitions.",
       growth.topic, growth.first_new, growth.wanted);
   if (!risk.groups.empty()) {
     note += fmt::format(" These consumer groups are at risk: {}.", ListGroupNames(risk.groups));

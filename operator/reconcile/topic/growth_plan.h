@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "lib/kafka/client/admin.h"
-#include "operator/reconcile/topic/topic_plan.h"
+#include "operator/reconcile/topic/topic_decision.h"
 
 namespace dohle::reconcile {
 

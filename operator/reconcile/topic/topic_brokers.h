@@ -6,7 +6,7 @@
 
 #include "lib/env/env.h"
 #include "lib/kafka/client/cluster_admin.h"
-#include "operator/reconcile/topic/topic_plan.h"
+#include "operator/reconcile/topic/topic_decision.h"
 
 namespace dohle::reconcile {
 
@@ -24,7 +24,8 @@ class TopicBrokers {
   // Returns true once RefreshConfig() has succeeded.
   bool has_config() const { return !config_.empty(); }
 
-  // Fills in the cluster id, the number of brokers and the defaults in `observed`, whose `cluster` must be set.
+  // Fills in the cluster id, the number of brokers and the defaults in `observed`, whose `cluster` must be
+  // set.
   void Describe(const kafka::client::ClusterDescription& cluster, env::MonotonicTime now,
                 ObservedCluster& observed);
 

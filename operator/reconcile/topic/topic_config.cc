@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "lib/base/check.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -37,8 +38,8 @@ constexpr RetentionProperty kRetentionProperties[] = {
 };
 
 bool IsRetentionKey(std::string_view key) {
-  return std::any_of(std::begin(kRetentionProperties), std::end(kRetentionProperties),
-                     [&](const RetentionProperty& property) { return property.topic_key == key; });
+  return std::ranges::find(kRetentionProperties, key, &RetentionProperty::topic_key) !=
+         std::end(kRetentionProperties);
 }
 
 // The code that throttles reassignments owns these properties.
@@ -52,10 +53,8 @@ bool HasConfigKey(const api::StringPairs& config, std::string_view key) {
 
 // Removes the differences in spelling that Kafka ignores.
 std::string NormalizeConfigValue(std::string_view value) {
-  std::string normal;
-  for (const char c : value) {
-    if (c != ' ' && c != '\t') normal += c;
-  }
+  std::string normal(value);
+  std::erase_if(normal, [](char c) { return c == ' ' || c == '\t'; });
   if (absl::EqualsIgnoreCase(normal, "true")) return "true";
   if (absl::EqualsIgnoreCase(normal, "false")) return "false";
   return normal;
@@ -137,6 +136,7 @@ TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::cli
       plan.changes.emplace_back(key, std::nullopt);
     }
   }
+  DOHLE_CHECK(std::is_sorted(plan.kept.begin(), plan.kept.end()));
   return plan;
 }
 

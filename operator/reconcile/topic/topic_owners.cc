@@ -2,6 +2,7 @@
 
 #include <tuple>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/topic/topic_finalizer.h"
 
 namespace dohle::reconcile {
@@ -58,6 +59,8 @@ std::optional<TopicOwnership> TopicOwners::Claim(const TopicResource& resource, 
     }
   }
   claimant->reserved = owner == claimant->resource.get();
+  DOHLE_CHECK(claimant->reserved == (owner->meta.name == resource.meta.name));
+  DOHLE_CHECK(successor != resource.meta.name);
   if (!claimant->reserved) return TopicOwnership{.other_owner = owner->meta.name, .successor = std::nullopt};
   return TopicOwnership{.other_owner = std::nullopt, .successor = std::move(successor)};
 }

@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
+#include "lib/base/check.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/api/config_keys.h"
 #include "operator/reconcile/message_text.h"
+#include "operator/reconcile/topic/topic_deletion.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -18,54 +20,14 @@ namespace reason = topic_reason;
 
 constexpr absl::Duration kReplicationPoll = absl::Seconds(1);
 constexpr absl::Duration kConflictPoll = absl::Seconds(2);
-constexpr const char* kProgressingCondition = "Progressing";
 constexpr const char* kMatchesSpec = "The topic matches its spec.";
 
-// Sets the Ready condition. The Progressing condition exists only while replicas are being changed.
-void SetReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed, bool ready,
-              std::string_view cause, std::string message) {
-  decision.status.topic_name = input.resource->KafkaName();
-  std::vector<api::Condition>& conditions = decision.status.conditions;
-  api::Condition condition;
-  condition.type = "Ready";
-  condition.status = ready ? "True" : "False";
-  condition.reason = std::string(cause);
-  condition.message = std::move(message);
-  condition.observed_generation = input.resource->meta.generation;
-  api::SetCondition(conditions, condition, observed.now_ms);
-  if (cause == reason::kReplicasChanging) {
-    condition.type = kProgressingCondition;
-    api::SetCondition(conditions, std::move(condition), observed.now_ms);
-  } else {
-    std::erase_if(conditions, [](const api::Condition& c) { return c.type == kProgressingCondition; });
-  }
-}
-
-std::string_view ReadyReason(const api::TopicStatus& status) {
-  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
-  return ready == nullptr ? std::string_view() : std::string_view(ready->reason);
-}
-bool IsReady(const api::TopicStatus& status) {
-  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
-  return ready != nullptr && ready->status == "True";
-}
 bool IsChangingReplicas(const api::TopicStatus& status) {
   return ReadyReason(status) == reason::kReplicasChanging || ReadyReason(status) == reason::kReplicasBlocked;
 }
 // Returns true if the current spec has been applied, so that any difference is a change made in Kafka.
 bool WasSettled(const TopicInput& input) {
   return IsReady(*input.status) && input.status->observed_generation == input.resource->meta.generation;
-}
-
-// Sets Ready to False, and emits a warning if the reason is new.
-void ReportNotReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
-                    std::string_view cause, std::string message) {
-  if (ReadyReason(*input.status) != cause) decision.events.push_back({true, std::string(cause), message});
-  SetReady(decision, input, observed, false, cause, std::move(message));
-}
-
-void DropFinalizer(TopicDecision& decision, const TopicInput& input) {
-  if (input.finalizer) decision.finalizer = TopicDecision::Finalizer::kRemove;
 }
 
 // Only a Topic that would delete its topic has the finalizer.
@@ -84,14 +46,6 @@ void RecordDeletionPolicy(const api::TopicSpec& spec, api::TopicStatus& status) 
   }
 }
 
-// Returns the policy that applies to a topic that this Topic creates.
-DeletionPolicy PolicyAsCreator(const TopicInput& input) {
-  api::TopicStatus status;
-  status.deletion_policy = input.status->deletion_policy;
-  status.origin = api::TopicOrigin::kCreated;
-  return EffectiveDeletionPolicy(input.resource->spec, status);
-}
-
 void Measure(TopicDecision& decision, const TopicInput& input) {
   if (!input.metrics) return;
   decision.status.bytes = input.metrics->bytes;
@@ -99,50 +53,6 @@ void Measure(TopicDecision& decision, const TopicInput& input) {
   decision.status.bytes_out_per_second = input.metrics->bytes_out_per_second;
   decision.status.records_in_per_second = input.metrics->records_in_per_second;
   decision.status.largest_lag = input.metrics->largest_lag;
-}
-
-// Lets a deleted Topic go without deleting its topic, and explains why in a warning.
-void LeaveTopic(TopicDecision& decision, const TopicInput& input, std::string_view event, std::string cause) {
-  DropFinalizer(decision, input);
-  decision.events.push_back({true, std::string(event),
-                             fmt::format("Did not delete topic {}: {}", input.resource->KafkaName(), cause)});
-}
-
-void DecideDeletion(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
-  if (!input.finalizer) return;
-  using State = KafkaCluster::State;
-  const DeletionPolicy policy = input.creation_unconfirmed && input.status->topic_id.empty()
-                                    ? PolicyAsCreator(input)
-                                    : EffectiveDeletionPolicy(input.resource->spec, *input.status);
-  const bool cluster_gone =
-      observed.cluster.state == State::kNotFound || observed.cluster.state == State::kDeleting;
-  const int64_t seen_for_ms = observed.now_ms - input.deletion_seen_ms;
-  if (policy == DeletionPolicy::kRetain || cluster_gone) {
-    DropFinalizer(decision, input);
-  } else if (observed.cluster.state == State::kNotReady) {
-    Fail(decision, input, observed,
-         MakeStatus(StatusCode::kUnavailable, "{} is not ready", observed.cluster.name));
-  } else if (!observed.observe_status.ok()) {
-    Fail(decision, input, observed, observed.observe_status);
-  } else if (const auto& owner = input.ownership.other_owner) {
-    LeaveTopic(decision, input, "TopicLeftBehind", fmt::format("the Topic {} manages it.", ToString(*owner)));
-  } else if (const auto& successor = input.ownership.successor; successor && input.topic != nullptr) {
-    LeaveTopic(decision, input, "TopicHandedOver",
-               fmt::format("the Topic {} also refers to it.", ToString(*successor)));
-  } else if (input.topic != nullptr && input.topic->internal) {
-    LeaveTopic(decision, input, "TopicLeftBehind", "it is one of Kafka's internal topics.");
-  } else if (input.topic != nullptr && !input.status->topic_id.empty() &&
-             input.status->topic_id != ToString(input.topic->id)) {
-    LeaveTopic(decision, input, "TopicLeftBehind", "it is not the topic that this Topic managed.");
-  } else if (input.topic != nullptr && !observed.cluster.external && seen_for_ms >= 0 &&
-             seen_for_ms < kDeletionDelayMs) {
-    decision.requeue_after = absl::Milliseconds(kDeletionDelayMs - seen_for_ms);
-  } else {
-    if (input.topic != nullptr) decision.remove = input.topic->id;
-    DropFinalizer(decision, input);
-    decision.events.push_back(
-        {false, "TopicDeleted", fmt::format("Deleted topic {}.", input.resource->KafkaName())});
-  }
 }
 
 void DecideConflict(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
@@ -192,7 +102,7 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Obse
     decision.requeue_after = absl::ZeroDuration();
     return;
   }
-  UpdateFinalizer(decision, input, PolicyAsCreator(input));
+  UpdateFinalizer(decision, input, DeletionPolicyAsCreator(spec, status));
   kafka::client::NewTopic& topic = decision.create.emplace();
   topic.name = input.resource->KafkaName();
   topic.partitions = spec.partitions.value_or(std::max(status.partitions, 1));
@@ -263,8 +173,7 @@ bool Adopt(TopicDecision& decision, const TopicInput& input, const ObservedClust
 std::string DescribeKeptConfig(const std::string& topic, const api::StringPairs& kept) {
   return fmt::format(
       "Topic {} keeps {}, which spec.config omits, because the brokers' defaults could delete records "
-      "sooner. "
-      "To change a value, set it in spec.config.",
+      "sooner. To change a value, set it in spec.config.",
       topic, absl::StrJoin(kept, " and ", absl::PairFormatter("=")));
 }
 
@@ -429,19 +338,39 @@ void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, cons
   }
 }
 
+// Checks the promises of TopicDecision for a Topic that is not being deleted.
+void CheckDecision(const TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
+  using Finalizer = TopicDecision::Finalizer;
+  const api::TopicSpec& spec = input.resource->spec;
+  DOHLE_CHECK(!decision.remove);
+  DOHLE_CHECK(decision.finalizer != (input.finalizer ? Finalizer::kAdd : Finalizer::kRemove));
+  if (!decision.has_actions() && !decision.replicas) return;
+  // Only a valid Topic that manages its topic may change anything in Kafka.
+  DOHLE_CHECK(observed.available() && input.resource->errors.empty());
+  DOHLE_CHECK(!input.ownership.other_owner && !decision.release_claim);
+  DOHLE_CHECK(decision.create.has_value() == (input.topic == nullptr));
+  if (decision.create && DeletionPolicyAsCreator(spec, *input.status) == DeletionPolicy::kDelete) {
+    DOHLE_CHECK(decision.finalizer == (input.finalizer ? Finalizer::kKeep : Finalizer::kAdd));
+  }
+  if (decision.grow) {
+    DOHLE_CHECK(decision.grow->partitions > input.topic->partitions);
+    DOHLE_CHECK(decision.grow->partitions <=
+                std::max(spec.MinPartitions(), spec.autoscaling ? spec.autoscaling->max_partitions : 0));
+  }
+  // Without spec.replicas, a topic never loses replicas.
+  DOHLE_CHECK(!decision.replicas || decision.replicas->is_minimum == !spec.replicas);
+}
+
 }  // namespace
 
 TopicDecision DecideTopic(const TopicInput& input, const ObservedCluster& observed) {
+  if (input.resource->meta.deleting()) return DecideDeletion(input, observed);
   TopicDecision decision;
   decision.status = *input.status;
-  if (input.resource->meta.deleting()) {
-    DecideDeletion(decision, input, observed);
-    return decision;
-  }
   if (!input.resource->errors.empty()) {
     decision.status.observed_generation = input.resource->meta.generation;
     ReportNotReady(decision, input, observed, reason::kInvalidSpec, input.resource->errors);
-  } else if (observed.cluster.state != KafkaCluster::State::kReady || !observed.observe_status.ok()) {
+  } else if (!observed.available()) {
     DecideWithoutCluster(decision, input, observed);
   } else if (input.ownership.other_owner) {
     DecideConflict(decision, input, observed);
@@ -451,6 +380,7 @@ TopicDecision DecideTopic(const TopicInput& input, const ObservedCluster& observ
     DecideExisting(decision, input, observed);
   }
   RecordDeletionPolicy(input.resource->spec, decision.status);
+  CheckDecision(decision, input, observed);
   return decision;
 }
 
@@ -470,21 +400,10 @@ void Complete(TopicDecision& decision, const TopicInput& input, const ObservedCl
 void Fail(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
           const Status& cause) {
   const TopicResource& resource = *input.resource;
+  if (resource.meta.deleting()) return FailDeletion(decision, input, observed, cause);
   const bool responded = kafka::client::KafkaError(cause).has_value();
   decision.events.clear();
   decision.status = *input.status;
-  if (resource.meta.deleting()) {
-    const int64_t since_ms = std::max(*resource.meta.deletion_time_ms, input.deletion_seen_ms);
-    const bool within_timeout = observed.now_ms - since_ms < kDeletionTimeoutMs;
-    if (within_timeout) {
-      decision.finalizer = TopicDecision::Finalizer::kKeep;
-      decision.requeue_after = absl::Seconds(1);
-      SetReady(decision, input, observed, false, reason::kDeleting,
-               fmt::format("Cannot delete the topic yet: {}", Message(cause)));
-      return;
-    }
-    return LeaveTopic(decision, input, "TopicLeftBehind", std::string(Message(cause)));
-  }
   if (responded) decision.status.observed_generation = resource.meta.generation;
   RecordDeletionPolicy(resource.spec, decision.status);
   ReportNotReady(decision, input, observed, responded ? reason::kKafkaError : reason::kBrokerUnreachable,

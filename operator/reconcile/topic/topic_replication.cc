@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_wave.h"
 #include "operator/reconcile/byte_size_text.h"
@@ -27,7 +28,8 @@ std::string DescribeReplicaProgress(const std::string& topic, ReplicaTarget targ
       static_cast<double>(target.replicas * replication.copy_bytes - replication.stored_bytes);
   if (left_bytes <= 0) return text + " left.";
   text += fmt::format(" and {} left", BytesText(left_bytes));
-  // `min_replicas` keeps its original value until the last partition is done, so anything beyond it was copied.
+  // `min_replicas` keeps its original value until the last partition is done, so anything beyond it was
+  // copied.
   const auto copied_bytes =
       static_cast<double>(replication.stored_bytes - replication.min_replicas * replication.copy_bytes);
   if (copied_bytes <= 0 || elapsed_ms <= 0) return text + ".";
@@ -44,6 +46,10 @@ Topology WithoutSurplusPartitions(Topology topology, const StringMap<ReplicaTarg
                target->second.replicas;
   });
   return topology;
+}
+
+bool RepeatsABroker(const Replicas& replicas) {
+  return std::set<NodeId>(replicas.begin(), replicas.end()).size() != replicas.size();
 }
 
 }  // namespace
@@ -108,6 +114,8 @@ ReplicationDecision DecideReplication(const std::string& topic, const Replicatio
                     topic, replication.max_replicas, target.replicas),
         std::nullopt};
   }
+  DOHLE_CHECK(target.replicas <= std::max(replication.brokers, replication.min_replicas));
+  DOHLE_CHECK(!target.is_minimum || replication.min_replicas < target.replicas);  // A minimum only adds.
   return {topic_reason::kReplicasChanging,
           DescribeReplicaProgress(topic, target, replication, request.elapsed_ms), target};
 }
@@ -123,9 +131,13 @@ ReplicationStep PlanReplication(const Topology& observed, const StringMap<Replic
   limits.partitions = max_moves_in_flight.value_or(limits.partitions);
   BalanceWave wave = NextWave(topology, plan, limits);
   ReplicationStep step;
+  DOHLE_CHECK(wave.started.size() == wave.reassign.moves.size());
   for (size_t i = 0; i < wave.started.size(); ++i) {
+    const BalanceMove& planned = plan.moves[wave.started[i]];
+    // A faulty broker can report a list that already repeats a broker.
+    DOHLE_CHECK(!RepeatsABroker(planned.to) || RepeatsABroker(planned.from));
     ReassignPartitions::Move& move = wave.reassign.moves[i];
-    if (plan.moves[wave.started[i]].bytes > 0) step.copied.insert(move.topic);
+    if (planned.bytes > 0) step.copied.insert(move.topic);
     step.moves.push_back(
         {std::move(move.topic), move.partition, {move.replicas.begin(), move.replicas.end()}});
   }

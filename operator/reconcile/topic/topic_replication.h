@@ -32,8 +32,8 @@ inline constexpr std::string_view kWaitingForBrokers = "WaitingForBrokers";
 // The observed replication of one topic.
 struct ObservedReplication {
   int32_t brokers = 0;  // The brokers of the cluster that accept new replicas.
-  int32_t min_replicas = 0,
-          max_replicas = 0;  // Replicas of a partition, not counting those that are still being copied.
+  // The extremes of the number of replicas of a partition, not counting those that are still being copied.
+  int32_t min_replicas = 0, max_replicas = 0;
   // For each partition that is not gaining replicas, the number that it has after its reassignment.
   std::vector<int32_t> final_replica_counts;
   int32_t partitions = 0;

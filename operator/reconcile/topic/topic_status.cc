@@ -1,8 +1,9 @@
-// Interprets and compares the statuses of Topics.
+#include "operator/reconcile/topic/topic_status.h"
+
 #include <algorithm>
 #include <cmath>
 
-#include "operator/reconcile/topic/topic_plan.h"
+#include "operator/reconcile/topic/topic_scaling.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -14,11 +15,28 @@ bool DiffersByOverTenPercent(double a, double b) {
 
 }  // namespace
 
+bool IsReady(const api::TopicStatus& status) {
+  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
+  return ready != nullptr && ready->status == "True";
+}
+
+std::string_view ReadyReason(const api::TopicStatus& status) {
+  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
+  return ready == nullptr ? std::string_view() : std::string_view(ready->reason);
+}
+
 api::DeletionPolicy EffectiveDeletionPolicy(const api::TopicSpec& spec, const api::TopicStatus& status) {
   if (spec.deletion_policy) return *spec.deletion_policy;
   const bool deletes =
       status.origin == api::TopicOrigin::kCreated && status.deletion_policy != api::DeletionPolicy::kRetain;
   return deletes ? api::DeletionPolicy::kDelete : api::DeletionPolicy::kRetain;
+}
+
+api::DeletionPolicy DeletionPolicyAsCreator(const api::TopicSpec& spec, const api::TopicStatus& status) {
+  api::TopicStatus created;
+  created.deletion_policy = status.deletion_policy;
+  created.origin = api::TopicOrigin::kCreated;
+  return EffectiveDeletionPolicy(spec, created);
 }
 
 bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {

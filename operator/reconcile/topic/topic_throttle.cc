@@ -3,6 +3,7 @@
 #include <charconv>
 #include <optional>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
 
 namespace dohle::reconcile {
@@ -61,6 +62,8 @@ TopicThrottle PlanTopicThrottle(const Topology& topology, const std::set<std::st
     plan.changes.changes = {Default(kLeaderThrottle, std::nullopt), Default(kFollowerThrottle, std::nullopt)};
     plan.throttle_active = false;
   }
+  // The throttle must outlast every copy that is about to start.
+  DOHLE_CHECK(plan.throttle_active || copied.empty());
   return plan;
 }
 

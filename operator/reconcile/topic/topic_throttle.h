@@ -28,8 +28,8 @@ bool IsTopicThrottle(const std::map<std::string, std::string>& defaults);
 struct TopicThrottle {
   AlterConfigs changes;   // The configuration changes to apply now.
   bool may_copy = false;  // True if the copies may start after `changes` have been applied.
-  bool throttle_active =
-      false;  // True if the operator's throttle exists afterwards and must be removed later.
+  // True if the operator's throttle exists afterwards and must be removed later.
+  bool throttle_active = false;
 };
 
 // Returns the next step. `copied` has the topics whose replicas are about to be copied.

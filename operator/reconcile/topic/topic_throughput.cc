@@ -12,8 +12,6 @@ constexpr int64_t kOldestCountedTrafficMs = 60'000;
 // A process derives its start time from the boot time, which the kernel reports in whole seconds.
 constexpr int64_t kStartTimeErrorMs = 1000;
 
-double CounterIncrease(double before, double now) { return now >= before ? now - before : now; }
-
 }  // namespace
 
 void TopicThroughput::Add(int64_t now_ms, const std::vector<kafka::lag::TopicBounds>& topics,

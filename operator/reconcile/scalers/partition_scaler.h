@@ -20,8 +20,8 @@
 #include "lib/env/stop_signal.h"
 #include "lib/kafka/lag/lag_snapshot.h"
 #include "operator/reconcile/topic/broker_bytes.h"
+#include "operator/reconcile/topic/topic_controller.h"
 #include "operator/reconcile/topic/topic_scaling.h"
-#include "operator/reconcile/topic_controller.h"
 
 namespace dohle::reconcile::autoscaling {
 
@@ -55,7 +55,7 @@ class PartitionScaler {
     PartitionScalingState state;
     TopicScaling scaling;
     int64_t requested_ms = 0;  // The time when scaling.partitions was last set.
-    // Whether the topic has ever had a record. It is unset while a leader does not answer, and stays true
+    // Whether the topic has ever had a record. It is unset while a leader does not respond, and stays true
     // once set.
     std::optional<bool> has_records;
   };

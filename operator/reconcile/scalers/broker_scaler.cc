@@ -1,4 +1,4 @@
-#include "operator/reconcile/autoscaling/broker_scaler.h"
+#include "operator/reconcile/scalers/broker_scaler.h"
 
 #include <fmt/format.h>
 
@@ -10,9 +10,9 @@
 #include "lib/base/log.h"
 #include "lib/http/http_client.h"
 #include "operator/api/time_text.h"
-#include "operator/reconcile/autoscaling/broker_inputs.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/message_text.h"
+#include "operator/reconcile/scalers/broker_inputs.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -77,18 +77,18 @@ std::string ScaleInBlocker(const ClusterResource& cluster) {
 
 env::Task<void> BrokerScaler::Run(env::StopSignal* stop) {
   while (!stop->stopped()) {
-    std::vector<Ref> evaluated;
-    for (const auto& [name, cluster] : dependencies_.clusters.all()) evaluated.push_back(cluster);
+    // The loop below suspends, and the cache may change meanwhile.
+    const auto evaluated = dependencies_.clusters.all();
     std::erase_if(clusters_, [this](const auto& entry) {
       return !entry.second.busy && dependencies_.clusters.Get(entry.first) == nullptr;
     });
-    for (const Ref& cluster : evaluated) {
-      const auto known = clusters_.find(cluster->meta.name);
+    for (const auto& [name, cluster] : evaluated) {
+      const auto known = clusters_.find(name);
       if (known != clusters_.end() && known->second.busy) continue;
       if (!cluster->spec.autoscaling) {
         const bool has_stale_status = cluster->autoscaling.has_value() && dependencies_.is_leader();
         if (has_stale_status) co_await WriteStatus(cluster, std::nullopt);
-        clusters_.erase(cluster->meta.name);
+        clusters_.erase(name);
       } else if (!cluster->spec.paused && !cluster->meta.deleting() && cluster->errors.empty() &&
                  !cluster->brokers_omitted) {
         ClusterOf(*cluster).busy = true;

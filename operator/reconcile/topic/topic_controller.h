@@ -47,7 +47,8 @@ class TopicController {
   // The objects that `dependencies` refers to must outlive the controller.
   explicit TopicController(Dependencies dependencies);
 
-  // Starts the informer, which runs until `stop` is signalled. Nothing is reconciled before StartReconciling() is called.
+  // Starts the informer, which runs until `stop` is signalled. Nothing is reconciled before
+  // StartReconciling() is called.
   void Watch(env::StopSignal& stop);
   // Starts to reconcile all Topics. Call it each time that this operator becomes the leader.
   void StartReconciling();
@@ -64,28 +65,24 @@ class TopicController {
   bool synced() const { return topics_.synced(); }
   const runtime::Informer<TopicResource>& topics() const { return topics_; }
 
-  // The reconcile loop of one Kafka cluster. `key` is the KafkaKey() of its Topics.
+  // The state of the reconcile loop of one Kafka cluster.
   struct ClusterWorker {
-    explicit ClusterWorker(std::string k) : key(std::move(k)) {}
-    const std::string key;
     std::unique_ptr<TopicReconciler> reconciler;
     std::shared_ptr<env::OneShot<bool>> wake;
     bool changed = true;
-    bool running = false;
   };
-  // Returns the workers by key. A worker is removed some time after its last Topic has been deleted.
-  const std::map<std::string, std::unique_ptr<ClusterWorker>>& groups() const { return groups_; }
+  // Returns the workers by KafkaKey(). A worker is removed some time after its last Topic has been deleted.
+  const std::map<std::string, ClusterWorker>& groups() const { return groups_; }
 
  private:
   void Wake(const std::string& key);
-  ClusterWorker& WorkerFor(const std::string& key);
-  env::Task<void> Loop(ClusterWorker* group);
-  TopicInputs InputsOf(const ClusterWorker& group) const;
+  env::Task<void> Loop(std::string key, ClusterWorker* worker);
+  TopicInputs InputsOf(const std::string& key) const;
 
   Dependencies dependencies_;
   runtime::Informer<TopicResource> topics_;
   TopicOwners owners_;  // Shared by all workers, because several workers can lead to the same Kafka cluster.
-  std::map<std::string, std::unique_ptr<ClusterWorker>> groups_;
+  std::map<std::string, ClusterWorker> groups_;
   bool reconciling_ = false;
   bool stopped_ = false;
   int running_ = 0;

@@ -1,4 +1,4 @@
-#include "operator/reconcile/autoscaling/partition_scaler.h"
+#include "operator/reconcile/scalers/partition_scaler.h"
 
 #include <algorithm>
 #include <utility>
@@ -78,8 +78,8 @@ env::Task<void> PartitionScaler::Run(TopicController* topics, env::StopSignal* s
         if (known != clusters_.end()) clusters_.erase(known);
         continue;
       }
-      EvaluationInput input{scaled->second, group->reconciler->admin(),
-                            ReplicasOf(group->reconciler->topics())};
+      EvaluationInput input{scaled->second, group.reconciler->admin(),
+                            ReplicasOf(group.reconciler->topics())};
       if (input.admin == nullptr) continue;
       clusters_[key].busy = true;
       // Each cluster has its own task, so that an unresponsive one does not delay the others.
@@ -230,7 +230,7 @@ env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, Gro
   }
   if (requested.empty()) co_return;
   // Each of the two requests describes the groups of one protocol. DescribeGroups may report a group of the
-  // consumer protocol (KIP-848) as dead, so the other answer takes precedence.
+  // consumer protocol (KIP-848) as dead, so the other response takes precedence.
   const auto classic = co_await admin->DescribeGroups(requested);
   const auto modern = co_await admin->DescribeConsumerGroups(requested);
   for (size_t i = 0; i < behind.size(); ++i) {

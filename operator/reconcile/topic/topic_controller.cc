@@ -1,4 +1,4 @@
-#include "operator/reconcile/topic_controller.h"
+#include "operator/reconcile/topic/topic_controller.h"
 
 #include <fmt/core.h>
 
@@ -45,92 +45,69 @@ void TopicController::ClusterChanged(const k8s::ObjectName& cluster) {
   if (groups_.contains(ToString(cluster))) Wake(ToString(cluster));
 }
 
-TopicController::ClusterWorker& TopicController::WorkerFor(const std::string& key) {
-  std::unique_ptr<ClusterWorker>& group = groups_[key];
-  if (group == nullptr) {
-    group = std::make_unique<ClusterWorker>(key);
-    TopicReconcilerOptions options;
-    options.is_leader = dependencies_.is_leader;
-    group->reconciler =
-        std::make_unique<TopicReconciler>(dependencies_.env, dependencies_.executor, dependencies_.client,
-                                          dependencies_.events, owners_, std::move(options));
-  }
-  return *group;
-}
-
 void TopicController::Wake(const std::string& key) {
   if (key.empty() || stopped_ || !reconciling_) return;
-  ClusterWorker& group = WorkerFor(key);
-  group.changed = true;
-  if (group.wake != nullptr) group.wake->Set(true);
-  if (group.running) return;
-  group.running = true;
+  ClusterWorker& worker = groups_[key];
+  worker.changed = true;
+  if (worker.wake != nullptr) worker.wake->Set(true);
+  if (worker.reconciler != nullptr) return;
+  worker.reconciler =
+      std::make_unique<TopicReconciler>(dependencies_.env, dependencies_.executor, dependencies_.client,
+                                        dependencies_.events, owners_, dependencies_.is_leader);
   ++running_;
-  env::Spawn(dependencies_.executor, Loop(&group));
+  env::Spawn(dependencies_.executor, Loop(key, &worker));
 }
 
-env::Task<void> TopicController::Loop(ClusterWorker* group) {
+env::Task<void> TopicController::Loop(std::string key, ClusterWorker* worker) {
   while (!stopped_) {
-    group->wake = std::make_shared<env::OneShot<bool>>();
-    const auto linger = group->wake;
+    worker->wake = std::make_shared<env::OneShot<bool>>();
+    const auto linger = worker->wake;
     co_await linger->WaitFor(kTopicBatchDelay);
     // Any change from this point on interrupts the wait at the end of the loop.
-    group->wake = std::make_shared<env::OneShot<bool>>();
-    group->changed = false;
+    worker->wake = std::make_shared<env::OneShot<bool>>();
+    worker->changed = false;
     if (stopped_) break;
     const env::MonotonicTime began = dependencies_.executor.clock().Now();
-    TopicInputs inputs = InputsOf(*group);
-    const absl::Duration requeue_after = co_await group->reconciler->RunOnce(std::move(inputs));
+    TopicInputs inputs = InputsOf(key);
+    const absl::Duration requeue_after = co_await worker->reconciler->RunOnce(std::move(inputs));
     if (dependencies_.observer)
       dependencies_.observer("topic", OkStatus(), dependencies_.executor.clock().Now() - began);
-    // End the loop some time after the last Topic was deleted. A new Topic creates a new group.
-    if (!group->changed && group->reconciler->idle() && topics_.Under(group->key).empty()) break;
-    const auto wake = group->wake;
-    if (!group->changed && !stopped_) co_await wake->WaitFor(requeue_after);
+    // End the loop some time after the last Topic was deleted. A new Topic creates a new worker.
+    if (!worker->changed && worker->reconciler->idle() && topics_.Under(key).empty()) break;
+    const auto wake = worker->wake;
+    if (!worker->changed && !stopped_) co_await wake->WaitFor(requeue_after);
   }
-  // Stop() iterates over the groups, so they must not be erased during shutdown.
-  if (!stopped_) groups_.erase(std::string(group->key));
+  // Stop() iterates over the workers, so they must not be erased during shutdown.
+  if (!stopped_) groups_.erase(key);
   if (--running_ == 0 && all_ended_ != nullptr) all_ended_->Set(true);
 }
 
-TopicInputs TopicController::InputsOf(const ClusterWorker& group) const {
+TopicInputs TopicController::InputsOf(const std::string& key) const {
   TopicInputs inputs;
-  for (const auto& [name, topic] : topics_.Under(group.key)) inputs.topics.push_back(topic);
+  for (const auto& [name, topic] : topics_.Under(key)) inputs.topics.push_back(topic);
   inputs.total_topics = topics_.all().size();
-  const size_t slash = group.key.find('/');
-  const std::string ns = group.key.substr(0, slash);
-  const std::string rest = group.key.substr(slash + 1);
+  const size_t slash = key.find('/');
+  const std::string ns = key.substr(0, slash);
+  const std::string rest = key.substr(slash + 1);
   if (rest.front() == kBootstrapServersPrefix) {
     inputs.cluster.name = rest.substr(1);
     inputs.cluster.bootstrap = rest.substr(1);
     inputs.cluster.external = true;
   } else {
     inputs.cluster = dependencies_.locate({ns, rest});
-    if (dependencies_.may_copy) {
-      inputs.may_copy = [this, key = group.key](const std::set<std::string>& topics) {
-        return dependencies_.may_copy(key, topics);
-      };
-    }
+    if (dependencies_.may_copy) inputs.may_copy = std::bind_front(dependencies_.may_copy, key);
   }
-  if (dependencies_.metrics) {
-    inputs.metrics = [this, key = group.key](const std::string& topic) {
-      return dependencies_.metrics(key, topic);
-    };
-  }
-  if (dependencies_.scaling) {
-    inputs.scaling = [this, key = group.key](const std::string& topic) {
-      return dependencies_.scaling(key, topic);
-    };
-  }
+  if (dependencies_.metrics) inputs.metrics = std::bind_front(dependencies_.metrics, key);
+  if (dependencies_.scaling) inputs.scaling = std::bind_front(dependencies_.scaling, key);
   return inputs;
 }
 
 env::Task<void> TopicController::Stop() {
   stopped_ = true;
   topics_.Interrupt();
-  for (const auto& [key, group] : groups_) {
-    group->reconciler->Close();
-    if (group->wake != nullptr) group->wake->Set(true);
+  for (const auto& [key, worker] : groups_) {
+    worker.reconciler->Close();
+    if (worker.wake != nullptr) worker.wake->Set(true);
   }
   if (running_ == 0) co_return;
   all_ended_ = std::make_shared<env::OneShot<bool>>();

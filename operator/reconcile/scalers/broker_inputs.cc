@@ -1,4 +1,4 @@
-#include "operator/reconcile/autoscaling/broker_inputs.h"
+#include "operator/reconcile/scalers/broker_inputs.h"
 
 #include <algorithm>
 

@@ -1,0 +1,143 @@
+// The input and the output of the decision for one Topic (topic_plan.h), and the edits of a decision that its
+// planners share. All functions are pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "lib/base/string_map.h"
+#include "lib/kafka/client/admin.h"
+#include "operator/reconcile/topic/topic_config.h"
+#include "operator/reconcile/topic/topic_finalizer.h"
+#include "operator/reconcile/topic/topic_owners.h"
+#include "operator/reconcile/topic/topic_replication.h"
+#include "operator/reconcile/topic/topic_resource.h"
+#include "operator/reconcile/topic/topic_scaling.h"
+
+namespace dohle::reconcile {
+
+// Reasons of the Ready condition. topic_replication.h has more, and docs/reference/conditions.md explains
+// them all.
+namespace topic_reason {
+inline constexpr std::string_view kReady = "Ready";
+inline constexpr std::string_view kMorePartitions = "MorePartitionsThanAsked";
+inline constexpr std::string_view kRetentionKept = "RetentionKept";
+inline constexpr std::string_view kCreating = "Creating";
+inline constexpr std::string_view kDeleting = "Deleting";
+inline constexpr std::string_view kInvalidSpec = "InvalidSpec";
+inline constexpr std::string_view kClusterNotFound = "ClusterNotFound";
+inline constexpr std::string_view kClusterNotReady = "ClusterNotReady";
+inline constexpr std::string_view kBrokerUnreachable = "BrokerUnreachable";
+inline constexpr std::string_view kResourceConflict = "ResourceConflict";
+inline constexpr std::string_view kAdoptionRefused = "AdoptionRefused";
+inline constexpr std::string_view kKafkaError = "KafkaError";
+}  // namespace topic_reason
+
+// The Kafka cluster that a group of Topics refers to.
+struct KafkaCluster {
+  enum class State { kNotFound, kDeleting, kNotReady, kReady };
+  State state = State::kReady;
+  std::string name;       // The name in messages: "Cluster demo", or the bootstrap servers.
+  std::string bootstrap;  // "host:port,host:port". Set in the state kReady.
+  std::string message;    // In the state kNotReady, explains why the Cluster is not ready.
+  bool external = false;  // True for spec.bootstrapServers. The reconciler then throttles copies itself.
+  // The Cluster's desired and ready brokers and its default replication factor. All are 0 if `external`.
+  int32_t brokers = 0;
+  int32_t ready_brokers = 0;
+  int32_t default_replicas = 0;
+  // The Cluster's spec.balance.maxMovesInFlight. Unset if `external`.
+  std::optional<int32_t> max_moves_in_flight;
+};
+
+struct ObservedTopic {
+  TopicId id;
+  int32_t partitions = 0;
+  int32_t replicas = 0;  // The replicas of the first partition, including those that are being added.
+  bool uneven = false;   // True if another partition has a different number of replicas.
+  bool internal = false;
+};
+
+// The state of the cluster that one reconcile pass observed.
+struct ObservedCluster {
+  KafkaCluster cluster;
+  // If this is an error, the cluster did not respond and nothing is known about its topics.
+  Status observe_status;
+  int64_t unreachable_for_ms = 0;
+  int64_t now_ms = 0;
+  std::string cluster_id;
+  int32_t brokers = 0;            // The number of registered brokers.
+  bool brokers_arriving = false;  // True while the Cluster's missing brokers are expected within seconds.
+  int32_t default_replicas = 0;   // The replication factor of Topics that omit it, or 0 if it is unknown.
+  kafka::client::TopicConfigs inherited_config;  // See InheritedRetention().
+
+  // Returns true if the pass has seen the cluster's topics.
+  bool available() const { return cluster.state == KafkaCluster::State::kReady && observe_status.ok(); }
+};
+
+// The measurements of a topic that appear in its status.
+struct TopicMetrics {
+  int64_t bytes = 0;
+  double bytes_in_per_second = 0, bytes_out_per_second = 0, records_in_per_second = 0;
+  std::optional<api::TopicLag> largest_lag;
+};
+
+// The state of one Topic and its Kafka topic. The pointers are borrowed for the duration of a call.
+struct TopicInput {
+  const TopicResource* resource = nullptr;
+  // The status and the finalizer as last written. They can be newer than `resource`.
+  const api::TopicStatus* status = nullptr;
+  bool finalizer = false;
+  int64_t deletion_seen_ms = 0;  // The time when this process first saw that the Topic is being deleted.
+  TopicOwnership ownership;
+  const ObservedTopic* topic = nullptr;                  // Null if the topic does not exist.
+  const kafka::client::TopicConfigs* configs = nullptr;  // Null if they were not read this time.
+  const ObservedReplication* replication = nullptr;      // Null if it was not read this time.
+  bool creation_unconfirmed = false;                     // A request to create the topic got no response.
+  std::optional<TopicMetrics> metrics;                   // Unset if nothing has been measured yet.
+  std::optional<TopicScaling> scaling;                   // Unset if autoscaling is off or has no data yet.
+};
+
+struct TopicEvent {
+  bool warning = false;
+  std::string reason;  // One word in CamelCase.
+  std::string note;    // One or more sentences.
+  bool operator==(const TopicEvent&) const = default;
+};
+
+struct TopicDecision {
+  enum class Finalizer { kKeep, kAdd, kRemove };
+  // The finalizer is added before any action in Kafka, and removed after all of them.
+  Finalizer finalizer = Finalizer::kKeep;
+  // A decision creates the topic, deletes it, or changes it.
+  std::optional<kafka::client::NewTopic> create;
+  std::optional<kafka::client::TopicGrowth> grow;
+  std::optional<kafka::client::TopicConfigChange> alter;
+  std::optional<TopicId> remove;
+  // If set, the reconciler starts the next reassignments towards this target.
+  std::optional<ReplicaTarget> replicas;
+  // If true, the Topic declines to manage the topic, and the reconciler calls TopicOwners::Release().
+  bool release_claim = false;
+  // The events to record and the status to store after the actions have succeeded.
+  std::vector<TopicEvent> events;
+  api::TopicStatus status;
+  // If set, the Topic is reconciled again after this time even if nothing changes.
+  std::optional<absl::Duration> requeue_after;
+
+  bool has_actions() const { return create || grow || alter || remove; }
+};
+
+// Sets the Ready condition, with `cause` as its reason. The Progressing condition exists only while replicas
+// are being changed.
+void SetReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed, bool ready,
+              std::string_view cause, std::string message);
+// Sets Ready to False, and emits a warning if the reason is new.
+void ReportNotReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
+                    std::string_view cause, std::string message);
+// Removes the finalizer if the Topic has it.
+void DropFinalizer(TopicDecision& decision, const TopicInput& input);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,25 @@
+// Decides what happens to the Kafka topic of a Topic that is being deleted. The functions are pure, and they
+// require that the Topic has a deletion timestamp.
+#pragma once
+
+#include <cstdint>
+
+#include "operator/reconcile/topic/topic_decision.h"
+
+namespace dohle::reconcile {
+
+// The operator tries this long to delete a topic before it lets the Topic go and leaves the topic behind.
+inline constexpr int64_t kDeletionTimeoutMs = 30'000;
+// A topic is deleted this long after its Topic. If the Cluster is deleted meanwhile, the topic is not
+// deleted, so that its records follow the deletion policy of the Cluster's volumes.
+inline constexpr int64_t kDeletionDelayMs = 2'000;
+
+// Returns a decision that deletes the topic, leaves it behind, or waits.
+TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& observed);
+
+// Replaces the status and the events of `decision` with a report that the topic cannot be deleted because of
+// `cause`. Keeps the finalizer until the deletion has failed for kDeletionTimeoutMs, and then gives up.
+void FailDeletion(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
+                  const Status& cause);
+
+}  // namespace dohle::reconcile

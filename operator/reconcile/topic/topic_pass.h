@@ -1,0 +1,75 @@
+// The values that the stages of one reconcile pass hand to each other (see topic_reconciler.h). Their
+// pointers are valid until the pass ends.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "operator/reconcile/topic/topic_decision.h"
+#include "operator/reconcile/topic/topic_record.h"
+
+namespace dohle::reconcile {
+
+// The maximum number of Topics that one pass changes. It bounds the memory use, and it lets statuses appear
+// while a large backlog is being processed.
+inline constexpr size_t kMaxTopicsPerPass = 2000;
+
+// The input of one reconcile pass. All callbacks are optional.
+struct TopicInputs {
+  KafkaCluster cluster;
+  std::vector<TopicRef> topics;  // All Topics that refer to the cluster, in any order.
+  size_t total_topics = 0;       // The number of Topics in all clusters together.
+  // Returns the measurements of a topic, if there are any.
+  std::function<std::optional<TopicMetrics>(const std::string& topic)> metrics;
+  // Returns the autoscaler's decision for a topic, if there is one.
+  std::function<std::optional<TopicScaling>(const std::string& topic)> scaling;
+  // Returns true if the replicas of all these topics may be copied now. It is called in each pass until it
+  // agrees. If it is not set, copying is always allowed.
+  std::function<bool(const std::set<std::string>& topics)> may_copy;
+};
+
+// A Topic that this pass examines.
+struct TopicCandidate {
+  const TopicResource* resource = nullptr;
+  TopicRecord* record = nullptr;
+  bool in_slice = false;  // True if it is this Topic's turn to refresh its configuration and measurements.
+  // Unset if the cluster was not observed, or if the Topic must not compete for its topic.
+  std::optional<TopicOwnership> ownership;
+
+  bool owns_topic() const { return ownership && !ownership->other_owner; }
+  const api::TopicStatus& status() const { return record->StatusOf(*resource); }
+};
+
+// The state of the Kafka cluster that this pass observed. The maps are keyed by topic name.
+struct TopicSnapshot {
+  ObservedCluster observed;
+  kafka::client::ClusterDescription cluster;
+  StringMap<ObservedTopic> topics;
+  bool has_all_topics = false;  // If false, `topics` covers only the candidates.
+  StringSet unknown;            // The topics that could not be described.
+  StringMap<kafka::client::TopicConfigs> configs;
+  Topology topology;  // It is only fetched if replication factors or throttles need attention.
+  StringMap<ObservedReplication> replication;
+};
+
+// A Topic that needs an action or a write in this pass.
+struct TopicChange {
+  TopicRecord* record = nullptr;
+  TopicInput input;
+  TopicDecision decision;
+  Status failure;  // The error of a failed action or write, or OK.
+
+  // Stops working on the Topic in this pass because of `error`, without reporting anything to the user.
+  void Abandon(Status error) {
+    failure = std::move(error);
+    decision.status = *input.status;
+    decision.events.clear();
+  }
+};
+using TopicChanges = std::vector<TopicChange>;
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,57 @@
+// Tests the order of the stages. tests/topics runs the reconciler against a real broker.
+#include "operator/reconcile/topic/topic_reconciler.h"
+
+#include "lib/kafka/messages/create_topics_request.h"
+#include "lib/kafka/messages/create_topics_response.h"
+#include "operator/reconcile/topic/testing/pass_fixture.h"
+#include "operator/reconcile/topic/testing/write_log.h"
+
+namespace dohle::reconcile {
+namespace {
+
+class TopicReconcilerTest : public TopicPassTest {
+ protected:
+  TopicReconcilerTest() {
+    inputs_.cluster.bootstrap = fmt::format("kafka:{}", kKafkaPort);
+    topic_.spec.replicas = 1;
+    inputs_.topics = {std::make_shared<TopicResource>(topic_)};
+    owners_.Update(nullptr, inputs_.topics[0]);
+    broker_.On<kafka::CreateTopicsRequest, kafka::CreateTopicsResponse>([this](const auto&, int16_t) {
+      api_.writes.push_back("topic");
+      kafka::CreateTopicsResponse response;
+      response.topics.emplace_back().name = "orders";
+      return response;
+    });
+  }
+
+  WriteLog api_;
+  TopicOwners owners_;
+  TopicInputs inputs_;
+  bool leader_ = true;
+  TopicReconciler reconciler_{node_.env(), executor_, api_, *this, owners_, [this] { return leader_; }};
+};
+
+TEST_F(TopicReconcilerTest, AddsTheFinalizerFirstAndRepeatsNothingWhileTheCacheIsStale) {
+  EXPECT_EQ(Do(reconciler_.RunOnce(inputs_)), absl::Seconds(10));
+  EXPECT_LE(Do(reconciler_.RunOnce(inputs_)).value(), absl::Milliseconds(500));
+  EXPECT_THAT(api_.writes, testing::ElementsAre("finalizer", "topic", "status"));
+  EXPECT_THAT(events_, testing::ElementsAre("TopicCreated"));
+}
+
+TEST_F(TopicReconcilerTest, ChangesNothingInKafkaWithoutLeadership) {
+  leader_ = false;
+  EXPECT_EQ(Do(reconciler_.RunOnce(inputs_)), absl::Milliseconds(200));
+  EXPECT_THAT(api_.writes, testing::Not(testing::Contains("topic")));
+}
+
+TEST_F(TopicReconcilerTest, ReportsAnUnusableAddressAfterAGracePeriod) {
+  inputs_.cluster.bootstrap = "no port";
+  EXPECT_EQ(Do(reconciler_.RunOnce(inputs_)), kTopicRetryInterval);
+  EXPECT_THAT(events_, testing::IsEmpty());
+  world_.RunFor(absl::Milliseconds(kUnreachableGraceMs));
+  Do(reconciler_.RunOnce(inputs_));
+  EXPECT_THAT(events_, testing::ElementsAre("BrokerUnreachable"));
+}
+
+}  // namespace
+}  // namespace dohle::reconcile
