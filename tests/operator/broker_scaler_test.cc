@@ -1,7 +1,7 @@
 // Tests the Cluster autoscaler against an in-memory API server, in simulated time. Each broker is only a
 // metrics endpoint, and one fake server answers all Kafka requests.
 
-#include "operator/reconcile/autoscaling/broker_scaler.h"
+#include "operator/reconcile/scalers/broker_scaler.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

@@ -1,5 +1,5 @@
 // Tests the Topic controller and the measurement of its Kafka clusters against a real broker.
-#include "operator/reconcile/topic_controller.h"
+#include "operator/reconcile/topic/topic_controller.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

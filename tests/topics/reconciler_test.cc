@@ -7,6 +7,7 @@
 
 #include "lib/base/log.h"
 #include "lib/env/posix/testing/test_seed.h"
+#include "operator/reconcile/topic/topic_deletion.h"
 #include "tests/support/test_scale.h"
 #include "tests/topics/topics_fixture.h"
 

@@ -112,8 +112,8 @@ bool TopicsFixture::Ready(const std::string& name) {
 
 void TopicsFixture::StartOperator() {
   loop_ = std::make_shared<Loop>();
-  loop_->topics = std::make_unique<reconcile::TopicReconciler>(
-      operator_node_.env(), executor(), *api, events, loop_->owners, reconcile::TopicReconcilerOptions());
+  loop_->topics = std::make_unique<reconcile::TopicReconciler>(operator_node_.env(), executor(), *api, events,
+                                                               loop_->owners);
   recent_lists_.clear();
   env::Spawn(executor(), RunPasses(this, loop_));
 }

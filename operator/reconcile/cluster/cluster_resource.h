@@ -22,7 +22,7 @@ struct ClusterResource {
   bool brokers_omitted = false;  // True if `stated_spec` has no `brokers`.
   api::StringPairs kept_config;  // The entries of `spec.config` that `stated_spec` no longer contains.
   api::ClusterStatus status;     // The status without status.autoscaling.
-  // The autoscaler (autoscaling/broker_scaler.h) owns this part of the status, and the reconciler owns the
+  // The autoscaler (scalers/broker_scaler.h) owns this part of the status, and the reconciler owns the
   // rest.
   std::optional<api::AutoscalingStatus> autoscaling;
 };
