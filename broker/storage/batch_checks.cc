@@ -4,6 +4,7 @@
 #include <string>
 
 #include "broker/storage/batch_scanner.h"
+#include "lib/base/check.h"
 
 namespace dohle::storage {
 namespace {
@@ -17,6 +18,7 @@ Damage Unreadable(Offset first_offset) { return {Damage::Kind::kUnreadable, firs
 std::optional<Damage> CheckBatch(std::string_view batch, Offset expected, std::optional<Offset> successor,
                                  const BatchRules& rules) {
   const BatchHeader header = DecodeBatchHeader(batch.data());
+  DOHLE_CHECK(header.plausible() && static_cast<size_t>(header.size()) == batch.size());
   const bool in_range = header.base_offset >= expected && header.base_offset < rules.end_offset &&
                         header.last_offset() < rules.end_offset;
   if (!in_range) return Unreadable(expected);
@@ -54,7 +56,7 @@ StatusOr<std::optional<uint64_t>> FindIntactBatch(const env::File& file, uint64_
     const auto wanted = static_cast<size_t>(std::min<uint64_t>(window.size(), limit - position));
     DOHLE_ASSIGN_OR_RETURN(const size_t read, file.ReadAt(position, window.data(), wanted));
     for (size_t at = 0; at < kSearchWindowBytes && at + kBatchHeaderBytes <= read; ++at) {
-      const Offset base_offset(LoadBig<int64_t>(window.data() + at));
+      const Offset base_offset(kafka::LoadBigEndian<int64_t>(window.data() + at));
       if (base_offset < min_offset || base_offset > max_offset) continue;
       if (!DecodeBatchHeader(window.data() + at).plausible()) continue;
       WholeBatchReader reader(file, position + at, limit, kBatchHeaderBytes);
@@ -91,6 +93,7 @@ StatusOr<std::string_view> CheckedBatchReader::Next() {
     damage_ = CheckBatch(batch, next_offset_, successor, rules_);
     if (damage_) return std::string_view();
   }
+  DOHLE_CHECK(header.base_offset >= next_offset_ && header.next_offset() <= rules_.end_offset);
   position_ = reader_.position();
   next_offset_ = header.next_offset();
   return batch;

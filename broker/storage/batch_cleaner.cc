@@ -1,6 +1,5 @@
 #include "broker/storage/batch_cleaner.h"
 
-#include "broker/storage/big_endian.h"
 #include "lib/kafka/record_batch_builder.h"
 
 namespace dohle::storage {
@@ -11,29 +10,17 @@ std::optional<int64_t> DeleteHorizonOf(const BatchHeader& header) {
   return header.base_timestamp;
 }
 
-int CompressionLevel(const LogConfig& config, kafka::Codec codec) {
-  switch (codec) {
-    case kafka::Codec::kGzip:
-      return config.gzip_level == -1 ? kafka::kDefaultCompressionLevel : config.gzip_level;
-    case kafka::Codec::kLz4:
-      return config.lz4_level;
-    case kafka::Codec::kZstd:
-      return config.zstd_level;
-    default:
-      return kafka::kDefaultCompressionLevel;
-  }
-}
-
 // Appends a copy of `batch` that has no records, as Kafka's DefaultRecordBatch.writeEmptyHeader does.
 void AppendEmptied(std::string_view batch, std::string& out) {
   constexpr int16_t kKeptBits = kafka::kLogAppendTimeBit | kafka::kTransactionalBit | kafka::kControlBit;
   std::string header(batch.substr(0, kBatchHeaderBytes));
-  const auto attributes = static_cast<int16_t>(LoadBig<int16_t>(header.data() + 21) & kKeptBits);
-  StoreBig<int32_t>(header.data() + 8, static_cast<int32_t>(kBatchHeaderBytes - kBatchOverheadBytes));
-  StoreBig<int16_t>(header.data() + 21, attributes);
-  StoreBig<int64_t>(header.data() + 27, kafka::kNoTimestamp);
-  StoreBig<int32_t>(header.data() + 57, 0);
-  StoreBig<uint32_t>(header.data() + 17, kafka::RecordBatchView(header).ComputeCrc());
+  const auto attributes = static_cast<int16_t>(kafka::LoadBigEndian<int16_t>(header.data() + 21) & kKeptBits);
+  kafka::StoreBigEndian<int32_t>(header.data() + 8,
+                                 static_cast<int32_t>(kBatchHeaderBytes - kBatchOverheadBytes));
+  kafka::StoreBigEndian<int16_t>(header.data() + 21, attributes);
+  kafka::StoreBigEndian<int64_t>(header.data() + 27, kafka::kNoTimestamp);
+  kafka::StoreBigEndian<int32_t>(header.data() + 57, 0);
+  kafka::StoreBigEndian<uint32_t>(header.data() + 17, kafka::RecordBatchView(header).ComputeCrc());
   out += header;
 }
 
@@ -44,16 +31,17 @@ Status Corrupt(const BatchHeader& header, const Status& cause) {
 
 }  // namespace
 
-std::string_view ReadableBatch(std::string_view batch, std::string& made) {
+std::string_view ReadableBatch(std::string_view batch, std::string& rewritten) {
   const kafka::RecordBatchView view(batch);
   if (view.codec() != kafka::Codec::kLz4) return batch;
   const auto payload = kafka::RewriteDependentLz4(view.payload(), kMaxDecompressedBytes);
   if (!payload || !BatchCrcMatches(batch)) return batch;
-  made = batch.substr(0, kBatchHeaderBytes);
-  made += *payload;
-  StoreBig<int32_t>(made.data() + 8, static_cast<int32_t>(made.size() - kBatchOverheadBytes));
-  StoreBig<uint32_t>(made.data() + 17, kafka::RecordBatchView(made).ComputeCrc());
-  return made;
+  rewritten = batch.substr(0, kBatchHeaderBytes);
+  rewritten += *payload;
+  kafka::StoreBigEndian<int32_t>(rewritten.data() + 8,
+                                 static_cast<int32_t>(rewritten.size() - kBatchOverheadBytes));
+  kafka::StoreBigEndian<uint32_t>(rewritten.data() + 17, kafka::RecordBatchView(rewritten).ComputeCrc());
+  return rewritten;
 }
 
 bool BatchCleaner::Keeps(const BatchHeader& header, const kafka::Record& record) const {

@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <string_view>
 
-#include "broker/storage/big_endian.h"
 #include "lib/base/ids.h"
 #include "lib/kafka/record_batch.h"
 
@@ -33,11 +32,11 @@ struct BatchHeader {
   int64_t size() const { return int64_t{length} + static_cast<int64_t>(kBatchOverheadBytes); }
   Offset last_offset() const { return base_offset + last_offset_delta; }
   Offset next_offset() const { return base_offset + last_offset_delta + 1; }
-  int codec() const { return attributes & 7; }
-  bool log_append_time() const { return (attributes & 8) != 0; }
-  bool transactional() const { return (attributes & 16) != 0; }
-  bool control() const { return (attributes & 32) != 0; }
-  bool has_delete_horizon() const { return (attributes & 64) != 0; }  // KIP-534
+  int codec() const { return attributes & kafka::kCodecMask; }
+  bool log_append_time() const { return (attributes & kafka::kLogAppendTimeBit) != 0; }
+  bool transactional() const { return (attributes & kafka::kTransactionalBit) != 0; }
+  bool control() const { return (attributes & kafka::kControlBit) != 0; }
+  bool has_delete_horizon() const { return (attributes & kafka::kDeleteHorizonBit) != 0; }  // KIP-534
   bool has_producer() const { return producer_id.value() >= 0; }
   // Returns the sequence number of the last record, or -1 if the batch has none. Sequence numbers wrap from
   // INT32_MAX to 0.
@@ -45,10 +44,11 @@ struct BatchHeader {
     return base_sequence < 0 ? -1 : kafka::AddToSequence(base_sequence, last_offset_delta);
   }
   // Returns true if this could be the header of a stored batch of format v2. It does not check the records or
-  // the CRC.
+  // the CRC. The offsets of a plausible batch do not overflow.
   bool plausible() const {
     return magic == kafka::kBatchMagic && size() >= static_cast<int64_t>(kBatchHeaderBytes) &&
-           base_offset.value() >= 0 && last_offset_delta >= 0;
+           base_offset.value() >= 0 && last_offset_delta >= 0 &&
+           last_offset_delta < INT64_MAX - base_offset.value();
   }
 };
 

@@ -2,17 +2,17 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
+
 namespace dohle::storage {
 
 Status BatchScanner::Fill() {
   const bool inside = next_ >= window_start_ && next_ + kBatchHeaderBytes <= window_start_ + window_size_;
   if (inside) return OkStatus();
   const size_t wanted = static_cast<size_t>(std::min<uint64_t>(window_.size(), limit_ - next_));
-  auto read = may_block_ ? file_.ReadAt(next_, window_.data(), wanted)
-                         : file_.ReadAtIfCached(next_, window_.data(), wanted);
-  if (!read.ok()) return read.status();
+  DOHLE_ASSIGN_OR_RETURN(window_size_, may_block_ ? file_.ReadAt(next_, window_.data(), wanted)
+                                                  : file_.ReadAtIfCached(next_, window_.data(), wanted));
   window_start_ = next_;
-  window_size_ = *read;
   if (window_size_ >= kBatchHeaderBytes) return OkStatus();
   if (!may_block_) return MakeStatus(StatusCode::kUnavailable, "batch header is not in the page cache");
   return MakeStatus(StatusCode::kDataLoss, "the segment ends within the batch header at position {}", next_);
@@ -25,6 +25,7 @@ StatusOr<bool> BatchScanner::Next() {
     return MakeStatus(StatusCode::kDataLoss, "the {} bytes at position {} are too few for a batch",
                       limit_ - next_, next_);
   DOHLE_RETURN_IF_ERROR(Fill());
+  DOHLE_CHECK(window_start_ <= next_ && next_ + kBatchHeaderBytes <= window_start_ + window_size_);
   header_ = DecodeBatchHeader(window_.data() + (next_ - window_start_));
   if (!header_.plausible())
     return MakeStatus(StatusCode::kDataLoss, "there is no v2 record batch at position {}", next_);

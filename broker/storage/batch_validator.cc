@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "broker/storage/record_walk.h"
+#include "lib/base/check.h"
 #include "lib/kafka/compressor.h"
 #include "lib/kafka/endian.h"
 #include "lib/kafka/record.h"
@@ -17,13 +18,14 @@ namespace {
 constexpr int16_t kFirstZstdVersion = 7;
 constexpr size_t kMaxRecordErrors = 100;
 constexpr size_t kShownRecordErrors = 3;
-constexpr int8_t kCurrentMagic = 2;
 // The minimum length of a batch in any format, which is Kafka's LegacyRecord.RECORD_OVERHEAD_V0.
 constexpr int32_t kMinBatchLength = 14;
 
+using kafka::ErrorCode;
 using kafka::RecordBatchView;
 
-struct Checks {
+// Applies the rules for single records, and collects the errors in `result`.
+struct RecordChecks {
   const LogConfig& config;
   int64_t now_ms;
   bool batch_has_append_time;
@@ -35,31 +37,31 @@ struct Checks {
 
   // The message is formatted only if it is reported, because a batch can have millions of invalid records.
   template <typename... Args>
-  [[gnu::noinline]] void Refuse(int32_t index, bool timestamp, fmt::format_string<Args...> format,
+  [[gnu::noinline]] void Reject(int32_t index, bool timestamp, fmt::format_string<Args...> format,
                                 Args&&... args) {
     wrong_timestamp = wrong_timestamp || timestamp;
     if (result.record_errors.size() < kMaxRecordErrors)
       result.record_errors.push_back({index, fmt::format(format, std::forward<Args>(args)...)});
-    result.error = wrong_timestamp ? ValidationError::kInvalidTimestamp : ValidationError::kInvalidRecord;
+    result.error = wrong_timestamp ? ErrorCode::kInvalidTimestamp : ErrorCode::kInvalidRecord;
   }
 
-  void See(int32_t index, int64_t timestamp, bool has_key) {
+  void CheckRecord(int32_t index, int64_t timestamp, bool has_key) {
     max_timestamp = std::max(max_timestamp, timestamp);
     if (config.cleanup_compact && !has_key) [[unlikely]] {
       ++result.records_without_key;
-      Refuse(index, false, "Compacted topic cannot accept message without key in topic partition {}-{}",
+      Reject(index, false, "Compacted topic cannot accept message without key in topic partition {}-{}",
              partition.topic, partition.partition.value());
       return;
     }
     if (config.timestamp_type == TimestampType::kCreateTime && timestamp != kafka::kNoTimestamp) {
       const bool in_range = timestamp >= oldest && timestamp <= newest;
       if (!in_range) [[unlikely]]
-        Refuse(index, true,
+        Reject(index, true,
                "Timestamp {} of message with offset {} is out of range. The timestamp should be within "
                "[{}, {}]",
                int64_t{timestamp}, int32_t{index}, oldest, newest);
     } else if (batch_has_append_time) [[unlikely]] {
-      Refuse(index, true,
+      Reject(index, true,
              "Invalid timestamp type in message. Producer should not set timestamp type to LogAppendTime.");
     }
   }
@@ -71,42 +73,42 @@ struct Checks {
       config.timestamp_after_max_ms > INT64_MAX - now_ms ? INT64_MAX : now_ms + config.timestamp_after_max_ms;
 };
 
-void Fail(ValidationResult& result, ValidationError error, std::string message) {
+void Fail(ValidationResult& result, ErrorCode error, std::string message) {
   result.error = error;
   result.message = std::move(message);
 }
 
 // Records an error that Kafka's LogValidator detects during the append. Kafka's response to such an error
 // contains the log start offset.
-void FailInLog(ValidationResult& result, ValidationError error, std::string message) {
+void FailInLog(ValidationResult& result, ErrorCode error, std::string message) {
   Fail(result, error, std::move(message));
   result.include_log_start_in_response = true;
 }
 
 // Records that the bytes cannot be parsed as a batch at all. Kafka's response then contains the message.
 void FailFraming(ValidationResult& result, std::string message) {
-  Fail(result, ValidationError::kCorruptMessage, std::move(message));
+  Fail(result, ErrorCode::kCorruptMessage, std::move(message));
   result.include_message_in_response = true;
 }
 
 // Returns the batch if `bytes` contain exactly one complete batch of format v2. Otherwise, it stores the
 // error in `result`.
-std::optional<RecordBatchView> TheOnlyBatch(std::string_view bytes, int16_t version,
-                                            ValidationResult& result) {
+std::optional<RecordBatchView> ParseSingleBatch(std::string_view bytes, int16_t version,
+                                                ValidationResult& result) {
   auto batch = RecordBatchView::Parse(bytes);
   if (!batch.ok()) {
     const auto magic = bytes.size() > 16 ? static_cast<int8_t>(bytes[16]) : int8_t{2};
     if (batch.status().code() == absl::StatusCode::kOutOfRange) {
-      Fail(result, ValidationError::kInvalidRecord,
+      Fail(result, ErrorCode::kInvalidRecord,
            fmt::format("Produce requests with version {} must have at least one record batch per partition",
                        version));
     } else if (magic == 0 || magic == 1) {
-      Fail(result, ValidationError::kInvalidRecord,
+      Fail(result, ErrorCode::kInvalidRecord,
            fmt::format(
                "Produce requests with version {} are only allowed to contain record batches with magic "
                "version 2",
                version));
-    } else if (magic != kCurrentMagic) {
+    } else if (magic != kafka::kBatchMagic) {
       FailFraming(result, fmt::format("Invalid magic found in record: {}", magic));
       result.unknown_magic = true;
     } else if (const auto length = kafka::LoadBigEndian<int32_t>(bytes.data() + sizeof(int64_t));
@@ -114,13 +116,13 @@ std::optional<RecordBatchView> TheOnlyBatch(std::string_view bytes, int16_t vers
       FailFraming(result, fmt::format("Record size {} is less than the minimum record overhead ({})", length,
                                       kMinBatchLength));
     } else {
-      Fail(result, ValidationError::kCorruptMessage, std::string(batch.status().message()));
+      Fail(result, ErrorCode::kCorruptMessage, std::string(batch.status().message()));
     }
     return std::nullopt;
   }
   if (bytes.size() - batch->size() >= kafka::kBatchPrefixSize &&
       RecordBatchView::Parse(bytes.substr(batch->size())).ok()) {
-    Fail(result, ValidationError::kInvalidRecord,
+    Fail(result, ErrorCode::kInvalidRecord,
          fmt::format(
              "Produce requests with version {} are only allowed to contain exactly one record batch per "
              "partition",
@@ -134,46 +136,32 @@ bool CheckHeader(const RecordBatchView& batch, const LogConfig& config, int16_t 
                  ValidationResult& result) {
   const std::optional<kafka::Codec> codec = batch.codec();
   if (!codec) {
-    FailInLog(result, ValidationError::kUnknownServerError,
+    FailInLog(result, ErrorCode::kUnknownServerError,
               fmt::format("Unknown compression type id: {}", batch.attributes() & 7));
   } else if (*codec == kafka::Codec::kZstd && version < kFirstZstdVersion) {
-    Fail(result, ValidationError::kUnsupportedCompressionType,
+    Fail(result, ErrorCode::kUnsupportedCompressionType,
          fmt::format("Produce requests with version {} are not allowed to use ZStandard compression",
                      version));
   } else if (batch.base_offset().value() != 0) {
-    FailInLog(result, ValidationError::kInvalidRecord,
+    FailInLog(result, ErrorCode::kInvalidRecord,
               fmt::format("The baseOffset of the record batch should be 0, but it is {}",
                           batch.base_offset().value()));
   } else if (batch.size() > static_cast<size_t>(config.max_message_bytes)) {
-    Fail(result, ValidationError::kMessageTooLarge,
+    Fail(result, ErrorCode::kMessageTooLarge,
          fmt::format("The record batch size is {} bytes which exceeds the maximum configured value of {}.",
                      batch.size(), config.max_message_bytes));
   } else if (!batch.CrcMatches()) {
-    Fail(result, ValidationError::kCorruptMessage,
-         fmt::format("Record is corrupt (stored crc = {})", batch.crc()));
+    Fail(result, ErrorCode::kCorruptMessage, fmt::format("Record is corrupt (stored crc = {})", batch.crc()));
   } else if (batch.is_control()) {
-    FailInLog(result, ValidationError::kInvalidRecord, "Clients are not allowed to write control records");
+    FailInLog(result, ErrorCode::kInvalidRecord, "Clients are not allowed to write control records");
   } else if (absl::Status header = kafka::CheckProducedHeader(batch); !header.ok()) {
-    FailInLog(result, ValidationError::kInvalidRecord, std::string(header.message()));
+    FailInLog(result, ErrorCode::kInvalidRecord, std::string(header.message()));
   }
   return result.ok();
 }
 
-int LevelFor(const LogConfig& config, kafka::Codec codec) {
-  switch (codec) {
-    case kafka::Codec::kGzip:
-      return config.gzip_level < 0 ? kafka::kDefaultCompressionLevel : config.gzip_level;
-    case kafka::Codec::kLz4:
-      return config.lz4_level;
-    case kafka::Codec::kZstd:
-      return config.zstd_level;
-    default:
-      return kafka::kDefaultCompressionLevel;
-  }
-}
-
 // Checks the records of an uncompressed batch without copying them.
-bool WalkPlain(const RecordBatchView& batch, Checks& checks) {
+bool WalkPlain(const RecordBatchView& batch, RecordChecks& checks) {
   // The sum is unsigned because a client's delta could overflow it.
   const auto base = static_cast<uint64_t>(batch.base_timestamp());
   const bool append_time = checks.batch_has_append_time;
@@ -184,40 +172,39 @@ bool WalkPlain(const RecordBatchView& batch, Checks& checks) {
         if (record.offset_delta != i) wrong_offset = "record offsets are not consecutive";
         const auto create_time_ms =
             static_cast<int64_t>(base + static_cast<uint64_t>(record.timestamp_delta));
-        checks.See(i, append_time ? append_time_ms : create_time_ms, record.has_key);
+        checks.CheckRecord(i, append_time ? append_time_ms : create_time_ms, record.has_key);
       });
   if (wrong == nullptr) wrong = wrong_offset;
   if (wrong == nullptr) return true;
-  FailInLog(checks.result, ValidationError::kInvalidRecord, fmt::format("Found invalid record: {}", wrong));
+  FailInLog(checks.result, ErrorCode::kInvalidRecord, fmt::format("Found invalid record: {}", wrong));
   return false;
 }
 
 // Checks the records of a compressed batch, and writes their decompressed bytes to `copy` unless it is null.
-bool WalkCompressed(const RecordBatchView& batch, Checks& checks, kafka::Compressor* copy) {
+bool WalkCompressed(const RecordBatchView& batch, RecordChecks& checks, kafka::Compressor* copy) {
   ValidationResult& result = checks.result;
   auto reader = kafka::RecordReader::Open(batch, checks.max_decompressed_bytes);
   if (!reader.ok()) {
-    FailInLog(result, ValidationError::kUnknownServerError, std::string(reader.status().message()));
+    FailInLog(result, ErrorCode::kUnknownServerError, std::string(reader.status().message()));
     return false;
   }
   reader->CopyDecompressedBytesTo(copy);
   kafka::RecordOutline record;
   for (int32_t index = 0; reader->Skim(&record); ++index)
-    checks.See(index, record.timestamp_ms, record.has_key);
+    checks.CheckRecord(index, record.timestamp_ms, record.has_key);
   result.decompressed_bytes = reader->decompressed_bytes();
   if (reader->status().ok()) return true;
   if (absl::IsResourceExhausted(reader->status())) {
-    Fail(result, ValidationError::kMessageTooLarge,
+    Fail(result, ErrorCode::kMessageTooLarge,
          fmt::format("The records of the batch exceed {} bytes after decompression. Send smaller batches.",
                      checks.max_decompressed_bytes));
     result.include_message_in_response = true;
     result.exceeded_decompression_limit = true;
     return false;
   }
-  FailInLog(
-      result,
-      reader->decompression_failed() ? ValidationError::kUnknownServerError : ValidationError::kInvalidRecord,
-      std::string(reader->status().message()));
+  FailInLog(result,
+            reader->decompression_failed() ? ErrorCode::kUnknownServerError : ErrorCode::kInvalidRecord,
+            std::string(reader->status().message()));
   return false;
 }
 
@@ -238,10 +225,12 @@ std::string WithPayload(const RecordBatchView& original, kafka::Codec codec, std
 
 // Checks the records and compresses them with `target`. Their encoding does not depend on the codec, so their
 // bytes pass from one codec to the other unchanged.
-bool Recompress(const RecordBatchView& batch, kafka::Codec target, const LogConfig& config, Checks& checks) {
+bool Recompress(const RecordBatchView& batch, kafka::Codec target, const LogConfig& config,
+                RecordChecks& checks) {
   // CheckHeader() has verified that a batch, and therefore its header, fits into max.message.bytes.
+  DOHLE_CHECK(static_cast<size_t>(config.max_message_bytes) >= kafka::kBatchHeaderSize);
   const size_t max_payload_bytes = static_cast<size_t>(config.max_message_bytes) - kafka::kBatchHeaderSize;
-  kafka::Compressor compressor(target, LevelFor(config, target), max_payload_bytes);
+  kafka::Compressor compressor(target, CompressionLevel(config, target), max_payload_bytes);
   if (batch.codec() == kafka::Codec::kNone) {
     if (!WalkPlain(batch, checks)) return false;
     compressor.Write(batch.payload());
@@ -251,13 +240,13 @@ bool Recompress(const RecordBatchView& batch, kafka::Codec target, const LogConf
   ValidationResult& result = checks.result;
   const absl::StatusOr<std::string> payload = compressor.Finish();
   if (absl::IsOutOfRange(payload.status())) {
-    Fail(result, ValidationError::kMessageTooLarge,
+    Fail(result, ErrorCode::kMessageTooLarge,
          fmt::format("The record batch exceeds {} bytes after compression with {}", config.max_message_bytes,
                      kafka::Name(target)));
     return false;
   }
   if (!payload.ok()) {
-    Fail(result, ValidationError::kInvalidRecord, std::string(payload.status().message()));
+    Fail(result, ErrorCode::kInvalidRecord, std::string(payload.status().message()));
     return false;
   }
   result.rewritten = WithPayload(batch, target, *payload, checks.max_timestamp);
@@ -290,17 +279,18 @@ ValidationResult ValidateProduced(std::span<char> records, const LogConfig& conf
                                   size_t max_decompressed_bytes) {
   ValidationResult result;
   const std::optional<RecordBatchView> batch =
-      TheOnlyBatch({records.data(), records.size()}, produce_version, result);
+      ParseSingleBatch({records.data(), records.size()}, produce_version, result);
   if (!batch || !CheckHeader(*batch, config, produce_version, result)) return result;
   result.batch = records.first(batch->size());
   result.record_count = batch->record_count();
-  Checks checks{config, now_ms,    batch->timestamp_type() == kafka::TimestampType::kLogAppendTime,
-                result, partition, max_decompressed_bytes};
+  RecordChecks checks{config, now_ms,    batch->timestamp_type() == kafka::TimestampType::kLogAppendTime,
+                      result, partition, max_decompressed_bytes};
   const kafka::Codec source = *batch->codec();
   const kafka::Codec target = TargetCodec(config.compression, source);
   const bool read = target != source                ? Recompress(*batch, target, config, checks)
                     : source == kafka::Codec::kNone ? WalkPlain(*batch, checks)
                                                     : WalkCompressed(*batch, checks, nullptr);
+  DOHLE_CHECK(result.ok() == (read && result.record_errors.empty()));
   if (!read) return result;
   if (!result.record_errors.empty()) {
     result.message = RejectionSummary(result.record_errors, checks.wrong_timestamp);

@@ -18,24 +18,13 @@
 #include "broker/storage/log_config.h"
 #include "lib/base/ids.h"
 #include "lib/kafka/compression.h"
+#include "lib/kafka/error_code.h"
 
 namespace dohle::storage {
 
 // The records of a produced batch may decompress to at most this many bytes. The limit bounds the time for
 // one batch, and the memory of the cleaner, which holds one whole record.
 inline constexpr size_t kMaxProducedBatchBytes = size_t{256} << 20;
-
-// Each value corresponds to the Kafka error code of the same name.
-enum class ValidationError : uint8_t {
-  kNone,
-  kCorruptMessage,
-  kInvalidRecord,
-  kMessageTooLarge,
-  kInvalidTimestamp,
-  kUnsupportedCompressionType,
-  // The codec cannot decompress the records. Kafka has no specific error code for this case.
-  kUnknownServerError,
-};
 
 // Describes one rejected record. `batch_index` is the record's position in its batch.
 struct RecordError {
@@ -49,7 +38,9 @@ struct ValidationResult {
   ValidationResult(ValidationResult&&) = default;
   ValidationResult& operator=(ValidationResult&&) = default;
 
-  ValidationError error = ValidationError::kNone;
+  // The error for the client. It is kCorruptMessage, kInvalidRecord, kMessageTooLarge, kInvalidTimestamp or
+  // kUnsupportedCompressionType. As in Kafka, it is kUnknownServerError if decompression fails.
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;
   std::string message;
   // True if the response should contain `message`. Kafka includes a message only for some errors.
   bool include_message_in_response = false;
@@ -67,7 +58,7 @@ struct ValidationResult {
   // If this is true, the error is kMessageTooLarge, and the records are unchanged.
   bool exceeded_decompression_limit = false;
 
-  bool ok() const { return error == ValidationError::kNone; }
+  bool ok() const { return error == kafka::ErrorCode::kNone; }
 };
 
 // Returns the codec in which a topic with `policy` stores a batch that was produced with `source`.

@@ -24,7 +24,7 @@ class BatchValidatorTest : public ::testing::Test {
   ValidationResult Validate(std::string& bytes, int16_t version = 11) {
     return ValidateProduced({bytes.data(), bytes.size()}, config_, version, kNow, partition_);
   }
-  ValidationError ErrorOf(std::string bytes, int16_t version = 11) { return Validate(bytes, version).error; }
+  kafka::ErrorCode ErrorOf(std::string bytes, int16_t version = 11) { return Validate(bytes, version).error; }
 
   LogConfig config_;
   const TopicPartition partition_{"orders", PartitionIndex(0)};
@@ -32,13 +32,13 @@ class BatchValidatorTest : public ::testing::Test {
 
 std::string Patched(std::string batch, size_t at, std::string_view bytes, bool fix_crc = true) {
   batch.replace(at, bytes.size(), bytes);
-  if (fix_crc) StoreBig<uint32_t>(batch.data() + 17, kafka::RecordBatchView(batch).ComputeCrc());
+  if (fix_crc) kafka::StoreBigEndian<uint32_t>(batch.data() + 17, kafka::RecordBatchView(batch).ComputeCrc());
   return batch;
 }
 
 std::string Big32(int32_t value) {
   std::string bytes;
-  AppendBig<int32_t>(bytes, value);
+  testing::AppendBig<int32_t>(bytes, value);
   return bytes;
 }
 
@@ -46,7 +46,7 @@ TEST_F(BatchValidatorTest, AcceptsWellFormedBatchInPlace) {
   std::string bytes = SimpleBatch(3, kNow);
   const std::string before = bytes;
   const ValidationResult result = Validate(bytes);
-  EXPECT_EQ(result.error, ValidationError::kNone) << result.message;
+  EXPECT_EQ(result.error, kafka::ErrorCode::kNone) << result.message;
   EXPECT_EQ(result.batch.data(), bytes.data());
   EXPECT_EQ(result.batch.size(), bytes.size());
   EXPECT_EQ(result.record_count, 3);
@@ -55,26 +55,26 @@ TEST_F(BatchValidatorTest, AcceptsWellFormedBatchInPlace) {
 
 TEST_F(BatchValidatorTest, RejectsAnythingButOneBatchOfFormatV2) {
   const std::string good = SimpleBatch(1, kNow);
-  EXPECT_EQ(ErrorOf(""), ValidationError::kInvalidRecord);
-  EXPECT_EQ(ErrorOf(good.substr(0, good.size() - 1)), ValidationError::kInvalidRecord) << "truncated batch";
-  EXPECT_EQ(ErrorOf(good + good), ValidationError::kInvalidRecord) << "two batches";
-  EXPECT_EQ(ErrorOf(Patched(good, 16, std::string(1, '\1'))), ValidationError::kInvalidRecord) << "magic 1";
-  EXPECT_EQ(ErrorOf(Patched(good, 16, std::string(1, '\7'))), ValidationError::kCorruptMessage) << "magic 7";
-  EXPECT_EQ(ErrorOf(Patched(good, 8, Big32(3), false)), ValidationError::kCorruptMessage) << "length 3";
+  EXPECT_EQ(ErrorOf(""), kafka::ErrorCode::kInvalidRecord);
+  EXPECT_EQ(ErrorOf(good.substr(0, good.size() - 1)), kafka::ErrorCode::kInvalidRecord) << "truncated batch";
+  EXPECT_EQ(ErrorOf(good + good), kafka::ErrorCode::kInvalidRecord) << "two batches";
+  EXPECT_EQ(ErrorOf(Patched(good, 16, std::string(1, '\1'))), kafka::ErrorCode::kInvalidRecord) << "magic 1";
+  EXPECT_EQ(ErrorOf(Patched(good, 16, std::string(1, '\7'))), kafka::ErrorCode::kCorruptMessage) << "magic 7";
+  EXPECT_EQ(ErrorOf(Patched(good, 8, Big32(3), false)), kafka::ErrorCode::kCorruptMessage) << "length 3";
 }
 
 TEST_F(BatchValidatorTest, ChecksTheHeader) {
   const std::string good = SimpleBatch(2, kNow);
-  EXPECT_EQ(ErrorOf(Patched(good, 60, "\7")), ValidationError::kInvalidRecord) << "count";
-  EXPECT_EQ(ErrorOf(Patched(good, good.size() - 3, "X", false)), ValidationError::kCorruptMessage) << "CRC";
-  EXPECT_EQ(ErrorOf(Patched(good, 7, "\1", false)), ValidationError::kInvalidRecord) << "base offset";
-  EXPECT_EQ(ErrorOf(Patched(good, 23, Big32(5))), ValidationError::kInvalidRecord) << "last offset delta";
+  EXPECT_EQ(ErrorOf(Patched(good, 60, "\7")), kafka::ErrorCode::kInvalidRecord) << "count";
+  EXPECT_EQ(ErrorOf(Patched(good, good.size() - 3, "X", false)), kafka::ErrorCode::kCorruptMessage) << "CRC";
+  EXPECT_EQ(ErrorOf(Patched(good, 7, "\1", false)), kafka::ErrorCode::kInvalidRecord) << "base offset";
+  EXPECT_EQ(ErrorOf(Patched(good, 23, Big32(5))), kafka::ErrorCode::kInvalidRecord) << "last offset delta";
   TestBatch control{.attributes = 32, .records = {{.value = "v", .timestamp_ms = kNow}}};
-  EXPECT_EQ(ErrorOf(Encode(control)), ValidationError::kInvalidRecord);
+  EXPECT_EQ(ErrorOf(Encode(control)), kafka::ErrorCode::kInvalidRecord);
   TestBatch unsequenced{.producer_id = ProducerId(1), .records = {{.value = "v", .timestamp_ms = kNow}}};
-  EXPECT_EQ(ErrorOf(Encode(unsequenced)), ValidationError::kInvalidRecord);
+  EXPECT_EQ(ErrorOf(Encode(unsequenced)), kafka::ErrorCode::kInvalidRecord);
   config_.max_message_bytes = static_cast<int32_t>(good.size()) - 1;
-  EXPECT_EQ(ErrorOf(good), ValidationError::kMessageTooLarge);
+  EXPECT_EQ(ErrorOf(good), kafka::ErrorCode::kMessageTooLarge);
 }
 
 TEST_F(BatchValidatorTest, NeedsKeysOnCompactedTopics) {
@@ -83,7 +83,7 @@ TEST_F(BatchValidatorTest, NeedsKeysOnCompactedTopics) {
       .records = {{.key = "k", .value = "v", .timestamp_ms = kNow}, {.value = "v", .timestamp_ms = kNow}}};
   std::string bytes = Encode(batch);
   const ValidationResult result = Validate(bytes);
-  EXPECT_EQ(result.error, ValidationError::kInvalidRecord);
+  EXPECT_EQ(result.error, kafka::ErrorCode::kInvalidRecord);
   ASSERT_EQ(result.record_errors.size(), 1u);
   EXPECT_EQ(result.record_errors[0].batch_index, 1);
 }
@@ -91,19 +91,19 @@ TEST_F(BatchValidatorTest, NeedsKeysOnCompactedTopics) {
 TEST_F(BatchValidatorTest, BoundsTimestamps) {
   config_.timestamp_before_max_ms = 1000;
   config_.timestamp_after_max_ms = 500;
-  EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow - 1000)), ValidationError::kNone);
-  EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow - 1001)), ValidationError::kInvalidTimestamp);
-  EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow + 500)), ValidationError::kNone);
-  EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow + 501)), ValidationError::kInvalidTimestamp);
+  EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow - 1000)), kafka::ErrorCode::kNone);
+  EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow - 1001)), kafka::ErrorCode::kInvalidTimestamp);
+  EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow + 500)), kafka::ErrorCode::kNone);
+  EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow + 501)), kafka::ErrorCode::kInvalidTimestamp);
   config_.timestamp_type = TimestampType::kLogAppendTime;
-  EXPECT_EQ(ErrorOf(SimpleBatch(1, 5)), ValidationError::kNone);
+  EXPECT_EQ(ErrorOf(SimpleBatch(1, 5)), kafka::ErrorCode::kNone);
   TestBatch stamped{.attributes = 8, .records = {{.value = "v", .timestamp_ms = kNow}}};
-  EXPECT_EQ(ErrorOf(Encode(stamped)), ValidationError::kInvalidTimestamp);
+  EXPECT_EQ(ErrorOf(Encode(stamped)), kafka::ErrorCode::kInvalidTimestamp);
 }
 
 TEST_F(BatchValidatorTest, CorrectsAWrongMaximumTimestamp) {
   std::string wrong;
-  AppendBig<int64_t>(wrong, kNow + 99'999);
+  testing::AppendBig<int64_t>(wrong, kNow + 99'999);
   std::string bytes = Patched(SimpleBatch(3, kNow), 35, wrong);
   EXPECT_TRUE(Validate(bytes).ok());
   EXPECT_EQ(DecodeBatchHeader(bytes.data()).max_timestamp, kNow + 2);
@@ -164,10 +164,10 @@ TEST_F(BatchValidatorTest, RefusesRecordsPastTheFirstLz4Frame) {
   for (int i = 0; i < 2; ++i) batch.records.push_back({.value = "v", .timestamp_ms = kNow});
   const std::string records = testing::EncodeRecords(batch);
   const auto frame = [](std::string_view part) { return *kafka::Compress(kafka::Codec::kLz4, part); };
-  EXPECT_EQ(ErrorOf(testing::Assemble(batch, frame(records))), ValidationError::kNone);
+  EXPECT_EQ(ErrorOf(testing::Assemble(batch, frame(records))), kafka::ErrorCode::kNone);
   const size_t half = records.size() / 2;
   const std::string cut = frame(records.substr(0, half)) + frame(records.substr(half));
-  EXPECT_EQ(ErrorOf(testing::Assemble(batch, cut)), ValidationError::kInvalidRecord);
+  EXPECT_EQ(ErrorOf(testing::Assemble(batch, cut)), kafka::ErrorCode::kInvalidRecord);
 }
 
 TEST_F(BatchValidatorTest, OldProduceVersionsCantUseZstd) {
@@ -176,8 +176,8 @@ TEST_F(BatchValidatorTest, OldProduceVersionsCantUseZstd) {
   kafka::RecordBatchBuilder builder(options);
   builder.Append(kNow, "k", "v");
   const std::string bytes = builder.Build().value();
-  EXPECT_EQ(ErrorOf(bytes, 6), ValidationError::kUnsupportedCompressionType);
-  EXPECT_EQ(ErrorOf(bytes, 7), ValidationError::kNone);
+  EXPECT_EQ(ErrorOf(bytes, 6), kafka::ErrorCode::kUnsupportedCompressionType);
+  EXPECT_EQ(ErrorOf(bytes, 7), kafka::ErrorCode::kNone);
 }
 
 TEST_F(BatchValidatorTest, RandomBytesAreRefused) {
@@ -191,7 +191,7 @@ TEST_F(BatchValidatorTest, RandomBytesAreRefused) {
     if (random() % 2 == 0) bytes.resize(random() % bytes.size());
     if (bytes.size() >= kBatchHeaderBytes &&
         DecodeBatchHeader(bytes.data()).size() == static_cast<int64_t>(bytes.size()))
-      StoreBig<uint32_t>(bytes.data() + 17, kafka::RecordBatchView(bytes).ComputeCrc());
+      kafka::StoreBigEndian<uint32_t>(bytes.data() + 17, kafka::RecordBatchView(bytes).ComputeCrc());
     (void)Validate(bytes);
   }
 }

@@ -2,21 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-#include <iterator>
-
 #include "absl/strings/str_cat.h"
 
 namespace dohle::storage {
 namespace {
-
-template <typename T>
-std::optional<T> ParseNumber(std::string_view text) {
-  T value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 class Lines {
  public:
@@ -30,7 +19,7 @@ class Lines {
     if (!line.empty() && line.back() == '\r') line.remove_suffix(1);
     return line;
   }
-  Status Wrong(std::string_view what) const {
+  Status Error(std::string_view what) const {
     return MakeStatus(StatusCode::kDataLoss, "checkpoint: line {}: {}", number_, what);
   }
   bool empty() const { return rest_.empty(); }
@@ -45,16 +34,16 @@ template <typename Parse>
 Status ParseCheckpoint(std::string_view text, Parse parse) {
   Lines lines(text);
   const auto version = lines.Next();
-  if (version != "0") return lines.Wrong("the version is not 0");
+  if (version != "0") return lines.Error("the version is not 0");
   const auto count_line = lines.Next();
   const auto count = count_line ? ParseNumber<int32_t>(*count_line) : std::nullopt;
-  if (!count || *count < 0) return lines.Wrong("the number of entries is missing or invalid");
+  if (!count || *count < 0) return lines.Error("the number of entries is missing or invalid");
   for (int32_t i = 0; i < *count; ++i) {
     const auto line = lines.Next();
-    if (!line) return lines.Wrong("the file has fewer entries than its header states");
-    if (!parse(*line)) return lines.Wrong(fmt::format("malformed entry '{}'", *line));
+    if (!line) return lines.Error("the file has fewer entries than its header states");
+    if (!parse(*line)) return lines.Error(fmt::format("malformed entry '{}'", *line));
   }
-  return lines.empty() ? OkStatus() : lines.Wrong("the file has more entries than its header states");
+  return lines.empty() ? OkStatus() : lines.Error("the file has more entries than its header states");
 }
 
 }  // namespace
@@ -85,14 +74,10 @@ StatusOr<OffsetCheckpoint> ParseOffsetCheckpoint(std::string_view text) {
 }
 
 StatusOr<OffsetCheckpoint> ReadOffsetCheckpoint(env::FileSystem& file_system, const std::string& path) {
-  auto text = file_system.ReadFileToString(path);
-  if (text.status().code() == StatusCode::kNotFound) return OffsetCheckpoint();
-  if (!text.ok()) return text.status();
-  // Apache Kafka initially creates the replication and cleaner checkpoints as empty files.
-  if (text->empty()) return OffsetCheckpoint();
-  auto offsets = ParseOffsetCheckpoint(*text);
-  if (offsets.ok()) return offsets;
-  return MakeStatus(StatusCode::kDataLoss, "{}: {}", path, Message(offsets.status()));
+  return ReadOptionalFile<OffsetCheckpoint>(file_system, path, [](std::string_view text) {
+    // Apache Kafka initially creates the replication and cleaner checkpoints as empty files.
+    return ParseOffsetCheckpoint(text.empty() ? "0\n0\n" : text);
+  });
 }
 
 std::optional<Offset> OffsetOf(const OffsetCheckpoint& checkpoint, const TopicPartition& partition) {
@@ -103,7 +88,7 @@ std::optional<Offset> OffsetOf(const OffsetCheckpoint& checkpoint, const TopicPa
 std::string EncodeEpochCheckpoint(const std::vector<EpochStart>& epochs) {
   std::string text = fmt::format("0\n{}\n", epochs.size());
   for (const EpochStart& entry : epochs) {
-    fmt::format_to(std::back_inserter(text), "{} {}\n", entry.epoch.value(), entry.start_offset.value());
+    absl::StrAppend(&text, entry.epoch.value(), " ", entry.start_offset.value(), "\n");
   }
   return text;
 }

@@ -6,6 +6,7 @@
 // number.
 #pragma once
 
+#include <charconv>
 #include <map>
 #include <optional>
 #include <string>
@@ -17,6 +18,28 @@
 #include "lib/env/file_system.h"
 
 namespace dohle::storage {
+
+// Returns the decimal number in `text`, or nothing if `text` contains anything else or the number overflows.
+template <typename T>
+std::optional<T> ParseNumber(std::string_view text) {
+  T value{};
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
+
+// Reads the text file at `path` and returns the result of `parse`. Returns an empty T if the file does not
+// exist, and kDataLoss with the path if it is malformed. Blocks.
+template <typename T>
+StatusOr<T> ReadOptionalFile(env::FileSystem& file_system, const std::string& path,
+                             StatusOr<T> (*parse)(std::string_view)) {
+  const StatusOr<std::string> text = file_system.ReadFileToString(path);
+  if (absl::IsNotFound(text.status())) return T();
+  if (!text.ok()) return text.status();
+  StatusOr<T> parsed = parse(*text);
+  if (parsed.ok()) return parsed;
+  return MakeStatus(StatusCode::kDataLoss, "{}: {}", path, Message(parsed.status()));
+}
 
 // The content of recovery-point-offset-checkpoint, log-start-offset-checkpoint, replication-offset-checkpoint
 // or cleaner-offset-checkpoint.

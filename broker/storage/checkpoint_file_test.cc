@@ -32,17 +32,17 @@ TEST(LeaderEpochCacheTest, RejectsTruncatedFile) {
 
 TEST(LeaderEpochCacheTest, AssignsAndLooksUpEpochs) {
   LeaderEpochCache cache;
-  EXPECT_EQ(cache.EndOffsetFor(LeaderEpoch(3), Offset(10)), std::pair(kNoLeaderEpoch, kNoOffset));
+  EXPECT_EQ(cache.EndOffsetFor(LeaderEpoch(3), Offset(10)), (EpochEnd{kNoLeaderEpoch, kNoOffset}));
   EXPECT_TRUE(cache.Assign(LeaderEpoch(2), Offset(10)));
   EXPECT_FALSE(cache.Assign(LeaderEpoch(2), Offset(15)));
   EXPECT_TRUE(cache.Assign(LeaderEpoch(4), Offset(20)));
   EXPECT_TRUE(cache.Assign(LeaderEpoch(7), Offset(30)));
   const auto end = [&](int epoch) { return cache.EndOffsetFor(LeaderEpoch(epoch), Offset(50)); };
-  EXPECT_EQ(end(1), std::pair(LeaderEpoch(1), Offset(10)));
-  EXPECT_EQ(end(2), std::pair(LeaderEpoch(2), Offset(20)));
-  EXPECT_EQ(end(3), std::pair(LeaderEpoch(2), Offset(20)));
-  EXPECT_EQ(end(7), std::pair(LeaderEpoch(7), Offset(50)));
-  EXPECT_EQ(end(8), std::pair(kNoLeaderEpoch, kNoOffset));
+  EXPECT_EQ(end(1), (EpochEnd{LeaderEpoch(1), Offset(10)}));
+  EXPECT_EQ(end(2), (EpochEnd{LeaderEpoch(2), Offset(20)}));
+  EXPECT_EQ(end(3), (EpochEnd{LeaderEpoch(2), Offset(20)}));
+  EXPECT_EQ(end(7), (EpochEnd{LeaderEpoch(7), Offset(50)}));
+  EXPECT_EQ(end(8), (EpochEnd{kNoLeaderEpoch, kNoOffset}));
   EXPECT_EQ(cache.EpochFor(Offset(9)), kNoLeaderEpoch);
   EXPECT_EQ(cache.EpochFor(Offset(20)), LeaderEpoch(4));
   EXPECT_TRUE(cache.TruncateFromStart(Offset(25)));

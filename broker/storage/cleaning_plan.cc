@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
+
 namespace dohle::storage {
 namespace {
 
@@ -29,11 +31,13 @@ Cleanliness ComputeCleanliness(std::span<const SegmentToClean> segments, const L
   found.first_uncleanable = FirstUncleanable(segments, config, found.first_dirty, last_stable, now_ms);
   int64_t earliest_ms = INT64_MAX;
   for (const SegmentToClean& segment : segments) {
+    DOHLE_CHECK(segment.base_offset < segment.end_offset);
     if (segment.base_offset < found.first_dirty) found.clean_bytes += segment.bytes;
     if (segment.end_offset <= found.first_dirty || segment.base_offset >= found.first_uncleanable) continue;
     found.cleanable_bytes += segment.bytes;
     if (segment.earliest_timestamp_ms > 0) earliest_ms = std::min(earliest_ms, segment.earliest_timestamp_ms);
   }
+  DOHLE_CHECK(found.cleanable_bytes == 0 || found.first_dirty < found.first_uncleanable);
   found.overdue = config.max_compaction_lag_ms != INT64_MAX && earliest_ms != INT64_MAX &&
                   earliest_ms < now_ms - std::max<int64_t>(config.max_compaction_lag_ms, 0);
   return found;
@@ -48,6 +52,7 @@ std::vector<SegmentGroup> GroupSegments(std::span<const SegmentToClean> segments
     size_t next = first + 1;
     for (; next < segments.size(); ++next) {
       const SegmentToClean& candidate = segments[next];
+      DOHLE_CHECK(candidate.base_offset == segments[next - 1].end_offset);
       sum.bytes += candidate.bytes;
       sum.offset_index_bytes += candidate.offset_index_bytes;
       sum.time_index_bytes += candidate.time_index_bytes;

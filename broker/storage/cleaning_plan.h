@@ -19,7 +19,6 @@ struct SegmentToClean {
   uint64_t bytes = 0;
   uint64_t offset_index_bytes = 0;
   uint64_t time_index_bytes = 0;
-  bool has_aborted = false;  // True if the segment may have a transaction index.
   // The greatest timestamp in the segment. It is set only if min.compaction.lag.ms is positive.
   int64_t largest_timestamp_ms = -1;
   // The maximum timestamp of the first batch. It is set only if max.compaction.lag.ms is configured.

@@ -33,7 +33,7 @@ TEST_F(ClientLimitsTest, ValidationStopsAtTheLimitAndCanBeRepeated) {
        {kafka::Codec::kGzip, kafka::Codec::kSnappy, kafka::Codec::kLz4, kafka::Codec::kZstd}) {
     std::string batch = ThreeMegabyteBatch(codec);
     const ValidationResult stopped = Validate(batch, 100'000);
-    EXPECT_EQ(stopped.error, ValidationError::kMessageTooLarge);
+    EXPECT_EQ(stopped.error, kafka::ErrorCode::kMessageTooLarge);
     EXPECT_TRUE(stopped.exceeded_decompression_limit);
     EXPECT_LT(stopped.decompressed_bytes, 200'000u);
     const ValidationResult complete = Validate(batch, 4'000'000);
@@ -46,7 +46,7 @@ TEST_F(ClientLimitsTest, RecompressedBatchMustFitMaxMessageBytes) {
   std::string batch = ThreeMegabyteBatch(kafka::Codec::kZstd);
   config_.compression = CompressionPolicy::kNone;
   const ValidationResult rejected = Validate(batch, 4'000'000);
-  EXPECT_EQ(rejected.error, ValidationError::kMessageTooLarge);
+  EXPECT_EQ(rejected.error, kafka::ErrorCode::kMessageTooLarge);
   EXPECT_FALSE(rejected.exceeded_decompression_limit);
   config_.max_message_bytes = 4'000'000;
   EXPECT_TRUE(Validate(batch, 4'000'000).rewritten == ThreeMegabyteBatch(kafka::Codec::kNone));
@@ -79,10 +79,11 @@ TEST_F(ClientLimitsTest, SearchForTheGreatestTimestampIsDeferredToo) {
   const env::FileSlice location = log_->Read({.max_bytes = 1 << 20, .upper_bound = Offset(3)})->records;
   const std::string batch = Read(0);
   DeferredRecordSearch deferred;
-  EXPECT_FALSE(deferred.FindMax(batch, location, Offset(0), Offset(2)).ok());
+  EXPECT_FALSE(deferred.Search(batch, location, {std::nullopt, Offset(0), Offset(2)}).ok());
   ASSERT_TRUE(deferred.pending());
   deferred.RunPending(4'000'000);
-  EXPECT_EQ(deferred.FindMax(batch, location, Offset(0), Offset(2)).value(), 1001);
+  EXPECT_EQ(deferred.Search(batch, location, {std::nullopt, Offset(0), Offset(2)}).value()->timestamp_ms,
+            1001);
 }
 
 TEST_F(ClientLimitsTest, InventedProducerIdsEvictOnlyIdleProducers) {

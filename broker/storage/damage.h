@@ -49,6 +49,8 @@ struct LoadFindings {
   bool has_damage_checkpoint = false;
   // The entries of that damage checkpoint.
   std::vector<Damage> checkpointed;
+
+  friend bool operator==(const LoadFindings&, const LoadFindings&) = default;
 };
 
 // Returns a clause for log messages, such as "the offsets 10 to 19 are missing".

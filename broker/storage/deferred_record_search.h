@@ -1,18 +1,33 @@
-// Moves the expensive part of a search by timestamp out of the partition's lane.
+// Searches the records of a stored batch by timestamp, and moves expensive searches out of the partition's
+// lane.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
 #include <vector>
 
-#include "broker/storage/time_index.h"
-#include "lib/base/ids.h"
-#include "lib/base/status.h"
-#include "lib/env/file_system.h"
+#include "broker/storage/sparse_index.h"
 
 namespace dohle::storage {
+
+// Selects one of the records in [start_offset, end_offset).
+struct RecordQuery {
+  // The query selects the first record whose timestamp is at least this one. If this is not set, it selects
+  // the first record with the greatest timestamp.
+  std::optional<int64_t> timestamp_ms;
+  Offset start_offset;
+  Offset end_offset{INT64_MAX};
+
+  friend bool operator==(const RecordQuery&, const RecordQuery&) = default;
+};
+
+// Returns the record of the complete batch `batch` that `query` selects, if there is one. The caller must
+// have checked that the batch's offsets and greatest timestamp can match. Fails with kResourceExhausted if it
+// would decompress more than `max_decompressed_bytes`, and with kDataLoss if the batch is malformed. It does
+// not hold decompressed records in memory.
+StatusOr<std::optional<TimestampOffset>> SearchBatch(std::string_view batch, const RecordQuery& query,
+                                                     size_t max_decompressed_bytes = INT32_MAX);
 
 // The caller passes this object to Log::OffsetForTimestamp() or Log::MaxTimestamp(). If the log comes to a
 // batch that is expensive to decompress, the search fails and pending() becomes true. The caller then leaves
@@ -21,43 +36,32 @@ namespace dohle::storage {
 // One object serves one search. It may move between threads, but is not thread-safe.
 class DeferredRecordSearch {
  public:
-  // Does the same as FindRecordByTimestamp(), but fails with kUnavailable if that is expensive. `batch` is
-  // the content of `location`.
-  StatusOr<std::optional<TimestampOffset>> Find(std::string_view batch, env::FileSlice location,
-                                                int64_t timestamp_ms, Offset start_offset);
-
-  // Does the same for FindMaxTimestamp().
-  StatusOr<int64_t> FindMax(std::string_view batch, env::FileSlice location, Offset start_offset,
-                            Offset end_offset);
+  // Does the same as SearchBatch(), but fails with kUnavailable if that is expensive. `batch` is the content
+  // of `location`.
+  StatusOr<std::optional<TimestampOffset>> Search(std::string_view batch, env::FileSlice location,
+                                                  const RecordQuery& query);
 
   bool pending() const { return pending_.has_value(); }
 
-  // Reads and searches the pending batch, which blocks the thread. The batch stays pending if the search
+  // Reads and searches the pending batch, which must exist. Blocks. The batch stays pending if the search
   // would decompress more than `max_decompressed_bytes`.
   void RunPending(size_t max_decompressed_bytes);
 
  private:
   // The checksum shows whether the batch was replaced while the caller was outside the lane.
-  struct Query {
+  struct Key {
     Offset base_offset;
     uint32_t crc = 0;
-    int64_t timestamp_ms = 0;
-    Offset start_offset;
-    std::optional<Offset> end_offset;  // This is set for FindMax(), which does not use `timestamp_ms`.
+    RecordQuery query;
 
-    friend bool operator==(const Query&, const Query&) = default;
+    friend bool operator==(const Key&, const Key&) = default;
   };
   struct Completed {
-    Query query;
+    Key key;
     StatusOr<std::optional<TimestampOffset>> result;
   };
 
-  static StatusOr<std::optional<TimestampOffset>> Execute(const Query& query, std::string_view batch,
-                                                          size_t max_decompressed_bytes);
-  StatusOr<std::optional<TimestampOffset>> ExecuteOrDefer(const Query& query, std::string_view batch,
-                                                          env::FileSlice location);
-
-  std::optional<Query> pending_;
+  std::optional<Key> pending_;
   env::FileSlice pending_location_;
   std::vector<Completed> completed_;
 };

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
+#include "broker/storage/checkpoint_file.h"
 
 namespace dohle::storage {
 
@@ -13,9 +13,8 @@ std::string SegmentFileName(Offset base_offset, std::string_view suffix) {
 std::optional<SegmentFileParts> ParseSegmentFileName(std::string_view name) {
   constexpr size_t kDigits = 20;
   if (name.size() <= kDigits || name[kDigits] != '.') return std::nullopt;
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + kDigits, number);
-  if (error != std::errc() || end != name.data() + kDigits || number < 0) return std::nullopt;
+  const int64_t number = ParseNumber<int64_t>(name.substr(0, kDigits)).value_or(-1);
+  if (number < 0) return std::nullopt;
   return SegmentFileParts{Offset(number), name.substr(kDigits)};
 }
 

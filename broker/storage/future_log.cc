@@ -3,12 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/storage/batch_header.h"
-#include "broker/storage/leader_epoch_cache.h"
-#include "broker/storage/partition_directory.h"
-#include "broker/storage/producer_snapshot_files.h"
-#include "broker/storage/producer_state.h"
-#include "broker/storage/segment_list.h"
+#include "lib/base/check.h"
 
 namespace dohle::storage {
 namespace {
@@ -19,6 +14,7 @@ constexpr uint64_t kFlushBytes = 16 << 20;
 }  // namespace
 
 StatusOr<FutureLog::Chunk> FutureLog::Next(Log& current, bool may_block) {
+  DOHLE_CHECK(current.partition() == log_->partition() && &current != log_.get());
   Chunk chunk;
   chunk.current_start = current.log_start_offset();
   chunk.truncate_to = truncate_to_;
@@ -28,7 +24,7 @@ StatusOr<FutureLog::Chunk> FutureLog::Next(Log& current, bool may_block) {
   read.upper_bound = current.log_end_offset();
   read.may_block = may_block;
   DOHLE_ASSIGN_OR_RETURN(ReadResult found, current.Read(read));
-  const Segment& active = current.segments_->active();
+  const Segment& active = current.segments().active();
   chunk.last = found.segment_base_offset == active.base_offset() &&
                found.position + found.records.length >= active.size();
   chunk.records = std::move(found.records);
@@ -43,7 +39,8 @@ void FutureLog::FinishCopy(const Chunk& chunk, const Outcome& copied) {
 
 FutureLog::Outcome FutureLog::Copy(const Chunk& chunk, int64_t now_ms) {
   Outcome copied = Write(chunk, now_ms);
-  if (copied.ok() && (chunk.last || log_->unflushed_bytes() >= kFlushBytes)) copied.future = Flush(now_ms);
+  if (copied.ok() && (chunk.last || log_->unflushed_bytes() >= kFlushBytes))
+    copied.future = log_->Flush(now_ms);
   return copied;
 }
 
@@ -75,19 +72,12 @@ Status FutureLog::Append(std::string_view records, Offset current_start, int64_t
   const bool begins = log_->size_bytes() == 0 || end < current_start;
   if (begins && end != begin) DOHLE_RETURN_IF_ERROR(log_->TruncateFullyAndStartAt(begin));
   for (const std::string& path : log_->TakeDeletedFiles())
-    DOHLE_RETURN_IF_ERROR(log_->file_system_->Remove(path));
+    DOHLE_RETURN_IF_ERROR(log_->file_system().Remove(path));
   if (records.empty()) return OkStatus();
   DOHLE_RETURN_IF_ERROR(log_->AppendReplicated({records.data(), records.size()}, now_ms).status());
   // The copy's producer state is only kept small here. Replace() exchanges it for that of the current log.
   log_->OnHighWatermark(log_->log_end_offset());
-  log_->producers_->RemoveExpired(now_ms, log_->config().producer_id_expiration_ms);
-  return OkStatus();
-}
-
-Status FutureLog::Flush(int64_t now_ms) {
-  DOHLE_ASSIGN_OR_RETURN(const FlushPlan plan, log_->PlanFlush());
-  DOHLE_RETURN_IF_ERROR(plan.Execute());
-  log_->MarkFlushed(plan, now_ms);
+  log_->ExpireProducers(now_ms);
   return OkStatus();
 }
 
@@ -111,24 +101,14 @@ FutureLog::Outcome FutureLog::CopyRest(Log& current, int64_t now_ms) {
                      ToString(current.partition()))};
 }
 
-// Copies the state that cannot be rebuilt from the batches, such as leader epochs and producers whose records
-// were deleted.
-Status FutureLog::CopyMetadataFrom(const Log& current, int64_t now_ms) {
-  log_->config_ = current.config_;
-  log_->log_start_offset_ = current.log_start_offset_;
-  *log_->epochs_ = *current.epochs_;
-  log_->epochs_assigned_ = current.epochs_assigned_;
-  log_->epochs_unsaved_ = true;
-  DOHLE_RETURN_IF_ERROR(log_->snapshots_->Take(*log_->file_system_, log_->directory_, *current.producers_));
-  log_->directory_entries_.Add();
-  return Flush(now_ms);
-}
-
 FutureLog::Outcome FutureLog::Replace(std::unique_ptr<Log>& current, const Uuid& unique, int64_t now_ms) {
   Outcome done = CopyRest(*current, now_ms);
   if (!done.ok()) return done;
-  done.future = CopyMetadataFrom(*current, now_ms);
+  done.future = log_->CopyMetadataFrom(*current);
+  if (done.ok()) done.future = log_->Flush(now_ms);
   if (!done.ok()) return done;
+  // The current log is deleted next, so the copy must be durable.
+  DOHLE_CHECK(log_->recovery_point() == current->log_end_offset());
   const std::string future_path = log_->directory();
   const std::string current_path = current->directory();
   const std::string removed =
@@ -140,7 +120,7 @@ FutureLog::Outcome FutureLog::Replace(std::unique_ptr<Log>& current, const Uuid&
     done.future =
         log_->RenameDurably(env::JoinPath(env::ParentPath(future_path), ToString(current->partition())));
     if (done.ok()) {
-      std::swap(current->producers_, log_->producers_);
+      log_->SwapProducers(*current);
       std::swap(current, log_);
       return done;
     }

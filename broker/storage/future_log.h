@@ -21,9 +21,6 @@
 #include <utility>
 
 #include "broker/storage/log.h"
-#include "lib/base/ids.h"
-#include "lib/base/status.h"
-#include "lib/env/file_system.h"
 
 namespace dohle::storage {
 
@@ -95,8 +92,6 @@ class FutureLog {
   Outcome Write(const Chunk& chunk, int64_t now_ms);
   Status Append(std::string_view records, Offset current_start, int64_t now_ms);
   Outcome CopyRest(Log& current, int64_t now_ms);
-  Status CopyMetadataFrom(const Log& current, int64_t now_ms);
-  Status Flush(int64_t now_ms);
 
   const DirectoryId directory_id_;
   std::unique_ptr<Log> log_;

@@ -63,7 +63,7 @@ class Moves {
   void Append(std::string batch, int32_t epoch = 0) {
     auto appended = log_->Append({batch.data(), batch.size()}, AppendOrigin::kClient, LeaderEpoch(epoch), 1);
     ASSERT_TRUE(appended.ok()) << appended.status();
-    ASSERT_EQ(appended->rejection, AppendRejection::kNone) << appended->rejection_reason;
+    ASSERT_EQ(appended->rejection, kafka::ErrorCode::kNone) << appended->rejection_reason;
   }
   void Fill(int batches, int32_t epoch = 0) {
     for (int i = 0; i < batches; ++i)

@@ -1,7 +1,6 @@
 #include "broker/storage/index_file.h"
 
 #include <algorithm>
-#include <cstring>
 
 #include "lib/base/check.h"
 
@@ -96,6 +95,7 @@ StatusOr<IndexFile::Prefix> IndexFile::FindPrefix(const SegmentPlace& place,
     DOHLE_ASSIGN_OR_RETURN(const std::string_view entries,
                            Entries(place, first, left <= at_once ? left : 1, buffer.data()));
     const uint64_t read = entries.size() / entry_size_;
+    DOHLE_CHECK(read > 0 && first + read <= high);  // Otherwise, the search would not terminate.
     uint64_t belonging = 0;
     for (uint64_t end = read; belonging < end;) {
       const uint64_t middle = belonging + (end - belonging) / 2;
@@ -114,8 +114,18 @@ StatusOr<IndexFile::Prefix> IndexFile::FindPrefix(const SegmentPlace& place,
   return prefix;
 }
 
+StatusOr<std::string> IndexFile::ReadFile(const SegmentPlace& place) {
+  std::string bytes(count() * entry_size_, '\0');
+  if (bytes.empty()) return bytes;
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, Open(place));
+  DOHLE_ASSIGN_OR_RETURN(const size_t read, file->ReadAt(0, bytes.data(), bytes.size()));
+  bytes.resize(read);
+  return bytes;
+}
+
 Status IndexFile::Write(const SegmentPlace& place) {
   if (pending_.empty()) return OkStatus();
+  DOHLE_CHECK(pending_.size() % entry_size_ == 0);
   DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, Open(place));
   const uint64_t position = written_ * entry_size_;
   file_.MarkWritten();
@@ -130,6 +140,7 @@ Status IndexFile::Write(const SegmentPlace& place) {
 Status IndexFile::Trim(const SegmentPlace& place) {
   DOHLE_RETURN_IF_ERROR(Write(place));
   const uint64_t used = written_ * entry_size_;
+  DOHLE_CHECK(used <= file_size_);  // The truncation must not append zeros, which end an index.
   if (file_size_ == used) return OkStatus();
   DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, Open(place));
   file_.MarkWritten();

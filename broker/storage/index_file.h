@@ -20,7 +20,7 @@
 namespace dohle::storage {
 
 // This class is not thread-safe. It belongs to one log. Each call takes the segment's `place`, because the
-// log's directory can be renamed.
+// log's directory can be renamed. SparseIndex adds the format of the entries.
 class IndexFile {
  public:
   static constexpr size_t kMaxEntrySize = 16;
@@ -41,23 +41,8 @@ class IndexFile {
   //
   // Returns the number of entries, including the buffered ones.
   uint64_t count() const { return written_ + pending_.size() / entry_size_; }
-  // Returns entry `i`. The result points into this object or into `buffer`, which must have room for one
-  // entry.
-  StatusOr<std::string_view> Entry(const SegmentPlace& place, uint64_t i, char* buffer) {
-    return Entries(place, i, 1, buffer);
-  }
-  struct Prefix {
-    uint64_t count = 0;
-    std::array<char, kMaxEntrySize> last{};  // The last entry of the prefix, if `count` is positive.
-  };
-  // Finds the leading entries that satisfy `belongs` by binary search. All such entries must precede the
-  // others.
-  StatusOr<Prefix> FindPrefix(const SegmentPlace& place,
-                              absl::FunctionRef<bool(std::string_view entry)> belongs);
-  // Adds `entry` to the buffer. The caller should call Write() when write_due() returns true.
-  void Append(std::string_view entry) { pending_.append(entry); }
+  // Returns true if so many entries are buffered that the caller should call Write().
   bool write_due() const { return pending_.size() >= kWriteBytes; }
-  bool dirty() const { return !pending_.empty(); }
   // Writes the buffered entries to the file. On failure, they remain buffered.
   Status Write(const SegmentPlace& place);
   // Discards buffered entries until the index has `count` entries. `count` must include all written entries.
@@ -67,8 +52,6 @@ class IndexFile {
   // Keeps only the first `count` entries, but does not change the file. The next Trim() removes the bytes
   // that have not been overwritten by then.
   void Rewind(uint64_t count);
-  // Keeps only the first `count` entries, and truncates the file.
-  Status Truncate(const SegmentPlace& place, uint64_t count);
   // Opens the file if necessary and returns it, so that the caller can sync it.
   StatusOr<std::shared_ptr<env::File>> Open(const SegmentPlace& place) {
     return file_.OpenForWriting(place, suffix_);
@@ -78,10 +61,27 @@ class IndexFile {
   bool unsynced() const { return file_.unsynced(); }
   std::shared_ptr<env::File> TakeUnsynced() { return file_.TakeUnsynced(); }
 
+ protected:
+  struct Prefix {
+    uint64_t count = 0;
+    std::array<char, kMaxEntrySize> last{};  // The last entry of the prefix, if `count` is positive.
+  };
+  // Finds the leading entries that satisfy `belongs` by binary search. All such entries must precede the
+  // others.
+  StatusOr<Prefix> FindPrefix(const SegmentPlace& place,
+                              absl::FunctionRef<bool(std::string_view entry)> belongs);
+  // Returns between 1 and `n` entries, starting at entry `i`. The result points into this object or into
+  // `buffer`, which must have room for `n` entries.
+  StatusOr<std::string_view> Entries(const SegmentPlace& place, uint64_t i, uint64_t n, char* buffer);
+  // Returns the first count() entries of the file, or fewer if the file is shorter.
+  StatusOr<std::string> ReadFile(const SegmentPlace& place);
+  // Adds `entry` to the buffer.
+  void Append(std::string_view entry) { pending_.append(entry); }
+  // Keeps only the first `count` entries, and truncates the file.
+  Status Truncate(const SegmentPlace& place, uint64_t count);
+
  private:
   static constexpr size_t kWriteBytes = 512;
-  // Returns between 1 and `n` entries, starting at entry `i`. The result points into `buffer` or `pending_`.
-  StatusOr<std::string_view> Entries(const SegmentPlace& place, uint64_t i, uint64_t n, char* buffer);
   Status TrimZeros(const env::File& file);
 
   SegmentFile file_;

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "broker/storage/offset_index.h"
+#include "broker/storage/sparse_index.h"
 #include "broker/storage/testing/test_directory.h"
 #include "lib/env/posix/posix_file_system.h"
 
@@ -53,19 +53,26 @@ TEST(IndexFileTest, FindsWrittenAndBufferedEntries) {
   constexpr int kPending = 40;
   for (const int written : {0, 1, 511, 512, 513, 3000}) {
     SegmentPlace place{&files, &directory.path(), Offset(100), ""};
-    OffsetIndex made;
-    ASSERT_TRUE(made.file().Create(place).ok());
-    for (int i = 1; i <= written; ++i) made.Append(place, EntryOf(i));
-    ASSERT_TRUE(made.file().Write(place).ok());
-    ASSERT_TRUE((*made.file().Open(place))->Truncate(64 * 1024).ok());
-    OffsetIndex index;
-    ASSERT_TRUE(index.file().Load(place).ok());
-    for (int i = written + 1; i <= written + kPending; ++i) index.Append(place, EntryOf(i));
+    SparseIndex<OffsetPosition> made;
+    ASSERT_TRUE(made.Create(place).ok());
+    for (int i = 1; i <= written; ++i) made.Add(place, EntryOf(i));
+    ASSERT_TRUE(made.Write(place).ok());
+    ASSERT_TRUE((*made.Open(place))->Truncate(64 * 1024).ok());
+    SparseIndex<OffsetPosition> index;
+    ASSERT_TRUE(index.Load(place).ok());
+    for (int i = written + 1; i <= written + kPending; ++i) index.Add(place, EntryOf(i));
     for (const bool may_block : {true, false}) {
       place.may_block = may_block;
       for (int i = 0; i <= written + kPending; ++i) {
-        ASSERT_EQ(*index.Lookup(place, EntryOf(i).offset + 9), EntryOf(i)) << written;
-        ASSERT_EQ(*index.LookupPosition(place, EntryOf(i).position + 49), EntryOf(i)) << written;
+        ASSERT_EQ(*index.LastWhere(
+                      place, [i](OffsetPosition entry) { return entry.offset <= EntryOf(i).offset + 9; }),
+                  EntryOf(i))
+            << written;
+        ASSERT_EQ(
+            *index.LastWhere(
+                place, [i](OffsetPosition entry) { return entry.position <= EntryOf(i).position + 49; }),
+            EntryOf(i))
+            << written;
       }
     }
   }

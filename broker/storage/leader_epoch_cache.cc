@@ -2,22 +2,9 @@
 
 #include <algorithm>
 
-#include "broker/storage/file_names.h"
+#include "lib/base/check.h"
 
 namespace dohle::storage {
-
-StatusOr<LeaderEpochCache> LeaderEpochCache::Load(env::FileSystem& file_system,
-                                                  const std::string& directory) {
-  const std::string path = env::JoinPath(directory, kLeaderEpochFile);
-  LeaderEpochCache cache;
-  auto text = file_system.ReadFileToString(path);
-  if (text.status().code() == StatusCode::kNotFound) return cache;
-  if (!text.ok()) return text.status();
-  auto entries = ParseEpochCheckpoint(*text);
-  if (!entries.ok()) return MakeStatus(StatusCode::kDataLoss, "{}: {}", path, Message(entries.status()));
-  for (const EpochStart& entry : *entries) cache.Assign(entry.epoch, entry.start_offset);
-  return cache;
-}
 
 bool LeaderEpochCache::Assign(LeaderEpoch epoch, Offset start_offset) {
   if (epoch.value() < 0 || start_offset.value() < 0) return false;
@@ -28,6 +15,7 @@ bool LeaderEpochCache::Assign(LeaderEpoch epoch, Offset start_offset) {
     return old.epoch >= epoch || old.start_offset >= start_offset;
   });
   entries_.erase(contradicted, entries_.end());
+  DOHLE_CHECK(entries_.empty() || (latest() < epoch && entries_.back().start_offset < start_offset));
   entries_.push_back(entry);
   return true;
 }
@@ -46,13 +34,8 @@ bool LeaderEpochCache::TruncateFromStart(Offset start_offset) {
   if (holder == entries_.begin() && holder->start_offset == start_offset) return false;
   holder->start_offset = start_offset;
   entries_.erase(entries_.begin(), holder);
+  DOHLE_CHECK(entries_.size() == 1 || entries_[0].start_offset < entries_[1].start_offset);
   return true;
-}
-
-bool LeaderEpochCache::Clear() {
-  const bool changed = !entries_.empty();
-  entries_.clear();
-  return changed;
 }
 
 LeaderEpoch LeaderEpochCache::EpochFor(Offset offset) const {
@@ -61,8 +44,7 @@ LeaderEpoch LeaderEpochCache::EpochFor(Offset offset) const {
   return above == entries_.begin() ? kNoLeaderEpoch : (above - 1)->epoch;
 }
 
-std::pair<LeaderEpoch, Offset> LeaderEpochCache::EndOffsetFor(LeaderEpoch epoch,
-                                                              Offset log_end_offset) const {
+EpochEnd LeaderEpochCache::EndOffsetFor(LeaderEpoch epoch, Offset log_end_offset) const {
   if (epoch.value() < 0 || entries_.empty()) return {kNoLeaderEpoch, kNoOffset};
   // The latest epoch ends at the log end. An even newer epoch is unknown here, so it has no end offset.
   if (epoch == latest()) return {epoch, log_end_offset};
@@ -71,13 +53,8 @@ std::pair<LeaderEpoch, Offset> LeaderEpochCache::EndOffsetFor(LeaderEpoch epoch,
   if (higher == entries_.end()) return {kNoLeaderEpoch, kNoOffset};
   // An epoch that precedes all entries ended where the first known epoch starts.
   if (higher == entries_.begin()) return {epoch, higher->start_offset};
+  DOHLE_CHECK((higher - 1)->start_offset < higher->start_offset);
   return {(higher - 1)->epoch, higher->start_offset};
-}
-
-StatusOr<std::shared_ptr<env::File>> LeaderEpochCache::Save(env::FileSystem& file_system,
-                                                            const std::string& directory) const {
-  return ReplaceFileUnsynced(file_system, env::JoinPath(directory, kLeaderEpochFile),
-                             EncodeEpochCheckpoint(entries_));
 }
 
 }  // namespace dohle::storage

@@ -4,27 +4,16 @@
 #include <utility>
 
 #include "broker/storage/batch_checks.h"
-#include "broker/storage/batch_scanner.h"
-#include "broker/storage/producer_snapshot_files.h"
-#include "broker/storage/segment_list.h"
-#include "broker/storage/whole_batch_reader.h"
-#include "lib/base/log.h"
+#include "lib/base/check.h"
 
 namespace dohle::storage {
 namespace {
 
 constexpr size_t kReadBytes = 256 << 10;
 constexpr size_t kWriteBytes = 256 << 10;
-constexpr std::string_view kSuffixes[] = {kLogSuffix, kIndexSuffix, kTimeIndexSuffix,
-                                          kTransactionIndexSuffix};
 
 Status Changed(std::string_view name) {
   return MakeStatus(StatusCode::kAborted, "{} changed during the compaction", name);
-}
-
-Status CheckNotStopped(const std::atomic<bool>& stop) {
-  if (!stop.load(std::memory_order_relaxed)) return OkStatus();
-  return MakeStatus(StatusCode::kCancelled, "the compaction was stopped");
 }
 
 StatusOr<int64_t> FirstTimestampOf(Segment& segment) {
@@ -34,91 +23,47 @@ StatusOr<int64_t> FirstTimestampOf(Segment& segment) {
   return found ? scanner.header().max_timestamp : int64_t{-1};
 }
 
-// Collects batches, and appends them to the segment in large writes.
-class BatchWriter {
- public:
-  BatchWriter(Segment& into, int32_t index_interval_bytes)
-      : into_(into), index_interval_bytes_(index_interval_bytes) {}
-
-  std::string& buffer() { return buffer_; }
-  // Must be called after each batch that is added to buffer(). It is harmless if nothing was added.
-  Status Added() {
-    if (buffer_.size() > seen_) {
-      headers_.push_back(DecodeBatchHeader(buffer_.data() + seen_));
-      seen_ = buffer_.size();
+// Describes the inactive segments. Their timestamps are read only if `with_timestamps` is true.
+StatusOr<std::vector<SegmentToClean>> InactiveSegments(const Log& log, bool with_timestamps) {
+  std::vector<SegmentToClean> found;
+  const SegmentList& segments = log.segments();
+  for (size_t i = 0; !segments.is_active(i); ++i) {
+    Segment& segment = segments.at(i);
+    found.push_back({segment.base_offset(), segments.at(i + 1).base_offset(), segment.size()});
+    if (!with_timestamps || segment.size() == 0) continue;
+    if (log.config().min_compaction_lag_ms > 0) {
+      DOHLE_ASSIGN_OR_RETURN(found.back().largest_timestamp_ms, segment.LargestTimestampMs());
     }
-    return buffer_.size() < kWriteBytes ? OkStatus() : Write();
+    if (log.config().max_compaction_lag_ms != INT64_MAX) {
+      DOHLE_ASSIGN_OR_RETURN(found.back().earliest_timestamp_ms, FirstTimestampOf(segment));
+    }
   }
-  Status Write() {
-    if (buffer_.empty()) return OkStatus();
-    DOHLE_RETURN_IF_ERROR(into_.Append(buffer_, headers_, index_interval_bytes_));
-    buffer_.clear();
-    headers_.clear();
-    seen_ = 0;
-    return OkStatus();
-  }
-
- private:
-  Segment& into_;
-  const int32_t index_interval_bytes_;
-  std::string buffer_;
-  size_t seen_ = 0;
-  std::vector<BatchHeader> headers_;
-};
+  return found;
+}
 
 }  // namespace
 
 LogCleaner::LogCleaner(Log& log, const Cleanliness& cleanliness, const CleaningLimits& limits,
                        const HashKey& hash_key, int64_t now_ms)
-    : file_system_(*log.file_system_),
-      directory_(log.directory_),
-      name_(ToString(log.partition_)),
-      config_(log.config_),
+    : file_system_(log.file_system()),
+      directory_(log.directory()),
+      name_(ToString(log.partition())),
+      config_(log.shared_config()),
       cleanliness_(cleanliness),
       now_ms_(now_ms),
-      log_generation_(log.generation_),
+      log_generation_(log.segments().generation()),
       map_(limits.offset_map_bytes, hash_key),
       latest_offset_(cleanliness.first_dirty - 1) {}
 
-LogCleaner::~LogCleaner() { RemoveCleaned(); }
-
-void LogCleaner::RemoveCleaned() {
-  if (!cleaned_) return;
-  for (const std::string_view suffix : kSuffixes)
-    (void)file_system_.Remove(PlaceOf(*cleaned_, kCleanedSuffix).Path(suffix));
-  cleaned_.reset();
-}
-
-SegmentPlace LogCleaner::PlaceOf(Offset base_offset, std::string_view state) const {
-  return {&file_system_, &directory_, base_offset, state};
-}
-
-StatusOr<std::vector<SegmentToClean>> LogCleaner::InactiveSegments(Log& log, bool times) {
-  std::vector<SegmentToClean> found;
-  SegmentList& segments = *log.segments_;
-  for (size_t i = 0; i + 1 < segments.size(); ++i) {
-    Segment& segment = segments.at(i);
-    SegmentToClean one;
-    one.base_offset = segment.base_offset();
-    one.end_offset = segments.at(i + 1).base_offset();
-    one.bytes = segment.size();
-    one.has_aborted = segment.maybe_has_transaction_index();
-    if (times && segment.size() > 0 && log.config_->min_compaction_lag_ms > 0) {
-      DOHLE_ASSIGN_OR_RETURN(one.largest_timestamp_ms, segment.LargestTimestampMs());
-    }
-    if (times && segment.size() > 0 && log.config_->max_compaction_lag_ms != INT64_MAX) {
-      DOHLE_ASSIGN_OR_RETURN(one.earliest_timestamp_ms, FirstTimestampOf(segment));
-    }
-    found.push_back(one);
-  }
-  return found;
+LogCleaner::~LogCleaner() {
+  if (cleaned_) PlaceOf(cleaned_->base_offset, kCleanedSuffix).RemoveFiles();
 }
 
 StatusOr<Cleanliness> LogCleaner::MeasureCleanliness(Log& log, std::optional<Offset> cleaned_to,
                                                      Offset high_watermark, int64_t now_ms) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<SegmentToClean> segments, InactiveSegments(log, true));
   const Offset last_stable = std::min(log.first_unstable_offset().value_or(high_watermark), high_watermark);
-  return ComputeCleanliness(segments, *log.config_, cleaned_to, log.log_start_offset_, last_stable, now_ms);
+  return ComputeCleanliness(segments, log.config(), cleaned_to, log.log_start_offset(), last_stable, now_ms);
 }
 
 StatusOr<std::unique_ptr<LogCleaner>> LogCleaner::Plan(Log& log, const Cleanliness& cleanliness,
@@ -130,18 +75,18 @@ StatusOr<std::unique_ptr<LogCleaner>> LogCleaner::Plan(Log& log, const Cleanline
     return segment.base_offset >= cleanliness.first_uncleanable;
   });
   for (SegmentToClean& segment : round->segments_) {
-    Segment& stored = log.segments_->at(log.segments_->IndexOf(segment.base_offset));
+    Segment& stored = log.segments().at(log.segments().IndexOf(segment.base_offset));
     DOHLE_RETURN_IF_ERROR(stored.EnsureIndexesLoaded());
-    segment.offset_index_bytes = stored.offset_index().file().count() * OffsetIndex::kEntryBytes;
-    segment.time_index_bytes = stored.time_index().file().count() * TimeIndex::kEntryBytes;
+    segment.offset_index_bytes = stored.index().offset_index_bytes();
+    segment.time_index_bytes = stored.index().time_index_bytes();
   }
-  for (const auto& [id, entry] : log.producers_->producers()) {
+  for (const auto& [id, entry] : log.producers().producers()) {
     const ProducerBatch* last = entry.last_batch();
     round->last_records_[id] = {last == nullptr ? kNoOffset : last->last_offset, entry.epoch};
   }
   // All segments are searched, because the marker of a transaction may be beyond the range that is compacted.
-  for (size_t i = 0; i < log.segments_->size(); ++i) {
-    Segment& segment = log.segments_->at(i);
+  for (size_t i = 0; i < log.segments().size(); ++i) {
+    Segment& segment = log.segments().at(i);
     if (!segment.maybe_has_transaction_index()) continue;
     DOHLE_ASSIGN_OR_RETURN(const std::vector<AbortedTransactionEntry> entries,
                            ReadTransactionIndex(segment.place()));
@@ -159,14 +104,14 @@ StatusOr<std::unique_ptr<env::File>> LogCleaner::OpenSegment(const SegmentToClea
 }
 
 // Adds the keys of `batch` to the offset map. Returns false if the map is full.
-StatusOr<bool> LogCleaner::MapBatch(std::string_view batch, CleanedTransactions& transactions) {
+StatusOr<bool> LogCleaner::MapBatch(std::string_view batch) {
   const BatchHeader header = DecodeBatchHeader(batch.data());
   if (header.last_offset() < cleanliness_.first_dirty) return true;
   bool ignored = true;
   if (header.control()) {
-    transactions.OnControlBatch(header, ParseEndTransactionMarker(batch));
+    transactions_->OnControlBatch(header, ParseEndTransactionMarker(batch));
   } else {
-    ignored = transactions.OnBatch(header);
+    ignored = transactions_->OnBatch(header);
   }
   if (!ignored) {
     auto reader = kafka::RecordReader::Open(kafka::RecordBatchView(batch), kMaxDecompressedBytes);
@@ -187,8 +132,9 @@ StatusOr<bool> LogCleaner::MapBatch(std::string_view batch, CleanedTransactions&
 
 StatusOr<bool> LogCleaner::VisitBatches(size_t end_segment, uint64_t max_bytes, const std::atomic<bool>& stop,
                                         absl::FunctionRef<StatusOr<bool>(std::string_view batch)> visit) {
+  DOHLE_CHECK(cursor_->segment <= end_segment && end_segment <= segments_.size());
   step_bytes_ = 0;
-  std::string made;
+  std::string rewritten;
   for (; cursor_->segment < end_segment; cursor_ = Cursor{cursor_->segment + 1}) {
     const SegmentToClean& segment = segments_[cursor_->segment];
     DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file, OpenSegment(segment));
@@ -198,7 +144,8 @@ StatusOr<bool> LogCleaner::VisitBatches(size_t end_segment, uint64_t max_bytes, 
                               std::max(cursor_->next_offset, segment.base_offset), rules,
                               static_cast<size_t>(std::min<uint64_t>(kReadBytes, max_bytes)));
     while (reader.position() < segment.bytes) {
-      DOHLE_RETURN_IF_ERROR(CheckNotStopped(stop));
+      if (stop.load(std::memory_order_relaxed))
+        return MakeStatus(StatusCode::kCancelled, "the compaction was stopped");
       if (step_bytes_ >= max_bytes) return false;
       DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
       if (batch.empty()) {
@@ -208,7 +155,7 @@ StatusOr<bool> LogCleaner::VisitBatches(size_t end_segment, uint64_t max_bytes, 
       step_bytes_ += batch.size();
       cursor_->position = reader.position();
       cursor_->next_offset = reader.next_offset();
-      DOHLE_ASSIGN_OR_RETURN(const bool continues, visit(ReadableBatch(batch, made)));
+      DOHLE_ASSIGN_OR_RETURN(const bool continues, visit(ReadableBatch(batch, rewritten)));
       if (!continues) return true;
     }
   }
@@ -216,6 +163,7 @@ StatusOr<bool> LogCleaner::VisitBatches(size_t end_segment, uint64_t max_bytes, 
 }
 
 Status LogCleaner::BuildOffsetMap(const std::atomic<bool>& stop, uint64_t max_bytes) {
+  DOHLE_CHECK(groups_.empty());  // The groups are planned when the map is complete.
   if (!cursor_) {
     std::vector<AbortedTransactionEntry> aborted;
     for (const AbortedTransactionEntry& entry : aborted_) {
@@ -226,7 +174,7 @@ Status LogCleaner::BuildOffsetMap(const std::atomic<bool>& stop, uint64_t max_by
       return segment.end_offset <= cleanliness_.first_dirty;
     }))};
   }
-  const auto map = [this](std::string_view batch) { return MapBatch(batch, *transactions_); };
+  const auto map = [this](std::string_view batch) { return MapBatch(batch); };
   DOHLE_ASSIGN_OR_RETURN(const bool complete, VisitBatches(segments_.size(), max_bytes, stop, map));
   if (!complete) return OkStatus();
   // The last segment that was mapped completely may lack offsets at its end.
@@ -242,8 +190,9 @@ Status LogCleaner::BuildOffsetMap(const std::atomic<bool>& stop, uint64_t max_by
 
 Status LogCleaner::StartGroup() {
   const size_t first = groups_[next_group_].first;
+  DOHLE_CHECK(segments_[first + groups_[next_group_].count - 1].base_offset < cleanliness_.first_uncleanable);
   const SegmentPlace place = PlaceOf(segments_[first].base_offset, kCleanedSuffix);
-  cleaned_ = place.base_offset;
+  cleaned_ = {place.base_offset, groups_[next_group_].count};
   DOHLE_RETURN_IF_ERROR(file_system_.Remove(place.Path(kTransactionIndexSuffix)));
   auto created = Segment::Create(place, now_ms_);
   if (created.status().code() == StatusCode::kNotFound) return Changed(name_);
@@ -254,28 +203,37 @@ Status LogCleaner::StartGroup() {
 }
 
 Status LogCleaner::CleanGroup(const std::atomic<bool>& stop, uint64_t max_bytes) {
+  DOHLE_CHECK(!done());
   if (!cursor_) DOHLE_RETURN_IF_ERROR(StartGroup());
   const SegmentGroup group = groups_[next_group_];
   BatchCleaner cleaner(
       {map_, latest_offset_, last_records_, *config_, cleanliness_.first_uncleanable, now_ms_},
       *transactions_);
-  BatchWriter writer(*output_, config_->index_interval_bytes);
+  std::string buffer;
   const auto copy = [&](std::string_view batch) -> StatusOr<bool> {
-    const size_t buffered = writer.buffer().size();
-    DOHLE_RETURN_IF_ERROR(cleaner.Clean(batch, writer.buffer()));
-    step_bytes_ += writer.buffer().size() - buffered;
-    DOHLE_RETURN_IF_ERROR(writer.Added());
+    const size_t buffered = buffer.size();
+    DOHLE_RETURN_IF_ERROR(cleaner.Clean(batch, buffer));
+    step_bytes_ += buffer.size() - buffered;
+    if (buffer.size() >= kWriteBytes) DOHLE_RETURN_IF_ERROR(WriteOutput(buffer));
     return true;
   };
   DOHLE_ASSIGN_OR_RETURN(const bool complete, VisitBatches(group.first + group.count, max_bytes, stop, copy));
-  DOHLE_RETURN_IF_ERROR(writer.Write());
+  DOHLE_RETURN_IF_ERROR(WriteOutput(buffer));
   return complete ? FinishGroup() : OkStatus();
+}
+
+Status LogCleaner::WriteOutput(std::string& buffer) {
+  if (buffer.empty()) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(const ParsedBatches batches, ParsedBatches::Parse(buffer));
+  DOHLE_RETURN_IF_ERROR(output_->Append(batches, config_->index_interval_bytes));
+  buffer.clear();
+  return OkStatus();
 }
 
 Status LogCleaner::FinishGroup() {
   for (const AbortedTransactionEntry& entry : transactions_->TakeRetained())
     DOHLE_RETURN_IF_ERROR(output_->AddAbortedTransaction(entry));
-  cleaned_has_aborted_ = output_->maybe_has_transaction_index();
+  cleaned_->has_transaction_index = output_->maybe_has_transaction_index();
   DOHLE_RETURN_IF_ERROR(output_->Seal());
   DOHLE_RETURN_IF_ERROR(output_->Sync());
   result_.bytes_after += output_->size();
@@ -284,73 +242,43 @@ Status LogCleaner::FinishGroup() {
   return OkStatus();
 }
 
-Status LogCleaner::RenameIfExists(const std::string& from, const std::string& to) {
-  Status renamed = file_system_.Rename(from, to);
-  return renamed.code() == StatusCode::kNotFound ? OkStatus() : renamed;
-}
-
 Status LogCleaner::Install(Log& log) {
+  DOHLE_CHECK(cleaned_.has_value() &&
+              output_ == nullptr);  // CleanGroup() has completed and synced the files.
   const SegmentGroup group = groups_[next_group_];
-  SegmentList& list = *log.segments_;
-  const size_t at = list.IndexOf(segments_[group.first].base_offset);
+  const SegmentList& list = log.segments();
+  const size_t at = list.IndexOf(cleaned_->base_offset);
   bool same =
-      log.generation_ == log_generation_ && log.directory_ == directory_ && at + group.count < list.size();
+      list.generation() == log_generation_ && log.directory() == directory_ && at + group.count < list.size();
+  uint64_t replaced_bytes = 0;
   for (size_t i = 0; same && i < group.count; ++i) {
     const SegmentToClean& planned = segments_[group.first + i];
     same = list.at(at + i).base_offset() == planned.base_offset && list.at(at + i).size() == planned.bytes;
+    replaced_bytes += planned.bytes;
   }
   if (!same) return Changed(name_);
 
-  const Offset base = *cleaned_;
-  const SegmentPlace cleaned = PlaceOf(base, kCleanedSuffix);
-  const SegmentPlace swap = PlaceOf(base, kSwapSuffix);
-  Status swapped;
-  for (const std::string_view suffix : kSuffixes) {
-    if (swapped.ok()) swapped = RenameIfExists(cleaned.Path(suffix), swap.Path(suffix));
-  }
+  Status swapped = PlaceOf(cleaned_->base_offset, kCleanedSuffix).RenameFiles(kSwapSuffix);
   if (swapped.ok()) swapped = file_system_.SyncDirectory(directory_);
   if (!swapped.ok()) {
     // No old segment has been removed yet. The *.swap files must not remain, because the next start would
     // install them over the log.
-    for (const std::string_view suffix : kSuffixes) (void)file_system_.Remove(swap.Path(suffix));
+    PlaceOf(cleaned_->base_offset, kSwapSuffix).RemoveFiles();
     return swapped;
   }
   // This is the commit point. After a crash, the next start completes the replacement. After a failure, the
   // log may lack segments until the broker restarts. Every error therefore counts as a device failure, which
   // takes the log offline.
-  cleaned_.reset();
-  if (const Status replaced = Replace(log, base); !replaced.ok()) {
+  const CleanedSegment cleaned = *std::exchange(cleaned_, std::nullopt);
+  if (const Status replaced = log.InstallCleaned(cleaned, now_ms_); !replaced.ok()) {
     return env::MarkDeviceFailure(
         MakeStatus(StatusCode::kDataLoss, "{}: cannot replace the old segments with the compacted ones: {}",
                    name_, Message(replaced)));
   }
-  ++next_group_;
-  return OkStatus();
-}
-
-Status LogCleaner::Replace(Log& log, Offset base) {
-  const SegmentGroup group = groups_[next_group_];
-  SegmentList& list = *log.segments_;
-  const size_t at = list.IndexOf(base);
-  const SegmentPlace swap = PlaceOf(base, kSwapSuffix);
-  for (size_t i = 0; i < group.count; ++i) {
-    result_.bytes_before += list.at(at).size();
-    DOHLE_RETURN_IF_ERROR(log.RemoveSegment(at));
-  }
-  for (const std::string_view suffix : kSuffixes)
-    DOHLE_RETURN_IF_ERROR(RenameIfExists(swap.Path(suffix), PlaceOf(base, "").Path(suffix)));
-  DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<Segment> segment,
-                         Segment::Open({&file_system_, &log.directory_, base, ""}, now_ms_));
-  segment->set_maybe_has_transaction_index(cleaned_has_aborted_);
-  list.Insert(std::move(segment));
-  list.recent().Clear();
-  DOHLE_RETURN_IF_ERROR(file_system_.SyncDirectory(directory_));
+  result_.bytes_before += replaced_bytes;
   result_.segments_before += group.count;
   ++result_.segments_after;
-  if (group.count > 1) {
-    const Status removed = log.snapshots_->RemoveStrays(file_system_, directory_, list);
-    if (!removed.ok()) log::Warning("storage", "Cannot remove old producer snapshots: {}", Message(removed));
-  }
+  ++next_group_;
   return OkStatus();
 }
 

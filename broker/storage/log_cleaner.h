@@ -2,7 +2,7 @@
 // object performs one round of compaction, and is used by one caller at a time.
 //
 // As in Kafka, a cleaned segment is written to *.cleaned files, synced, renamed to *.swap, and finally
-// renamed to replace the old segments. After a crash, LogLoader completes or discards the interrupted
+// renamed to replace the old segments. After a crash, LoadLog() completes or discards the interrupted
 // replacement.
 //
 // A round consists of the following calls:
@@ -31,11 +31,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "broker/storage/batch_cleaner.h"
-#include "broker/storage/cleaned_transactions.h"
 #include "broker/storage/cleaning_plan.h"
 #include "broker/storage/log.h"
-#include "broker/storage/offset_map.h"
-#include "lib/base/status.h"
 
 namespace dohle::storage {
 
@@ -90,20 +87,20 @@ class LogCleaner {
  private:
   LogCleaner(Log& log, const Cleanliness& cleanliness, const CleaningLimits& limits, const HashKey& hash_key,
              int64_t now_ms);
-  static StatusOr<std::vector<SegmentToClean>> InactiveSegments(Log& log, bool times);
   // Passes the batches from the cursor up to the segment `end_segment` to `visit`, which returns false to
   // stop. Returns true if no batches remain or `visit` has stopped, and false if the step has used up
   // `max_bytes`.
   StatusOr<bool> VisitBatches(size_t end_segment, uint64_t max_bytes, const std::atomic<bool>& stop,
                               absl::FunctionRef<StatusOr<bool>(std::string_view batch)> visit);
   Status StartGroup();
+  // Appends the complete batches in `buffer` to the cleaned segment, and clears `buffer`.
+  Status WriteOutput(std::string& buffer);
   Status FinishGroup();
-  StatusOr<bool> MapBatch(std::string_view batch, CleanedTransactions& transactions);
-  SegmentPlace PlaceOf(Offset base_offset, std::string_view state) const;
+  StatusOr<bool> MapBatch(std::string_view batch);
+  SegmentPlace PlaceOf(Offset base_offset, std::string_view state) const {
+    return {&file_system_, &directory_, base_offset, state};
+  }
   StatusOr<std::unique_ptr<env::File>> OpenSegment(const SegmentToClean& segment) const;
-  Status Replace(Log& log, Offset base);
-  Status RenameIfExists(const std::string& from, const std::string& to);
-  void RemoveCleaned();
 
   env::FileSystem& file_system_;
   const std::string directory_;
@@ -120,8 +117,7 @@ class LogCleaner {
   LastRecords last_records_;
   std::vector<AbortedTransactionEntry> aborted_;
   std::optional<CleanedTransactions> transactions_;
-  std::optional<Offset> cleaned_;  // The base offset of the existing *.cleaned files, if any.
-  bool cleaned_has_aborted_ = false;
+  std::optional<CleanedSegment> cleaned_;  // Describes the existing *.cleaned files, if any.
   CleaningResult result_;
   // The place at which an incomplete step continues.
   struct Cursor {

@@ -4,7 +4,9 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
+
+#include "lib/base/ids.h"
+#include "lib/kafka/compression.h"
 
 namespace dohle::storage {
 
@@ -64,5 +66,12 @@ struct LogConfig {
 
   friend bool operator==(const LogConfig&, const LogConfig&) = default;
 };
+
+// Returns the level at which a topic compresses batches with `codec`.
+int CompressionLevel(const LogConfig& config, kafka::Codec codec);
+
+// Returns the age in milliseconds at which the segment of `partition` that starts at `base_offset` is rolled.
+// That is segment.ms minus a jitter, which differs between segments but is constant for each segment.
+int64_t SegmentMs(const LogConfig& config, const TopicPartition& partition, Offset base_offset);
 
 }  // namespace dohle::storage

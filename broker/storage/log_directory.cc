@@ -129,13 +129,6 @@ Status LogDirectory::WriteCheckpoints(const std::vector<PartitionCheckpoint>& pa
   return WriteIfChanged(kCleanerCheckpoint, cleaned);
 }
 
-StatusOr<OffsetCheckpoint> LogDirectory::ReadHighWatermarks() const {
-  return ReadLenient(kHighWatermarkCheckpoint);
-}
-StatusOr<OffsetCheckpoint> LogDirectory::ReadCleanerOffsets() const {
-  return ReadLenient(kCleanerCheckpoint);
-}
-
 Status LogDirectory::MarkCleanShutdown(BrokerEpoch broker_epoch, const Uuid& unacknowledged_incarnation) {
   std::string mark = fmt::format(R"({{"version":0,"brokerEpoch":{})", broker_epoch.value());
   if (!unacknowledged_incarnation.is_zero()) {

@@ -57,6 +57,7 @@ class LogDirectory {
 
   const std::string& path() const { return path_; }
   const MetaProperties& properties() const { return properties_; }
+  const DirectoryId& id() const { return properties_.directory_id; }
   // Returns true if the previous process shut down cleanly.
   bool clean_shutdown() const { return clean_shutdown_; }
   // Returns the broker epoch at the last clean shutdown, or -1 if it is unknown. The broker sends it in its
@@ -86,8 +87,8 @@ class LogDirectory {
   // them.
   void KeepCheckpointsOf(const TopicPartition& partition);
   void ForgetCheckpointsOf(const TopicPartition& partition) { unloaded_.erase(partition); }
-  StatusOr<OffsetCheckpoint> ReadHighWatermarks() const;
-  StatusOr<OffsetCheckpoint> ReadCleanerOffsets() const;
+  StatusOr<OffsetCheckpoint> ReadHighWatermarks() const { return ReadLenient(kHighWatermarkCheckpoint); }
+  StatusOr<OffsetCheckpoint> ReadCleanerOffsets() const { return ReadLenient(kCleanerCheckpoint); }
   // Writes the clean shutdown file, which lets the next start skip recovery. All logs must be closed and the
   // checkpoints must be written. The next start returns the arguments from previous_broker_epoch() and
   // unacknowledged_incarnation().

@@ -3,7 +3,6 @@
 
 #include <map>
 
-#include "broker/storage/big_endian.h"
 #include "broker/storage/file_names.h"
 #include "broker/storage/log.h"
 #include "broker/storage/testing/test_batches.h"
@@ -71,16 +70,16 @@ class LogFaultTest : public ::testing::Test {
     const std::string offsets = *file_system_.ReadFileToString(segment + ".index");
     ASSERT_GE(offsets.size(), 16u);
     for (size_t at = 0; at + 8 <= offsets.size(); at += 8) {
-      const auto found = by_position.find(LoadBig<int32_t>(offsets.data() + at + 4));
+      const auto found = by_position.find(kafka::LoadBigEndian<int32_t>(offsets.data() + at + 4));
       ASSERT_NE(found, by_position.end());
-      EXPECT_EQ(found->second.last_offset(), Offset(LoadBig<int32_t>(offsets.data() + at)));
+      EXPECT_EQ(found->second.last_offset(), Offset(kafka::LoadBigEndian<int32_t>(offsets.data() + at)));
     }
     const std::string times = *file_system_.ReadFileToString(segment + ".timeindex");
     ASSERT_GE(times.size(), 24u);
     for (size_t at = 0; at + 12 <= times.size(); at += 12) {
-      const auto found = by_last_offset.find(LoadBig<int32_t>(times.data() + at + 8));
+      const auto found = by_last_offset.find(kafka::LoadBigEndian<int32_t>(times.data() + at + 8));
       ASSERT_NE(found, by_last_offset.end());
-      EXPECT_EQ(found->second.max_timestamp, LoadBig<int64_t>(times.data() + at));
+      EXPECT_EQ(found->second.max_timestamp, kafka::LoadBigEndian<int64_t>(times.data() + at));
     }
   }
 
@@ -425,6 +424,18 @@ TEST_F(LogFaultTest, FullTruncationLeavesEmptyLogWhenFilesCannotBeCreated) {
   ASSERT_TRUE(Open(0).ok());
   EXPECT_EQ(log_->log_start_offset(), Offset(500));
   EXPECT_EQ(log_->log_end_offset(), Offset(505));
+}
+
+TEST_F(LogFaultTest, RefusesToStartASegmentOutOfOrder) {
+  ASSERT_TRUE(Append().ok());
+  std::string far = SimpleBatch(1);
+  const Offset far_offset(int64_t{1} << 32);
+  kafka::SetBaseOffset(far.data(), far_offset);
+  disk_.AddFault({.pattern = "*/" + SegmentFileName(far_offset, kLogSuffix), .op = env::DiskOp::kWrite});
+  ASSERT_FALSE(log_->AppendReplicated(far, 1).ok());
+  ASSERT_EQ(log_->segment_count(), 2u);
+  EXPECT_EQ(Append().code(), StatusCode::kDataLoss);
+  EXPECT_EQ(log_->segment_count(), 2u);
 }
 
 }  // namespace

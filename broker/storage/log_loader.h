@@ -5,45 +5,49 @@
 // from its beginning, whereas this loader starts scanning at the recovery point.
 #pragma once
 
-#include <vector>
+#include <memory>
+#include <string>
 
-#include "broker/storage/log.h"
-#include "broker/storage/segment.h"
+#include "broker/storage/damage.h"
+#include "broker/storage/leader_epoch_store.h"
+#include "broker/storage/log_config.h"
+#include "broker/storage/log_offsets.h"
+#include "broker/storage/producer_snapshot_files.h"
 
 namespace dohle::storage {
 
-// This class is an implementation detail of Log. Its methods block.
-class LogLoader {
- public:
-  // `log` must outlive the loader.
-  LogLoader(Log& log, const LogOpenOptions& options) : log_(log), options_(options) {}
-
-  // Implements Log::Open().
-  Status Load();
-  // Rebuilds the producer state at `end_offset` from the latest snapshot and the batches after it.
-  Status LoadProducers(Offset end_offset, int64_t now_ms);
-
- private:
-  Status RemoveTemporaryFiles(std::vector<env::DirectoryEntry>& entries);
-  Status FinishSwaps(std::vector<env::DirectoryEntry>& entries);
-  Status OpenSegments(const std::vector<env::DirectoryEntry>& entries);
-  Status RestoreMissingSegments(const std::vector<env::DirectoryEntry>& entries);
-  Status RemoveOrphanedIndexes(const std::vector<env::DirectoryEntry>& entries);
-  Status LoadDamageCheckpoint();
-  LoadFindings& findings();
-  Offset SyncedEnd(size_t segment) const;
-  Status RecoverTail();
-  Status RecoverActive();
-  Status FindLogEnd();
-  Status DropAll();
-  Status RebuildEpochs();
-  Status Replay(Segment& segment, Offset end_offset);
-  std::string PathOf(std::string_view name) const;
-
-  Log& log_;
-  LogOpenOptions options_;
-  bool truncated_ = false;  // True if recovery has removed records.
-  bool epochs_loaded_ = false;
+struct LogOpenOptions {
+  env::FileSystem* file_system = nullptr;  // It must outlive the log.
+  // The partition's directory, such as "/data/topic-0". Log::Open() requires it to exist.
+  std::string directory;
+  TopicPartition partition;
+  std::shared_ptr<const LogConfig> config;
+  Offset log_start_offset{0};  // The value from the checkpoint, or 0 if there is none.
+  Offset recovery_point{0};    // The value from the checkpoint, or 0 if there is none.
+  // True if the log was closed by a clean shutdown (.kafka_cleanshutdown). Recovery is then skipped.
+  bool clean_shutdown = false;
+  // True if compaction has reached beyond the recovery point. Recovery then accepts a gap between two
+  // segments and does not treat it as a lost tail.
+  bool was_cleaned = false;
+  // True if the two offsets above come from the checkpoints of a log directory. The loader then compares the
+  // files with them, and treats invalid or missing records below the recovery point as damage.
+  bool has_checkpoints = false;
+  int64_t now_ms = 0;  // The wall time.
 };
+
+// The parts from which a Log is constructed. They refer to `directory`.
+struct LogState {
+  std::unique_ptr<PartitionDirectory> directory;
+  SegmentList segments{*directory};
+  LeaderEpochStore epochs{*directory};
+  ProducerSnapshotFiles snapshots{*directory};
+  ProducerStates producers;
+  LogOffsets offsets{Offset(0)};
+  LoadFindings findings;
+};
+
+// Loads the files in `options.directory`. The result has at least one segment. See Log::Open() for the
+// errors. Blocks.
+StatusOr<LogState> LoadLog(const LogOpenOptions& options);
 
 }  // namespace dohle::storage

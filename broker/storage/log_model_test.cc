@@ -92,7 +92,7 @@ class Simulation {
     auto result =
         log_->Append({batch.data(), batch.size()}, AppendOrigin::kClient, LeaderEpoch(epoch_), 1'000'000);
     ASSERT_TRUE(result.ok()) << result.status();
-    ASSERT_EQ(result->rejection, AppendRejection::kNone) << result->rejection_reason;
+    ASSERT_EQ(result->rejection, kafka::ErrorCode::kNone) << result->rejection_reason;
     ASSERT_EQ(result->first_offset, Offset(end_));
     model.next_offset = end_ + count;
     model.bytes = batch;

@@ -3,47 +3,13 @@
 #include <algorithm>
 #include <atomic>
 #include <limits>
-#include <set>
 #include <tuple>
 
-#include "broker/storage/file_names.h"
-#include "broker/storage/recovered_tail.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/one_shot.h"
 
 namespace dohle::storage {
-
-struct LogRegistry::LoadJob {
-  LogDirectory* directory = nullptr;
-  StoredPartition stored;
-  TopicId topic_id;
-  LoadedLog loaded;
-  Status status;
-  std::optional<Offset> cleaned_to;
-  bool was_copied = false;  // True if this is a future log that was promoted during this start.
-  bool closed = false;      // True if a clean shutdown has closed and synced this log.
-};
-
-namespace {
-
-template <typename Job>
-void FlushRecovered(const LogDirectory& directory, std::vector<Job>& jobs, int64_t now_ms) {
-  std::vector<Job*> recovered;
-  std::vector<Log*> logs;
-  for (Job& job : jobs) {
-    if (job.directory != &directory || !job.status.ok()) continue;
-    recovered.push_back(&job);
-    logs.push_back(job.loaded.log.get());
-  }
-  const std::vector<Status> flushed = FlushRecoveredTails(logs, directory.whole_file_system().get(), now_ms);
-  for (size_t i = 0; i < flushed.size(); ++i) {
-    // A flush that fails on a full disk does not fail the load, because SafeEndOffset() hides the unflushed
-    // records from consumers.
-    if (env::IsDeviceFailure(flushed[i])) recovered[i]->status = flushed[i];
-  }
-}
-
-}  // namespace
 
 StatusOr<std::unique_ptr<LogRegistry>> LogRegistry::Open(env::FileSystem& file_system, env::Random& random,
                                                          const std::vector<std::string>& paths) {
@@ -84,69 +50,34 @@ StatusOr<std::unique_ptr<LogRegistry>> LogRegistry::Open(env::FileSystem& file_s
   return registry;
 }
 
-std::vector<LogRegistry::LoadJob> LogRegistry::PlanLoad(LoadReport& report) {
-  std::vector<LoadJob> jobs;
+std::vector<StoredLog> LogRegistry::FindLogs(LoadReport& report) {
+  std::vector<StoredLog> logs;
   for (const auto& directory : directories_) {
-    auto partitions = directory->ListPartitions();
-    if (!partitions.ok()) {
-      report.failures.push_back(
-          {{}, directory->path(), partitions.status(), directory->properties().directory_id});
-      MarkOffline(directory->properties().directory_id);
-      continue;
-    }
-    auto cleaner_offsets = directory->ReadCleanerOffsets();
-    if (env::IsDeviceFailure(cleaner_offsets.status())) {
-      report.failures.push_back(
-          {{}, directory->path(), cleaner_offsets.status(), directory->properties().directory_id});
-      MarkOffline(directory->properties().directory_id);
-      continue;
-    }
-    if (!cleaner_offsets.ok())
-      log::Warning(
-          "storage",
-          "Compaction will start from the beginning of each log, because its checkpoint cannot be read: {}",
-          Message(cleaner_offsets.status()));
-    for (StoredPartition& stored : *partitions) {
-      if (stored.kind == PartitionDirectoryKind::kDelete) {
-        report.to_be_removed.push_back(stored.path);
-      } else if (stored.kind != PartitionDirectoryKind::kStray) {
-        LoadJob& job = jobs.emplace_back();
-        job.directory = directory.get();
-        job.stored = std::move(stored);
-        if (cleaner_offsets.ok()) job.cleaned_to = OffsetOf(*cleaner_offsets, job.stored.partition);
-      }
-    }
+    const Status listed = ListStoredLogs(*directory, logs, report.to_be_removed);
+    if (listed.ok()) continue;
+    report.failures.push_back({{}, directory->path(), listed, directory->id()});
+    MarkOffline(directory->id());
   }
-  const bool moves = std::any_of(jobs.begin(), jobs.end(), [](const LoadJob& job) {
-    return job.stored.kind == PartitionDirectoryKind::kFuture;
-  });
-  if (moves) ResolveInterruptedMoves(jobs, report);
-  return jobs;
+  const auto is_future = [](const StoredLog& log) {
+    return log.stored.kind == PartitionDirectoryKind::kFuture;
+  };
+  if (std::ranges::any_of(logs, is_future)) ResolveInterruptedMoves(logs, report);
+  std::erase_if(logs, is_future);
+  return logs;
 }
 
-Status LogRegistry::BecomeCurrent(LoadJob& job) {
-  std::string path = env::JoinPath(job.directory->path(), ToString(job.stored.partition));
-  DOHLE_RETURN_IF_ERROR(file_system_.Rename(job.stored.path, path));
-  DOHLE_RETURN_IF_ERROR(file_system_.SyncDirectory(job.directory->path()));
-  log::Info("storage", "Completed an interrupted move between log directories. The log is now in {}.", path);
-  job.stored.path = std::move(path);
-  job.stored.kind = PartitionDirectoryKind::kCurrent;
-  job.was_copied = true;
-  return OkStatus();
-}
-
-void LogRegistry::ResolveInterruptedMoves(std::vector<LoadJob>& jobs, LoadReport& report) {
+void LogRegistry::ResolveInterruptedMoves(std::vector<StoredLog>& logs, LoadReport& report) {
   using Kind = PartitionDirectoryKind;
   std::map<TopicPartition, int> current;
   std::map<TopicPartition, int> future;
-  for (const LoadJob& job : jobs) {
-    if (job.stored.kind == Kind::kCurrent) ++current[job.stored.partition];
-    if (job.stored.kind == Kind::kFuture) ++future[job.stored.partition];
+  for (const StoredLog& found : logs) {
+    if (found.stored.kind == Kind::kCurrent) ++current[found.stored.partition];
+    if (found.stored.kind == Kind::kFuture) ++future[found.stored.partition];
   }
-  for (LoadJob& job : jobs) {
-    const StoredPartition& stored = job.stored;
+  for (StoredLog& found : logs) {
+    const StoredPartition& stored = found.stored;
     if (stored.kind != Kind::kFuture) continue;
-    const DirectoryId& directory = job.directory->properties().directory_id;
+    const DirectoryId& directory = found.directory->id();
     const LoadFailure unsettled{stored.partition, stored.path, OkStatus(), directory};
     Status settled;
     if (current.contains(stored.partition)) {
@@ -164,7 +95,7 @@ void LogRegistry::ResolveInterruptedMoves(std::vector<LoadJob>& jobs, LoadReport
     } else {
       // No current log exists. FutureLog::Replace() renames the current log only after the copy is complete,
       // so the copy can be used.
-      settled = BecomeCurrent(job);
+      settled = PromoteFutureLog(file_system_, found);
     }
     if (settled.ok()) continue;
     log::Error("storage", "Not using the future log in {}: {}", stored.path, Message(settled));
@@ -173,104 +104,46 @@ void LogRegistry::ResolveInterruptedMoves(std::vector<LoadJob>& jobs, LoadReport
     report.failures.push_back(unsettled);
     report.failures.back().status = std::move(settled);
   }
-  std::erase_if(jobs, [](const LoadJob& job) { return job.stored.kind == Kind::kFuture; });
-}
-
-void LogRegistry::RunJob(LoadJob& job, const ConfigOf& config_of, int64_t now_ms) {
-  auto topic_id = ReadPartitionMetadata(file_system_, job.stored.path);
-  if (!topic_id.ok() && !IndicatesDamage(topic_id.status())) {
-    job.status = topic_id.status();
-    return;
-  }
-  if (!topic_id.ok())
-    log::Warning("storage", "Cannot read the topic id of a log: {}", Message(topic_id.status()));
-  job.topic_id = topic_id.ok() ? *topic_id : TopicId();
-  LogOpenOptions options;
-  options.file_system = &file_system_;
-  options.directory = job.stored.path;
-  options.partition = job.stored.partition;
-  options.config = config_of(job.stored.partition.topic);
-  // As in Kafka, the recovery point checkpoint of a clean shutdown lists exactly the logs that were closed.
-  // It lists neither a future log nor a log that the previous process failed to load.
-  job.closed = job.directory->clean_shutdown() && !job.was_copied &&
-               job.directory->recovery_points().contains(job.stored.partition);
-  options.clean_shutdown = job.closed;
-  options.has_checkpoints = true;
-  options.now_ms = now_ms;
-  const auto offset_in = [&](const OffsetCheckpoint& offsets) {
-    return OffsetOf(offsets, job.stored.partition).value_or(Offset(0));
-  };
-  options.recovery_point = offset_in(job.directory->recovery_points());
-  options.log_start_offset = offset_in(job.directory->log_start_offsets());
-  // Dohle compacts only below the checkpointed recovery point (see ReplicaSet::Clean()), but Apache Kafka may
-  // have compacted beyond it.
-  options.was_cleaned = job.cleaned_to.value_or(Offset(0)) > options.recovery_point;
-  auto opened = Log::Open(options);
-  job.status = opened.status();
-  if (!opened.ok()) return;
-  job.loaded = {job.stored.partition, job.topic_id, job.directory->properties().directory_id,
-                *std::move(opened), job.cleaned_to};
 }
 
 env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config_of, IsAssigned belongs,
                                         int64_t now_ms, int parallel) {
   LoadReport report;
-  std::vector<LoadJob> jobs = PlanLoad(report);
+  std::vector<StoredLog> logs = FindLogs(report);
   auto next = std::make_shared<std::atomic<size_t>>(0);
   std::vector<std::shared_ptr<env::OneShot<bool>>> workers;
   for (int i = 0; i < parallel; ++i) {
     auto done = std::make_shared<env::OneShot<bool>>();
     workers.push_back(done);
-    pool.Submit([this, done, next, &jobs, &config_of, now_ms] {
-      for (size_t job = (*next)++; job < jobs.size(); job = (*next)++) RunJob(jobs[job], config_of, now_ms);
+    pool.Submit([this, done, next, &logs, &config_of, now_ms] {
+      for (size_t n = (*next)++; n < logs.size(); n = (*next)++)
+        OpenStoredLog(file_system_, config_of(logs[n].stored.partition.topic), now_ms, logs[n]);
       done->Set(true);
     });
   }
   for (const auto& worker : workers) co_await worker->WaitForever();
-  auto flush = [this, &jobs, now_ms] {
-    for (const auto& directory : directories_) {
-      const bool recovered = std::any_of(jobs.begin(), jobs.end(), [&](const LoadJob& job) {
-        return !job.closed && job.directory == directory.get();
-      });
-      if (recovered) FlushRecovered(*directory, jobs, now_ms);
-    }
+  auto flush = [this, &logs, now_ms] {
+    for (const auto& directory : directories_) FlushRecoveredLogs(*directory, logs, now_ms);
     return true;
   };
   co_await env::RunBlocking<bool>(pool, flush);
-  DetectLostRecords(jobs);
-  for (LoadJob& job : jobs) {
-    if (job.status.ok()) {
-      RegisterLoadedLog(std::move(job.loaded), belongs, report);
+  lost_records_ = DetectLostRecords(directories_, logs);
+  for (StoredLog& found : logs) {
+    if (found.status.ok()) {
+      DOHLE_CHECK(found.log != nullptr);
+      RegisterLoadedLog({found.stored.partition, found.topic_id, found.directory->id(), std::move(found.log),
+                         found.cleaned_to},
+                        belongs, report);
     } else {
-      log::Error("storage", "Cannot load the log in {}: {}", job.stored.path, Message(job.status));
-      job.directory->KeepCheckpointsOf(job.stored.partition);
-      report.failures.push_back({job.stored.partition, job.stored.path, job.status,
-                                 job.directory->properties().directory_id, job.topic_id});
+      log::Error("storage", "Cannot load the log in {}: {}", found.stored.path, Message(found.status));
+      found.directory->KeepCheckpointsOf(found.stored.partition);
+      report.failures.push_back(
+          {found.stored.partition, found.stored.path, found.status, found.directory->id(), found.topic_id});
       // Corrupt files affect only their own partition, whereas a device failure affects the whole directory.
-      if (env::IsDeviceFailure(job.status)) MarkOffline(job.directory->properties().directory_id);
+      if (env::IsDeviceFailure(found.status)) MarkOffline(found.directory->id());
     }
   }
   co_return report;
-}
-
-void LogRegistry::DetectLostRecords(const std::vector<LoadJob>& jobs) {
-  std::set<TopicPartition> complete;
-  for (const LoadJob& job : jobs) {
-    const LoadFindings* findings = job.status.ok() ? job.loaded.log->load_findings() : nullptr;
-    const bool lost = IndicatesDamage(job.status) || (findings != nullptr && findings->lost_flushed_records);
-    if (!lost) complete.insert(job.stored.partition);
-  }
-  for (const auto& directory : directories_) {
-    if (directory->offline() || !directory->clean_shutdown()) continue;
-    for (const auto& [partition, recovery_point] : directory->recovery_points()) {
-      if (recovery_point == Offset(0) || complete.contains(partition)) continue;
-      lost_records_ = true;
-      log::Error("storage",
-                 "{} in {} no longer contains all records up to offset {}. The broker reports an unclean "
-                 "shutdown, so that another replica leads until this one has caught up.",
-                 ToString(partition), directory->path(), recovery_point.value());
-    }
-  }
 }
 
 void LogRegistry::RegisterLoadedLog(LoadedLog loaded, const IsAssigned& belongs, LoadReport& report) {
@@ -300,7 +173,7 @@ void LogRegistry::RegisterLoadedLog(LoadedLog loaded, const IsAssigned& belongs,
                                                         : "belongs to an earlier topic with the same name");
   const StatusOr<std::string> removed = Remove(*loaded.log, PartitionDirectoryKind::kStray);
   if (!removed.ok()) log::Error("storage", "Cannot rename the stray log: {}", Message(removed.status()));
-  placement_.erase(other.partition);
+  Unplace(other.partition);
   Place(other.partition, other.directory_id);
 }
 
@@ -309,7 +182,7 @@ LogDirectory* LogRegistry::EmptiestDirectory(const std::vector<std::string>& avo
   auto least = std::make_pair(true, std::numeric_limits<size_t>::max());
   for (const auto& directory : directories_) {
     const bool avoid = std::find(avoided.begin(), avoided.end(), directory->path()) != avoided.end();
-    const auto cost = std::make_pair(avoid, counts_[directory->properties().directory_id]);
+    const auto cost = std::make_pair(avoid, counts_[directory->id()]);
     if (directory->offline() || cost >= least) continue;
     least = cost;
     emptiest = directory.get();
@@ -319,8 +192,18 @@ LogDirectory* LogRegistry::EmptiestDirectory(const std::vector<std::string>& avo
 
 void LogRegistry::Place(const TopicPartition& partition, const DirectoryId& directory) {
   ForgetUnloaded(partition);
-  placement_[partition] = directory;
+  const bool inserted = placement_.emplace(partition, directory).second;
+  DOHLE_CHECK(inserted);
   ++counts_[directory];
+}
+
+bool LogRegistry::Unplace(const TopicPartition& partition) {
+  const auto placed = placement_.find(partition);
+  if (placed == placement_.end()) return false;
+  DOHLE_CHECK(counts_[placed->second] > 0);
+  --counts_[placed->second];
+  placement_.erase(placed);
+  return true;
 }
 
 StatusOr<LoadedLog> LogRegistry::Begin(const TopicPartition& partition, const TopicId& topic_id,
@@ -332,16 +215,11 @@ StatusOr<LoadedLog> LogRegistry::Begin(const TopicPartition& partition, const To
   const LogDirectory* chosen = wanted ? FindDirectory(*wanted) : EmptiestDirectory(avoided);
   if (chosen == nullptr || chosen->offline())
     return MakeStatus(StatusCode::kNotFound, "no log directory is online for {}", ToString(partition));
-  LogOpenOptions options;
-  options.file_system = &file_system_;
-  options.directory = env::JoinPath(
-      chosen->path(), PartitionDirectoryNameOf(partition, PartitionDirectoryKind::kCurrent, Uuid()));
-  options.partition = partition;
-  options.config = std::move(config);
+  LogOpenOptions options{&file_system_, env::JoinPath(chosen->path(), ToString(partition)), partition,
+                         std::move(config)};
   options.now_ms = now_ms;
-  const DirectoryId id = chosen->properties().directory_id;
-  Place(partition, id);
-  return LoadedLog{partition, topic_id, id, Log::Begin(options, topic_id), std::nullopt};
+  Place(partition, chosen->id());
+  return LoadedLog{partition, topic_id, chosen->id(), Log::Begin(options, topic_id), std::nullopt};
 }
 
 StatusOr<std::unique_ptr<Log>> LogRegistry::CreateFutureLog(const TopicPartition& partition,
@@ -351,13 +229,9 @@ StatusOr<std::unique_ptr<Log>> LogRegistry::CreateFutureLog(const TopicPartition
   const LogDirectory* chosen = FindDirectory(directory);
   if (chosen == nullptr || chosen->offline())
     return MakeStatus(StatusCode::kDataLoss, "the log directory for {} is offline", ToString(partition));
-  LogOpenOptions options;
-  options.file_system = &file_system_;
-  options.directory =
-      env::JoinPath(chosen->path(),
-                    PartitionDirectoryNameOf(partition, PartitionDirectoryKind::kFuture, random_.NextUuid()));
-  options.partition = partition;
-  options.config = std::move(config);
+  const std::string name =
+      PartitionDirectoryNameOf(partition, PartitionDirectoryKind::kFuture, random_.NextUuid());
+  LogOpenOptions options{&file_system_, env::JoinPath(chosen->path(), name), partition, std::move(config)};
   options.now_ms = now_ms;
   return Log::Begin(options, topic_id);
 }
@@ -370,14 +244,9 @@ StatusOr<std::string> LogRegistry::RemoveFuture(Log& future) {
 }
 
 void LogRegistry::RecordMove(const TopicPartition& partition, const DirectoryId& to) {
-  const auto placed = placement_.find(partition);
-  if (placed == placement_.end()) return;  // The partition was deleted during the move.
-  --counts_[placed->second];
-  if (FindDirectory(to)->offline()) {
-    placement_.erase(placed);
-    return;
-  }
-  placed->second = to;
+  // The partition may have been deleted during the move.
+  if (!Unplace(partition) || FindDirectory(to)->offline()) return;
+  placement_[partition] = to;
   ++counts_[to];
 }
 
@@ -389,11 +258,7 @@ Status LogRegistry::Restore(Log& replaced) {
 StatusOr<std::string> LogRegistry::Remove(Log& log, PartitionDirectoryKind kind) {
   std::string path = RenamedPartitionDirectory(log.directory(), log.partition(), kind, random_.NextUuid());
   DOHLE_RETURN_IF_ERROR(log.RenameDirectory(path));
-  const auto placed = placement_.find(log.partition());
-  if (placed != placement_.end()) {
-    --counts_[placed->second];
-    placement_.erase(placed);
-  }
+  Unplace(log.partition());
   return path;
 }
 
@@ -412,7 +277,7 @@ LogRegistry::DirectoryFailures LogRegistry::WriteCheckpoints(
     const std::vector<PartitionCheckpoint>& partitions, uint64_t turn, std::optional<DirectoryId> only) {
   DirectoryFailures failures;
   for (const auto& directory : directories_) {
-    const DirectoryId& id = directory->properties().directory_id;
+    const DirectoryId& id = directory->id();
     if (directory->offline() || (only && *only != id) || turn < checkpoint_turns_[id]) continue;
     Status written = directory->WriteCheckpoints(partitions);
     if (written.ok()) {
@@ -431,7 +296,7 @@ Status LogRegistry::ShutDown(const std::vector<PartitionCheckpoint>& partitions,
   for (const auto& directory : directories_) {
     if (directory->offline()) continue;
     directory->InvalidateWrittenCheckpoints();
-    const auto failed = unclosed.find(directory->properties().directory_id);
+    const auto failed = unclosed.find(directory->id());
     Status marked = failed == unclosed.end() ? directory->WriteCheckpoints(partitions) : failed->second;
     if (marked.ok()) marked = directory->MarkCleanShutdown(broker_epoch, unacknowledged_incarnation);
     if (marked.ok()) continue;
@@ -446,7 +311,7 @@ Status LogRegistry::ShutDown(const std::vector<PartitionCheckpoint>& partitions,
 OffsetCheckpoint LogRegistry::ReadHighWatermarks() const {
   OffsetCheckpoint all;
   for (const auto& directory : directories_) {
-    const DirectoryId& id = directory->properties().directory_id;
+    const DirectoryId& id = directory->id();
     const StatusOr<OffsetCheckpoint> own = directory->ReadHighWatermarks();
     if (!own.ok()) {
       log::Warning("storage", "Cannot read the high watermarks of {}: {}. The broker continues without them.",
@@ -463,7 +328,7 @@ OffsetCheckpoint LogRegistry::ReadHighWatermarks() const {
 
 LogDirectory* LogRegistry::FindDirectory(const DirectoryId& id) {
   for (const auto& directory : directories_) {
-    if (directory->properties().directory_id == id) return directory.get();
+    if (directory->id() == id) return directory.get();
   }
   return nullptr;
 }
@@ -474,7 +339,7 @@ StatusOr<DirectoryId> LogRegistry::FindOnline(std::string_view path) const {
     return own == path;
   };
   for (const auto& directory : directories_) {
-    if (!directory->offline() && same(directory->path())) return directory->properties().directory_id;
+    if (!directory->offline() && same(directory->path())) return directory->id();
   }
   if (std::any_of(offline_paths_.begin(), offline_paths_.end(), same))
     return MakeStatus(StatusCode::kDataLoss, "the log directory {} is offline", path);

@@ -15,8 +15,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/storage/log.h"
-#include "broker/storage/log_directory.h"
+#include "broker/storage/stored_log.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/random.h"
 #include "lib/env/task.h"
@@ -155,17 +154,15 @@ class LogRegistry {
   Uuid unacknowledged_incarnation() const;
 
  private:
-  struct LoadJob;
   LogRegistry(env::FileSystem& file_system, env::Random& random)
       : file_system_(file_system), random_(random) {}
-  void RunJob(LoadJob& job, const ConfigOf& config_of, int64_t now_ms);
   LogDirectory* EmptiestDirectory(const std::vector<std::string>& avoided);
   void Place(const TopicPartition& partition, const DirectoryId& directory);
-  std::vector<LoadJob> PlanLoad(LoadReport& report);
+  // Removes `partition` from the placement. Returns false if it was not there.
+  bool Unplace(const TopicPartition& partition);
+  std::vector<StoredLog> FindLogs(LoadReport& report);
   // Completes or discards the moves between directories that the previous process left unfinished.
-  void ResolveInterruptedMoves(std::vector<LoadJob>& jobs, LoadReport& report);
-  Status BecomeCurrent(LoadJob& job);
-  void DetectLostRecords(const std::vector<LoadJob>& jobs);
+  void ResolveInterruptedMoves(std::vector<StoredLog>& logs, LoadReport& report);
   void RegisterLoadedLog(LoadedLog loaded, const IsAssigned& belongs, LoadReport& report);
 
   env::FileSystem& file_system_;

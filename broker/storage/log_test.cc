@@ -108,7 +108,7 @@ TEST_F(LogTest, RollsByTime) {
 TEST_F(LogTest, RejectsRecordsLargerThanSegment) {
   config_.segment_bytes = 1000;
   Open();
-  EXPECT_EQ(Append(SimpleBatch(1, 1, 2000)).rejection, AppendRejection::kRecordListTooLarge);
+  EXPECT_EQ(Append(SimpleBatch(1, 1, 2000)).rejection, kafka::ErrorCode::kRecordListTooLarge);
   EXPECT_EQ(log_->log_end_offset(), Offset(0));
 }
 
@@ -133,11 +133,11 @@ TEST_F(LogTest, DuplicatesOfTheLastFiveBatchesGetTheirOffsets) {
   EXPECT_TRUE(again.duplicate);
   EXPECT_EQ(again.first_offset, Offset(2));
   EXPECT_EQ(again.last_offset, Offset(3));
-  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 0, 2)).rejection, AppendRejection::kOutOfOrderSequenceNumber);
-  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 14, 2)).rejection, AppendRejection::kOutOfOrderSequenceNumber);
-  EXPECT_EQ(Append(ProducerBatchOf(9, 1, 3, 1)).rejection, AppendRejection::kOutOfOrderSequenceNumber);
-  EXPECT_EQ(Append(ProducerBatchOf(9, 1, 0, 1)).rejection, AppendRejection::kNone);
-  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 12, 1)).rejection, AppendRejection::kInvalidProducerEpoch);
+  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 0, 2)).rejection, kafka::ErrorCode::kOutOfOrderSequenceNumber);
+  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 14, 2)).rejection, kafka::ErrorCode::kOutOfOrderSequenceNumber);
+  EXPECT_EQ(Append(ProducerBatchOf(9, 1, 3, 1)).rejection, kafka::ErrorCode::kOutOfOrderSequenceNumber);
+  EXPECT_EQ(Append(ProducerBatchOf(9, 1, 0, 1)).rejection, kafka::ErrorCode::kNone);
+  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 12, 1)).rejection, kafka::ErrorCode::kInvalidProducerEpoch);
   EXPECT_EQ(log_->log_end_offset(), Offset(13));
 }
 
@@ -149,7 +149,7 @@ TEST_F(LogTest, RecognisesTheLastBatchesOfThePreviousLeaderAfterManyNewerOnes) {
   for (const int sequence : {1, 5}) EXPECT_TRUE(Append(ProducerBatchOf(9, 0, sequence, 1)).duplicate);
   for (const int sequence : {0, 6}) {
     EXPECT_EQ(Append(ProducerBatchOf(9, 0, sequence, 1)).rejection,
-              AppendRejection::kOutOfOrderSequenceNumber);
+              kafka::ErrorCode::kOutOfOrderSequenceNumber);
   }
   EXPECT_EQ(log_->log_end_offset(), Offset(20));
 }
@@ -163,7 +163,7 @@ TEST_F(LogTest, ProducerStateSurvivesRestartAndCrash) {
   EXPECT_EQ(Append(ProducerBatchOf(9, 0, 20, 1)).first_offset, Offset(20));
   Crash();
   EXPECT_TRUE(Append(ProducerBatchOf(9, 0, 20, 1)).duplicate);
-  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 22, 1)).rejection, AppendRejection::kOutOfOrderSequenceNumber);
+  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 22, 1)).rejection, kafka::ErrorCode::kOutOfOrderSequenceNumber);
 }
 
 // A producer snapshot contains only the last batch of each producer, but a client may retry an older one.
@@ -172,15 +172,15 @@ TEST_F(LogTest, DetectsDuplicatesAfterRestartWithoutTheirOffsets) {
   for (int i = 0; i < 4; ++i) Append(ProducerBatchOf(9, 0, i * 2, 2));
   Restart();
   const AppendResult again = Append(ProducerBatchOf(9, 0, 2, 2));
-  EXPECT_EQ(again.rejection, AppendRejection::kNone);
+  EXPECT_EQ(again.rejection, kafka::ErrorCode::kNone);
   EXPECT_TRUE(again.duplicate);
   EXPECT_EQ(again.first_offset, kNoOffset);
   EXPECT_EQ(again.last_offset, Offset(5));
   EXPECT_EQ(Append(ProducerBatchOf(9, 0, 6, 2)).first_offset, Offset(6));
-  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 10, 2)).rejection, AppendRejection::kOutOfOrderSequenceNumber);
+  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 10, 2)).rejection, kafka::ErrorCode::kOutOfOrderSequenceNumber);
   // Once the log knows as many batches as a producer may have in flight, an older batch is an error again.
   for (int i = 4; i < 9; ++i) Append(ProducerBatchOf(9, 0, i * 2, 2));
-  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 4, 2)).rejection, AppendRejection::kOutOfOrderSequenceNumber);
+  EXPECT_EQ(Append(ProducerBatchOf(9, 0, 4, 2)).rejection, kafka::ErrorCode::kOutOfOrderSequenceNumber);
 }
 
 TEST_F(LogTest, TransactionsHoldTheLastStableOffset) {
@@ -205,7 +205,7 @@ TEST_F(LogTest, TransactionsHoldTheLastStableOffset) {
   EXPECT_EQ(read->aborted, (std::vector<AbortedTransaction>{{ProducerId(1), Offset(2)}}));
   EXPECT_EQ(File("00000000000000000000.txnindex").size(), 34u);
   EXPECT_EQ(Append(MarkerBatch(1, 0, true, -1), AppendOrigin::kCoordinator).rejection,
-            AppendRejection::kTransactionCoordinatorFenced);
+            kafka::ErrorCode::kTransactionCoordinatorFenced);
   Crash();
   EXPECT_EQ(File("00000000000000000000.txnindex").size(), 34u)
       << "the rebuilt index has no duplicate entries";
@@ -280,8 +280,8 @@ TEST_F(LogTest, ReadRebuildsWrongIndex) {
   auto file =
       directory_.file_system().Open(LogPath() + "/00000000000000000000.index", env::OpenMode::kReadWrite);
   std::string entry;
-  AppendBig<int32_t>(entry, 500);
-  AppendBig<int32_t>(entry, 777);
+  testing::AppendBig<int32_t>(entry, 500);
+  testing::AppendBig<int32_t>(entry, 777);
   for (uint64_t at = 0; at + 8 < (*file)->Size().value(); at += 8)
     ASSERT_TRUE((*file)->WriteAt(at, entry).ok());
   Open(true, 1000);
@@ -419,7 +419,7 @@ TEST_F(LogTest, FollowerAppendsBatchesAsLeaderStoredThem) {
   EXPECT_EQ(HeaderOf(Read(15)).base_offset, Offset(20));
   EXPECT_EQ(log_->AppendReplicated(first, now_ms_).status().code(), StatusCode::kInvalidArgument);
   std::string corrupt = first;
-  StoreBig<int64_t>(corrupt.data(), 22);
+  kafka::StoreBigEndian<int64_t>(corrupt.data(), 22);
   corrupt.back() = 'x';
   EXPECT_EQ(log_->AppendReplicated(corrupt, now_ms_).status().code(), StatusCode::kDataLoss);
   EXPECT_EQ(log_->log_end_offset(), Offset(22));

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <map>
 
 #include "absl/time/time.h"
+#include "broker/storage/checkpoint_file.h"
 
 namespace dohle::storage {
 namespace {
@@ -41,7 +41,9 @@ std::map<std::string, std::string, std::less<>> ParseProperties(std::string_view
   return properties;
 }
 
-Status Wrong(std::string_view what) { return MakeStatus(StatusCode::kDataLoss, "meta.properties: {}", what); }
+Status Malformed(std::string_view what) {
+  return MakeStatus(StatusCode::kDataLoss, "meta.properties: {}", what);
+}
 
 }  // namespace
 
@@ -58,20 +60,17 @@ StatusOr<MetaProperties> ParseMetaProperties(std::string_view text) {
     const auto found = properties.find(key);
     return found == properties.end() ? std::string_view() : std::string_view(found->second);
   };
-  if (get("version") != "1") return Wrong("the version is not 1");
+  if (get("version") != "1") return Malformed("the version is not 1");
   MetaProperties parsed;
   parsed.cluster_id = get("cluster.id");
-  if (parsed.cluster_id.empty()) return Wrong("cluster.id is missing");
-  int32_t node_id = -1;
-  const std::string_view node = get("node.id");
-  const auto [end, error] = std::from_chars(node.data(), node.data() + node.size(), node_id);
-  if (error != std::errc() || end != node.data() + node.size() || node_id < 0)
-    return Wrong("node.id is missing or invalid");
+  if (parsed.cluster_id.empty()) return Malformed("cluster.id is missing");
+  const int32_t node_id = ParseNumber<int32_t>(get("node.id")).value_or(-1);
+  if (node_id < 0) return Malformed("node.id is missing or invalid");
   parsed.node_id = NodeId(node_id);
   // A directory that was formatted before KIP-858 has no id, so its id remains zero.
   if (const std::string_view id = get("directory.id"); !id.empty()) {
     const auto directory_id = Uuid::Parse(id);
-    if (!directory_id) return Wrong("malformed directory.id");
+    if (!directory_id) return Malformed("malformed directory.id");
     parsed.directory_id = *directory_id;
   }
   return parsed;

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <utility>
+
+#include "lib/base/check.h"
 
 namespace dohle::storage {
 namespace {
@@ -75,10 +78,11 @@ OffsetMap::OffsetMap(uint64_t max_bytes, const HashKey& key)
       key_(key),
       slots_(std::min(kFirstSlots, max_slots_)) {}
 
-OffsetMap::Slot& OffsetMap::FindIn(std::vector<Slot>& slots, const KeyHash& hash) const {
-  size_t i = hash.low % slots.size();
-  while (slots[i].offset >= Offset(0) && slots[i].hash != hash) i = i + 1 == slots.size() ? 0 : i + 1;
-  return slots[i];
+size_t OffsetMap::FindSlot(const KeyHash& hash) const {
+  DOHLE_CHECK(used_ < slots_.size());  // Otherwise, the probe would not terminate.
+  size_t i = hash.low % slots_.size();
+  while (slots_[i].offset >= Offset(0) && slots_[i].hash != hash) i = i + 1 == slots_.size() ? 0 : i + 1;
+  return i;
 }
 
 bool OffsetMap::Grow() {
@@ -86,22 +90,20 @@ bool OffsetMap::Grow() {
   if (slots_.size() >= max_slots_) return false;
   const size_t slots = std::min(slots_.size() * 2, max_slots_ - slots_.size());
   if (slots <= slots_.size()) return false;
-  std::vector<Slot> grown(slots);
-  for (const Slot& slot : slots_) {
-    if (slot.offset >= Offset(0)) FindIn(grown, slot.hash) = slot;
+  for (const Slot& slot : std::exchange(slots_, std::vector<Slot>(slots))) {
+    if (slot.offset >= Offset(0)) slots_[FindSlot(slot.hash)] = slot;
   }
-  slots_ = std::move(grown);
   return true;
 }
 
 bool OffsetMap::Put(std::string_view key, Offset offset) {
   const KeyHash hash = HashOf(key, key_);
-  Slot* slot = &FindIn(slots_, hash);
+  Slot* slot = &slots_[FindSlot(hash)];
   if (slot->offset < Offset(0)) {
     const auto over = [&](size_t tenths) { return (used_ + 1) * 10 > slots_.size() * tenths; };
     // The table grows at a load of 70%, which keeps the probe sequences short. When it cannot grow any more,
     // it is filled to 90%, like Kafka's default log.cleaner.io.buffer.load.factor.
-    if (over(7) && Grow()) slot = &FindIn(slots_, hash);
+    if (over(7) && Grow()) slot = &slots_[FindSlot(hash)];
     if (over(9)) return false;
     slot->hash = hash;
     ++used_;
@@ -110,8 +112,6 @@ bool OffsetMap::Put(std::string_view key, Offset offset) {
   return true;
 }
 
-Offset OffsetMap::Get(std::string_view key) const {
-  return FindIn(const_cast<std::vector<Slot>&>(slots_), HashOf(key, key_)).offset;
-}
+Offset OffsetMap::Get(std::string_view key) const { return slots_[FindSlot(HashOf(key, key_))].offset; }
 
 }  // namespace dohle::storage

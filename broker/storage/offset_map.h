@@ -51,7 +51,8 @@ class OffsetMap {
     Offset offset{-1};  // It is -1 if the slot is free.
   };
   static_assert(sizeof(Slot) == kSlotBytes);
-  Slot& FindIn(std::vector<Slot>& slots, const KeyHash& hash) const;
+  // Returns the index of the slot that contains `hash`, or of the free slot in which it belongs.
+  size_t FindSlot(const KeyHash& hash) const;
   bool Grow();
 
   const size_t max_slots_;

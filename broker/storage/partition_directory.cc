@@ -3,9 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
-#include "broker/storage/file_names.h"
+#include "broker/storage/checkpoint_file.h"
+#include "lib/base/check.h"
+#include "lib/base/log.h"
 
 namespace dohle::storage {
 namespace {
@@ -43,9 +44,8 @@ std::optional<PartitionDirectoryName> ParsePartitionDirectoryName(std::string_vi
   }
   const size_t dash = name.rfind('-');
   if (dash == std::string_view::npos || dash == 0 || dash + 1 == name.size()) return std::nullopt;
-  int32_t partition = -1;
-  const auto [end, error] = std::from_chars(name.data() + dash + 1, name.data() + name.size(), partition);
-  if (error != std::errc() || end != name.data() + name.size() || partition < 0) return std::nullopt;
+  const int32_t partition = ParseNumber<int32_t>(name.substr(dash + 1)).value_or(-1);
+  if (partition < 0) return std::nullopt;
   parsed.partition = {std::string(name.substr(0, dash)), PartitionIndex(partition)};
   return parsed;
 }
@@ -83,13 +83,48 @@ StatusOr<TopicId> ParsePartitionMetadata(std::string_view text) {
 }
 
 StatusOr<TopicId> ReadPartitionMetadata(env::FileSystem& file_system, const std::string& directory) {
-  const std::string path = env::JoinPath(directory, kPartitionMetadataFile);
-  auto text = file_system.ReadFileToString(path);
-  if (text.status().code() == StatusCode::kNotFound) return TopicId();
-  if (!text.ok()) return text.status();
-  auto id = ParsePartitionMetadata(*text);
-  if (id.ok()) return id;
-  return MakeStatus(StatusCode::kDataLoss, "{}: {}", path, Message(id.status()));
+  return ReadOptionalFile(file_system, env::JoinPath(directory, kPartitionMetadataFile),
+                          ParsePartitionMetadata);
+}
+
+Status PartitionDirectory::Create(absl::FunctionRef<Status()> create_segment) {
+  DOHLE_CHECK(!exists());
+  if (file_system_.Exists(path_)) {
+    // The directory was neither loaded at startup nor created by this log, so its content must not be
+    // overwritten.
+    return MakeStatus(StatusCode::kDataLoss,
+                      "{} already exists, but it is not a log that this broker has loaded", path_);
+  }
+  Status created = CreateWithMetadata();
+  if (created.ok()) created = create_segment();
+  if (created.ok()) {
+    topic_id_to_write_.reset();
+    MarkCreated();
+  } else if (const Status removed = file_system_.RemoveRecursively(path_); !removed.ok()) {
+    log::Error("storage", "Cannot remove the partially created log in {}: {}", path_, Message(removed));
+  }
+  return created;
+}
+
+Status PartitionDirectory::CreateWithMetadata() {
+  DOHLE_RETURN_IF_ERROR(file_system_.CreateDirectories(path_));
+  if (topic_id_to_write_->is_zero()) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                         file_system_.Open(PathOf(kPartitionMetadataFile), env::OpenMode::kCreateExclusive));
+  return file->WriteAt(0, EncodePartitionMetadata(*topic_id_to_write_));
+}
+
+Status PartitionDirectory::Rename(const std::string& path) {
+  if (exists()) DOHLE_RETURN_IF_ERROR(file_system_.Rename(path_, path));
+  path_ = path;
+  return OkStatus();
+}
+
+void PartitionDirectory::AddTo(FlushPlan& plan) const {
+  if (entries_.pending()) plan.directories.push_back(path_);
+  if (parent_entries_.pending()) plan.directories.push_back(env::ParentPath(path_));
+  plan.directory_changes = entries_.made;
+  plan.parent_changes = parent_entries_.made;
 }
 
 }  // namespace dohle::storage

@@ -1,16 +1,14 @@
-// Defines the names of the partition directories in a log directory, and the file partition.metadata, which
-// stores the topic id (KIP-516).
+// Represents the directory of one partition. It also defines the names of such directories, and the file
+// partition.metadata, which stores the topic id (KIP-516).
 #pragma once
 
-#include <array>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "lib/base/ids.h"
-#include "lib/base/status.h"
-#include "lib/env/file_system.h"
+#include "absl/functional/function_ref.h"
+#include "broker/storage/flush_plan.h"
+#include "broker/storage/segment_place.h"
 
 namespace dohle::storage {
 
@@ -47,5 +45,64 @@ StatusOr<TopicId> ParsePartitionMetadata(std::string_view text);
 // Reads the topic id in the partition's `directory`. Returns the zero id if the file does not exist, and
 // kDataLoss if it is malformed.
 StatusOr<TopicId> ReadPartitionMetadata(env::FileSystem& file_system, const std::string& directory);
+
+// Creates and renames the directory of a log, and tracks whether its entries are durable. The other parts of
+// the log refer to this object, so it cannot be moved. This class is not thread-safe.
+class PartitionDirectory {
+ public:
+  // `topic_id_to_write` is set if the directory does not exist yet. `file_system` must outlive this object.
+  PartitionDirectory(env::FileSystem& file_system, TopicPartition partition, std::string path,
+                     std::optional<TopicId> topic_id_to_write = std::nullopt)
+      : file_system_(file_system),
+        partition_(std::move(partition)),
+        path_(std::move(path)),
+        topic_id_to_write_(topic_id_to_write) {}
+  PartitionDirectory(const PartitionDirectory&) = delete;
+
+  env::FileSystem& file_system() const { return file_system_; }
+  const TopicPartition& partition() const { return partition_; }
+  const std::string& path() const { return path_; }
+  std::string PathOf(std::string_view name) const { return env::JoinPath(path_, name); }
+  // Returns the location of a segment's files. It stays valid if the directory is renamed.
+  SegmentPlace PlaceOf(Offset base_offset, std::string_view state = "") const {
+    return {&file_system_, &path_, base_offset, state};
+  }
+
+  bool exists() const { return !topic_id_to_write_; }
+  // Creates the directory with its partition.metadata, and calls `create_segment` to fill it. If any step
+  // fails, the directory is removed, so that the call can be repeated. Returns kDataLoss if a foreign
+  // directory of the same name exists. exists() must be false. Blocks.
+  Status Create(absl::FunctionRef<Status()> create_segment);
+  // Renames the directory to `path` without syncing the rename. Blocks.
+  Status Rename(const std::string& path);
+  // Syncs the directory's entries immediately. Blocks.
+  Status Sync() const { return file_system_.SyncDirectory(path_); }
+
+  // Makes the next flush sync the directory, because a file in it was created or renamed.
+  void MarkChanged() { entries_.Add(); }
+  // Makes the next flush sync the parent directory as well.
+  void MarkCreated() {
+    entries_.Add();
+    parent_entries_.Add();
+  }
+  bool needs_flush() const { return entries_.pending(); }
+  // Adds the directories that must be synced to `plan`.
+  void AddTo(FlushPlan& plan) const;
+  // Records that `plan` was carried out.
+  void MarkFlushed(const FlushPlan& plan) {
+    entries_.MarkSynced(plan.directory_changes);
+    parent_entries_.MarkSynced(plan.parent_changes);
+  }
+
+ private:
+  Status CreateWithMetadata();
+
+  env::FileSystem& file_system_;
+  const TopicPartition partition_;
+  std::string path_;
+  std::optional<TopicId> topic_id_to_write_;
+  ChangeCount entries_;
+  ChangeCount parent_entries_;  // The changes of this directory's entry in its parent.
+};
 
 }  // namespace dohle::storage

@@ -6,58 +6,60 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <string>
-#include <utility>
 #include <vector>
 
 #include "broker/storage/producer_state.h"
-#include "lib/base/status.h"
-#include "lib/env/file_system.h"
+#include "broker/storage/segment_list.h"
 
 namespace dohle::storage {
 
-class SegmentList;
-
-// This class is not thread-safe. It belongs to one log. The methods that take a file system block.
+// This class is not thread-safe. It belongs to one log. The methods that return a status block.
 class ProducerSnapshotFiles {
  public:
-  // `offsets` are the offsets of the existing snapshot files.
-  explicit ProducerSnapshotFiles(std::vector<Offset> offsets);
-  ~ProducerSnapshotFiles();
-  ProducerSnapshotFiles(const ProducerSnapshotFiles&) = delete;
-  ProducerSnapshotFiles& operator=(const ProducerSnapshotFiles&) = delete;
+  // `offsets` are the offsets of the existing snapshot files in ascending order. `directory` must outlive
+  // this object.
+  explicit ProducerSnapshotFiles(const PartitionDirectory& directory, std::vector<Offset> offsets = {})
+      : directory_(directory), offsets_(std::move(offsets)) {}
+  ProducerSnapshotFiles(ProducerSnapshotFiles&&) = default;
+  ~ProducerSnapshotFiles() { TakeUnsynced(); }
 
   // Writes a snapshot of `states` at its end offset, unless a snapshot at or above that offset exists. The
   // file stays open until TakeUnsynced() hands it to a flush.
-  Status Take(env::FileSystem& file_system, const std::string& directory, const ProducerStates& states);
+  Status Take(const ProducerStates& states);
   // Replaces `states` with the latest valid snapshot in (start, end], and sets its end offset to that of the
   // snapshot. If there is none, `states` becomes empty with the end offset `start`. Snapshots outside this
   // range and corrupt snapshots are deleted.
-  Status LoadLatest(env::FileSystem& file_system, const std::string& directory, Offset start, Offset end,
-                    ProducerStates& states);
+  Status LoadLatest(Offset start, Offset end, ProducerStates& states);
   // Deletes every snapshot that is neither the latest nor at the base offset of a segment.
-  Status RemoveStrays(env::FileSystem& file_system, const std::string& directory,
-                      const SegmentList& segments);
-  Status RemoveBelow(env::FileSystem& file_system, const std::string& directory, Offset offset);
-  Status RemoveAll(env::FileSystem& file_system, const std::string& directory);
-  size_t unsynced_count() const { return unsynced_.size(); }
-  // Returns the sum of unsynced_count() over all logs, which share the descriptor limit of the process. It
-  // may be called from any thread.
-  static size_t UnsyncedCountOfProcess();
+  Status RemoveStrays(const SegmentList& segments);
+  Status RemoveBelow(Offset offset) {
+    return RemoveIf([offset](Offset own) { return own < offset; });
+  }
+  Status RemoveAll() {
+    return RemoveIf([](Offset) { return true; });
+  }
+
+  bool has_unsynced_files() const { return !unsynced_.empty(); }
+  // Returns true if the log should be flushed in order to release descriptors. Every roll writes a snapshot
+  // and keeps four files open until the next flush, and all logs share the descriptor limit of the process.
+  bool holds_too_many_files() const;
+  // Returns the files that were written since the last call. The caller becomes responsible for syncing them.
   std::vector<std::shared_ptr<env::File>> TakeUnsynced();
-  void Forget(Offset offset) { std::erase(offsets_, offset); }
 
   std::optional<Offset> latest() const {
     return offsets_.empty() ? std::nullopt : std::optional<Offset>(offsets_.back());
   }
-  const std::vector<Offset>& offsets() const { return offsets_; }
-  uint64_t bytes_since() const { return bytes_since_; }
+  // Records that `bytes` were appended to the log.
   void AddBytes(uint64_t bytes) { bytes_since_ += bytes; }
+  // Returns true if the next flush should write a snapshot, in order to limit how much a restart replays.
+  bool snapshot_due() const { return bytes_since_ >= kSnapshotIntervalBytes; }
 
  private:
-  template <typename Condition>
-  Status RemoveIf(env::FileSystem& file_system, const std::string& directory, Condition condition);
+  static constexpr uint64_t kSnapshotIntervalBytes = 16 << 20;
+  std::string PathOf(Offset offset) const { return directory_.PlaceOf(offset).Path(kSnapshotSuffix); }
+  Status RemoveIf(absl::FunctionRef<bool(Offset)> condition);
 
+  const PartitionDirectory& directory_;
   std::vector<Offset> offsets_;  // The offsets of the files, in ascending order.
   uint64_t bytes_since_ = 0;     // The number of bytes appended to the log since the last snapshot.
   std::vector<std::shared_ptr<env::File>> unsynced_;

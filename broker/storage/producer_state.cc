@@ -5,8 +5,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/check.h"
+#include "lib/kafka/control_record.h"
+#include "lib/kafka/record.h"
+
 namespace dohle::storage {
 namespace {
+
+using kafka::ErrorCode;
+
+constexpr size_t kMaxMarkerBytes = 4096;
 
 bool InSequence(int32_t last, int32_t next) {
   return int64_t{next} == int64_t{last} + 1 || (next == 0 && last == INT32_MAX);
@@ -20,6 +28,7 @@ void AddBatch(ProducerEntry& entry, const ProducerBatch& batch) {
     // that the snapshot omitted.
     entry.batches_forgotten = false;
   }
+  DOHLE_CHECK(entry.batch_count < ProducerEntry::kRetainedBatches);
   entry.batches[entry.batch_count++] = batch;
 }
 
@@ -58,80 +67,100 @@ bool IsInherited(const ProducerEntry& entry, const BatchHeader& batch) {
          position(batch.last_sequence()) <= position(entry.last_inherited_sequence);
 }
 
+template <typename... Args>
+AppendResult Rejection(ErrorCode error, fmt::format_string<Args...> format, Args&&... args) {
+  return {.rejection = error, .rejection_reason = fmt::format(format, std::forward<Args>(args)...)};
+}
+
+// Returns the result for `batch` if it is a retry of a batch that is already in the log.
+std::optional<AppendResult> FindDuplicate(const ProducerEntry& entry, const BatchHeader& batch) {
+  if (batch.producer_epoch != entry.epoch) return std::nullopt;
+  for (const ProducerBatch& old : std::span(entry.batches).first(entry.batch_count)) {
+    if (old.first_sequence() != batch.base_sequence || old.last_sequence != batch.last_sequence()) continue;
+    // Kafka returns the timestamp for a duplicate, regardless of the topic's timestamp type.
+    return AppendResult{.duplicate = true,
+                        .first_offset = old.first_offset(),
+                        .last_offset = old.last_offset,
+                        .log_append_time_ms = old.timestamp_ms};
+  }
+  // The batches of one producer epoch are only appended in order. A batch that precedes the oldest retained
+  // one must therefore have been appended earlier.
+  if ((entry.batches_forgotten || IsInherited(entry, batch)) && entry.batch_count > 0 &&
+      batch.base_sequence >= 0 && Precedes(batch.last_sequence(), entry.batches[0].first_sequence())) {
+    return AppendResult{.duplicate = true, .last_offset = entry.batches[0].first_offset() - 1};
+  }
+  return std::nullopt;
+}
+
+std::optional<AppendResult> CheckSequence(const ProducerEntry& entry, const BatchHeader& batch) {
+  if (entry.epoch.value() < 0) return std::nullopt;
+  if (batch.producer_epoch != entry.epoch) {
+    if (batch.base_sequence == 0) return std::nullopt;
+    return Rejection(
+        ErrorCode::kOutOfOrderSequenceNumber,
+        "Invalid sequence number for new epoch of producer {}: {} (request epoch), {} (seq. number), "
+        "{} (current producer epoch)",
+        batch.producer_id.value(), batch.producer_epoch.value(), batch.base_sequence, entry.epoch.value());
+  }
+  if (InSequence(entry.last_sequence(), batch.base_sequence)) return std::nullopt;
+  return Rejection(ErrorCode::kOutOfOrderSequenceNumber,
+                   "Out of order sequence number for producer {}: {} (incoming seq. number), {} (current end "
+                   "sequence number)",
+                   batch.producer_id.value(), batch.base_sequence, entry.last_sequence());
+}
+
 }  // namespace
+
+std::optional<EndTransactionMarker> ParseEndTransactionMarker(std::string_view batch) {
+  if (batch.size() < kBatchHeaderBytes) return std::nullopt;
+  const kafka::RecordBatchView view(batch);
+  if (!view.is_control() || view.size() > batch.size()) return std::nullopt;
+  auto reader = kafka::RecordReader::Open(view, kMaxMarkerBytes);
+  kafka::Record record;
+  if (!reader.ok() || !reader->Next(&record) || !record.key || !record.value) return std::nullopt;
+  const auto type = kafka::ParseControlRecordKey(*record.key);
+  if (!type.ok()) return std::nullopt;
+  const bool abort = *type == kafka::ControlRecordType::kAbort;
+  if (!abort && *type != kafka::ControlRecordType::kCommit) return std::nullopt;
+  const auto coordinator_epoch = kafka::ParseEndTransactionValue(*record.value);
+  if (!coordinator_epoch.ok()) return std::nullopt;
+  return EndTransactionMarker{abort, *coordinator_epoch, record.timestamp_ms};
+}
 
 int32_t ProducerBatch::first_sequence() const {
   const int64_t first = int64_t{last_sequence} - offset_delta;
   return static_cast<int32_t>(first < 0 ? first + int64_t{INT32_MAX} + 1 : first);
 }
 
-AppendRejection ProducerStates::CheckSequence(const ProducerEntry* entry, const BatchHeader& batch,
-                                              std::string& reason) const {
-  // Any sequence number is accepted from an unknown producer, because its state may have expired or its
-  // records may have been deleted.
-  if (entry == nullptr || entry->epoch.value() < 0) return AppendRejection::kNone;
-  if (batch.producer_epoch != entry->epoch) {
-    if (batch.base_sequence == 0) return AppendRejection::kNone;
-    reason = fmt::format(
-        "Invalid sequence number for new epoch of producer {}: {} (request epoch), {} (seq. number), "
-        "{} (current producer epoch)",
-        batch.producer_id.value(), batch.producer_epoch.value(), batch.base_sequence, entry->epoch.value());
-    return AppendRejection::kOutOfOrderSequenceNumber;
-  }
-  if (InSequence(entry->last_sequence(), batch.base_sequence)) return AppendRejection::kNone;
-  reason = fmt::format(
-      "Out of order sequence number for producer {}: {} (incoming seq. number), {} (current end "
-      "sequence number)",
-      batch.producer_id.value(), batch.base_sequence, entry->last_sequence());
-  return AppendRejection::kOutOfOrderSequenceNumber;
-}
-
-ProducerStates::CheckResult ProducerStates::Check(const BatchHeader& batch,
+std::optional<AppendResult> ProducerStates::Check(const BatchHeader& batch,
                                                   const std::optional<EndTransactionMarker>& marker,
                                                   AppendOrigin origin) const {
-  CheckResult verdict;
-  if (!batch.has_producer() || origin == AppendOrigin::kRaftLeader) return verdict;
+  if (!batch.has_producer() || origin == AppendOrigin::kRaftLeader) return std::nullopt;
   const auto found = producers_.find(batch.producer_id);
-  const ProducerEntry* entry = found == producers_.end() ? nullptr : &found->second;
-  if (entry != nullptr && origin == AppendOrigin::kClient && batch.producer_epoch == entry->epoch) {
-    for (size_t i = 0; i < entry->batch_count; ++i) {
-      const ProducerBatch& old = entry->batches[i];
-      if (old.first_sequence() == batch.base_sequence && old.last_sequence == batch.last_sequence()) {
-        verdict.duplicate = old;
-        return verdict;
-      }
-    }
-    // The batches of one producer epoch are only appended in order. A batch that precedes the oldest retained
-    // one must therefore have been appended earlier.
-    if ((entry->batches_forgotten || IsInherited(*entry, batch)) && entry->batch_count > 0 &&
-        batch.base_sequence >= 0 && Precedes(batch.last_sequence(), entry->batches[0].first_sequence())) {
-      verdict.appended_before = entry->batches[0].first_offset();
-      return verdict;
-    }
+  // Any sequence number is accepted from an unknown producer, because its state may have expired or its
+  // records may have been deleted.
+  if (found == producers_.end()) return std::nullopt;
+  const ProducerEntry& entry = found->second;
+  const int64_t id = batch.producer_id.value();
+  if (origin == AppendOrigin::kClient) {
+    if (std::optional<AppendResult> duplicate = FindDuplicate(entry, batch)) return duplicate;
   }
-  if (entry != nullptr && batch.producer_epoch < entry->epoch) {
-    verdict.rejection = AppendRejection::kInvalidProducerEpoch;
-    verdict.reason =
-        fmt::format("Epoch of producer {} is {}, which is smaller than the last seen epoch {}",
-                    batch.producer_id.value(), batch.producer_epoch.value(), entry->epoch.value());
-    return verdict;
+  if (batch.producer_epoch < entry.epoch) {
+    return Rejection(ErrorCode::kInvalidProducerEpoch,
+                     "Epoch of producer {} is {}, which is smaller than the last seen epoch {}", id,
+                     batch.producer_epoch.value(), entry.epoch.value());
   }
   if (batch.control()) {
-    if (marker && entry != nullptr && entry->coordinator_epoch > marker->coordinator_epoch) {
-      verdict.rejection = AppendRejection::kTransactionCoordinatorFenced;
-      verdict.reason =
-          fmt::format("Invalid coordinator epoch for producerId {}: {} (zombie), {} (current)",
-                      batch.producer_id.value(), marker->coordinator_epoch, entry->coordinator_epoch);
-    }
-    return verdict;
+    if (!marker || entry.coordinator_epoch <= marker->coordinator_epoch) return std::nullopt;
+    return Rejection(ErrorCode::kTransactionCoordinatorFenced,
+                     "Invalid coordinator epoch for producerId {}: {} (zombie), {} (current)", id,
+                     marker->coordinator_epoch, entry.coordinator_epoch);
   }
-  if (origin == AppendOrigin::kClient) verdict.rejection = CheckSequence(entry, batch, verdict.reason);
-  if (verdict.rejection == AppendRejection::kNone && entry != nullptr && entry->in_transaction() &&
-      !batch.transactional()) {
-    verdict.rejection = AppendRejection::kInvalidTxnState;
-    verdict.reason = fmt::format("Expected transactional write from producer {}", batch.producer_id.value());
+  if (origin == AppendOrigin::kClient) {
+    if (std::optional<AppendResult> rejection = CheckSequence(entry, batch)) return rejection;
   }
-  return verdict;
+  if (!entry.in_transaction() || batch.transactional()) return std::nullopt;
+  return Rejection(ErrorCode::kInvalidTxnState, "Expected transactional write from producer {}", id);
 }
 
 ProducerEntry& ProducerStates::EntryFor(ProducerId producer_id) {
@@ -156,8 +185,9 @@ void ProducerStates::EvictIdleProducers() {
     producers_.erase(ProducerId(it->second));
 }
 
-std::optional<CompletedTransaction> ProducerStates::Apply(const BatchHeader& batch,
-                                                          const std::optional<EndTransactionMarker>& marker) {
+std::optional<AbortedTransactionEntry> ProducerStates::Apply(
+    const BatchHeader& batch, const std::optional<EndTransactionMarker>& marker) {
+  DOHLE_CHECK(batch.plausible() && (!marker || batch.control()));
   end_offset_ = batch.next_offset();
   if (!batch.has_producer()) return std::nullopt;
   if (!batch.control()) {
@@ -183,12 +213,13 @@ std::optional<CompletedTransaction> ProducerStates::Apply(const BatchHeader& bat
   entry.current_transaction_first_offset = kNoOffset;
   // A transaction without records does not affect the last stable offset.
   if (first.value() < 0) return std::nullopt;
-  return Complete(batch.producer_id, first, batch.base_offset, marker->abort);
+  const AbortedTransactionEntry completed = Complete(batch.producer_id, first, batch.base_offset);
+  return marker->abort ? std::optional(completed) : std::nullopt;
 }
 
-CompletedTransaction ProducerStates::Complete(ProducerId producer_id, Offset first_offset, Offset last_offset,
-                                              bool aborted) {
-  CompletedTransaction completed{producer_id, first_offset, last_offset, aborted, last_offset + 1};
+AbortedTransactionEntry ProducerStates::Complete(ProducerId producer_id, Offset first_offset,
+                                                 Offset last_offset) {
+  AbortedTransactionEntry completed{producer_id, first_offset, last_offset, last_offset + 1};
   for (const auto& [first, transaction] : ongoing_) {
     if (transaction.producer_id == producer_id) continue;
     completed.last_stable_offset = first;

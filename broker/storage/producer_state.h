@@ -7,13 +7,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/storage/batch_header.h"
-#include "broker/storage/log.h"
-#include "lib/base/ids.h"
+#include "broker/storage/append.h"
+#include "broker/storage/transaction_index.h"
 
 namespace dohle::storage {
 
@@ -75,15 +73,10 @@ struct EndTransactionMarker {
 // Parses the control batch `batch`, including its header. Returns nothing if the batch is malformed or does
 // not contain a transaction marker.
 std::optional<EndTransactionMarker> ParseEndTransactionMarker(std::string_view batch);
-
-struct CompletedTransaction {
-  ProducerId producer_id;
-  Offset first_offset;
-  Offset last_offset;  // The offset of the marker.
-  bool aborted = false;
-  // The first offset of the oldest other open transaction, or the offset after the marker if there is none.
-  Offset last_stable_offset;
-};
+// Does the same for the batch at the start of `bytes`, whose header is `header`. It is cheap for data batches.
+inline std::optional<EndTransactionMarker> MarkerOf(const BatchHeader& header, std::string_view bytes) {
+  return header.control() && header.has_producer() ? ParseEndTransactionMarker(bytes) : std::nullopt;
+}
 
 // This class performs no I/O and is not thread-safe.
 class ProducerStates {
@@ -94,24 +87,15 @@ class ProducerStates {
   static constexpr size_t kMaxProducers = 25'000;
   static constexpr size_t kEvictedProducers = 5'000;
 
-  // The result of Check(). If no field is set, the batch may be appended.
-  struct CheckResult {
-    AppendRejection rejection = AppendRejection::kNone;
-    std::string reason;
-    std::optional<ProducerBatch> duplicate;  // The original, if the batch is a retry.
-    // This is set if the batch is a retry whose original offsets are no longer known. They are below this
-    // offset.
-    std::optional<Offset> appended_before;
-  };
-
-  // Checks whether `batch` may be appended, without changing any state. `marker` is the content of a control
-  // batch.
-  CheckResult Check(const BatchHeader& batch, const std::optional<EndTransactionMarker>& marker,
-                    AppendOrigin origin) const;
-  // Updates the state for a batch that is in the log with its final offsets. Returns the transaction that the
-  // batch completed, if any.
-  std::optional<CompletedTransaction> Apply(const BatchHeader& batch,
-                                            const std::optional<EndTransactionMarker>& marker);
+  // Checks whether `batch` may be appended, without changing any state. Returns nothing if it may, and
+  // otherwise the result for a duplicate or a rejection. `marker` is the content of a control batch.
+  std::optional<AppendResult> Check(const BatchHeader& batch,
+                                    const std::optional<EndTransactionMarker>& marker,
+                                    AppendOrigin origin) const;
+  // Updates the state for a batch that is in the log with its final offsets. If the batch aborts a
+  // transaction, it returns the entry for the transaction index.
+  std::optional<AbortedTransactionEntry> Apply(const BatchHeader& batch,
+                                               const std::optional<EndTransactionMarker>& marker);
 
   // See the methods of Log with the same names.
   std::optional<Offset> first_unstable_offset() const;
@@ -137,10 +121,7 @@ class ProducerStates {
   // Returns the entry of `producer_id`, which is created if necessary.
   ProducerEntry& EntryFor(ProducerId producer_id);
   void EvictIdleProducers();
-  AppendRejection CheckSequence(const ProducerEntry* entry, const BatchHeader& batch,
-                                std::string& reason) const;
-  CompletedTransaction Complete(ProducerId producer_id, Offset first_offset, Offset last_offset,
-                                bool aborted);
+  AbortedTransactionEntry Complete(ProducerId producer_id, Offset first_offset, Offset last_offset);
 
   absl::flat_hash_map<ProducerId, ProducerEntry> producers_;
   std::map<Offset, Transaction> ongoing_;  // The open transactions, by first offset.
@@ -148,10 +129,5 @@ class ProducerStates {
   std::map<Offset, Transaction> unreplicated_;
   Offset end_offset_{0};
 };
-
-// These functions encode and load a `.snapshot` file of version 1. Loading returns kDataLoss if the file is
-// corrupt.
-std::string EncodeProducerSnapshot(const absl::flat_hash_map<ProducerId, ProducerEntry>& producers);
-Status LoadProducerSnapshot(std::string_view bytes, ProducerStates& into);
 
 }  // namespace dohle::storage

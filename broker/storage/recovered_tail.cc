@@ -1,7 +1,6 @@
 #include "broker/storage/recovered_tail.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <utility>
 
 namespace dohle::storage {
@@ -11,13 +10,6 @@ constexpr size_t kFewLogs = 16;
 
 bool IsDue(const Log& log) { return SafeEndOffset(log) < log.log_end_offset(); }
 
-Status FlushOne(Log& log, int64_t now_ms) {
-  DOHLE_ASSIGN_OR_RETURN(const FlushPlan plan, log.PlanFlush());
-  DOHLE_RETURN_IF_ERROR(plan.Execute());
-  log.MarkFlushed(plan, now_ms);
-  return OkStatus();
-}
-
 }  // namespace
 
 std::vector<Status> FlushRecoveredTails(std::span<Log* const> logs, env::FileSystemSyncer* whole_file_system,
@@ -26,7 +18,7 @@ std::vector<Status> FlushRecoveredTails(std::span<Log* const> logs, env::FileSys
   const auto due = std::count_if(logs.begin(), logs.end(), [](const Log* log) { return IsDue(*log); });
   if (whole_file_system == nullptr || static_cast<size_t>(due) < kFewLogs) {
     for (size_t i = 0; i < logs.size(); ++i) {
-      if (IsDue(*logs[i])) results[i] = FlushOne(*logs[i], now_ms);
+      if (IsDue(*logs[i])) results[i] = logs[i]->Flush(now_ms);
     }
     return results;
   }

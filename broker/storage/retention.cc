@@ -1,47 +1,57 @@
 #include "broker/storage/retention.h"
 
-#include <algorithm>
-
 namespace dohle::storage {
+namespace {
 
-RetentionPlan PlanRetention(std::span<const SegmentRetentionInfo> facts, size_t segment_count,
-                            const LogConfig& config, int64_t now_ms, Offset high_watermark,
-                            Offset log_start_offset, Offset log_end_offset, uint64_t log_bytes) {
-  const auto end_of = [&](size_t i) {
-    return i + 1 < facts.size() ? facts[i + 1].base_offset : log_end_offset;
-  };
+// Returns for each of the oldest segments whether retention.ms has expired it. Segments are deleted oldest
+// first, so the list ends early at a segment that no rule can delete, and the later ones are not read.
+StatusOr<std::vector<bool>> FindExpired(const SegmentList& segments, Offset log_start,
+                                        const LogConfig& config, int64_t now_ms) {
+  std::vector<bool> expired(segments.size());
+  if (!config.cleanup_delete || config.retention_ms < 0) return expired;
+  for (size_t i = 0; i < segments.size(); ++i) {
+    Segment& segment = segments.at(i);
+    if (segment.size() == 0) continue;
+    DOHLE_ASSIGN_OR_RETURN(const int64_t largest_ms, segment.LargestTimestampMs());
+    expired[i] = now_ms - largest_ms > config.retention_ms;
+    if (expired[i] || config.retention_bytes >= 0 || segment.base_offset() <= log_start) continue;
+    expired.resize(i);
+    break;
+  }
+  return expired;
+}
+
+}  // namespace
+
+StatusOr<RetentionPlan> PlanRetention(const SegmentList& segments, const LogOffsets& offsets,
+                                      const LogConfig& config, int64_t now_ms, Offset high_watermark) {
+  DOHLE_ASSIGN_OR_RETURN(const std::vector<bool> expired,
+                         FindExpired(segments, offsets.start(), config, now_ms));
   const auto removable = [&](size_t i) {
-    if (i >= facts.size() || (i + 1 == facts.size() && facts.size() < segment_count)) return false;
-    const bool empty_last = i + 1 == segment_count && facts[i].bytes == 0;
-    return !empty_last && end_of(i) <= high_watermark;
+    if (i >= expired.size() || (segments.is_active(i) && segments.at(i).size() == 0)) return false;
+    return segments.EndOf(i, offsets.end()) <= high_watermark;
   };
   RetentionPlan plan;
-  const auto offer = [&](int segments, std::string_view reason) {
-    if (segments > plan.segments) plan = {segments, reason};
+  const auto propose = [&](size_t count, std::string_view reason) {
+    if (count > plan.segments) plan = {count, reason};
   };
 
-  size_t i = 0;
-  while (removable(i) && end_of(i) <= log_start_offset && i + 1 < segment_count) ++i;
-  offer(static_cast<int>(i), "the log start offset");
-  if (!config.cleanup_delete) return plan;
-
-  if (config.retention_ms >= 0) {
-    // A segment that compaction has emptied has no timestamp, so it is deleted together with the next segment
-    // that expires. Until then, a consumer that fetches from it receives the records that follow.
-    for (i = 0; removable(i); ++i) {
-      if (facts[i].bytes == 0) continue;
-      if (now_ms - facts[i].largest_timestamp_ms <= config.retention_ms) break;
-      offer(static_cast<int>(i) + 1, "retention.ms");
-    }
+  for (size_t i = 0; removable(i) && !segments.is_active(i); ++i) {
+    if (segments.at(i + 1).base_offset() > offsets.start()) break;
+    propose(i + 1, "the log start offset");
   }
-  if (config.retention_bytes >= 0) {
-    i = 0;
-    uint64_t left = log_bytes;
-    while (removable(i) && left - facts[i].bytes >= static_cast<uint64_t>(config.retention_bytes)) {
-      left -= facts[i].bytes;
-      ++i;
-    }
-    offer(static_cast<int>(i), "retention.bytes");
+  if (!config.cleanup_delete) return plan;
+  // A segment that compaction has emptied has no timestamp, so it is deleted together with the next segment
+  // that expires. Until then, a consumer that fetches from it receives the records that follow.
+  for (size_t i = 0; removable(i) && (expired[i] || segments.at(i).size() == 0); ++i) {
+    if (expired[i]) propose(i + 1, "retention.ms");
+  }
+  if (config.retention_bytes < 0) return plan;
+  uint64_t remaining = segments.bytes();
+  for (size_t i = 0; removable(i); ++i) {
+    remaining -= segments.at(i).size();
+    if (remaining < static_cast<uint64_t>(config.retention_bytes)) break;
+    propose(i + 1, "retention.bytes");
   }
   return plan;
 }

@@ -4,7 +4,7 @@
 
 #include "broker/storage/batch_scanner.h"
 #include "broker/storage/damage.h"
-#include "broker/storage/segment_recovery.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -26,26 +26,23 @@ StatusOr<std::unique_ptr<Segment>> Segment::Create(const SegmentPlace& place, in
 std::unique_ptr<Segment> Segment::Begin(const SegmentPlace& place, int64_t created_ms) {
   auto segment = std::unique_ptr<Segment>(new Segment(place, created_ms));
   segment->has_files_ = false;
-  segment->offset_index_.file().Begin();
-  segment->time_index_.file().Begin();
-  segment->max_timestamp_ = TimestampOffset{-1, place.base_offset};
+  segment->index_.Begin();
   segment->maybe_transaction_index_ = false;
   return segment;
 }
 
 Status Segment::CreateFiles() {
+  DOHLE_CHECK(!has_files_ && size_ == 0);  // Existing files would be emptied.
   // The log file is created first, because the next start can rebuild a missing index but not a missing log
   // file. If any file cannot be created, all of them are removed. A leftover empty segment would otherwise
   // hide the records that are later appended to the previous segment.
   Status created = place_.CreateEmptyFile(kLogSuffix);
-  if (created.ok()) created = offset_index_.file().Create(place_);
-  if (created.ok()) created = time_index_.file().Create(place_);
+  if (created.ok()) created = index_.Create();
   has_files_ = created.ok();
   if (created.ok()) return created;
   for (const std::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix})
     (void)place_.file_system->Remove(place_.Path(suffix));
-  offset_index_.file().Begin();
-  time_index_.file().Begin();
+  index_.Begin();
   return created;
 }
 
@@ -61,26 +58,28 @@ StatusOr<std::shared_ptr<env::File>> Segment::FileToRead() {
 
 void Segment::CloseFiles() {
   file_.Close();
-  offset_index_.file().CloseFile();
-  time_index_.file().CloseFile();
+  index_.CloseFiles();
 }
 
 Status Segment::EnsureIndexesLoaded() {
-  if (offset_index_.file().loaded() && time_index_.file().loaded()) return OkStatus();
-  Status loaded = offset_index_.file().Load(place_);
-  if (loaded.ok()) loaded = time_index_.file().Load(place_);
+  if (index_.loaded()) return OkStatus();
+  Status loaded = index_.Load();
   if (loaded.code() != StatusCode::kNotFound) return loaded;
   log::Warning("storage", "The segment {} has no index. Rebuilding it.", place_.Path(kLogSuffix));
   return RebuildIndexes();
 }
 
 Status Segment::RebuildIndexes() {
-  SegmentRecovery recovery(*this);
-  return recovery.RebuildIndexes();
+  DOHLE_RETURN_IF_ERROR(index_.Create());
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, this->file());
+  DOHLE_RETURN_IF_ERROR(index_.AddAll(*file, size_));
+  DOHLE_RETURN_IF_ERROR(Seal());
+  // A flush covers only the newest segments, so it would never sync these files.
+  return index_.Sync();
 }
 
-Status Segment::Append(std::string_view bytes, std::span<const BatchHeader> headers,
-                       int32_t index_interval_bytes) {
+Status Segment::Append(const ParsedBatches& batches, int32_t index_interval_bytes) {
+  DOHLE_CHECK(has_files_ && !batches.headers.empty());
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
   DOHLE_RETURN_IF_ERROR(MaxTimestamp().status());
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, this->file());
@@ -88,10 +87,14 @@ Status Segment::Append(std::string_view bytes, std::span<const BatchHeader> head
   // shorter append that succeeded.
   if (has_partial_write_) DOHLE_RETURN_IF_ERROR(RemovePartialWrite());
   file_.MarkWritten();
-  Status done = file->WriteAt(size_, bytes);
-  if (done.ok()) done = IndexAppended(headers, index_interval_bytes);
+  Status done = file->WriteAt(size_, batches.bytes);
+  if (done.ok()) done = index_.Add(batches.headers, size_, index_interval_bytes);
   if (done.ok()) {
-    size_ += bytes.size();
+    // The records are already written, so a failure is ignored. If the disk is full, the index entries stay
+    // buffered and are written later.
+    if (index_.write_due()) (void)index_.Write();
+    if (size_ == 0) first_timestamp_ms_ = batches.headers.front().max_timestamp;
+    size_ += batches.bytes.size();
     return done;
   }
   // The offsets of the failed append will be assigned again, so its bytes must not stay in the file.
@@ -111,63 +114,11 @@ Status Segment::RemovePartialWrite() {
   return OkStatus();
 }
 
-Status Segment::IndexAppended(std::span<const BatchHeader> headers, int32_t index_interval_bytes) {
-  const uint64_t offset_entries = offset_index_.file().count();
-  const uint64_t time_entries = time_index_.file().count();
-  const std::optional<TimestampOffset> max_timestamp = max_timestamp_;
-  const std::optional<int64_t> first_timestamp_ms = first_timestamp_ms_;
-  const uint64_t bytes_since_index_entry = bytes_since_index_entry_;
-  Status indexed = IndexBatches(headers, size_, index_interval_bytes);
-  if (indexed.ok()) {
-    // The records are already written, so a failure is ignored. If the disk is full, the index entries stay
-    // buffered and are written later.
-    if (offset_index_.file().write_due() || time_index_.file().write_due()) (void)WriteIndexes();
-    return indexed;
-  }
-  offset_index_.file().DropPending(offset_entries);
-  time_index_.file().DropPending(time_entries);
-  max_timestamp_ = max_timestamp;
-  first_timestamp_ms_ = first_timestamp_ms;
-  bytes_since_index_entry_ = bytes_since_index_entry;
-  return indexed;
-}
-
-Status Segment::IndexBatches(std::span<const BatchHeader> headers, uint64_t position,
-                             int32_t index_interval_bytes) {
-  for (const BatchHeader& header : headers) {
-    if (position == 0) first_timestamp_ms_ = header.max_timestamp;
-    if (header.max_timestamp > max_timestamp_->timestamp_ms)
-      max_timestamp_ = TimestampOffset{header.max_timestamp, header.last_offset()};
-    if (bytes_since_index_entry_ > static_cast<uint64_t>(index_interval_bytes)) {
-      offset_index_.Append(place_, {header.last_offset(), static_cast<uint32_t>(position)});
-      DOHLE_RETURN_IF_ERROR(time_index_.MaybeAppend(place_, *max_timestamp_));
-      bytes_since_index_entry_ = 0;
-    }
-    position += static_cast<uint64_t>(header.size());
-    bytes_since_index_entry_ += static_cast<uint64_t>(header.size());
-  }
-  return OkStatus();
-}
-
-Status Segment::WriteIndexes() {
-  DOHLE_RETURN_IF_ERROR(offset_index_.file().Write(place_));
-  return time_index_.file().Write(place_);
-}
-
-Status Segment::SyncIndexes() {
-  for (IndexFile* index : {&offset_index_.file(), &time_index_.file()}) {
-    DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, index->Open(place_));
-    DOHLE_RETURN_IF_ERROR(file->Sync());
-    index->TakeUnsynced();
-    index->CloseFile();
-  }
-  return OkStatus();
-}
-
 Status Segment::Sync() {
+  DOHLE_CHECK(!has_partial_write_);  // Seal() removes those bytes, which must not become durable.
   DOHLE_RETURN_IF_ERROR(file().status());
   file_.MarkWritten();
-  DOHLE_RETURN_IF_ERROR(SyncIndexes());
+  DOHLE_RETURN_IF_ERROR(index_.Sync());
   return SyncWrittenFiles();
 }
 
@@ -178,28 +129,48 @@ Status Segment::SyncWrittenFiles() {
   return OkStatus();
 }
 
-bool Segment::has_unsynced_files() const {
-  return file_.unsynced() || offset_index_.file().unsynced() || time_index_.file().unsynced() ||
-         transaction_index_ != nullptr;
+Status Segment::OpenFilesToSync(std::vector<std::shared_ptr<env::File>>& files) {
+  DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, this->file());
+  files.push_back(std::move(file));
+  if (!maybe_transaction_index_) return OkStatus();
+  auto aborted = place_.file_system->Open(place_.Path(kTransactionIndexSuffix), env::OpenMode::kReadWrite);
+  if (aborted.ok()) files.push_back(*std::move(aborted));
+  return absl::IsNotFound(aborted.status()) ? OkStatus() : aborted.status();
 }
 
 void Segment::TakeUnsyncedFiles(std::vector<std::shared_ptr<env::File>>& files) {
-  for (const std::shared_ptr<env::File>& written :
-       {file_.TakeUnsynced(), offset_index_.file().TakeUnsynced(), time_index_.file().TakeUnsynced(),
-        std::exchange(transaction_index_, nullptr)}) {
+  const auto [offsets, times] = index_.TakeUnsynced();
+  for (const auto& written :
+       {file_.TakeUnsynced(), offsets, times, std::exchange(transaction_index_, nullptr)}) {
     if (written != nullptr && std::ranges::find(files, written) == files.end()) files.push_back(written);
   }
-  offset_index_.file().CloseFile();
-  time_index_.file().CloseFile();
 }
 
 void Segment::Reload(uint64_t size) {
+  DOHLE_CHECK(!has_unsynced_files());
   file_ = SegmentFile();
-  offset_index_ = OffsetIndex();
-  time_index_ = TimeIndex();
-  max_timestamp_.reset();
+  index_.Unload();
   first_timestamp_ms_.reset();
   size_ = size;
+}
+
+// The old indexes are removed first. After a crash or failure at any point, an index therefore either belongs
+// to the file next to it or is missing, and a missing index is rebuilt when it is needed.
+Status Segment::ReplaceFilesWith(const Segment& copy) {
+  DOHLE_CHECK(copy.base_offset() == base_offset() && !copy.has_unsynced_files());
+  env::FileSystem& file_system = *place_.file_system;
+  const SegmentPlace& from = copy.place_;
+  DOHLE_RETURN_IF_ERROR(SyncWrittenFiles());
+  Reload(size_);
+  DOHLE_RETURN_IF_ERROR(file_system.Remove(place_.Path(kIndexSuffix)));
+  DOHLE_RETURN_IF_ERROR(file_system.Remove(place_.Path(kTimeIndexSuffix)));
+  DOHLE_RETURN_IF_ERROR(file_system.SyncDirectory(*place_.directory));
+  DOHLE_RETURN_IF_ERROR(file_system.Rename(from.Path(kLogSuffix), place_.Path(kLogSuffix)));
+  Reload(copy.size_);
+  DOHLE_RETURN_IF_ERROR(file_system.SyncDirectory(*place_.directory));
+  DOHLE_RETURN_IF_ERROR(file_system.Rename(from.Path(kIndexSuffix), place_.Path(kIndexSuffix)));
+  DOHLE_RETURN_IF_ERROR(file_system.Rename(from.Path(kTimeIndexSuffix), place_.Path(kTimeIndexSuffix)));
+  return file_system.SyncDirectory(*place_.directory);
 }
 
 Status Segment::AddAbortedTransaction(const AbortedTransactionEntry& entry) {
@@ -228,10 +199,9 @@ Status Segment::LoadFirstTimestamp() {
 StatusOr<bool> Segment::ShouldRoll(const RollLimits& limits, uint64_t bytes, Offset last_offset,
                                    int64_t max_timestamp_ms, int64_t now_ms) {
   if (size_ > 0 && size_ + bytes > limits.segment_bytes) return true;
-  if (!CanHold(last_offset)) return true;
+  if (!place_.CanHold(last_offset)) return true;
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
-  if (offset_index_.file().count() >= limits.index_bytes / OffsetIndex::kEntryBytes) return true;
-  if (time_index_.file().count() + 1 >= limits.index_bytes / TimeIndex::kEntryBytes) return true;
+  if (index_.IsFull(limits.index_bytes)) return true;
   if (size_ == 0) return false;
   DOHLE_RETURN_IF_ERROR(LoadFirstTimestamp());
   const bool has_time = first_timestamp_ms_.value_or(-1) >= 0;
@@ -239,53 +209,37 @@ StatusOr<bool> Segment::ShouldRoll(const RollLimits& limits, uint64_t bytes, Off
   return waited_ms > limits.segment_ms;
 }
 
-StatusOr<uint64_t> Segment::LastIndexedPositionAtOrBefore(uint64_t position, bool may_block) {
-  DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
-  SegmentPlace place = place_;
-  place.may_block = may_block;
-  DOHLE_ASSIGN_OR_RETURN(const OffsetPosition known, offset_index_.LookupPosition(place, position));
-  return known.position;
-}
-
 StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_block) {
   if (size_ == 0) return std::nullopt;
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
-  SegmentPlace place = place_;
-  place.may_block = may_block;
-  DOHLE_ASSIGN_OR_RETURN(OffsetPosition start, offset_index_.Lookup(place, offset));
+  DOHLE_ASSIGN_OR_RETURN(OffsetPosition start, index_.LookupOffset(offset, may_block));
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, FileToRead());
   for (int attempt = 0; attempt < 2; ++attempt) {
-    BatchScanner scanner(*file, std::min<uint64_t>(start.position, size_), size_, may_block);
-    bool fits = start.position < size_;
-    while (fits) {
-      auto next = scanner.Next();
-      if (!next.ok() && next.status().code() == StatusCode::kDataLoss &&
-          scanner.position() == start.position && start.position > 0) {
-        fits = false;  // The index entry may be wrong, and not the log file.
-        break;
-      }
+    BatchScanner scanner(*file, start.position, size_, may_block);
+    // The scan is abandoned if the index entry is wrong.
+    while (start.position < size_) {
+      const StatusOr<bool> next = scanner.Next();
+      const bool at_entry = scanner.position() == start.position && start.position > 0;
+      if (at_entry && absl::IsDataLoss(next.status())) break;
       if (absl::IsDataLoss(next.status()) && !env::IsDeviceFailure(next.status()))
         return MakeStatus(StatusCode::kDataLoss,
                           "{} is corrupt: {}. Restore the file, or make consumers seek past the damage",
-                          place.Path(kLogSuffix), Message(next.status()));
+                          place_.Path(kLogSuffix), Message(next.status()));
       if (!next.ok()) return next.status();
       if (!*next) return std::nullopt;
       const BatchHeader& header = scanner.header();
-      if (scanner.position() == start.position && start.position > 0 && header.base_offset > start.offset) {
-        fits = false;
-        break;
-      }
+      if (at_entry && header.base_offset > start.offset) break;
       if (header.last_offset() >= offset)
         return BatchPosition{scanner.position(), static_cast<uint64_t>(header.size()), header.base_offset,
                              header.last_offset(), header.leader_epoch};
     }
     if (attempt == 1) break;
     if (!may_block)
-      return MakeStatus(StatusCode::kUnavailable, "the index of {} must be rebuilt", place.Path(kLogSuffix));
+      return MakeStatus(StatusCode::kUnavailable, "the index of {} must be rebuilt", place_.Path(kLogSuffix));
     log::Warning("storage", "The index {} does not match its segment at position {}. Rebuilding it.",
                  place_.Path(kIndexSuffix), start.position);
     DOHLE_RETURN_IF_ERROR(RebuildIndexes());
-    DOHLE_ASSIGN_OR_RETURN(start, offset_index_.Lookup(place, offset));
+    DOHLE_ASSIGN_OR_RETURN(start, index_.LookupOffset(offset));
   }
   return MakeStatus(StatusCode::kDataLoss, "{} has no batch at the position that its index gives",
                     place_.Path(kLogSuffix));
@@ -304,7 +258,7 @@ StatusOr<uint64_t> Segment::EndOfBatchesBelow(Offset offset, bool may_block) {
 StatusOr<Offset> Segment::ReadNextOffset() {
   if (size_ == 0) return place_.base_offset;
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
-  DOHLE_ASSIGN_OR_RETURN(const OffsetPosition start, offset_index_.Last(place_));
+  DOHLE_ASSIGN_OR_RETURN(const OffsetPosition start, index_.LastPosition());
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, FileToRead());
   BatchScanner scanner(*file, start.position, size_);
   Offset next_offset = place_.base_offset;
@@ -315,24 +269,14 @@ StatusOr<Offset> Segment::ReadNextOffset() {
   }
 }
 
-// Retention deletes a segment according to this entry, so a value that is too low would lose records.
-StatusOr<bool> Segment::LastTimeEntryIsPlausible() {
-  const uint64_t count = time_index_.file().count();
-  if (count == 0) return size_ == 0;
-  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset last, time_index_.Last(place_));
-  if (count == 1) return last.timestamp_ms >= 0;
-  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset previous, time_index_.Entry(place_, count - 2));
-  return last.timestamp_ms > previous.timestamp_ms;
-}
-
 StatusOr<TimestampOffset> Segment::MaxTimestamp() {
-  if (!max_timestamp_.has_value()) {
+  if (!index_.max_timestamp().has_value()) {
     DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
-    DOHLE_ASSIGN_OR_RETURN(const bool plausible, LastTimeEntryIsPlausible());
+    DOHLE_ASSIGN_OR_RETURN(const bool plausible, index_.LastTimestampIsPlausible(size_ > 0));
     if (!plausible) DOHLE_RETURN_IF_ERROR(RebuildIndexes());
-    DOHLE_ASSIGN_OR_RETURN(max_timestamp_, time_index_.Last(place_));
+    DOHLE_RETURN_IF_ERROR(index_.LoadMaxTimestamp());
   }
-  return *max_timestamp_;
+  return *index_.max_timestamp();
 }
 
 StatusOr<int64_t> Segment::LargestTimestampMs() {
@@ -341,20 +285,23 @@ StatusOr<int64_t> Segment::LargestTimestampMs() {
   return place_.file_system->ModifiedTimeMs(place_.Path(kLogSuffix));
 }
 
-StatusOr<uint64_t> Segment::TimestampSearchStart(int64_t timestamp_ms, Offset start_offset) {
-  DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
-  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset entry, time_index_.Lookup(place_, timestamp_ms));
-  DOHLE_ASSIGN_OR_RETURN(const OffsetPosition start,
-                         offset_index_.Lookup(place_, std::max(entry.offset, start_offset)));
-  return start.position;
-}
-
 Status Segment::Seal() {
   if (has_partial_write_) DOHLE_RETURN_IF_ERROR(RemovePartialWrite());
-  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset max, MaxTimestamp());
-  if (max.timestamp_ms >= 0) DOHLE_RETURN_IF_ERROR(time_index_.MaybeAppend(place_, max));
-  DOHLE_RETURN_IF_ERROR(offset_index_.file().Trim(place_));
-  return time_index_.file().Trim(place_);
+  DOHLE_RETURN_IF_ERROR(MaxTimestamp().status());
+  return index_.Seal();
+}
+
+Status Segment::CutTail(uint64_t position) {
+  DOHLE_CHECK(position < size_);
+  log::Warning("storage",
+               "The segment {} has an incomplete or corrupt batch at position {}. Truncating {} bytes.",
+               place_.Path(kLogSuffix), position, size_ - position);
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, this->file());
+  DOHLE_RETURN_IF_ERROR(file->Truncate(position));
+  // Otherwise, a power failure could bring the tail back behind the next appends.
+  DOHLE_RETURN_IF_ERROR(file->Sync());
+  size_ = position;
+  return OkStatus();
 }
 
 StatusOr<Offset> Segment::TruncateTo(Offset offset) {
@@ -367,15 +314,21 @@ StatusOr<Offset> Segment::TruncateTo(Offset offset) {
   DOHLE_ASSIGN_OR_RETURN(const std::optional<BatchPosition> first, std::move(found));
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
   if (first.has_value()) {
+    DOHLE_CHECK(first->position <= size_);
     DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, this->file());
     DOHLE_RETURN_IF_ERROR(file->Truncate(first->position));
     size_ = first->position;
   }
-  DOHLE_RETURN_IF_ERROR(offset_index_.Truncate(place_, offset));
-  DOHLE_RETURN_IF_ERROR(time_index_.Truncate(place_, offset));
-  SegmentRecovery recovery(*this);
-  DOHLE_RETURN_IF_ERROR(recovery.ReadTailState());
-  return first.has_value() ? std::min(offset, first->base_offset) : offset;
+  DOHLE_RETURN_IF_ERROR(index_.TruncateTo(offset));
+  first_timestamp_ms_.reset();
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, this->file());
+  DOHLE_ASSIGN_OR_RETURN(const bool index_is_valid, index_.ScanTail(*file, size_));
+  if (!index_is_valid) DOHLE_RETURN_IF_ERROR(RebuildIndexes());
+  DOHLE_RETURN_IF_ERROR(file->Sync());
+  DOHLE_RETURN_IF_ERROR(index_.Sync());
+  const Offset kept_to = first.has_value() ? std::min(offset, first->base_offset) : offset;
+  DOHLE_RETURN_IF_ERROR(TruncateAbortedTransactions(kept_to));
+  return kept_to;
 }
 
 }  // namespace dohle::storage

@@ -7,17 +7,11 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <span>
-#include <string_view>
 #include <vector>
 
-#include "broker/storage/batch_header.h"
-#include "broker/storage/offset_index.h"
-#include "broker/storage/segment_place.h"
-#include "broker/storage/time_index.h"
+#include "broker/storage/append.h"
+#include "broker/storage/segment_index.h"
 #include "broker/storage/transaction_index.h"
-#include "lib/base/status.h"
-#include "lib/env/file_system.h"
 
 namespace dohle::storage {
 
@@ -33,6 +27,8 @@ struct BatchPosition {
 // A Segment is owned by its Log and is not thread-safe.
 class Segment {
  public:
+  Segment(const Segment&) = delete;
+
   // Opens an existing segment, and reads only the size of its log file. `created_ms` is the wall time from
   // which the segment's age is measured if its records have no timestamps.
   static StatusOr<std::unique_ptr<Segment>> Open(const SegmentPlace& place, int64_t created_ms);
@@ -45,19 +41,12 @@ class Segment {
   bool has_files() const { return has_files_; }
 
   const SegmentPlace& place() const { return place_; }
-  // Records that the caller has renamed the files. See SegmentPlace::state.
-  void set_state(std::string_view state) { place_.state = state; }
   Offset base_offset() const { return place_.base_offset; }
   uint64_t size() const { return size_; }
-  // Returns true if `offset` fits into a 32-bit offset relative to the base offset.
-  bool CanHold(Offset offset) const {
-    const int64_t relative = offset - place_.base_offset;
-    return relative >= 0 && relative <= INT32_MAX;
-  }
 
-  // Appends and indexes `bytes`, which are the batches that `headers` describe. On failure, the segment is
-  // unchanged. Any partial write is removed from the file, at the latest before the next append.
-  Status Append(std::string_view bytes, std::span<const BatchHeader> headers, int32_t index_interval_bytes);
+  // Appends and indexes `batches`, which must not be empty. On failure, the segment is unchanged. Any partial
+  // write is removed from the file, at the latest before the next append.
+  Status Append(const ParsedBatches& batches, int32_t index_interval_bytes);
   // The topic's limits for one segment.
   struct RollLimits {
     int64_t segment_ms;  // The jitter is already subtracted.
@@ -76,8 +65,6 @@ class Segment {
   // Returns the position at which the batches below `offset` end. Unlike Find(), it also works if the batch
   // at `offset` is damaged.
   StatusOr<uint64_t> EndOfBatchesBelow(Offset offset, bool may_block);
-  // Returns the last indexed batch position that is at most `position`, or 0 if there is none.
-  StatusOr<uint64_t> LastIndexedPositionAtOrBefore(uint64_t position, bool may_block);
   // Returns the offset after the last batch, or the base offset if the segment is empty.
   StatusOr<Offset> ReadNextOffset();
   // Returns the greatest timestamp, and the last offset of the batch that has it. Returns {-1, base offset}
@@ -86,32 +73,33 @@ class Segment {
   // Returns the timestamp that retention uses. That is the greatest timestamp, or the file's modification
   // time if no batch has a timestamp.
   StatusOr<int64_t> LargestTimestampMs();
-  // Returns the byte position from which to scan for the first record whose timestamp is at least
-  // `timestamp_ms` and whose offset is at least `start_offset`.
-  StatusOr<uint64_t> TimestampSearchStart(int64_t timestamp_ms, Offset start_offset);
 
   // Completes the indexes when the segment is rolled or closed. It adds the final time index entry, writes
   // both indexes, and truncates them to their used size.
   Status Seal();
-  // Syncs both indexes. After a truncation, this prevents entries for the removed batches from reappearing
-  // after a power failure.
-  Status SyncIndexes();
-  // Syncs the log file and all other files of the segment that were written. Blocks.
+  // Syncs the log file and all other files of the segment that were written. It must follow Seal(). Blocks.
   Status Sync();
   // Syncs only the files that were written since their last sync. Blocks.
   Status SyncWrittenFiles();
-  bool has_unsynced_files() const;
+  bool has_unsynced_files() const {
+    return file_.unsynced() || index_.unsynced() || transaction_index_ != nullptr;
+  }
+  // Opens the log file and the transaction index, and adds them to `files` for a flush to sync.
+  Status OpenFilesToSync(std::vector<std::shared_ptr<env::File>>& files);
   // Adds the descriptors with unsynced writes to `files`, unless they are already there. The caller becomes
   // responsible for syncing them.
   void TakeUnsyncedFiles(std::vector<std::shared_ptr<env::File>>& files);
-  // Forgets everything that was read from the files, because they were replaced. The log file now has `size`
-  // bytes.
-  void Reload(uint64_t size);
-  // Writes the buffered index entries.
-  Status WriteIndexes();
+  // Replaces the log file and both indexes by renaming those of `copy`, which must be sealed and synced, and
+  // must have the same base offset. The replacement is durable. Blocks.
+  Status ReplaceFilesWith(const Segment& copy);
   // Removes the batch that contains `offset` and all later batches. Returns the base offset of the first
-  // removed batch, or `offset` if that is lower or nothing was removed.
+  // removed batch, or `offset` if that is lower or nothing was removed. The truncation is durable, so that
+  // neither the batches nor their index entries can reappear after a power failure. Blocks.
   StatusOr<Offset> TruncateTo(Offset offset);
+  // Durably removes the bytes from `position` on, which a recovery has found to be invalid. The indexes must
+  // not refer to them. Blocks.
+  Status CutTail(uint64_t position);
+  // Loads the indexes if necessary, and rebuilds them if one is missing.
   Status EnsureIndexesLoaded();
   // Rebuilds both indexes from the batch headers. Blocks.
   Status RebuildIndexes();
@@ -126,35 +114,29 @@ class Segment {
   // FileToRead() also works on a read-only file system.
   StatusOr<std::shared_ptr<env::File>> file();
   StatusOr<std::shared_ptr<env::File>> FileToRead();
-  OffsetIndex& offset_index() { return offset_index_; }
-  TimeIndex& time_index() { return time_index_; }
+  // Lookups in the result require EnsureIndexesLoaded().
+  SegmentIndex& index() { return index_; }
   void CloseFiles();
   // Returns true if the log file was used since the previous call of this method.
   bool TakeUsedFlag() { return std::exchange(used_, false); }
 
  private:
-  friend class SegmentRecovery;
-  explicit Segment(const SegmentPlace& place, int64_t created_ms) : place_(place), created_ms_(created_ms) {}
-  Status IndexBatches(std::span<const BatchHeader> headers, uint64_t position, int32_t index_interval_bytes);
-  // Indexes a whole append: on failure nothing of it is indexed.
-  Status IndexAppended(std::span<const BatchHeader> headers, int32_t index_interval_bytes);
+  Segment(const SegmentPlace& place, int64_t created_ms) : place_(place), created_ms_(created_ms) {}
   Status RemovePartialWrite();
   Status LoadFirstTimestamp();
-  StatusOr<bool> LastTimeEntryIsPlausible();
+  // Forgets everything that was read from the files. The log file now has `size` bytes.
+  void Reload(uint64_t size);
 
-  SegmentPlace place_;
+  const SegmentPlace place_;
   bool has_files_ = true;
   SegmentFile file_;
-  OffsetIndex offset_index_;
-  TimeIndex time_index_;
+  SegmentIndex index_{place_};
   std::shared_ptr<env::File> transaction_index_;  // Null unless it has unsynced writes.
   uint64_t size_ = 0;
-  std::optional<TimestampOffset> max_timestamp_;  // It is unset until it has been looked up.
   // The maximum timestamp of the first batch. It is unset if the segment is empty or it has not been read
   // yet.
   std::optional<int64_t> first_timestamp_ms_;
   int64_t created_ms_;
-  uint64_t bytes_since_index_entry_ = 0;
   bool maybe_transaction_index_ = true;
   // True if the file still contains bytes of a failed append beyond `size_`.
   bool has_partial_write_ = false;

@@ -1,12 +1,12 @@
 // Defines the ordered list of a log's segments, and a cache of recently used batch positions.
 #pragma once
 
-#include <algorithm>
 #include <array>
 #include <memory>
 #include <optional>
 #include <vector>
 
+#include "broker/storage/partition_directory.h"
 #include "broker/storage/segment.h"
 
 namespace dohle::storage {
@@ -44,48 +44,87 @@ class RecentPositions {
   size_t next_ = 0;
 };
 
-// Owns the segments of a log, in the order of their base offsets. The list is never empty once the log is
-// open. This class is not thread-safe.
+// The result of compacting a run of adjacent segments. Its files are synced and have the suffix ".swap".
+struct CleanedSegment {
+  Offset base_offset;  // This is also the base offset of the first segment of the run.
+  size_t replaced_segments = 0;
+  bool has_transaction_index = false;
+};
+
+// Owns the segments of a log, whose base offsets are strictly ascending. The list is never empty once the log
+// is open. A const list still lends mutable segments, because reading a segment opens its files and loads its
+// indexes. The methods that return a status block. This class is not thread-safe.
 class SegmentList {
  public:
-  void Add(std::unique_ptr<Segment> segment) { segments_.push_back(std::move(segment)); }
+  // `directory` must outlive the list.
+  explicit SegmentList(PartitionDirectory& directory) : directory_(directory) {}
+
   size_t size() const { return segments_.size(); }
   bool empty() const { return segments_.empty(); }
-  Segment& at(size_t i) { return *segments_[i]; }
-  const Segment& at(size_t i) const { return *segments_[i]; }
-  Segment& active() { return *segments_.back(); }
-  const Segment& active() const { return *segments_.back(); }
-  // Returns the index of the last segment whose base offset is at most `offset`, or 0 if there is none.
-  size_t IndexOf(Offset offset) const {
-    const auto above = std::upper_bound(
-        segments_.begin(), segments_.end(), offset,
-        [](Offset o, const std::unique_ptr<Segment>& segment) { return o < segment->base_offset(); });
-    return above == segments_.begin() ? 0 : static_cast<size_t>(above - segments_.begin()) - 1;
+  Segment& at(size_t i) const {
+    DOHLE_CHECK(i < size());
+    return *segments_[i];
   }
+  Segment& active() const { return at(size() - 1); }
+  bool is_active(size_t i) const { return i + 1 == size(); }
+  // Returns the exclusive end offset of segment `i` in a log that ends at `log_end`.
+  Offset EndOf(size_t i, Offset log_end) const { return is_active(i) ? log_end : at(i + 1).base_offset(); }
+  // Returns the index of the last segment whose base offset is at most `offset`, or 0 if there is none.
+  size_t IndexOf(Offset offset) const;
   // Returns the index of the first segment that a flush or a recovery must process, which is the one that
   // contains `recovery_point - 1`. Its records may have been synced while it was active, but its indexes were
   // completed only by the roll and may not be durable.
   size_t FirstToFlush(Offset recovery_point) const {
     return IndexOf(std::max(recovery_point, Offset(1)) - 1);
   }
-  void Remove(size_t i) { segments_.erase(segments_.begin() + static_cast<std::ptrdiff_t>(i)); }
-  void Insert(std::unique_ptr<Segment> segment) {
-    const auto above =
-        std::upper_bound(segments_.begin(), segments_.end(), segment->base_offset(),
-                         [](Offset o, const std::unique_ptr<Segment>& s) { return o < s->base_offset(); });
-    segments_.insert(above, std::move(segment));
-  }
-  uint64_t bytes() const {
-    uint64_t sum = 0;
-    for (const auto& segment : segments_) sum += segment->size();
-    return sum;
-  }
   bool HasBase(Offset offset) const { return !empty() && at(IndexOf(offset)).base_offset() == offset; }
+  uint64_t bytes() const;
   RecentPositions& recent() { return recent_; }
 
+  // Returns the number of truncations and repairs. A change invalidates the flushes, compactions and
+  // verifications that were planned earlier.
+  uint64_t generation() const { return generation_; }
+  // Starts a new generation. It must be called before stored batches are removed from the end or rewritten.
+  void BeginRewrite() {
+    ++generation_;
+    recent_.Clear();
+  }
+
+  // These methods add a segment at `base_offset`, where the list must not have one. Open() adds an existing
+  // segment, Create() adds an empty one with its files, and Begin() adds an empty one without files.
+  Status Open(Offset base_offset, bool has_transaction_index, int64_t now_ms);
+  Status Create(Offset base_offset, int64_t now_ms);
+  void Begin(Offset base_offset, int64_t now_ms) {
+    Insert(Segment::Begin(directory_.PlaceOf(base_offset), now_ms));
+  }
+  // Removes segment `i`, and renames its files to *.deleted. After a failure the segment stays in the list,
+  // although some of its files may have been renamed.
+  Status Delete(size_t i);
+  // Deletes all segments except for the first `count`. It starts at the end, so that a crash leaves no gap.
+  Status DeleteAllAfter(size_t count);
+  // Durably replaces inactive segments with the *.swap files of `cleaned`. After a failure, the list may lack
+  // segments.
+  Status Replace(const CleanedSegment& cleaned, int64_t now_ms);
+  // Returns the files that were renamed to *.deleted since the last call.
+  std::vector<std::string> TakeDeletedFiles() { return std::exchange(deleted_files_, {}); }
+
+  // These methods concern the segments from FirstToFlush() on. TakeUnsyncedFiles() hands the descriptors with
+  // unsynced writes over to `plan`.
+  bool has_unsynced_files(Offset recovery_point) const;
+  void TakeUnsyncedFiles(Offset recovery_point, FlushPlan& plan);
+  // Closes all files that have no unsynced writes.
+  void CloseFiles();
+  // Does the same for the segments that were not used since the last call.
+  void CloseIdleFiles();
+
  private:
+  void Insert(std::unique_ptr<Segment> segment);
+
+  PartitionDirectory& directory_;
   std::vector<std::unique_ptr<Segment>> segments_;
   RecentPositions recent_;
+  uint64_t generation_ = 0;
+  std::vector<std::string> deleted_files_;
 };
 
 }  // namespace dohle::storage

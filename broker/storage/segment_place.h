@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/storage/file_names.h"
+#include "lib/base/check.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
 #include "lib/env/file_system.h"
@@ -27,8 +28,20 @@ struct SegmentPlace {
   std::string Path(std::string_view suffix) const {
     return env::JoinPath(*directory, SegmentFileName(base_offset, suffix).append(state));
   }
+  // Returns a copy of this place in which `may_block` has the value `allowed`.
+  SegmentPlace WithBlocking(bool allowed) const {
+    return {file_system, directory, base_offset, state, allowed};
+  }
+  // Returns true if `offset` fits into a 32-bit offset relative to the base offset.
+  bool CanHold(Offset offset) const { return offset >= base_offset && offset - base_offset <= INT32_MAX; }
   // Creates the file with `suffix`, or truncates it if it exists.
   Status CreateEmptyFile(std::string_view suffix) const;
+  // Renames the files of the segment that exist, so that their names end with `new_state` instead of `state`.
+  Status RenameFiles(std::string_view new_state) const;
+  // Removes all files of the segment, and ignores errors.
+  void RemoveFiles() const {
+    for (const std::string_view suffix : kSegmentSuffixes) (void)file_system->Remove(Path(suffix));
+  }
 };
 
 // One file of a segment, which is opened on demand. It can still be read after the file system has become
@@ -46,7 +59,10 @@ class SegmentFile {
     if (!unsynced_) file_.reset();
   }
   // Records that the caller writes to the file that OpenForWriting() returned.
-  void MarkWritten() { unsynced_ = true; }
+  void MarkWritten() {
+    DOHLE_CHECK(file_ != nullptr && !read_only_);
+    unsynced_ = true;
+  }
   bool unsynced() const { return unsynced_; }
   // Returns the descriptor if it has unsynced writes, and null otherwise. The caller becomes responsible for
   // syncing it.

@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/storage/batch_scanner.h"
-#include "broker/storage/segment_list.h"
+#include "lib/base/check.h"
 
 namespace dohle::storage {
 namespace {
@@ -26,8 +25,7 @@ std::optional<Offset> FirstOffset(std::string_view bytes) {
 
 StatusOr<std::unique_ptr<SegmentRepair>> SegmentRepair::Start(Log& log, Offset offset, bool gaps_allowed,
                                                               int64_t now_ms) {
-  if (offset >= log.segments_->active().base_offset())
-    DOHLE_RETURN_IF_ERROR(log.Roll(log.log_end_offset(), now_ms));
+  if (offset >= log.segments().active().base_offset()) DOHLE_RETURN_IF_ERROR(log.Roll(now_ms));
   DOHLE_ASSIGN_OR_RETURN(SegmentView view, SegmentView::Open(log, offset, gaps_allowed));
   if (view.active || offset < log.log_start_offset())
     return MakeStatus(StatusCode::kAborted, "the log no longer contains offset {}", offset.value());
@@ -55,6 +53,7 @@ SegmentRepair::~SegmentRepair() {
 
 std::optional<Offset> SegmentRepair::needed_offset() const {
   if (!needs_offer_) return std::nullopt;
+  DOHLE_CHECK(hole_.has_value());
   return std::max(next_offset_, view_.rules.log_start_offset);
 }
 
@@ -126,6 +125,7 @@ StatusOr<SegmentRepair::Hole> SegmentRepair::FindEndOfHole(uint64_t position, Of
 
 // Continues with the local batch behind the hole.
 void SegmentRepair::CloseHole() {
+  DOHLE_CHECK(position_ <= hole_->end_position && hole_->end_position <= view_.size_bytes);
   changed_ = changed_ || position_ != hole_->end_position;
   position_ = hole_->end_position;
   next_offset_ = std::max(next_offset_, hole_->end_offset);
@@ -190,7 +190,7 @@ StatusOr<bool> SegmentRepair::Offer(std::string_view batches) {
     // If two replicas store the same bytes, the batch is right and the leader epoch checkpoint is wrong.
     DOHLE_ASSIGN_OR_RETURN(const bool confirmed, MatchesLocalBytes(batch));
     if (!confirmed || damage->kind != Damage::Kind::kWrongEpoch) return false;
-    view_.rules.epochs.Clear();
+    view_.rules.epochs = {};
     epochs_wrong_ = true;
   }
   DOHLE_RETURN_IF_ERROR(CopyFetchedBatch(batch));
@@ -201,6 +201,7 @@ StatusOr<bool> SegmentRepair::Offer(std::string_view batches) {
 }
 
 Status SegmentRepair::CopyFetchedBatch(std::string_view batch) {
+  DOHLE_CHECK(hole_.has_value());  // An intact local batch is never replaced.
   DOHLE_ASSIGN_OR_RETURN(const bool same, MatchesLocalBytes(batch));
   fetched_bytes_ += batch.size();
   Buffer(batch);
@@ -236,21 +237,25 @@ StatusOr<bool> SegmentRepair::MatchesLocalBytes(std::string_view batch) const {
 
 void SegmentRepair::Buffer(std::string_view batch) {
   buffer_ += batch;
-  buffered_headers_.push_back(DecodeBatchHeader(batch.data()));
-  next_offset_ = buffered_headers_.back().next_offset();
+  const BatchHeader header = DecodeBatchHeader(batch.data());
+  DOHLE_CHECK(header.base_offset >= next_offset_ && header.next_offset() <= end_offset());
+  next_offset_ = header.next_offset();
 }
 
 Status SegmentRepair::WriteBuffer() {
   if (buffer_.empty()) return OkStatus();
-  if (copy_->size() + buffer_.size() > INT32_MAX || !copy_->CanHold(buffered_headers_.back().last_offset()))
+  DOHLE_ASSIGN_OR_RETURN(const ParsedBatches batches, ParsedBatches::Parse(buffer_));
+  if (copy_->size() + buffer_.size() > INT32_MAX ||
+      !copy_->place().CanHold(batches.headers.back().last_offset()))
     return MakeStatus(StatusCode::kDataLoss, "the missing records do not fit into one segment");
-  DOHLE_RETURN_IF_ERROR(copy_->Append(buffer_, buffered_headers_, index_interval_bytes_));
+  DOHLE_CHECK(batches.bytes.size() == buffer_.size());
+  DOHLE_RETURN_IF_ERROR(copy_->Append(batches, index_interval_bytes_));
   buffer_.clear();
-  buffered_headers_.clear();
   return OkStatus();
 }
 
 Status SegmentRepair::Complete() {
+  DOHLE_CHECK(buffer_.empty() && position_ <= view_.size_bytes);
   changed_ = changed_ || position_ != view_.size_bytes;
   DOHLE_RETURN_IF_ERROR(copy_->Seal());
   DOHLE_RETURN_IF_ERROR(copy_->Sync());
@@ -259,60 +264,11 @@ Status SegmentRepair::Complete() {
 }
 
 Status SegmentRepair::Install(Log& log) {
-  Segment* segment = view_.FindIn(log);
-  if (segment == nullptr) return MakeStatus(StatusCode::kAborted, "the segment changed during the repair");
-  if (changed_) {
-    // Compactions and verifications that are in progress have read the old file.
-    ++log.generation_;
-    log.segments_->recent().Clear();
-    DOHLE_RETURN_IF_ERROR(ReplaceFiles(*segment));
-  }
-  return epochs_wrong_ ? RebuildEpochs(log) : OkStatus();
-}
-
-// The old indexes are removed first. After a crash or failure at any point, an index therefore either belongs
-// to the file next to it or is missing, and a missing index is rebuilt when it is needed.
-Status SegmentRepair::ReplaceFiles(Segment& segment) {
-  env::FileSystem& file_system = *view_.file_system;
-  const SegmentPlace from = copy_->place();
-  const SegmentPlace to = view_.Place();
-  DOHLE_RETURN_IF_ERROR(segment.SyncWrittenFiles());
-  segment.Reload(segment.size());
-  DOHLE_RETURN_IF_ERROR(file_system.Remove(to.Path(kIndexSuffix)));
-  DOHLE_RETURN_IF_ERROR(file_system.Remove(to.Path(kTimeIndexSuffix)));
-  DOHLE_RETURN_IF_ERROR(file_system.SyncDirectory(view_.directory));
-  DOHLE_RETURN_IF_ERROR(file_system.Rename(from.Path(kLogSuffix), to.Path(kLogSuffix)));
-  segment.Reload(copy_->size());
-  DOHLE_RETURN_IF_ERROR(file_system.SyncDirectory(view_.directory));
-  DOHLE_RETURN_IF_ERROR(file_system.Rename(from.Path(kIndexSuffix), to.Path(kIndexSuffix)));
-  DOHLE_RETURN_IF_ERROR(file_system.Rename(from.Path(kTimeIndexSuffix), to.Path(kTimeIndexSuffix)));
-  return file_system.SyncDirectory(view_.directory);
-}
-
-Status SegmentRepair::RebuildEpochs(Log& log) {
-  LeaderEpochCache epochs;
-  for (size_t i = 0; i < log.segments_->size(); ++i) {
-    Segment& segment = log.segments_->at(i);
-    if (segment.size() == 0) continue;
-    DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, segment.FileToRead());
-    BatchScanner scanner(*file, 0, segment.size());
-    while (true) {
-      DOHLE_ASSIGN_OR_RETURN(const bool more, scanner.Next());
-      if (!more) break;
-      const BatchHeader& header = scanner.header();
-      if (header.leader_epoch > epochs.latest()) epochs.Assign(header.leader_epoch, header.base_offset);
-    }
-    segment.CloseFiles();
-  }
-  // The epoch of a leader that has not appended anything yet appears in no batch.
-  for (const EpochStart& entry : log.epochs_->entries()) {
-    if (entry.start_offset == log.log_end_offset_ && entry.epoch > epochs.latest())
-      epochs.Assign(entry.epoch, entry.start_offset);
-  }
-  epochs.TruncateFromStart(log.log_start_offset_);
-  *log.epochs_ = std::move(epochs);
-  log.SaveEpochsSoon();
-  return OkStatus();
+  DOHLE_CHECK(done_);
+  if (view_.FindIn(log) == nullptr)
+    return MakeStatus(StatusCode::kAborted, "the segment changed during the repair");
+  if (changed_) DOHLE_RETURN_IF_ERROR(log.InstallRepaired(*copy_));
+  return epochs_wrong_ ? log.RebuildEpochs() : OkStatus();
 }
 
 }  // namespace dohle::storage

@@ -22,15 +22,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "broker/storage/segment_view.h"
 
 namespace dohle::storage {
-
-// Ends the names of the files of an unfinished copy. It differs from the suffix of the cleaner, which may be
-// working on the same segment.
-inline constexpr std::string_view kRepairSuffix = ".repair.cleaned";
 
 class SegmentRepair {
  public:
@@ -62,7 +57,8 @@ class SegmentRepair {
   bool done() const { return done_; }
 
   // Replaces the segment with the copy if they differ, and rebuilds the leader epoch checkpoint if that has
-  // turned out to be wrong. Returns kAborted if the log has changed the segment since Start().
+  // turned out to be wrong. Returns kAborted if the log has changed the segment since Start(). done() must be
+  // true.
   Status Install(Log& log);
 
   // Returns true if Install() replaces the segment or rebuilds the leader epoch checkpoint. Returns false if
@@ -97,8 +93,6 @@ class SegmentRepair {
   void Buffer(std::string_view batch);
   Status WriteBuffer();
   Status Complete();
-  Status ReplaceFiles(Segment& segment);
-  static Status RebuildEpochs(Log& log);
 
   SegmentView view_;
   // The segment is incomplete if its file ends at or before this offset, even if gaps are allowed.
@@ -107,7 +101,6 @@ class SegmentRepair {
   const int64_t now_ms_;
   std::unique_ptr<Segment> copy_;
   std::string buffer_;
-  std::vector<BatchHeader> buffered_headers_;
 
   uint64_t position_ = 0;  // The place in the damaged file where the next batch is expected.
   Offset next_offset_;

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "broker/storage/segment_verifier.h"
+#include "broker/storage/sparse_index.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_clock.h"
 #include "broker/storage/testing/test_directory.h"
-#include "broker/storage/time_index.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"
 
@@ -224,7 +224,7 @@ TEST_F(SegmentRepairTest, RebuiltIndexesCoverTheBatchesBehindADamagedHeader) {
             .value()
             .ends_with(file_system_.ReadFileToString("/peer/" + SegmentFileName(Offset(8), kTimeIndexSuffix))
                            .value()
-                           .substr(TimeIndex::kEntryBytes)));
+                           .substr(TimestampOffset::kBytes)));
   }
 }
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/storage/segment.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -62,20 +62,18 @@ Status SegmentVerifier::LoadIndexes() {
 // CheckEnd() finds it.
 void SegmentVerifier::CheckIndexEntries(const BatchHeader& header, uint64_t position) {
   max_timestamp_ms_ = std::max(max_timestamp_ms_, header.max_timestamp);
-  if (offset_index_at_ + OffsetIndex::kEntryBytes <= offset_index_.size()) {
-    const char* entry = offset_index_.data() + offset_index_at_;
-    const Offset offset = view_.base_offset + LoadBig<int32_t>(entry);
+  if (offset_index_at_ + OffsetPosition::kBytes <= offset_index_.size()) {
+    const auto entry = OffsetPosition::Decode(view_.base_offset, offset_index_.data() + offset_index_at_);
     // Apache Kafka may index several batches that it appended together with the last of their offsets.
-    if (LoadBig<uint32_t>(entry + 4) == position && offset >= header.base_offset && offset < end_offset())
-      offset_index_at_ += OffsetIndex::kEntryBytes;
+    if (entry.position == position && entry.offset >= header.base_offset && entry.offset < end_offset())
+      offset_index_at_ += OffsetPosition::kBytes;
   }
-  if (time_index_at_ + TimeIndex::kEntryBytes <= time_index_.size()) {
-    const char* entry = time_index_.data() + time_index_at_;
-    const Offset offset = view_.base_offset + LoadBig<int32_t>(entry + 8);
-    const bool in_batch = offset >= header.base_offset && offset <= header.last_offset();
-    if (in_batch && LoadBig<int64_t>(entry) == max_timestamp_ms_) {
+  if (time_index_at_ + TimestampOffset::kBytes <= time_index_.size()) {
+    const auto entry = TimestampOffset::Decode(view_.base_offset, time_index_.data() + time_index_at_);
+    const bool in_batch = entry.offset >= header.base_offset && entry.offset <= header.last_offset();
+    if (in_batch && entry.timestamp_ms == max_timestamp_ms_) {
       indexed_timestamp_ms_ = max_timestamp_ms_;
-      time_index_at_ += TimeIndex::kEntryBytes;
+      time_index_at_ += TimestampOffset::kBytes;
     }
   }
 }
@@ -94,6 +92,7 @@ void SegmentVerifier::CheckEnd() {
 }
 
 StatusOr<uint64_t> SegmentVerifier::Step(uint64_t max_bytes) {
+  DOHLE_CHECK(!done_ && position_ <= view_.size_bytes);
   if (view_.file == nullptr) {
     CheckEnd();
     return 0;

@@ -10,18 +10,17 @@
 
 #include "broker/storage/batch_checks.h"
 #include "broker/storage/log.h"
-#include "broker/storage/segment_place.h"
 
 namespace dohle::storage {
 
 struct SegmentView {
   // Returns a view of the segment that contains `offset`. A missing file is not an error. The caller holds
   // the lane of the log. Blocks.
-  static StatusOr<SegmentView> Open(Log& log, Offset offset, bool gaps_allowed);
+  static StatusOr<SegmentView> Open(const Log& log, Offset offset, bool gaps_allowed);
 
   // Returns the segment if the log still contains the viewed bytes, and null otherwise. The caller holds the
   // lane of the log.
-  Segment* FindIn(Log& log) const;
+  Segment* FindIn(const Log& log) const;
 
   // Returns the location of the segment's files with `state` appended to their names. The result refers to
   // this view, which must not move while the result is in use.

@@ -1,19 +1,27 @@
 #include "broker/storage/transaction_index.h"
 
-#include "broker/storage/big_endian.h"
+#include "lib/kafka/writer.h"
 
 namespace dohle::storage {
+namespace {
 
-std::string EncodeAbortedTransaction(const AbortedTransactionEntry& entry) {
-  std::string bytes;
-  bytes.reserve(kAbortedTransactionBytes);
-  AppendBig<int16_t>(bytes, 0);
-  AppendBig<int64_t>(bytes, entry.producer_id.value());
-  AppendBig<int64_t>(bytes, entry.first_offset.value());
-  AppendBig<int64_t>(bytes, entry.last_offset.value());
-  AppendBig<int64_t>(bytes, entry.last_stable_offset.value());
-  return bytes;
+constexpr size_t kEntryBytes = 34;
+
+std::string EncodeEntry(const AbortedTransactionEntry& entry) {
+  kafka::Writer writer(kEntryBytes);
+  writer.Int16(0);
+  writer.Int64(entry.producer_id.value());
+  for (const Offset offset : {entry.first_offset, entry.last_offset, entry.last_stable_offset})
+    writer.Int64(offset.value());
+  return writer.Finish().bytes;
 }
+
+AbortedTransactionEntry DecodeEntry(const char* entry) {
+  const auto field = [entry](size_t i) { return kafka::LoadBigEndian<int64_t>(entry + 2 + 8 * i); };
+  return {ProducerId(field(0)), Offset(field(1)), Offset(field(2)), Offset(field(3))};
+}
+
+}  // namespace
 
 StatusOr<std::vector<AbortedTransactionEntry>> ReadTransactionIndex(const SegmentPlace& place) {
   const std::string path = place.Path(kTransactionIndexSuffix);
@@ -21,15 +29,14 @@ StatusOr<std::vector<AbortedTransactionEntry>> ReadTransactionIndex(const Segmen
   auto content = place.file_system->ReadFileToString(path);
   if (content.status().code() == StatusCode::kNotFound) return entries;
   if (!content.ok()) return content.status();
-  if (content->size() % kAbortedTransactionBytes != 0)
+  if (content->size() % kEntryBytes != 0)
     return MakeStatus(StatusCode::kDataLoss, "{} ends within an entry", path);
-  for (size_t at = 0; at < content->size(); at += kAbortedTransactionBytes) {
+  for (size_t at = 0; at < content->size(); at += kEntryBytes) {
     const char* entry = content->data() + at;
-    if (LoadBig<int16_t>(entry) != 0)
+    if (const auto version = kafka::LoadBigEndian<int16_t>(entry); version != 0)
       return MakeStatus(StatusCode::kDataLoss, "{} has an entry with the unsupported version {}", path,
-                        LoadBig<int16_t>(entry));
-    entries.push_back({ProducerId(LoadBig<int64_t>(entry + 2)), Offset(LoadBig<int64_t>(entry + 10)),
-                       Offset(LoadBig<int64_t>(entry + 18)), Offset(LoadBig<int64_t>(entry + 26))});
+                        version);
+    entries.push_back(DecodeEntry(entry));
   }
   return entries;
 }
@@ -42,7 +49,7 @@ Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransact
   }
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   // If a full disk has left an incomplete last entry, it is overwritten.
-  return file->WriteAt(size - size % kAbortedTransactionBytes, EncodeAbortedTransaction(entry));
+  return file->WriteAt(size - size % kEntryBytes, EncodeEntry(entry));
 }
 
 Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset) {
@@ -52,11 +59,11 @@ Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset) {
   if (!file.ok()) return file.status();
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, (*file)->Size());
   uint64_t keep = 0;
-  char entry[kAbortedTransactionBytes];
-  while (keep + kAbortedTransactionBytes <= size) {
+  char entry[kEntryBytes];
+  while (keep + kEntryBytes <= size) {
     DOHLE_ASSIGN_OR_RETURN(const size_t read, (*file)->ReadAt(keep, entry, sizeof(entry)));
-    if (read != sizeof(entry) || Offset(LoadBig<int64_t>(entry + 18)) >= offset) break;
-    keep += kAbortedTransactionBytes;
+    if (read != sizeof(entry) || DecodeEntry(entry).last_offset >= offset) break;
+    keep += kEntryBytes;
   }
   if (keep == 0) return place.file_system->Remove(path);
   if (keep == size) return OkStatus();

@@ -18,15 +18,12 @@ namespace dohle::storage {
 struct AbortedTransactionEntry {
   ProducerId producer_id;
   Offset first_offset;
-  Offset last_offset;
+  Offset last_offset;  // The offset of the marker.
+  // The first offset of the oldest other open transaction, or the offset after the marker if there is none.
   Offset last_stable_offset;
 
   friend bool operator==(const AbortedTransactionEntry&, const AbortedTransactionEntry&) = default;
 };
-
-inline constexpr size_t kAbortedTransactionBytes = 34;
-
-std::string EncodeAbortedTransaction(const AbortedTransactionEntry& entry);
 
 // Returns all entries, or none if the file does not exist. Returns kDataLoss if an entry is incomplete or has
 // an unknown version.

@@ -95,11 +95,12 @@ TEST_F(UnsyncedFilesTest, RollsIdlenessAndShutdownCloseOnlySyncedFiles) {
 
 TEST_F(UnsyncedFilesTest, TheRollsOfOtherLogsForceAFlush) {
   ASSERT_TRUE(watched_.CreateDirectories("/other").ok());
-  ProducerSnapshotFiles other({});
+  const PartitionDirectory directory(watched_, {"other", PartitionIndex(0)}, "/other");
+  ProducerSnapshotFiles other(directory);
   ProducerStates states;
   for (int i = 1; i <= 256; ++i) {
     states.set_end_offset(Offset(i));
-    ASSERT_TRUE(other.Take(watched_, "/other", states).ok());
+    ASSERT_TRUE(other.Take(states).ok());
   }
   EXPECT_FALSE(Append(testing::SimpleBatch(1, 1000, 800)).flush_due);
   EXPECT_TRUE(Append(testing::SimpleBatch(1, 1000, 800)).flush_due);

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "broker/storage/batch_header.h"
+#include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/env/file_system.h"
 
@@ -31,8 +32,8 @@ class WholeBatchReader {
   // Returns the next batch, which is valid until the next call. Returns an empty view at the limit, or if the
   // next bytes are not a complete and plausible batch. Blocks.
   StatusOr<std::string_view> Next() {
-    DOHLE_ASSIGN_OR_RETURN(const bool header_there, EnsureBuffered(kBatchHeaderBytes));
-    if (!header_there) return std::string_view();
+    DOHLE_ASSIGN_OR_RETURN(const bool has_header, EnsureBuffered(kBatchHeaderBytes));
+    if (!has_header) return std::string_view();
     const BatchHeader header = DecodeBatchHeader(buffer_.get() + used_);
     if (!header.plausible() || static_cast<uint64_t>(header.size()) > kMaxBatchBytes)
       return std::string_view();
@@ -42,8 +43,8 @@ class WholeBatchReader {
       DOHLE_RETURN_IF_ERROR(file_.ReadAt(position_ + size, following, sizeof(following)).status());
       if (!DecodeBatchHeader(following).plausible()) return std::string_view();
     }
-    DOHLE_ASSIGN_OR_RETURN(const bool there, EnsureBuffered(size));
-    if (!there) return std::string_view();
+    DOHLE_ASSIGN_OR_RETURN(const bool has_batch, EnsureBuffered(size));
+    if (!has_batch) return std::string_view();
     const std::string_view batch(buffer_.get() + used_, size);
     used_ += size;
     position_ += size;
@@ -56,6 +57,7 @@ class WholeBatchReader {
   static constexpr uint64_t kMaxBatchBytes = uint64_t{1} << 30;
   static constexpr size_t kLargeBatchBytes = 8 << 20;
   StatusOr<bool> EnsureBuffered(size_t size) {
+    DOHLE_CHECK(used_ <= filled_ && filled_ <= capacity_);
     if (filled_ - used_ >= size) return true;
     if (limit_ - position_ < size) return false;
     filled_ -= used_;

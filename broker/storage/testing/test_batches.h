@@ -10,6 +10,12 @@
 
 namespace dohle::storage::testing {
 
+template <typename T>
+void AppendBig(std::string& to, T number) {
+  to.resize(to.size() + sizeof(T));
+  kafka::StoreBigEndian(to.data() + to.size() - sizeof(T), number);
+}
+
 inline void AppendVarint(std::string& to, int64_t value) {
   auto bits = (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);
   while (bits >= 0x80) {
@@ -79,7 +85,7 @@ inline std::string Assemble(const TestBatch& batch, std::string_view records) {
   AppendBig<int32_t>(bytes, batch.base_sequence);
   AppendBig<int32_t>(bytes, count);
   bytes += records;
-  StoreBig<uint32_t>(bytes.data() + 17, kafka::RecordBatchView(bytes).ComputeCrc());
+  kafka::StoreBigEndian<uint32_t>(bytes.data() + 17, kafka::RecordBatchView(bytes).ComputeCrc());
   return bytes;
 }
 

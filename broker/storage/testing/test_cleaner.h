@@ -69,7 +69,7 @@ class LogCleanerFixture : public ::testing::Test {
   void Append(std::string batch, AppendOrigin origin = AppendOrigin::kClient) {
     auto result = log_->Append({batch.data(), batch.size()}, origin, LeaderEpoch(0), now_ms_);
     ASSERT_TRUE(result.ok()) << result.status();
-    ASSERT_EQ(result->rejection, AppendRejection::kNone) << result->rejection_reason;
+    ASSERT_EQ(result->rejection, kafka::ErrorCode::kNone) << result->rejection_reason;
   }
   void Put(const std::string& key, const std::string& value, kafka::Codec codec = kafka::Codec::kNone) {
     kafka::BatchOptions options;

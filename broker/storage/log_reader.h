@@ -1,0 +1,54 @@
+// Locates the batches for a fetch. It reads only batch headers and index pages.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/storage/damage.h"
+#include "broker/storage/leader_epoch_cache.h"
+#include "broker/storage/log_offsets.h"
+#include "broker/storage/segment_list.h"
+
+namespace dohle::storage {
+
+// An aborted transaction, as it appears in a Fetch response.
+struct AbortedTransaction {
+  ProducerId producer_id;
+  Offset first_offset;
+
+  friend bool operator==(const AbortedTransaction&, const AbortedTransaction&) = default;
+};
+
+struct ReadOptions {
+  Offset offset{0};
+  uint64_t max_bytes = 0;
+  // The exclusive end of the read. It is the high watermark or the last stable offset for a consumer, and the
+  // log end offset for a follower.
+  Offset upper_bound{0};
+  bool min_one_batch = true;          // If true, the first batch is returned even if it exceeds `max_bytes`.
+  bool aborted_transactions = false;  // If true, ReadResult::aborted is filled for a read_committed fetch.
+  bool may_block = true;  // If false, the read fails with kUnavailable instead of waiting for the disk.
+};
+
+struct ReadResult {
+  // The stored batches, starting with the one that contains the requested offset. They come from a single
+  // segment, and are empty at the upper bound. As in Kafka, the last batch may be cut off at `max_bytes`.
+  // Large reads are shortened to a batch boundary from the index.
+  env::FileSlice records;
+  bool has_more = false;  // True if more records follow below the upper bound.
+  // True if `records` contains only a part of the first batch. This requires `min_one_batch` to be false.
+  bool first_batch_incomplete = false;
+  Offset segment_base_offset{0};
+  uint64_t position = 0;  // The byte position of `records` in the segment.
+  std::vector<AbortedTransaction> aborted;
+  // Set if the first batch starts after the requested offset or has an unexpected leader epoch. The former is
+  // normal in a compacted log.
+  std::optional<Damage> irregularity;
+};
+
+// Locates the batches that `options` selects. The requested offset must be in [log start offset, log end
+// offset]. `epochs` is used only to detect irregularities. The caller holds the lane of the log.
+StatusOr<ReadResult> ReadBatches(SegmentList& segments, const LogOffsets& offsets,
+                                 const LeaderEpochCache& epochs, const ReadOptions& options);
+
+}  // namespace dohle::storage

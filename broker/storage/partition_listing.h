@@ -1,0 +1,35 @@
+// Lists the files of a log at startup, after it has completed or discarded the deletions, compactions and
+// repairs that a crash has interrupted.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/storage/partition_directory.h"
+
+namespace dohle::storage {
+
+// A file whose name starts with an offset, such as a segment's file or a producer snapshot.
+struct ListedFile {
+  std::string name;
+  Offset base_offset;
+  std::string suffix;  // The name from the first dot on, such as ".log" or ".index.swap".
+  bool is_directory = false;
+};
+
+struct PartitionListing {
+  // Returns the offsets of the regular files with this suffix.
+  std::set<Offset> OffsetsOf(std::string_view suffix) const;
+
+  std::vector<ListedFile> files;
+  // True if a deletion or a compaction was interrupted. This leaves the same traces as a lost segment.
+  bool removal_interrupted = false;
+  bool has_damage_checkpoint = false;
+};
+
+// Removes the *.deleted and *.cleaned files of `directory`, installs its *.swap files, and lists the result.
+// Blocks.
+StatusOr<PartitionListing> CleanUpAndList(const PartitionDirectory& directory);
+
+}  // namespace dohle::storage

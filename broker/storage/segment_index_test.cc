@@ -1,0 +1,36 @@
+#include "broker/storage/segment_index.h"
+
+#include <gtest/gtest.h>
+
+#include "broker/storage/testing/test_segments.h"
+
+namespace dohle::storage {
+namespace {
+
+using SegmentIndexTest = testing::SegmentsFixture;
+
+TEST_F(SegmentIndexTest, IndexesPositionsAndRisingTimestamps) {
+  AddSegment({100, 300, 200, 400});
+  SegmentIndex index(segments_.at(0).place());
+  ASSERT_TRUE(index.Load().ok());
+  EXPECT_EQ(index.offset_index_bytes(), 3 * OffsetPosition::kBytes);
+  EXPECT_EQ(index.time_index_bytes(), 2 * TimestampOffset::kBytes);
+  EXPECT_EQ(index.LookupOffset(Offset(0))->position, 0u);
+  EXPECT_EQ(index.LookupOffset(Offset(2))->position, 2 * batch_bytes_);
+  EXPECT_EQ(index.LookupTimestamp(399)->offset, Offset(1));
+  ASSERT_TRUE(index.TruncateTo(Offset(3)).ok());
+  ASSERT_TRUE(index.ScanTail(*segments_.at(0).file().value(), 3 * batch_bytes_).value());
+  EXPECT_EQ(index.max_timestamp()->timestamp_ms, 300);
+}
+
+TEST_F(SegmentIndexTest, RewindDistrustsEntriesBehindAHole) {
+  AddSegment({100, 200, 300, 400});
+  Overwrite(PathOf(0, kIndexSuffix), OffsetPosition::kBytes, std::string(OffsetPosition::kBytes, '\0'));
+  SegmentIndex index(segments_.at(0).place());
+  ASSERT_TRUE(index.Load().ok());
+  EXPECT_EQ(index.RewindBelow(end_, *segments_.at(0).file().value(), 4 * batch_bytes_)->offset, Offset(1));
+  EXPECT_EQ(index.max_timestamp()->timestamp_ms, 200);
+}
+
+}  // namespace
+}  // namespace dohle::storage
