@@ -78,31 +78,31 @@ void LogRegistry::ResolveInterruptedMoves(std::vector<StoredLog>& logs, LoadRepo
     const StoredPartition& stored = found.stored;
     if (stored.kind != Kind::kFuture) continue;
     const DirectoryId& directory = found.directory->id();
-    const LoadFailure unsettled{stored.partition, stored.path, OkStatus(), directory};
-    Status settled;
+    const LoadFailure failure{stored.partition, stored.path, OkStatus(), directory};
+    Status resolved;
     if (current.contains(stored.partition)) {
       // The partial copy is removed before the move restarts, because with two copies it would be impossible
       // to know which one is complete.
-      StatusOr<std::string> removed = RemoveUnloaded(unsettled);
-      settled = removed.status();
+      StatusOr<std::string> removed = RemoveUnloaded(failure);
+      resolved = removed.status();
       if (removed.ok()) {
         report.to_be_removed.push_back(*std::move(removed));
         report.moves.push_back({stored.partition, directory});
       }
     } else if (!offline_paths_.empty() || future[stored.partition] > 1) {
-      settled = MakeStatus(StatusCode::kFailedPrecondition,
-                           "it may be an incomplete copy of a log in an offline log directory");
+      resolved = MakeStatus(StatusCode::kFailedPrecondition,
+                            "it may be an incomplete copy of a log in an offline log directory");
     } else {
       // No current log exists. FutureLog::Replace() renames the current log only after the copy is complete,
       // so the copy can be used.
-      settled = PromoteFutureLog(file_system_, found);
+      resolved = PromoteFutureLog(file_system_, found);
     }
-    if (settled.ok()) continue;
-    log::Error("storage", "Not using the future log in {}: {}", stored.path, Message(settled));
-    if (env::IsDeviceFailure(settled)) MarkOffline(directory);
+    if (resolved.ok()) continue;
+    log::Error("storage", "Not using the future log in {}: {}", stored.path, Message(resolved));
+    if (env::IsDeviceFailure(resolved)) MarkOffline(directory);
     if (current.contains(stored.partition)) continue;
-    report.failures.push_back(unsettled);
-    report.failures.back().status = std::move(settled);
+    report.failures.push_back(failure);
+    report.failures.back().status = std::move(resolved);
   }
 }
 

@@ -93,7 +93,6 @@ Status Segment::Append(const ParsedBatches& batches, int32_t index_interval_byte
     // The records are already written, so a failure is ignored. If the disk is full, the index entries stay
     // buffered and are written later.
     if (index_.write_due()) (void)index_.Write();
-    if (size_ == 0) first_timestamp_ms_ = batches.headers.front().max_timestamp;
     size_ += batches.bytes.size();
     return done;
   }
@@ -150,7 +149,6 @@ void Segment::Reload(uint64_t size) {
   DOHLE_CHECK(!has_unsynced_files());
   file_ = SegmentFile();
   index_.Unload();
-  first_timestamp_ms_.reset();
   size_ = size;
 }
 
@@ -186,13 +184,13 @@ Status Segment::TruncateAbortedTransactions(Offset offset) {
 }
 
 Status Segment::LoadFirstTimestamp() {
-  if (first_timestamp_ms_.has_value() || size_ == 0) return OkStatus();
+  if (index_.first_timestamp_ms().has_value()) return OkStatus();
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, FileToRead());
   BatchScanner scanner(*file, 0, size_);
   const StatusOr<bool> found = scanner.Next();
   // A damaged first batch must not stop appends. The segment is then rolled by its age.
   if (!found.ok() && !IndicatesDamage(found.status())) return found.status();
-  first_timestamp_ms_ = found.ok() && *found ? scanner.header().max_timestamp : -1;
+  index_.set_first_timestamp_ms(found.ok() && *found ? scanner.header().max_timestamp : -1);
   return OkStatus();
 }
 
@@ -204,8 +202,8 @@ StatusOr<bool> Segment::ShouldRoll(const RollLimits& limits, uint64_t bytes, Off
   if (index_.IsFull(limits.index_bytes)) return true;
   if (size_ == 0) return false;
   DOHLE_RETURN_IF_ERROR(LoadFirstTimestamp());
-  const bool has_time = first_timestamp_ms_.value_or(-1) >= 0;
-  const int64_t waited_ms = has_time ? max_timestamp_ms - *first_timestamp_ms_ : now_ms - created_ms_;
+  const int64_t first_ms = *index_.first_timestamp_ms();
+  const int64_t waited_ms = first_ms >= 0 ? max_timestamp_ms - first_ms : now_ms - created_ms_;
   return waited_ms > limits.segment_ms;
 }
 
@@ -320,7 +318,6 @@ StatusOr<Offset> Segment::TruncateTo(Offset offset) {
     size_ = first->position;
   }
   DOHLE_RETURN_IF_ERROR(index_.TruncateTo(offset));
-  first_timestamp_ms_.reset();
   DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, this->file());
   DOHLE_ASSIGN_OR_RETURN(const bool index_is_valid, index_.ScanTail(*file, size_));
   if (!index_is_valid) DOHLE_RETURN_IF_ERROR(RebuildIndexes());

@@ -133,9 +133,6 @@ class Segment {
   SegmentIndex index_{place_};
   std::shared_ptr<env::File> transaction_index_;  // Null unless it has unsynced writes.
   uint64_t size_ = 0;
-  // The maximum timestamp of the first batch. It is unset if the segment is empty or it has not been read
-  // yet.
-  std::optional<int64_t> first_timestamp_ms_;
   int64_t created_ms_;
   bool maybe_transaction_index_ = true;
   // True if the file still contains bytes of a failed append beyond `size_`.

@@ -36,7 +36,8 @@ StatusOr<bool> PointsToItsBatch(const OffsetPosition& entry, const env::File& fi
 
 void SegmentIndex::Begin() {
   for (IndexFile* index : both()) index->Begin();
-  progress_ = {TimestampOffset::SegmentStart(place_.base_offset)};
+  progress_.max_timestamp = TimestampOffset::SegmentStart(place_.base_offset);
+  progress_.bytes_since_entry = 0;
 }
 
 Status SegmentIndex::Create() {
@@ -53,7 +54,7 @@ Status SegmentIndex::Load() {
 void SegmentIndex::Unload() {
   offsets_ = {};
   times_ = {};
-  progress_.max_timestamp.reset();
+  progress_ = {};
 }
 
 StatusOr<OffsetPosition> SegmentIndex::LookupOffset(Offset offset, bool may_block) {
@@ -102,6 +103,7 @@ Status SegmentIndex::Add(std::span<const BatchHeader> headers, uint64_t position
   const uint64_t time_entries = times_.count();
   const Progress before = progress_;
   for (const BatchHeader& header : headers) {
+    if (position == 0) progress_.first_timestamp_ms = header.max_timestamp;
     progress_.ObserveTimestamp(header);
     if (progress_.bytes_since_entry > static_cast<uint64_t>(interval_bytes)) {
       offsets_.Add(place_, {header.last_offset(), static_cast<uint32_t>(position)});
@@ -147,7 +149,9 @@ Status SegmentIndex::AddAll(const env::File& file, uint64_t size) {
 
 Status SegmentIndex::TruncateTo(Offset offset) {
   DOHLE_RETURN_IF_ERROR(offsets_.TruncateTo(place_, offset));
-  return times_.TruncateTo(place_, offset);
+  DOHLE_RETURN_IF_ERROR(times_.TruncateTo(place_, offset));
+  progress_.first_timestamp_ms.reset();
+  return OkStatus();
 }
 
 StatusOr<bool> SegmentIndex::ScanTail(const env::File& file, uint64_t size) {

@@ -50,6 +50,9 @@ class SegmentIndex {
 
   // Returns the greatest timestamp of the segment, or nothing before LoadMaxTimestamp().
   const std::optional<TimestampOffset>& max_timestamp() const { return progress_.max_timestamp; }
+  // Returns the greatest timestamp of the first batch, if Add() has seen that batch or the caller has set it.
+  const std::optional<int64_t>& first_timestamp_ms() const { return progress_.first_timestamp_ms; }
+  void set_first_timestamp_ms(int64_t timestamp_ms) { progress_.first_timestamp_ms = timestamp_ms; }
   // Takes the greatest timestamp from the last entry of the time index.
   Status LoadMaxTimestamp();
   // Returns false if that entry is missing or cannot be right. `has_batches` is false for an empty segment.
@@ -99,6 +102,7 @@ class SegmentIndex {
     }
 
     std::optional<TimestampOffset> max_timestamp;
+    std::optional<int64_t> first_timestamp_ms;
     uint64_t bytes_since_entry = 0;
   };
   std::array<IndexFile*, 2> both() { return {&offsets_, &times_}; }
