@@ -35,9 +35,9 @@ StatusOr<storage::AppendResult> RejectedProducers::OnAppend(std::span<const char
   if (!sequence) return appended;
   if (!appended.ok()) {
     RecordRejection(*sequence, appended.status());
-  } else if (appended->rejection == storage::AppendRejection::kOutOfOrderSequenceNumber) {
+  } else if (appended->rejection == kafka::ErrorCode::kOutOfOrderSequenceNumber) {
     DOHLE_RETURN_IF_ERROR(TakeError(sequence->producer));
-  } else if (appended->rejection == storage::AppendRejection::kNone) {
+  } else if (appended->rejection == kafka::ErrorCode::kNone) {
     Forget(sequence->producer);
   }
   return appended;

@@ -43,7 +43,7 @@ env::Task<StatusOr<Offset>> GroupPartitionLog::Append(PartitionIndex index, std:
     co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(appended.status()));
   }
   // A rejected batch was not written, so there is no offset to wait for.
-  if (appended->rejection != storage::AppendRejection::kNone) {
+  if (appended->rejection != kafka::ErrorCode::kNone) {
     co_return MakeStatus(StatusCode::kResourceExhausted, "{}", appended->rejection_reason);
   }
   const TopicMetrics& topic = metrics_.Of(*partition);

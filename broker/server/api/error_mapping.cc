@@ -1,6 +1,5 @@
 #include "broker/server/api/error_mapping.h"
 
-#include "broker/storage/log.h"
 #include "lib/env/file_system.h"
 
 namespace dohle::server {
@@ -64,24 +63,6 @@ kafka::ErrorCode PartitionError(const Status& status) {
     default:
       return kafka::ErrorCode::kUnknownServerError;
   }
-}
-
-kafka::ErrorCode RejectionError(storage::AppendRejection rejection) {
-  switch (rejection) {
-    case storage::AppendRejection::kNone:
-      return kafka::ErrorCode::kNone;
-    case storage::AppendRejection::kOutOfOrderSequenceNumber:
-      return kafka::ErrorCode::kOutOfOrderSequenceNumber;
-    case storage::AppendRejection::kInvalidProducerEpoch:
-      return kafka::ErrorCode::kInvalidProducerEpoch;
-    case storage::AppendRejection::kInvalidTxnState:
-      return kafka::ErrorCode::kInvalidTxnState;
-    case storage::AppendRejection::kTransactionCoordinatorFenced:
-      return kafka::ErrorCode::kTransactionCoordinatorFenced;
-    case storage::AppendRejection::kRecordListTooLarge:
-      return kafka::ErrorCode::kRecordListTooLarge;
-  }
-  return kafka::ErrorCode::kUnknownServerError;
 }
 
 }  // namespace dohle::server

@@ -9,10 +9,6 @@
 #include "lib/base/status.h"
 #include "lib/kafka/error_code.h"
 
-namespace dohle::storage {
-enum class AppendRejection : uint8_t;
-}  // namespace dohle::storage
-
 namespace dohle::server {
 
 // Apache Kafka's default message for INVALID_REQUEST, which it sends when it has no specific message.
@@ -45,7 +41,5 @@ kafka::ErrorCode ReadError(const replica::FetchedPartition& fetched);
 //   kAborted             NOT_ENOUGH_REPLICAS_AFTER_APPEND
 //   kNotFound            UNKNOWN_TOPIC_OR_PARTITION
 kafka::ErrorCode PartitionError(const Status& status);
-// Returns the Kafka error code that has the same name as `rejection`.
-kafka::ErrorCode RejectionError(storage::AppendRejection rejection);
 
 }  // namespace dohle::server

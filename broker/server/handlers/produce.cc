@@ -23,8 +23,6 @@ namespace {
 using kafka::ErrorCode;
 using kafka::ProduceRequest;
 using kafka::ProduceResponse;
-using storage::AppendRejection;
-using storage::ValidationError;
 
 using RequestedPartition = ProduceRequest::PartitionProduceData;
 using PartitionResult = ProduceResponse::PartitionProduceResponse;
@@ -58,26 +56,6 @@ struct Pending {
   size_t index;
 };
 
-ErrorCode ErrorOf(ValidationError error) {
-  switch (error) {
-    case ValidationError::kNone:
-      return ErrorCode::kNone;
-    case ValidationError::kCorruptMessage:
-      return ErrorCode::kCorruptMessage;
-    case ValidationError::kInvalidRecord:
-      return ErrorCode::kInvalidRecord;
-    case ValidationError::kMessageTooLarge:
-      return ErrorCode::kMessageTooLarge;
-    case ValidationError::kInvalidTimestamp:
-      return ErrorCode::kInvalidTimestamp;
-    case ValidationError::kUnsupportedCompressionType:
-      return ErrorCode::kUnsupportedCompressionType;
-    case ValidationError::kUnknownServerError:
-      return ErrorCode::kUnknownServerError;
-  }
-  return ErrorCode::kUnknownServerError;
-}
-
 void Refuse(ErrorCode error, std::string message, PartitionResult* reply) {
   reply->error_code = Code(error);
   reply->base_offset = -1;
@@ -85,14 +63,14 @@ void Refuse(ErrorCode error, std::string message, PartitionResult* reply) {
 }
 
 void RefuseRecords(storage::ValidationResult& invalid, bool explain, PartitionResult* reply) {
-  if (!explain) return Refuse(ErrorOf(invalid.error), "", reply);
+  if (!explain) return Refuse(invalid.error, "", reply);
   for (storage::RecordError& record : invalid.record_errors) {
     ProduceResponse::BatchIndexAndErrorMessage error;
     error.batch_index = record.batch_index;
     error.batch_index_error_message = kafka::Text(std::move(record.message));
     reply->record_errors.push_back(std::move(error));
   }
-  Refuse(ErrorOf(invalid.error), invalid.include_message_in_response ? std::move(invalid.message) : "",
+  Refuse(invalid.error, invalid.include_message_in_response ? std::move(invalid.message) : "",
          reply);
 }
 
@@ -119,7 +97,7 @@ void CountRefusal(const ServerMetrics& metrics, const TopicMetrics& topic, const
 void CountInvalidRecords(const ServerMetrics& metrics, const storage::ValidationResult& invalid) {
   if (invalid.unknown_magic) {
     metrics.invalid_magic_records.Increment();
-  } else if (invalid.error == ValidationError::kCorruptMessage) {
+  } else if (invalid.error == ErrorCode::kCorruptMessage) {
     metrics.invalid_crc_records.Increment();
   }
   metrics.no_key_compacted_records.Increment(static_cast<uint64_t>(invalid.records_without_key));
@@ -178,14 +156,14 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
     co_return reply;
   }
   replica::Appended& result = *appended;
-  if (result.rejection != AppendRejection::kNone) {
+  if (result.rejection != ErrorCode::kNone) {
     if (progress.MayExplainRejection()) {
       log::LimitedInfo("server", "Rejected records from {} for partition {}: {}",
                        context.connection.client_host, ToString(partition->name()), result.rejection_reason);
     }
     // Like Apache Kafka, the response includes the log start offset but not the reason.
     reply.log_start_offset = result.log_start_offset.value();
-    Refuse(RejectionError(result.rejection), "", &reply);
+    Refuse(result.rejection, "", &reply);
     CountRefusal(components.metrics, topic, reply, bytes);
     co_return reply;
   }

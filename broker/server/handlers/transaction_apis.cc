@@ -51,7 +51,7 @@ env::Task<ErrorCode> Append(const BrokerConfig& config, const env::Clock& clock,
   const std::span<char> bytes(batch.data(), batch.size());
   const auto appended = co_await partition->Append(bytes, options);
   if (!appended.ok()) co_return PartitionError(appended.status());
-  if (appended->rejection != storage::AppendRejection::kNone) co_return RejectionError(appended->rejection);
+  if (appended->rejection != kafka::ErrorCode::kNone) co_return appended->rejection;
   if (appended->committed) co_return ErrorCode::kNone;
   const absl::Duration timeout = absl::Milliseconds(config.network.request_timeout_ms);
   const Status committed =
