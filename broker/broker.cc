@@ -72,8 +72,10 @@ env::Task<void> LogWhileWaiting(std::shared_ptr<env::StopSignal> done, std::stri
 
 // The members are declared in order of construction, and are destroyed in reverse order.
 struct Broker::Parts {
-  Parts(env::Env& environment, server::LoadedConfig config, std::string name, OnFailure failed)
+  Parts(env::Env& environment, server::LoadedConfig config, std::string name, OnFailure failed,
+        SafetyRules safety_rules)
       : env(environment),
+        rules(safety_rules),
         on_failure(std::move(failed)),
         live_config(std::move(config)),
         departed_brokers(env.clock, absl::Milliseconds(this->config().controller.broker_session_timeout_ms)),
@@ -103,6 +105,7 @@ struct Broker::Parts {
   std::vector<const server::KafkaServer*> Servers() const;
 
   env::Env& env;
+  const SafetyRules rules;
   const OnFailure on_failure;
   server::LiveConfig live_config;
   server::DepartedBrokers departed_brokers;
@@ -137,8 +140,10 @@ struct Broker::Parts {
   bool stopped = false;
 };
 
-Broker::Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure)
-    : parts_(std::make_unique<Parts>(env, std::move(config), std::move(host_name), std::move(on_failure))) {}
+Broker::Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure,
+               SafetyRules rules)
+    : parts_(std::make_unique<Parts>(env, std::move(config), std::move(host_name), std::move(on_failure),
+                                     rules)) {}
 
 Broker::~Broker() = default;
 
@@ -172,6 +177,7 @@ Status Broker::Parts::OpenStorage() {
   options.transport = &env.transport;
   options.random = &env.random;
   options.cluster_id = cluster_id;
+  options.rules = rules.quorum;
   options.directory_id = properties.directory_id;
   options.metrics = {{&env.clock, server_metrics.log_flush_time_us},
                      server_metrics.controller_queue_time_us,
@@ -191,13 +197,14 @@ void Broker::Parts::MakeComponents() {
       ToControllerConfig(config(), controller_listeners.AdvertisedEndpoints());
   options.cluster_id = cluster_id;
   options.incarnation_id = env.random.NextUuid();
+  options.rules = rules.controller;
   control =
       std::make_unique<ControlPlane>(std::move(options), live_config, *metadata_log, server_metrics, env);
   data = std::make_unique<DataPlane>(
       env,
       DataPlane::Components{live_config, metadata_log->cache(), *logs, control->isr_updates,
                             control->broker_epoch, suspected_brokers, server_metrics},
-      incarnation_id);
+      incarnation_id, rules.replication);
 
   group_log = std::make_unique<server::GroupPartitionLog>(data->partitions(), topic_metrics, env.clock,
                                                           env.blocking_pool);
@@ -372,7 +379,7 @@ env::Task<Status> Broker::Parts::CloseLogs() {
     const BrokerEpoch epoch = control->broker_epoch.Get();
     if (epoch > BrokerEpoch(-1)) co_return co_await data->replicas().directories().ShutDown(epoch);
     co_return co_await data->replicas().directories().ShutDown(logs->previous_broker_epoch(),
-                                                 registration->incarnation_id());
+                                                               registration->incarnation_id());
   }
   if (logs == nullptr) co_return OkStatus();
   auto mark = [this]() -> Status {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/server/config/broker_config.h"
+#include "broker/startup/safety_rules.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/task.h"
@@ -24,8 +25,9 @@ class Broker {
   // and not while the broker is stopping.
   using OnFailure = std::function<void(const Status&)>;
 
-  // `host_name` replaces an empty host in the listener configuration. `env` must outlive the broker.
-  Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure);
+  // `host_name` replaces an empty host in the listener configuration. `env` must outlive the broker. Only tests pass `rules`.
+  Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure,
+         SafetyRules rules = {});
   ~Broker();
 
   // Starts the node, and returns once it serves requests. If it returns an error, the caller must still call

@@ -10,8 +10,12 @@
 
 namespace dohle {
 
-DataPlane::DataPlane(env::Env& env, Components components, const Uuid& incarnation_id)
+DataPlane::DataPlane(env::Env& env, Components components, const Uuid& incarnation_id,
+                     replica::ReplicationRules rules)
     : env_(env), components_(components), config_(components.live_config.startup_config().config) {
+  replication_ = server::MakeReplicationContext(env_, config_, components_.metadata, components_.metrics,
+                                                &components_.isr_updates);
+  replication_.rules = rules;
   MakeReplicas(incarnation_id);
   MakeMaintenance();
   MakeFetchers();
@@ -24,8 +28,6 @@ std::optional<env::Endpoint> DataPlane::InterBrokerEndpoint(NodeId broker) const
 
 void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
   replica::ReplicaSetOptions options = ToReplicaSetOptions(config_, env_.executors.size());
-  replication_ = server::MakeReplicationContext(env_, config_, components_.metadata, components_.metrics,
-                                                &components_.isr_updates);
   options.incarnation_id = incarnation_id;
   options.replication = &replication_;
   options.flush_times = {&env_.clock, components_.metrics.log_flush_time_us};

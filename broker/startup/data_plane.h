@@ -35,7 +35,8 @@ class DataPlane {
   };
 
   // `incarnation_id` is the id with which this process registers. `env` must outlive this object.
-  DataPlane(env::Env& env, Components components, const Uuid& incarnation_id);
+  DataPlane(env::Env& env, Components components, const Uuid& incarnation_id,
+            replica::ReplicationRules rules);
 
   const replica::PartitionRegistry& partitions() const { return partitions_; }
   replica::ReplicaSet& replicas() { return *replicas_; }

@@ -153,8 +153,9 @@ void Cluster::Start(size_t i) {
   env::Env& env = member.node->env();
   if (size() > 1 && !std::exchange(member.formatted, true)) Format(i);
   member.failed = std::make_shared<bool>(false);
-  member.broker = std::make_unique<Broker>(env, Config(i), member.node->name(),
-                                           [failed = member.failed](const Status&) { *failed = true; });
+  member.broker = std::make_unique<Broker>(
+      env, Config(i), member.node->name(), [failed = member.failed](const Status&) { *failed = true; },
+      options_.rules);
   member.start_at.reset();
   member.started.reset();
   member.outcome = std::make_shared<std::optional<Status>>();

@@ -25,6 +25,7 @@ struct ClusterOptions {
   bool long_idle_intervals = false;  // Lengthens the replica fetch wait and the metadata idle interval.
   int64_t roll_ms = 5000;
   int64_t snapshot_bytes = 4000;  // The amount of metadata records between two snapshots.
+  SafetyRules rules;
 };
 
 class Cluster {

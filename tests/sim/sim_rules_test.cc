@@ -7,11 +7,8 @@
 #include <csignal>
 #include <cstdlib>
 #include <string>
-#include <vector>
 
-#include "broker/controller/rules.h"
-#include "broker/metadata/rules.h"
-#include "broker/replica/rules.h"
+#include "broker/startup/safety_rules.h"
 #include "lib/base/log.h"
 #include "lib/base/testing/test_sanitized.h"
 #include "tests/sim/scenario.h"
@@ -26,9 +23,9 @@ constexpr double kMaxSeconds = kSanitized ? 1200 : 60;
 constexpr double kMaxSecondsOnDemand = 20 * kMaxSeconds;
 
 struct DisabledRule {
-  const char* of;
+  const char* name;
   int nodes;
-  std::vector<bool*> rules;
+  SafetyRules rules;
 };
 
 class MutationTest : public testing::TestWithParam<DisabledRule> {
@@ -37,23 +34,18 @@ class MutationTest : public testing::TestWithParam<DisabledRule> {
     log::LogToStderr();
     log::SetLevel(log::Level::kError);
   }
-  ~MutationTest() override {
-    replica::g_rules = {};
-    controller::g_rules = {};
-    metadata::g_rules = {};
-  }
 };
 
 void Search(const DisabledRule& disabled_rule, double max_seconds) {
   ClusterOptions options;
   options.nodes = disabled_rule.nodes;
-  for (bool* rule : disabled_rule.rules) *rule = false;
+  options.rules = disabled_rule.rules;
   const double began = ProcessorSeconds();
   for (uint64_t seed = 1;; ++seed) {
     const RunResult result = RunSeed(seed, options, QuietPeriods::kNever);
     const double seconds = ProcessorSeconds() - began;
-    ASSERT_LT(seconds, max_seconds) << "No violation was found in time without the rule " << disabled_rule.of
-                                    << " in " << seed << " seeds";
+    ASSERT_LT(seconds, max_seconds) << "No violation was found in time without the rule "
+                                    << disabled_rule.name << " in " << seed << " seeds";
     if (result.violations.empty()) continue;
     fmt::print("found by seed {} after {:.1f} s: {}\n", seed, seconds, result.violations.front());
     return;
@@ -63,21 +55,22 @@ void Search(const DisabledRule& disabled_rule, double max_seconds) {
 TEST_P(MutationTest, SimulationDetectsDisabledRule) { Search(GetParam(), kMaxSeconds); }
 
 std::string NameOf(const testing::TestParamInfo<DisabledRule>& disabled_rule) {
-  return disabled_rule.param.of;
+  return disabled_rule.param.name;
 }
 
 INSTANTIATE_TEST_SUITE_P(
     Found, MutationTest,
-    testing::Values(DisabledRule{"HighWatermarkWaits", 3, {&replica::g_rules.high_watermark_waits}},
-                    DisabledRule{"ReadBelowHighWatermark", 3, {&replica::g_rules.read_below_high_watermark}},
-                    DisabledRule{"CheckSequences", 1, {&replica::g_rules.check_sequences}},
-                    DisabledRule{"FlushBeforeAnswer", 1, {&replica::g_rules.flush_before_response}},
-                    DisabledRule{"ElectInSync", 3, {&controller::g_rules.elect_in_sync}},
-                    DisabledRule{"FindDivergence", 3, {&replica::g_rules.find_divergence}},
-                    DisabledRule{"MinInSyncReplicas", 3, {&replica::g_rules.min_in_sync_replicas}},
-                    DisabledRule{"JoinCaughtUp", 3, {&replica::g_rules.join_caught_up}},
-                    DisabledRule{"UncleanStopCounts", 3, {&controller::g_rules.unclean_shutdown_clears_elr}},
-                    DisabledRule{"Majority", 4, {&metadata::g_rules.majority}}),
+    testing::Values(
+        DisabledRule{"HighWatermarkWaits", 3, {.replication = {.high_watermark_waits = false}}},
+        DisabledRule{"ReadBelowHighWatermark", 3, {.replication = {.read_below_high_watermark = false}}},
+        DisabledRule{"CheckSequences", 1, {.replication = {.check_sequences = false}}},
+        DisabledRule{"FlushBeforeResponse", 1, {.replication = {.flush_before_response = false}}},
+        DisabledRule{"ElectInSync", 3, {.controller = {.elect_in_sync = false}}},
+        DisabledRule{"FindDivergence", 3, {.replication = {.find_divergence = false}}},
+        DisabledRule{"MinInSyncReplicas", 3, {.replication = {.min_in_sync_replicas = false}}},
+        DisabledRule{"JoinCaughtUp", 3, {.replication = {.join_caught_up = false}}},
+        DisabledRule{"UncleanShutdownClearsElr", 3, {.controller = {.unclean_shutdown_clears_elr = false}}},
+        DisabledRule{"Majority", 4, {.quorum = {.majority = false}}}),
     NameOf);
 
 // The simulation has not detected the absence of these rules yet, so the search runs only on request.
@@ -89,15 +82,15 @@ TEST_P(UndetectedMutationTest, SimulationDetectsDisabledRule) {
   Search(GetParam(), kMaxSecondsOnDemand);
 }
 
-INSTANTIATE_TEST_SUITE_P(Sought, UndetectedMutationTest,
-                         testing::Values(DisabledRule{"CheckBrokerEpochs",
-                                                      3,
-                                                      {&replica::g_rules.check_broker_epochs,
-                                                       &controller::g_rules.check_broker_epochs}},
-                                         DisabledRule{
-                                             "OneVoteAnEpoch", 3, {&metadata::g_rules.one_vote_per_epoch}},
-                                         DisabledRule{"PersistVotes", 3, {&metadata::g_rules.persist_votes}}),
-                         NameOf);
+INSTANTIATE_TEST_SUITE_P(
+    Sought, UndetectedMutationTest,
+    testing::Values(DisabledRule{"CheckBrokerEpochs",
+                                 3,
+                                 {.controller = {.check_broker_epochs = false},
+                                  .replication = {.check_broker_epochs = false}}},
+                    DisabledRule{"OneVotePerEpoch", 3, {.quorum = {.one_vote_per_epoch = false}}},
+                    DisabledRule{"PersistVotes", 3, {.quorum = {.persist_votes = false}}}),
+    NameOf);
 
 }  // namespace
 }  // namespace dohle::sim

@@ -70,8 +70,7 @@ void RefuseRecords(storage::ValidationResult& invalid, bool explain, PartitionRe
     error.batch_index_error_message = kafka::Text(std::move(record.message));
     reply->record_errors.push_back(std::move(error));
   }
-  Refuse(invalid.error, invalid.include_message_in_response ? std::move(invalid.message) : "",
-         reply);
+  Refuse(invalid.error, invalid.include_message_in_response ? std::move(invalid.message) : "", reply);
 }
 
 // Returns whether `error` counts as a failed produce request in the metrics. Apache Kafka excludes these

@@ -80,7 +80,8 @@ env::Task<StatusOr<Registration::HeartbeatResult>> Registration::SendHeartbeat(b
   request.broker_epoch = epoch_.Get().value();
   reported_offset_ = log_.applied_offset();
   request.current_metadata_offset = reported_offset_.value();
-  if (options_.replicas != nullptr) request.offline_log_dirs = options_.replicas->directories().offline()->ids;
+  if (options_.replicas != nullptr)
+    request.offline_log_dirs = options_.replicas->directories().offline()->ids;
   if (options_.cordoned_log_dirs && log_.cache().Current()->features.metadata_version() >= kCordoning)
     request.cordoned_log_dirs = options_.cordoned_log_dirs();
   request.want_fence = false;

@@ -1,0 +1,18 @@
+// Collects the switches for the rules that keep a cluster from losing records. The product always runs with
+// all rules enabled. The cluster simulation disables one at a time, to prove that it detects the resulting
+// bug (tests/sim/sim_rules_test.cc).
+#pragma once
+
+#include "broker/controller/rules.h"
+#include "broker/raft/rules.h"
+#include "broker/replica/rules.h"
+
+namespace dohle {
+
+struct SafetyRules {
+  raft::RaftRules quorum;
+  controller::ControllerRules controller;
+  replica::ReplicationRules replication;
+};
+
+}  // namespace dohle
