@@ -1,7 +1,8 @@
 #include "broker/metadata/control_records.h"
 
-#include <algorithm>
-
+#include "broker/metadata/registration_fields.h"
+#include "lib/base/check.h"
+#include "lib/kafka/codec.h"
 #include "lib/kafka/control_record.h"
 #include "lib/kafka/messages/kraft_version_record.h"
 #include "lib/kafka/messages/leader_change_message.h"
@@ -10,7 +11,6 @@
 #include "lib/kafka/messages/voters_record.h"
 #include "lib/kafka/reader.h"
 #include "lib/kafka/record.h"
-#include "lib/kafka/writer.h"
 
 namespace dohle::metadata {
 namespace {
@@ -20,12 +20,10 @@ using kafka::ControlRecordType;
 constexpr size_t kMaxControlBatchBytes = size_t{1} << 20;
 
 template <typename Message>
-void Append(ControlRecordType type, const Message& message, int64_t now_ms,
-            kafka::RecordBatchBuilder* batch) {
-  kafka::Writer writer(kafka::EncodedSize(message, 0));
-  kafka::Encode(message, 0, writer);
+void Append(ControlRecordType type, Message message, int64_t now_ms, kafka::RecordBatchBuilder* batch) {
+  message.version = 0;
   const std::string key = kafka::ControlRecordKey(type);
-  const std::string value = kafka::BytesOrDie(kafka::TakeBytes(writer.Finish()));
+  const std::string value = kafka::EncodeToBytes(message, 0);
   batch->Append(now_ms, key, value);
 }
 
@@ -44,7 +42,6 @@ Status Read(std::string_view value, Record* record) {
 void AppendLeaderChangeRecord(const raft::AppendLeaderChange& change, NodeId leader, int64_t now_ms,
                               kafka::RecordBatchBuilder* batch) {
   kafka::LeaderChangeMessage message;
-  message.version = 0;
   message.leader_id = leader.value();
   for (const NodeId id : change.voters) message.voters.emplace_back().voter_id = id.value();
   for (const NodeId id : change.granting_voters) message.granting_voters.emplace_back().voter_id = id.value();
@@ -52,25 +49,17 @@ void AppendLeaderChangeRecord(const raft::AppendLeaderChange& change, NodeId lea
 }
 
 void AppendKraftVersionRecord(int16_t level, int64_t now_ms, kafka::RecordBatchBuilder* batch) {
-  kafka::KRaftVersionRecord message;
-  message.version = 0;
-  message.kraft_version = level;
+  const kafka::KRaftVersionRecord message{.kraft_version = level};
   Append(ControlRecordType::kKraftVersion, message, now_ms, batch);
 }
 
 void AppendVotersRecord(const raft::VoterSet& voters, int64_t now_ms, kafka::RecordBatchBuilder* batch) {
   kafka::VotersRecord message;
-  message.version = 0;
   for (const raft::Voter& voter : voters.voters) {
     auto& out = message.voters.emplace_back();
     out.voter_id = voter.key.id.value();
     out.voter_directory_id = voter.key.directory_id;
-    for (const raft::VoterEndpoint& endpoint : voter.endpoints) {
-      auto& listener = out.endpoints.emplace_back();
-      listener.name = endpoint.name;
-      listener.host = endpoint.host;
-      listener.port = endpoint.port;
-    }
+    AddEndpoints(voter.endpoints, &out.endpoints);
     out.kraft_version_feature.min_supported_version = voter.min_kraft_version;
     out.kraft_version_feature.max_supported_version = voter.max_kraft_version;
   }
@@ -79,16 +68,12 @@ void AppendVotersRecord(const raft::VoterSet& voters, int64_t now_ms, kafka::Rec
 
 void AppendSnapshotHeader(int64_t last_contained_log_timestamp_ms, int64_t now_ms,
                           kafka::RecordBatchBuilder* batch) {
-  kafka::SnapshotHeaderRecord message;
-  message.version = 0;
-  message.last_contained_log_timestamp = last_contained_log_timestamp_ms;
+  const kafka::SnapshotHeaderRecord message{.last_contained_log_timestamp = last_contained_log_timestamp_ms};
   Append(ControlRecordType::kSnapshotHeader, message, now_ms, batch);
 }
 
 void AppendSnapshotFooter(int64_t now_ms, kafka::RecordBatchBuilder* batch) {
-  kafka::SnapshotFooterRecord message;
-  message.version = 0;
-  Append(ControlRecordType::kSnapshotFooter, message, now_ms, batch);
+  Append(ControlRecordType::kSnapshotFooter, kafka::SnapshotFooterRecord(), now_ms, batch);
 }
 
 StatusOr<SnapshotMark> ApplyControlRecord(std::string_view key, std::string_view value, ControlState* state,
@@ -121,36 +106,27 @@ StatusOr<SnapshotMark> ApplyControlRecord(std::string_view key, std::string_view
       for (const auto& in : record.voters) {
         raft::Voter& voter = state->voters.voters.emplace_back();
         voter.key = {NodeId(in.voter_id), in.voter_directory_id};
-        for (const auto& listener : in.endpoints) {
-          voter.endpoints.push_back(
-              {std::string(listener.name.view()), std::string(listener.host.view()), listener.port});
-        }
+        voter.endpoints = ToVoterEndpoints(in.endpoints);
         voter.min_kraft_version = in.kraft_version_feature.min_supported_version;
         voter.max_kraft_version = in.kraft_version_feature.max_supported_version;
       }
-      std::sort(state->voters.voters.begin(), state->voters.voters.end(),
-                [](const raft::Voter& a, const raft::Voter& b) { return a.key.id < b.key.id; });
+      state->voters.Sort();
       return SnapshotMark::kNone;
     }
-    case ControlRecordType::kLeaderChange:
-    case ControlRecordType::kAbort:
-    case ControlRecordType::kCommit:
+    default:
       return SnapshotMark::kNone;
   }
-  return SnapshotMark::kNone;
 }
 
-StatusOr<bool> ApplyControlBatch(const kafka::RecordBatchView& batch, ControlState* state) {
-  StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(batch, kMaxControlBatchBytes);
-  if (!reader.ok()) return reader.status();
-  const ControlState before = *state;
+Status ApplyControlBatch(const kafka::RecordBatchView& batch, ControlState* state) {
+  DOHLE_CHECK(batch.is_control());
+  DOHLE_ASSIGN_OR_RETURN(auto reader, kafka::RecordReader::Open(batch, kMaxControlBatchBytes));
   kafka::Record record;
-  while (reader->Next(&record)) {
+  while (reader.Next(&record)) {
     DOHLE_RETURN_IF_ERROR(
         ApplyControlRecord(record.key.value_or(""), record.value.value_or(""), state).status());
   }
-  DOHLE_RETURN_IF_ERROR(reader->status());
-  return *state != before;
+  return reader.status();
 }
 
 }  // namespace dohle::metadata

@@ -39,8 +39,8 @@ enum class SnapshotMark { kNone, kHeader, kFooter };
 StatusOr<SnapshotMark> ApplyControlRecord(std::string_view key, std::string_view value, ControlState* state,
                                           int64_t* last_contained_log_timestamp_ms = nullptr);
 
-// Applies all records of a control batch to `state`, and returns whether `state` changed. The caller must
-// have validated the size fields of `batch`.
-StatusOr<bool> ApplyControlBatch(const kafka::RecordBatchView& batch, ControlState* state);
+// Applies all records of a control batch to `state`. The caller must have validated the size fields of
+// `batch`.
+Status ApplyControlBatch(const kafka::RecordBatchView& batch, ControlState* state);
 
 }  // namespace dohle::metadata

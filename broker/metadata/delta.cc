@@ -7,6 +7,7 @@
 #include "broker/metadata/record_identity.h"
 #include "broker/metadata/registration_fields.h"
 #include "broker/metadata/topic_name.h"
+#include "lib/base/check.h"
 
 namespace dohle::metadata {
 namespace {
@@ -26,6 +27,12 @@ Replicas ToReplicas(const std::vector<int32_t>& ids) {
   replicas.reserve(ids.size());
   for (const int32_t id : ids) replicas.push_back(NodeId(id));
   return replicas;
+}
+
+Status SetRecoveryState(int8_t state, PartitionRegistration* partition) {
+  if (state < 0 || state > 1) return Contradiction("unknown leader recovery state");
+  partition->leader_recovery_state = static_cast<LeaderRecoveryState>(state);
+  return OkStatus();
 }
 
 }  // namespace
@@ -50,20 +57,19 @@ Status Apply(const kafka::PartitionChangeRecord& record, PartitionRegistration* 
     Increment(&partition->leader_epoch);
   }
   if (record.leader_recovery_state != -1) {
-    if (record.leader_recovery_state < 0 || record.leader_recovery_state > 1) {
-      return Contradiction("unknown leader recovery state");
-    }
-    partition->leader_recovery_state = static_cast<LeaderRecoveryState>(record.leader_recovery_state);
+    DOHLE_RETURN_IF_ERROR(SetRecoveryState(record.leader_recovery_state, partition));
   }
   Increment(&partition->partition_epoch);
   return OkStatus();
 }
 
-// Applies a record to the delta. There is one overload for each record type.
+namespace {
+
+// Applies a record to an image, and lists what it changes. There is one overload for each record type.
 class RecordReplay {
  public:
-  RecordReplay(MetadataDelta* delta, std::string_view framed, int16_t version)
-      : image_(delta->image_), changes_(delta->changes_), framed_(framed), version_(version) {}
+  RecordReplay(MetadataImage& image, ImageChanges& changes, std::string_view framed, int16_t version)
+      : image_(image), changes_(changes), framed_(framed), version_(version) {}
 
   // ---- Topics
 
@@ -84,6 +90,7 @@ class RecordReplay {
       image_.topics.by_unified_name.Set(unified, std::move(names));
     }
     image_.topics.by_id.Set(record.topic_id, TopicImage{std::move(name), record.topic_id, {}});
+    DOHLE_CHECK(image_.topics.ids.size() == image_.topics.by_id.size());
     if (!changes_.everything) changes_.created_topics.insert(record.topic_id);
     return OkStatus();
   }
@@ -95,10 +102,13 @@ class RecordReplay {
     image_.topics.ids.Erase(name);
     if (auto* names = image_.topics.by_unified_name.FindMutable(UnifyCollisionCharacters(name));
         names != nullptr) {
+      // A name without collision characters cannot share its unified form with another name.
+      DOHLE_CHECK(names->contains(name));
       names->erase(name);
       if (names->empty()) image_.topics.by_unified_name.Erase(UnifyCollisionCharacters(name));
     }
     image_.topics.by_id.Erase(record.topic_id);
+    DOHLE_CHECK(image_.topics.ids.size() == image_.topics.by_id.size());
     changes_.partitions.erase(record.topic_id);
     if (changes_.created_topics.erase(record.topic_id) == 0) changes_.deleted_topics[record.topic_id] = name;
     // Deleting a topic also deletes its configuration. The log has no separate records for that.
@@ -123,10 +133,7 @@ class RecordReplay {
     partition.leader = NodeId(record.leader);
     partition.leader_epoch = LeaderEpoch(record.leader_epoch);
     partition.partition_epoch = PartitionEpoch(record.partition_epoch);
-    if (record.leader_recovery_state < 0 || record.leader_recovery_state > 1) {
-      return Contradiction("unknown leader recovery state");
-    }
-    partition.leader_recovery_state = static_cast<LeaderRecoveryState>(record.leader_recovery_state);
+    DOHLE_RETURN_IF_ERROR(SetRecoveryState(record.leader_recovery_state, &partition));
     topic->partitions.Set(PartitionIndex(record.partition_id), std::move(partition));
     MarkPartitionChanged(record.topic_id, record.partition_id);
     return OkStatus();
@@ -147,15 +154,14 @@ class RecordReplay {
   }
 
   Status operator()(const kafka::ClearElrRecord& record) {
-    std::vector<TopicId> topics;
     if (record.topic_name.empty()) {
-      for (const auto& [id, topic] : image_.topics.by_id) topics.push_back(id);
-    } else {
-      const TopicImage* topic = image_.topics.Find(record.topic_name.view());
-      if (topic == nullptr) return Contradiction("ClearElrRecord for an unknown topic");
-      topics.push_back(topic->id);
+      // The loop iterates over a copy, because it modifies the map.
+      for (const auto& [id, topic] : PersistentMap(image_.topics.by_id)) ClearElr(id);
+      return OkStatus();
     }
-    for (const TopicId& id : topics) ClearElr(id);
+    const TopicImage* topic = image_.topics.Find(record.topic_name.view());
+    if (topic == nullptr) return Contradiction("ClearElrRecord for an unknown topic");
+    ClearElr(topic->id);
     return OkStatus();
   }
 
@@ -165,12 +171,9 @@ class RecordReplay {
     ConfigResource resource{static_cast<ConfigResourceType>(record.resource_type),
                             std::string(record.resource_name.view())};
     const std::string key = ConfigsImage::Key(resource.type, resource.name);
+    if (record.value && !image_.configs.by_resource.Contains(key)) image_.configs.by_resource.Set(key, {});
     ConfigMap* configs = image_.configs.by_resource.FindMutable(key);
-    if (record.value.has_value()) {
-      if (configs == nullptr) {
-        image_.configs.by_resource.Set(key, {});
-        configs = image_.configs.by_resource.FindMutable(key);
-      }
+    if (record.value) {
       (*configs)[std::string(record.name.view())] = std::string(record.value->view());
     } else if (configs != nullptr) {
       configs->erase(std::string(record.name.view()));
@@ -222,26 +225,22 @@ class RecordReplay {
   }
 
   Status operator()(const kafka::UnregisterBrokerRecord& record) {
-    BrokerRegistration* broker = nullptr;
-    DOHLE_RETURN_IF_ERROR(FindBroker(record.broker_id, record.broker_epoch, &broker));
+    DOHLE_RETURN_IF_ERROR(FindBroker(record.broker_id, record.broker_epoch).status());
     image_.cluster.brokers.Erase(NodeId(record.broker_id));
     return OkStatus();
   }
   Status operator()(const kafka::FenceBrokerRecord& record) {
-    BrokerRegistration* broker = nullptr;
-    DOHLE_RETURN_IF_ERROR(FindBroker(record.id, record.epoch, &broker));
+    DOHLE_ASSIGN_OR_RETURN(BrokerRegistration * broker, FindBroker(record.id, record.epoch));
     broker->fenced = true;
     return OkStatus();
   }
   Status operator()(const kafka::UnfenceBrokerRecord& record) {
-    BrokerRegistration* broker = nullptr;
-    DOHLE_RETURN_IF_ERROR(FindBroker(record.id, record.epoch, &broker));
+    DOHLE_ASSIGN_OR_RETURN(BrokerRegistration * broker, FindBroker(record.id, record.epoch));
     broker->fenced = false;
     return OkStatus();
   }
   Status operator()(const kafka::BrokerRegistrationChangeRecord& record) {
-    BrokerRegistration* broker = nullptr;
-    DOHLE_RETURN_IF_ERROR(FindBroker(record.broker_id, record.broker_epoch, &broker));
+    DOHLE_ASSIGN_OR_RETURN(BrokerRegistration * broker, FindBroker(record.broker_id, record.broker_epoch));
     if (record.fenced < -1 || record.fenced > 1 || record.in_controlled_shutdown < 0 ||
         record.in_controlled_shutdown > 1) {
       return Contradiction("the record contains an unknown change to a broker registration");
@@ -271,30 +270,28 @@ class RecordReplay {
   // ---- Records that are stored without interpretation
 
   Status operator()(const kafka::ClientQuotaRecord& record) {
-    return record.remove ? Forget(QuotaIdentity(record))
-                         : Keep(QuotaIdentity(record), kafka::ClientQuotaRecord::kMetadataRecordType);
+    return record.remove ? Erase(QuotaIdentity(record)) : Store(QuotaIdentity(record), record);
   }
   Status operator()(const kafka::AccessControlEntryRecord& record) {
-    return Keep(AclIdentity(record.id), kafka::AccessControlEntryRecord::kMetadataRecordType);
+    return Store(AclIdentity(record.id), record);
   }
   Status operator()(const kafka::RemoveAccessControlEntryRecord& record) {
-    return Forget(AclIdentity(record.id));
+    return Erase(AclIdentity(record.id));
   }
   Status operator()(const kafka::UserScramCredentialRecord& record) {
-    return Keep(ScramIdentity(record.name, record.mechanism),
-                kafka::UserScramCredentialRecord::kMetadataRecordType);
+    return Store(ScramIdentity(record.name, record.mechanism), record);
   }
   Status operator()(const kafka::RemoveUserScramCredentialRecord& record) {
-    return Forget(ScramIdentity(record.name, record.mechanism));
+    return Erase(ScramIdentity(record.name, record.mechanism));
   }
   Status operator()(const kafka::DelegationTokenRecord& record) {
-    return Keep(TokenIdentity(record.token_id), kafka::DelegationTokenRecord::kMetadataRecordType);
+    return Store(TokenIdentity(record.token_id), record);
   }
   Status operator()(const kafka::RemoveDelegationTokenRecord& record) {
-    return Forget(TokenIdentity(record.token_id));
+    return Erase(TokenIdentity(record.token_id));
   }
-  Status operator()(const kafka::ZkMigrationStateRecord&) {
-    return Keep(ZkMigrationIdentity(), kafka::ZkMigrationStateRecord::kMetadataRecordType);
+  Status operator()(const kafka::ZkMigrationStateRecord& record) {
+    return Store(ZkMigrationIdentity(), record);
   }
 
   // ---- Records that do not change the image (LogReplay handles transactions)
@@ -319,7 +316,8 @@ class RecordReplay {
   static Status UnknownTopic(const TopicId& id) {
     return Contradiction(fmt::format("the record refers to the unknown topic id {}", ToString(id)));
   }
-  Status FindBroker(int32_t id, int64_t epoch, BrokerRegistration** found) {
+  // Returns the registration that a record modifies, and marks the broker as changed.
+  StatusOr<BrokerRegistration*> FindBroker(int32_t id, int64_t epoch) {
     BrokerRegistration* broker = image_.cluster.brokers.FindMutable(NodeId(id));
     if (broker == nullptr)
       return Contradiction(fmt::format("the record refers to the unknown broker {}", id));
@@ -329,28 +327,30 @@ class RecordReplay {
                       broker->epoch.value()));
     }
     changes_.brokers.insert(NodeId(id));
-    *found = broker;
-    return OkStatus();
+    return broker;
   }
-  void ClearElr(const TopicId& id) {
+  void ClearElr(TopicId id) {
     const TopicImage before = *image_.topics.Find(id);
     for (const auto& [index, partition] : before.partitions) {
       if (partition.elr.empty() && partition.last_known_elr.empty()) continue;
       PartitionRegistration* cleared = image_.topics.by_id.FindMutable(id)->partitions.FindMutable(index);
+      DOHLE_CHECK(cleared != nullptr && cleared != &partition);  // The copy in `before` must not change.
       cleared->elr.clear();
       cleared->last_known_elr.clear();
       Increment(&cleared->partition_epoch);
       changes_.partitions[id].insert(index);
     }
   }
-  Status Keep(std::string identity, int16_t type) {
-    image_.others.Set(std::move(identity), RawRecord{type, version_, std::string(framed_)});
+  template <typename Record>
+  Status Store(std::string identity, const Record&) {
+    image_.others.Set(std::move(identity),
+                      RawRecord{Record::kMetadataRecordType, version_, std::string(framed_)});
     changes_.others = true;
     return OkStatus();
   }
   // A replay on top of a snapshot may remove an entry that does not exist. Kafka tolerates that for quotas,
   // and it is harmless for the other types too.
-  Status Forget(const std::string& identity) {
+  Status Erase(const std::string& identity) {
     image_.others.Erase(identity);
     changes_.others = true;
     return OkStatus();
@@ -362,19 +362,22 @@ class RecordReplay {
   int16_t version_;
 };
 
+}  // namespace
+
 Status MetadataDelta::Replay(std::string_view framed) {
   auto record = kafka::DecodeMetadataRecord(framed);
   if (!record.ok()) return record.status();
   // The frame consists of the frame version, the record type and the record version. All known values are
   // below 128, so each varint takes one byte.
+  DOHLE_CHECK(framed.size() >= 3);
   const auto version = static_cast<int16_t>(static_cast<uint8_t>(framed[2]));
-  return std::visit(RecordReplay(this, framed, version), *record);
+  return std::visit(RecordReplay(image_, changes_, framed, version), *record);
 }
 
 Status MetadataDelta::Replay(const VersionedRecord& record) {
   DOHLE_ASSIGN_OR_RETURN(const std::string framed,
                          kafka::TryEncodeMetadataRecord(record.record, record.version));
-  return std::visit(RecordReplay(this, framed, record.version), record.record);
+  return std::visit(RecordReplay(image_, changes_, framed, record.version), record.record);
 }
 
 void MetadataDelta::SetKraftVersion(int16_t level) {
@@ -384,6 +387,7 @@ void MetadataDelta::SetKraftVersion(int16_t level) {
 }
 
 MetadataUpdate MetadataDelta::Take(const Provenance& provenance) {
+  DOHLE_CHECK(image_.topics.by_unified_name.size() <= image_.topics.ids.size());
   image_.provenance = provenance;
   MetadataUpdate update{base_, std::make_shared<const MetadataImage>(image_), std::move(changes_)};
   base_ = update.after;

@@ -73,15 +73,12 @@ class MetadataDelta {
 
   const MetadataImage& image() const { return image_; }
   const ImageChanges& changes() const { return changes_; }
-  const ImagePtr& base() const { return base_; }
 
   // Returns the update from the base image to the current image, which is stamped with `provenance`. The
   // current image becomes the new base, and the list of changes is cleared.
   MetadataUpdate Take(const Provenance& provenance);
 
  private:
-  friend class RecordReplay;
-
   ImagePtr base_;
   MetadataImage image_;
   ImageChanges changes_;

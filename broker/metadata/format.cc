@@ -6,9 +6,10 @@
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/record.h"
 #include "broker/metadata/snapshot.h"
-#include "broker/raft/flat_json.h"
+#include "broker/raft/json_object.h"
 #include "broker/storage/meta_properties.h"
 #include "fmt/format.h"
+#include "lib/base/check.h"
 #include "lib/kafka/record.h"
 
 namespace dohle::metadata {
@@ -17,59 +18,59 @@ namespace {
 constexpr std::string_view kBootstrapCheckpoint = "bootstrap.checkpoint";
 constexpr std::string_view kCleanShutdown = ".kafka_cleanshutdown";
 
+Status Invalid(std::string message) { return Status(StatusCode::kInvalidArgument, std::move(message)); }
+
+// Returns the enabled features in the order of their records. metadata.version comes first.
+std::vector<std::pair<std::string, int16_t>> InRecordOrder(const std::map<std::string, int16_t>& levels) {
+  const auto metadata_version = levels.find(std::string(kMetadataVersion));
+  DOHLE_CHECK(metadata_version != levels.end());
+  std::vector<std::pair<std::string, int16_t>> ordered{*metadata_version};
+  for (const auto& [name, level] : levels) {
+    if (name != kMetadataVersion && level > 0) ordered.emplace_back(name, level);
+  }
+  return ordered;
+}
+
 std::vector<std::string> FeatureRecords(const std::map<std::string, int16_t>& levels) {
   std::vector<std::string> records;
-  const auto add = [&](const std::string& name, int16_t level) {
+  for (const auto& [name, level] : InRecordOrder(levels)) {
     kafka::FeatureLevelRecord record;
     record.name = name;
     record.feature_level = level;
     records.push_back(kafka::EncodeMetadataRecord(std::move(record), 0));
-  };
-  const std::string metadata_version(kMetadataVersion);
-  if (levels.contains(metadata_version)) add(metadata_version, levels.at(metadata_version));
-  for (const auto& [name, level] : levels) {
-    if (name != metadata_version && level > 0) add(name, level);
   }
   return records;
 }
 
 std::string DescribeBootstrap(const std::map<std::string, int16_t>& levels) {
-  std::string records;
-  const auto add = [&](std::string_view name, int16_t level) {
-    records +=
-        fmt::format("{}ApiMessageAndVersion(FeatureLevelRecord(name='{}', featureLevel={}) at version 0)",
-                    records.empty() ? "" : ", ", name, level);
-  };
-  add(kMetadataVersion, levels.at(std::string(kMetadataVersion)));
-  for (const auto& [name, level] : levels) {
-    if (name != kMetadataVersion && level > 0) add(name, level);
+  std::vector<std::string> records;
+  for (const auto& [name, level] : InRecordOrder(levels)) {
+    records.push_back(fmt::format(
+        "ApiMessageAndVersion(FeatureLevelRecord(name='{}', featureLevel={}) at version 0)", name, level));
   }
   return fmt::format(
       "Bootstrap metadata: BootstrapMetadata(records=[{}], metadataVersionLevel={}, source=format command)",
-      records, levels.at(std::string(kMetadataVersion)));
+      fmt::join(records, ", "), levels.at(std::string(kMetadataVersion)));
 }
 
 StatusOr<std::map<std::string, int16_t>> ChooseLevels(const FormatOptions& options) {
-  const auto invalid = [](std::string message) {
-    return Status(StatusCode::kInvalidArgument, std::move(message));
-  };
   if (MetadataVersionName(options.metadata_version).empty()) {
-    return invalid(fmt::format("Unknown metadata.version {}", options.metadata_version));
+    return Invalid(fmt::format("Unknown metadata.version {}", options.metadata_version));
   }
   std::map<std::string, int16_t> levels = DefaultFeatureLevels(options.metadata_version);
   for (const auto& [name, level] : options.features) {
     const auto supported = BrokerSupportedFeatures().find(name);
     if (name == kMetadataVersion) {
-      return invalid("Use --release-version instead of --feature metadata.version=X to avoid ambiguity.");
+      return Invalid("Use --release-version instead of --feature metadata.version=X to avoid ambiguity.");
     }
     if (supported == BrokerSupportedFeatures().end()) {
       std::string known;
       for (const auto& [feature, range] : BrokerSupportedFeatures())
         known += (known.empty() ? "" : ", ") + feature;
-      return invalid(fmt::format("Unsupported feature: {}. Supported features are: {}", name, known));
+      return Invalid(fmt::format("Unsupported feature: {}. Supported features are: {}", name, known));
     }
     if (level < supported->second.min || level > supported->second.max) {
-      return invalid(fmt::format("No feature:{} with feature level {}", name, level));
+      return Invalid(fmt::format("No feature:{} with feature level {}", name, level));
     }
     if (name == kKraftVersion) continue;  // The way in which the voters are specified determines this level.
     levels[name] = level;
@@ -81,8 +82,7 @@ raft::VoterSet InitialVoters(const FormatOptions& options, const DirectoryId& di
   raft::VoterSet voters = options.initial_controllers;
   if (!options.controller_endpoints.empty())
     voters.voters = {{{options.node_id, directory_id}, options.controller_endpoints, 0, 1}};
-  std::sort(voters.voters.begin(), voters.voters.end(),
-            [](const raft::Voter& a, const raft::Voter& b) { return a.key < b.key; });
+  voters.Sort();
   return voters;
 }
 
@@ -118,15 +118,12 @@ std::map<std::string, int16_t> DefaultFeatureLevels(int16_t metadata_version) {
 
 StatusOr<std::vector<std::string>> FormatStorage(env::FileSystem& file_system, env::Random& random,
                                                  const env::Clock& clock, const FormatOptions& options) {
-  const auto invalid = [](std::string message) {
-    return Status(StatusCode::kInvalidArgument, std::move(message));
-  };
-  if (options.log_dirs.empty()) return invalid("You must specify at least one directory to format");
-  if (options.cluster_id.empty()) return invalid("You must specify the cluster id.");
-  if (options.node_id < NodeId(0)) return invalid("You must specify a valid non-negative node ID.");
+  if (options.log_dirs.empty()) return Invalid("You must specify at least one directory to format");
+  if (options.cluster_id.empty()) return Invalid("You must specify the cluster id.");
+  if (options.node_id < NodeId(0)) return Invalid("You must specify a valid non-negative node ID.");
   if (std::find(options.log_dirs.begin(), options.log_dirs.end(), options.metadata_log_dir) ==
       options.log_dirs.end()) {
-    return invalid(
+    return Invalid(
         fmt::format("The specified metadata log directory, {} was not one of the given directories: {}",
                     options.metadata_log_dir, fmt::join(options.log_dirs, ", ")));
   }
@@ -148,7 +145,7 @@ StatusOr<std::vector<std::string>> FormatStorage(env::FileSystem& file_system, e
           dir);
     }
     if (existing->cluster_id != options.cluster_id || existing->node_id != options.node_id) {
-      return invalid(fmt::format(
+      return Invalid(fmt::format(
           "Invalid cluster.id or node.id in: {}/meta.properties. Expected {} and {}, but read "
           "{} and {}",
           dir, options.cluster_id, options.node_id.value(), existing->cluster_id, existing->node_id.value()));
@@ -245,7 +242,8 @@ StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_sy
       return MakeStatus(StatusCode::kDataLoss, "{}: {}", path, Message(status));
     }
     if (batch->is_control()) continue;
-    DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader, kafka::RecordReader::Open(*batch, 64 << 20));
+    DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader,
+                           kafka::RecordReader::Open(*batch, kMaxBatchContentBytes));
     kafka::Record record;
     while (reader.Next(&record)) {
       if (record.value.has_value()) records.emplace_back(*record.value);
@@ -262,7 +260,7 @@ BrokerEpoch ReadCleanShutdownEpoch(env::FileSystem& file_system, const std::stri
   const StatusOr<std::string> text =
       file_system.ReadFileToString(env::JoinPath(log_dir, kCleanShutdown), 4096);
   if (!text.ok()) return BrokerEpoch(-1);
-  const StatusOr<raft::FlatJson> json = raft::FlatJson::Parse(*text);
+  const StatusOr<raft::JsonObject> json = raft::ParseJsonObject(*text);
   return BrokerEpoch(json.ok() ? json->Int("brokerEpoch").value_or(-1) : -1);
 }
 

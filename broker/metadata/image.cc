@@ -23,9 +23,7 @@ DirectoryId PartitionRegistration::DirectoryOf(NodeId broker) const {
 }
 
 const ListenerEndpoint* BrokerRegistration::Endpoint(std::string_view listener) const {
-  const auto found = std::find_if(endpoints.begin(), endpoints.end(), [&](const ListenerEndpoint& endpoint) {
-    return endpoint.name == listener;
-  });
+  const auto found = std::ranges::find(endpoints, listener, &ListenerEndpoint::name);
   return found == endpoints.end() ? nullptr : &*found;
 }
 
@@ -36,26 +34,13 @@ int16_t FeaturesImage::Level(std::string_view feature) const {
 }
 
 std::string ToString(const ConfigResource& resource) {
-  std::string_view type = "UNKNOWN";
-  switch (resource.type) {
-    case ConfigResourceType::kTopic:
-      type = "TOPIC";
-      break;
-    case ConfigResourceType::kBroker:
-      type = "BROKER";
-      break;
-    case ConfigResourceType::kBrokerLogger:
-      type = "BROKER_LOGGER";
-      break;
-    case ConfigResourceType::kClientMetrics:
-      type = "CLIENT_METRICS";
-      break;
-    case ConfigResourceType::kGroup:
-      type = "GROUP";
-      break;
-    case ConfigResourceType::kUnknown:
-      break;
-  }
+  using enum ConfigResourceType;
+  static const std::map<ConfigResourceType, std::string_view> kNames = {{kTopic, "TOPIC"},
+                                                                        {kBroker, "BROKER"},
+                                                                        {kBrokerLogger, "BROKER_LOGGER"},
+                                                                        {kClientMetrics, "CLIENT_METRICS"},
+                                                                        {kGroup, "GROUP"}};
+  const std::string_view type = kNames.contains(resource.type) ? kNames.at(resource.type) : "UNKNOWN";
   return fmt::format("ConfigResource(type={}, name='{}')", type, resource.name);
 }
 

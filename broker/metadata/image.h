@@ -11,7 +11,6 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -224,7 +223,7 @@ struct MetadataImage {
   ProducerId next_producer_id{0};
   bool producer_ids_allocated = false;
   // The raw records for client quotas, ACLs, SCRAM credentials, delegation tokens and the ZooKeeper migration
-  // state. Each key is built from the record's type and its identifying fields (see delta.cc).
+  // state. Each key is built from the record's type and its identifying fields (see record_identity.h).
   PersistentMap<std::string, RawRecord> others;
 
   bool empty() const { return provenance.last_contained_offset < Offset(0) && features.finalized.empty(); }

@@ -1,8 +1,7 @@
 #include "broker/metadata/image_writer.h"
 
-#include <algorithm>
-
 #include "broker/metadata/format.h"
+#include "lib/base/check.h"
 
 namespace dohle::metadata {
 namespace {
@@ -24,10 +23,8 @@ template <typename T>
 std::vector<T> FeatureList(const SupportedFeatures& features) {
   std::vector<T> list;
   for (const auto& [name, range] : features) {
-    T& feature = list.emplace_back();
-    feature.name = std::string(name);
-    feature.min_supported_version = range.min;
-    feature.max_supported_version = range.max;
+    list.push_back(
+        {.name = std::string(name), .min_supported_version = range.min, .max_supported_version = range.max});
   }
   return list;
 }
@@ -45,88 +42,37 @@ std::vector<T> EndpointList(const std::vector<ListenerEndpoint>& endpoints) {
   return list;
 }
 
-class ImageWriter {
- public:
-  ImageWriter(const MetadataImage& image, const std::function<void(std::string)>& write)
-      : image_(image), write_(write), metadata_version_(image.features.metadata_version()) {}
+using Sink = std::function<void(std::string)>;
 
-  void Run() {
-    Features();
-    Cluster();
-    Topics();
-    Configs();
-    Others({kafka::ClientQuotaRecord::kMetadataRecordType});
-    if (image_.producer_ids_allocated) ProducerIds();
-    Others({kafka::AccessControlEntryRecord::kMetadataRecordType});
-    Others({kafka::UserScramCredentialRecord::kMetadataRecordType});
-    Others({kafka::DelegationTokenRecord::kMetadataRecordType});
-  }
+void Write(const VersionedRecord& record, const Sink& write) {
+  write(kafka::EncodeMetadataRecord(record.record, record.version));
+}
 
- private:
-  void Write(const VersionedRecord& record) {
-    write_(kafka::EncodeMetadataRecord(record.record, record.version));
-  }
+void WriteFeature(std::string_view name, int16_t level, const Sink& write) {
+  Write({kafka::FeatureLevelRecord{.name = name, .feature_level = level}, 0}, write);
+}
 
-  void Feature(std::string_view name, int16_t level) {
-    kafka::FeatureLevelRecord record;
-    record.name = name;
-    record.feature_level = level;
-    Write({std::move(record), 0});
-  }
-  void Features() {
-    // metadata.version comes first, because it determines how the other records are read.
-    if (metadata_version_ > 0) Feature(kMetadataVersion, metadata_version_);
-    for (const auto& [name, level] : image_.features.finalized) {
-      if (name != kMetadataVersion) Feature(name, level);
-    }
-    Others({kafka::ZkMigrationStateRecord::kMetadataRecordType});
-  }
-  void Cluster() {
-    for (const auto& [id, broker] : image_.cluster.brokers) Write(ToRecord(broker, metadata_version_));
-    if (metadata_version_ < kControllerRegistration) return;
-    for (const auto& [id, controller] : image_.cluster.controllers) Write(ToRecord(controller));
-  }
-  void Topics() {
-    for (const auto& [id, topic] : image_.topics.by_id) {
-      kafka::TopicRecord record;
-      record.name = topic.name;
-      record.topic_id = id;
-      Write({std::move(record), 0});
-      for (const auto& [index, partition] : topic.partitions) {
-        Write(ToRecord(id, index, partition, metadata_version_));
-      }
+void WriteConfigs(const ConfigsImage& image, const Sink& write) {
+  for (const auto& [key, configs] : image.by_resource) {
+    DOHLE_CHECK(!configs.empty());  // The resource would be missing after the snapshot is loaded.
+    const ConfigResource resource = ConfigsImage::Resource(key);
+    for (const auto& [name, value] : configs) {
+      kafka::ConfigRecord record;
+      record.resource_type = static_cast<int8_t>(resource.type);
+      record.resource_name = resource.name;
+      record.name = name;
+      record.value = kafka::Text(value);
+      Write({std::move(record), 0}, write);
     }
   }
-  void Configs() {
-    for (const auto& [key, configs] : image_.configs.by_resource) {
-      const ConfigResource resource = ConfigsImage::Resource(key);
-      for (const auto& [name, value] : configs) {
-        kafka::ConfigRecord record;
-        record.resource_type = static_cast<int8_t>(resource.type);
-        record.resource_name = resource.name;
-        record.name = name;
-        record.value = kafka::Text(value);
-        Write({std::move(record), 0});
-      }
-    }
-  }
-  void ProducerIds() {
-    kafka::ProducerIdsRecord record;
-    record.broker_id = -1;
-    record.broker_epoch = -1;
-    record.next_producer_id = image_.next_producer_id.value();
-    Write({std::move(record), 0});
-  }
-  void Others(std::initializer_list<int16_t> types) {
-    for (const auto& [identity, raw] : image_.others) {
-      if (std::find(types.begin(), types.end(), raw.type) != types.end()) write_(raw.value);
-    }
-  }
+}
 
-  const MetadataImage& image_;
-  const std::function<void(std::string)>& write_;
-  int16_t metadata_version_;
-};
+template <typename Record>
+void WriteRawRecords(const MetadataImage& image, const Sink& write) {
+  for (const auto& [identity, raw] : image.others) {
+    if (raw.type == Record::kMetadataRecordType) write(raw.value);
+  }
+}
 
 }  // namespace
 
@@ -174,11 +120,7 @@ VersionedRecord ToRecord(const BrokerRegistration& broker, int16_t metadata_vers
   record.broker_epoch = broker.epoch.value();
   record.end_points = EndpointList<kafka::RegisterBrokerRecord::BrokerEndpoint>(broker.endpoints);
   record.features = FeatureList<kafka::RegisterBrokerRecord::BrokerFeature>(broker.features);
-  if (broker.rack.has_value()) {
-    record.rack = kafka::Text(std::string(*broker.rack));
-  } else {
-    record.rack.reset();
-  }
+  record.rack = broker.rack ? std::optional(kafka::Text::Copy(*broker.rack)) : std::nullopt;
   record.fenced = broker.fenced;
   record.in_controlled_shutdown = broker.in_controlled_shutdown;
   record.log_dirs = broker.log_dirs;
@@ -197,7 +139,33 @@ VersionedRecord ToRecord(const ControllerRegistration& controller) {
 }
 
 void WriteImage(const MetadataImage& image, const std::function<void(std::string)>& write) {
-  ImageWriter(image, write).Run();
+  // metadata.version comes first, because it determines how the other records are read.
+  const int16_t version = image.features.metadata_version();
+  if (version > 0) WriteFeature(kMetadataVersion, version, write);
+  for (const auto& [name, level] : image.features.finalized) {
+    if (name != kMetadataVersion) WriteFeature(name, level, write);
+  }
+  WriteRawRecords<kafka::ZkMigrationStateRecord>(image, write);
+  for (const auto& [id, broker] : image.cluster.brokers) Write(ToRecord(broker, version), write);
+  if (version >= kControllerRegistration) {
+    for (const auto& [id, controller] : image.cluster.controllers) Write(ToRecord(controller), write);
+  }
+  for (const auto& [id, topic] : image.topics.by_id) {
+    DOHLE_CHECK(topic.id == id);
+    Write({kafka::TopicRecord{.name = topic.name, .topic_id = id}, 0}, write);
+    for (const auto& [index, partition] : topic.partitions)
+      Write(ToRecord(id, index, partition, version), write);
+  }
+  WriteConfigs(image.configs, write);
+  WriteRawRecords<kafka::ClientQuotaRecord>(image, write);
+  if (image.producer_ids_allocated) {
+    const int64_t next = image.next_producer_id.value();
+    Write({kafka::ProducerIdsRecord{.broker_id = -1, .broker_epoch = -1, .next_producer_id = next}, 0},
+          write);
+  }
+  WriteRawRecords<kafka::AccessControlEntryRecord>(image, write);
+  WriteRawRecords<kafka::UserScramCredentialRecord>(image, write);
+  WriteRawRecords<kafka::DelegationTokenRecord>(image, write);
 }
 
 }  // namespace dohle::metadata

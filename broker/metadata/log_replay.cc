@@ -9,10 +9,6 @@
 namespace dohle::metadata {
 namespace {
 
-// The limit on the decompressed size of a batch. Apache Kafka's batches have at most 8 MiB
-// (KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
-constexpr size_t kMaxBatchContent = size_t{64} << 20;
-
 // The record type follows the frame version. All known types are below 128, so the varint takes one byte.
 int16_t TypeOf(std::string_view framed) {
   return framed.size() < 2 ? int16_t{-1} : static_cast<int16_t>(static_cast<uint8_t>(framed[1]));
@@ -20,13 +16,18 @@ int16_t TypeOf(std::string_view framed) {
 
 }  // namespace
 
+LogReplay LogReplay::ForFullImage() {
+  LogReplay replay(std::make_shared<const MetadataImage>());
+  replay.MarkFullImage();
+  return replay;
+}
+
 Status LogReplay::Apply(const kafka::RecordBatchView& batch) {
   DOHLE_RETURN_IF_ERROR(kafka::CheckCrc(batch));
   DOHLE_RETURN_IF_ERROR(kafka::CheckHeader(batch));
-  StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(batch, kMaxBatchContent);
-  if (!reader.ok()) return reader.status();
+  DOHLE_ASSIGN_OR_RETURN(auto reader, kafka::RecordReader::Open(batch, kMaxBatchContentBytes));
   kafka::Record record;
-  while (reader->Next(&record)) {
+  while (reader.Next(&record)) {
     if (!record.value.has_value()) {
       return MakeStatus(StatusCode::kDataLoss, "the record at offset {} of the metadata log has no value",
                         record.offset.value());
@@ -46,9 +47,9 @@ Status LogReplay::Apply(const kafka::RecordBatchView& batch) {
           "offset {} of the metadata log: {}", record.offset.value(), Message(status));
     }
   }
-  if (!reader->status().ok()) {
+  if (!reader.status().ok()) {
     return MakeStatus(StatusCode::kDataLoss, "batch at offset {} of the metadata log: {}",
-                      batch.base_offset().value(), Message(reader->status()));
+                      batch.base_offset().value(), Message(reader.status()));
   }
   provenance_ = {batch.last_offset(), batch.partition_leader_epoch(), batch.max_timestamp()};
   return OkStatus();

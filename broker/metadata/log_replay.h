@@ -14,9 +14,15 @@
 
 namespace dohle::metadata {
 
+// The limit on the decompressed size of a batch. Apache Kafka's batches have at most 8 MiB
+// (KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
+inline constexpr size_t kMaxBatchContentBytes = size_t{64} << 20;
+
 class LogReplay {
  public:
   explicit LogReplay(ImagePtr base) : delta_(std::move(base)) {}
+  // Returns a replay that starts from the empty image and does not list individual changes.
+  static LogReplay ForFullImage();
 
   // Verifies the checksum of `batch` and applies its records. The caller must have validated the batch's size
   // fields. Returns kDataLoss if the batch is damaged or contradicts the image, and kUnimplemented if a

@@ -29,7 +29,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "broker/metadata/publisher.h"
-#include "broker/raft/raft.h"
+#include "broker/raft/config.h"
 #include "broker/storage/flush_times.h"
 #include "lib/base/metrics.h"
 #include "lib/env/env.h"
@@ -63,14 +63,6 @@ struct MetadataLogMetrics {
   metrics::Histogram processing_time_us;  // The time that a write spends in the lane, excluding the sync.
 };
 
-struct QuorumTimeouts {
-  int64_t election_timeout_ms = 1000;      // controller.quorum.election.timeout.ms
-  int64_t election_backoff_max_ms = 1000;  // controller.quorum.election.backoff.max.ms
-  int64_t fetch_timeout_ms = 2000;         // controller.quorum.fetch.timeout.ms
-  int64_t request_timeout_ms = 2000;       // controller.quorum.request.timeout.ms
-  int64_t retry_backoff_ms = 20;           // controller.quorum.retry.backoff.ms
-};
-
 // The objects that these options point to must outlive the log.
 struct MetadataLogOptions {
   env::FileSystem* file_system = nullptr;
@@ -96,11 +88,13 @@ struct MetadataLogOptions {
   bool auto_join = false;
   // The value of controller.quorum.bootstrap.servers, or else the addresses of the static voters.
   std::vector<env::Endpoint> bootstrap_servers;
-  QuorumTimeouts timeouts;
+  raft::RaftTimeouts timeouts;
   MetadataLogConfig config;
   // Called once, on any thread, when the log fails permanently. It may be empty.
   std::function<void(const Status&)> on_fatal;
   MetadataLogMetrics metrics;
+  // Tests disable a rule to show that the cluster simulation detects the resulting bug.
+  raft::RaftRules rules;
 };
 
 // The leader of the metadata quorum, as far as this node knows.

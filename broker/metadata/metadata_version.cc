@@ -31,11 +31,9 @@ std::optional<int16_t> MetadataVersionByName(std::string_view name) {
   // The search starts at the newest level, because a release name stands for its last level.
   for (int16_t level = kLatestMetadataVersion; level >= kMinMetadataVersion; --level) {
     const std::string_view known = MetadataVersionName(level);
-    if (known == name || known.substr(0, known.find('-')) == name) return level;
     // A patch release such as "4.3.1" matches too.
-    const std::string_view release = known.substr(0, known.find('-'));
-    if (name.starts_with(release) && name.size() > release.size() && name[release.size()] == '.')
-      return level;
+    const std::string release(known.substr(0, known.find('-')));
+    if (name == known || name == release || name.starts_with(release + ".")) return level;
   }
   return std::nullopt;
 }

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/check.h"
 #include "lib/base/ids.h"
 #include "lib/base/strong_int.h"
 #include "lib/base/uuid.h"
@@ -133,7 +134,19 @@ class PersistentMap {
     const Node* Child(size_t hash) const {
       return (bitmap & Bit(hash)) ? children[Index(hash)].get() : nullptr;
     }
-    Ref* ChildLink(size_t hash) { return &children[Index(hash)]; }
+    Ref* ChildLink(size_t hash) {
+      DOHLE_CHECK((bitmap & Bit(hash)) != 0);
+      return &children[Index(hash)];
+    }
+    // Adds an empty leaf for `hash` if there is no such child yet.
+    Ref& EnsureChild(size_t hash) {
+      if (Child(hash) == nullptr) {
+        children.insert(children.begin() + static_cast<ptrdiff_t>(Index(hash)), Ref(new Node()));
+        bitmap |= Bit(hash);
+        DOHLE_CHECK(!leaf && std::ssize(children) == std::popcount(bitmap));
+      }
+      return *ChildLink(hash);
+    }
 
     std::atomic<uint32_t> references{1};
     bool leaf = true;
@@ -158,14 +171,7 @@ class PersistentMap {
   V* Insert(Ref& link, K&& key, size_t hash, int depth) {
     if (link.get() == nullptr) link = Ref(new Node());
     Node& node = Own(link);
-    if (!node.leaf) {
-      if (node.Child(hash) == nullptr) {
-        node.children.insert(node.children.begin() + static_cast<ptrdiff_t>(node.Index(hash)),
-                             Ref(new Node()));
-        node.bitmap |= Node::Bit(hash);
-      }
-      return Insert(*node.ChildLink(hash), std::move(key), hash >> kBits, depth + 1);
-    }
+    if (!node.leaf) return Insert(node.EnsureChild(hash), std::move(key), hash >> kBits, depth + 1);
     if (V* found = const_cast<V*>(FindIn(node, key)); found != nullptr) return found;
     if (node.entries.size() >= kLeafEntries && depth < kMaxDepth) {
       Split(node, depth);
@@ -175,17 +181,13 @@ class PersistentMap {
     return &node.entries.emplace_back(std::move(key), V()).second;
   }
   void Split(Node& node, int depth) {
+    DOHLE_CHECK(node.leaf && node.children.empty());
     std::vector<Entry> entries = std::exchange(node.entries, {});
     node.leaf = false;
     size_ -= entries.size();
     for (Entry& entry : entries) {
       const size_t hash = PersistentHash()(entry.first) >> (kBits * depth);
-      if (node.Child(hash) == nullptr) {
-        node.children.insert(node.children.begin() + static_cast<ptrdiff_t>(node.Index(hash)),
-                             Ref(new Node()));
-        node.bitmap |= Node::Bit(hash);
-      }
-      *Insert(*node.ChildLink(hash), std::move(entry.first), hash >> kBits, depth + 1) =
+      *Insert(node.EnsureChild(hash), std::move(entry.first), hash >> kBits, depth + 1) =
           std::move(entry.second);
     }
   }
@@ -194,7 +196,9 @@ class PersistentMap {
   static void Remove(Ref& link, const Q& key, size_t hash) {
     Node& node = Own(link);
     if (node.leaf) {
-      std::erase_if(node.entries, [&](const Entry& entry) { return entry.first == key; });
+      const size_t erased =
+          std::erase_if(node.entries, [&](const Entry& entry) { return entry.first == key; });
+      DOHLE_CHECK(erased == 1);
       if (node.entries.empty()) link = Ref();
       return;
     }
@@ -241,6 +245,7 @@ class PersistentMap {
         path_[depth_++] = {node, 0};
         node = node->children[0].get();
       }
+      DOHLE_CHECK(!node->entries.empty());  // Remove() frees empty leaves.
       leaf_ = node;
       entry_ = 0;
     }

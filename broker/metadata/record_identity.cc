@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <utility>
+#include <vector>
 
 #include "lib/kafka/messages/metadata_record.h"
 #include "lib/kafka/quota_entity.h"
@@ -10,46 +10,35 @@
 namespace dohle::metadata {
 namespace {
 
-// Builds an identity. Each part is prefixed with its length, so different parts never give the same result.
-class Identity {
- public:
-  explicit Identity(int16_t type) : key_(fmt::format("{}:", type)) {}
-  Identity& Add(std::string_view part) {
-    key_ += fmt::format("{}:", part.size());
-    key_ += part;
-    return *this;
-  }
-  Identity& Add(int64_t part) { return Add(std::to_string(part)); }
-  std::string Take() { return std::move(key_); }
-
- private:
-  std::string key_;
-};
+// Each part is prefixed with its length, so different parts never give the same result.
+template <typename Record>
+std::string Identity(const std::vector<std::string>& parts) {
+  std::string key = fmt::format("{}:", Record::kMetadataRecordType);
+  for (const std::string& part : parts) key += fmt::format("{}:{}", part.size(), part);
+  return key;
+}
 
 }  // namespace
 
 std::string QuotaIdentity(const kafka::ClientQuotaRecord& record) {
-  Identity identity(kafka::ClientQuotaRecord::kMetadataRecordType);
+  std::vector<std::string> parts;
   for (const auto& [type, name] : kafka::ToQuotaEntity(record.entity)) {
-    identity.Add(type).Add(name.has_value() ? "=" : "default").Add(name.value_or(""));
+    parts.insert(parts.end(), {std::string(type), name ? "=" : "default", std::string(name.value_or(""))});
   }
-  return identity.Add(record.key).Take();
+  parts.emplace_back(record.key.view());
+  return Identity<kafka::ClientQuotaRecord>(parts);
 }
 
 std::string ScramIdentity(std::string_view user, int8_t mechanism) {
-  return Identity(kafka::UserScramCredentialRecord::kMetadataRecordType).Add(user).Add(mechanism).Take();
+  return Identity<kafka::UserScramCredentialRecord>({std::string(user), std::to_string(mechanism)});
 }
 
-std::string AclIdentity(const Uuid& id) {
-  return Identity(kafka::AccessControlEntryRecord::kMetadataRecordType).Add(ToString(id)).Take();
-}
+std::string AclIdentity(const Uuid& id) { return Identity<kafka::AccessControlEntryRecord>({ToString(id)}); }
 
 std::string TokenIdentity(std::string_view token_id) {
-  return Identity(kafka::DelegationTokenRecord::kMetadataRecordType).Add(token_id).Take();
+  return Identity<kafka::DelegationTokenRecord>({std::string(token_id)});
 }
 
-std::string ZkMigrationIdentity() {
-  return Identity(kafka::ZkMigrationStateRecord::kMetadataRecordType).Take();
-}
+std::string ZkMigrationIdentity() { return Identity<kafka::ZkMigrationStateRecord>({}); }
 
 }  // namespace dohle::metadata

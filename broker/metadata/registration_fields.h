@@ -29,4 +29,19 @@ std::vector<ListenerEndpoint> ToEndpoints(const std::vector<Listener>& listeners
   return out;
 }
 
+// These two functions convert the listeners of a voter in quorum requests and control records.
+template <typename Listener>
+std::vector<raft::VoterEndpoint> ToVoterEndpoints(const std::vector<Listener>& listeners) {
+  std::vector<raft::VoterEndpoint> out;
+  for (const Listener& listener : listeners) {
+    out.push_back({std::string(listener.name.view()), std::string(listener.host.view()), listener.port});
+  }
+  return out;
+}
+template <typename Listener>
+void AddEndpoints(const std::vector<raft::VoterEndpoint>& from, std::vector<Listener>* to) {
+  // Constructing the fields from std::string values makes the message own them.
+  for (const auto& [name, host, port] : from) to->push_back({std::string(name), std::string(host), port});
+}
+
 }  // namespace dohle::metadata

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "broker/metadata/image_writer.h"
+#include "lib/base/check.h"
 
 namespace dohle::metadata {
 namespace {
@@ -13,45 +14,6 @@ constexpr size_t kNameSize = 20 + 1 + 10 + kSuffix.size();
 constexpr uint64_t kMaxSnapshotBytes = uint64_t{4} << 30;
 constexpr size_t kBatchBytes = size_t{1} << 20;
 
-class SnapshotEncoder {
- public:
-  SnapshotEncoder(LeaderEpoch epoch, int64_t now_ms) : epoch_(epoch), now_ms_(now_ms) {}
-
-  template <typename Fill>
-  Status Batch(bool control, Fill&& fill) {
-    kafka::BatchOptions options;
-    options.base_offset = next_offset_;
-    options.partition_leader_epoch = epoch_;
-    options.control = control;
-    kafka::RecordBatchBuilder batch(options);
-    fill(&batch);
-    if (batch.empty()) return OkStatus();
-    next_offset_ = batch.next_offset();
-    DOHLE_ASSIGN_OR_RETURN(const std::string bytes, batch.Build());
-    bytes_ += bytes;
-    return OkStatus();
-  }
-
-  Status Records(const std::vector<std::string>& records) {
-    for (size_t i = 0; i < records.size();) {
-      DOHLE_RETURN_IF_ERROR(Batch(false, [&](kafka::RecordBatchBuilder* batch) {
-        for (; i < records.size() && batch->size() < kBatchBytes; ++i) {
-          batch->Append(now_ms_, std::nullopt, records[i]);
-        }
-      }));
-    }
-    return OkStatus();
-  }
-
-  std::string Take() { return std::move(bytes_); }
-
- private:
-  LeaderEpoch epoch_;
-  int64_t now_ms_;
-  Offset next_offset_{0};
-  std::string bytes_;
-};
-
 }  // namespace
 
 std::string SnapshotFileName(const raft::OffsetAndEpoch& id) {
@@ -59,16 +21,14 @@ std::string SnapshotFileName(const raft::OffsetAndEpoch& id) {
 }
 
 std::optional<raft::OffsetAndEpoch> ParseSnapshotFileName(std::string_view name) {
-  if (name.size() != kNameSize || name[20] != '-' || !name.ends_with(kSuffix)) return std::nullopt;
-  int64_t offset = 0;
-  int32_t epoch = 0;
-  const auto [offset_end, offset_error] = std::from_chars(name.data(), name.data() + 20, offset);
-  const auto [epoch_end, epoch_error] = std::from_chars(name.data() + 21, name.data() + 31, epoch);
-  if (offset_error != std::errc() || epoch_error != std::errc() || offset_end != name.data() + 20 ||
-      epoch_end != name.data() + 31 || offset < 0 || epoch < 0) {
-    return std::nullopt;
-  }
-  return raft::OffsetAndEpoch{Offset(offset), LeaderEpoch(epoch)};
+  if (name.size() != kNameSize) return std::nullopt;
+  int64_t offset = -1;
+  int32_t epoch = -1;
+  std::from_chars(name.data(), name.data() + 20, offset);
+  std::from_chars(name.data() + 21, name.data() + 31, epoch);
+  const raft::OffsetAndEpoch id{Offset(offset), LeaderEpoch(epoch)};
+  if (offset < 0 || epoch < 0 || SnapshotFileName(id) != name) return std::nullopt;
+  return id;
 }
 
 StatusOr<std::vector<SnapshotFile>> ListSnapshots(env::FileSystem& file_system,
@@ -100,6 +60,7 @@ Status RemoveUnfinishedSnapshots(env::FileSystem& file_system, const std::string
 }
 
 Status ReadSnapshot(env::FileSystem& file_system, const SnapshotFile& file, LogReplay* replay) {
+  DOHLE_CHECK(!replay->saw_header() && !replay->saw_footer());
   DOHLE_ASSIGN_OR_RETURN(const std::string bytes, file_system.ReadFileToString(file.path, kMaxSnapshotBytes));
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
@@ -119,17 +80,34 @@ Status ReadSnapshot(env::FileSystem& file_system, const SnapshotFile& file, LogR
 StatusOr<std::string> EncodeSnapshot(LeaderEpoch epoch, const ControlState* control,
                                      int64_t last_timestamp_ms, const std::vector<std::string>& records,
                                      int64_t now_ms) {
-  SnapshotEncoder encoder(epoch, now_ms);
-  DOHLE_RETURN_IF_ERROR(encoder.Batch(true, [&](kafka::RecordBatchBuilder* batch) {
+  std::string bytes;
+  kafka::BatchOptions options;
+  options.base_offset = Offset(0);
+  options.partition_leader_epoch = epoch;
+  const auto add_batch = [&](bool is_control, const auto& fill) -> Status {
+    options.control = is_control;
+    kafka::RecordBatchBuilder batch(options);
+    fill(&batch);
+    DOHLE_CHECK(!batch.empty());
+    options.base_offset = batch.next_offset();
+    DOHLE_ASSIGN_OR_RETURN(const std::string encoded, batch.Build());
+    bytes += encoded;
+    return OkStatus();
+  };
+  DOHLE_RETURN_IF_ERROR(add_batch(true, [&](kafka::RecordBatchBuilder* batch) {
     AppendSnapshotHeader(last_timestamp_ms, now_ms, batch);
     if (control == nullptr || control->kraft_version == 0) return;
     AppendKraftVersionRecord(control->kraft_version, now_ms, batch);
     if (!control->voters.voters.empty()) AppendVotersRecord(control->voters, now_ms, batch);
   }));
-  DOHLE_RETURN_IF_ERROR(encoder.Records(records));
-  DOHLE_RETURN_IF_ERROR(
-      encoder.Batch(true, [&](kafka::RecordBatchBuilder* batch) { AppendSnapshotFooter(now_ms, batch); }));
-  return encoder.Take();
+  for (auto next = records.begin(); next != records.end();) {
+    DOHLE_RETURN_IF_ERROR(add_batch(false, [&](kafka::RecordBatchBuilder* batch) {
+      while (next != records.end() && batch->size() < kBatchBytes)
+        batch->Append(now_ms, std::nullopt, *next++);
+    }));
+  }
+  DOHLE_RETURN_IF_ERROR(add_batch(true, [&](auto* batch) { AppendSnapshotFooter(now_ms, batch); }));
+  return bytes;
 }
 
 Status WriteSnapshot(env::FileSystem& file_system, const std::string& directory,

@@ -31,7 +31,7 @@ StatusOr<std::vector<SnapshotFile>> ListSnapshots(env::FileSystem& file_system, 
 // No such operation may be in progress.
 Status RemoveUnfinishedSnapshots(env::FileSystem& file_system, const std::string& directory);
 
-// Reads the whole snapshot into `replay` and sets the replay's provenance to the snapshot's position. Returns
+// Reads the whole snapshot into the unused `replay`, and sets the replay's provenance to the snapshot's position. Returns
 // kDataLoss if the file is damaged or incomplete.
 Status ReadSnapshot(env::FileSystem& file_system, const SnapshotFile& file, LogReplay* replay);
 

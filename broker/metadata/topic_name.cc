@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "fmt/core.h"
 
 namespace dohle::metadata {
@@ -9,15 +10,11 @@ namespace {
 
 constexpr size_t kMaxLength = 249;
 
-bool IsLegal(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' ||
-         c == '-';
-}
+bool IsLegal(char c) { return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-'; }
 
 std::string Problem(std::string_view name) {
   if (name.empty()) return "the empty string is not allowed";
-  if (name == ".") return "'.' is not allowed";
-  if (name == "..") return "'..' is not allowed";
+  if (name == "." || name == "..") return fmt::format("'{}' is not allowed", name);
   if (name.size() > kMaxLength) {
     return fmt::format("the length of '{}' is longer than the max allowed length {}", name, kMaxLength);
   }

@@ -1,15 +1,23 @@
+# The JSON library has the same options here as in the operator, because some tests link both.
+dohle_library(broker_raft_json PROFILE plain
+  SRCS json_object.cc
+  DEPS base nlohmann_json::nlohmann_json)
+
 dohle_library(broker_raft
-  SRCS divergence.cc election.cc epoch_limit.cc flat_json.cc machine.cc machine_responses.cc machine_requests.cc
-       machine_roles.cc machine_voters.cc raft.cc replica_tracker.cc types.cc
-  DEPS base)
+  SRCS candidate_state.cc divergence.cc election.cc election_delays.cc epoch_limit.cc follower_state.cc
+       leader_state.cc membership.cc message_validator.cc own_voter_entry.cc pending_requests.cc replica_tracker.cc
+       types.cc voter_changes.cc raft.cc
+  DEPS base broker_raft_json)
 
 dohle_library(broker_raft_sim
-  SRCS testing/sim_checks.cc testing/sim_cluster.cc testing/sim_log.cc testing/sim_network.cc
+  SRCS testing/sim_checks.cc testing/sim_cluster.cc testing/sim_log.cc testing/sim_node.cc
   DEPS broker_raft)
 
 dohle_test(broker_raft_test
-  SRCS divergence_test.cc raft_failover_test.cc raft_replication_test.cc raft_test.cc raft_upgrade_test.cc
-       raft_validation_test.cc types_test.cc
+  SRCS candidate_state_test.cc divergence_test.cc election_delays_test.cc follower_state_test.cc json_object_test.cc
+       leader_state_test.cc membership_test.cc message_validator_test.cc own_voter_entry_test.cc
+       pending_requests_test.cc scenario_test.cc testing/scenario_harness.cc types_test.cc voter_changes_test.cc
+       raft_failover_test.cc raft_replication_test.cc raft_test.cc raft_upgrade_test.cc raft_validation_test.cc
   DEPS broker_raft_sim rapidcheck)
 
 dohle_test(broker_raft_simulation_test

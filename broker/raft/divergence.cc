@@ -2,9 +2,12 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
+
 namespace dohle::raft {
 
 FetchPosition CheckFetchPosition(const LogView& log, Offset offset, LeaderEpoch epoch) {
+  DOHLE_CHECK(offset >= Offset(0) && epoch >= LeaderEpoch(0));
   const std::optional<OffsetAndEpoch> snapshot = log.LatestSnapshot();
   // A replica with an empty log gets the latest snapshot instead of the whole log. The bootstrap snapshot
   // (offset 0, epoch 0) does not count, because it contains no replicated records.

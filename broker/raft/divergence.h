@@ -19,7 +19,7 @@ struct FetchPosition {
 };
 
 // Compares the end of a replica's log with the leader's `log`. `offset` is the replica's log end offset, and
-// `epoch` is the epoch of its last record.
+// `epoch` is the epoch of its last record. Neither may be negative.
 FetchPosition CheckFetchPosition(const LogView& log, Offset offset, LeaderEpoch epoch);
 
 // Returns the offset to which a follower must truncate its `log` when the leader has reported `diverging`.

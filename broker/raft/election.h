@@ -1,11 +1,9 @@
-// The rules of a quorum election (KIP-595, and KIP-996 for pre-votes): when a replica grants a vote, and when
-// an election is won or lost. This code performs no I/O.
+// The rules of a quorum election (KIP-595, and KIP-996 for pre-votes): when a replica grants a vote. The
+// functions are pure.
 #pragma once
 
 #include <cstdint>
 #include <optional>
-#include <set>
-#include <vector>
 
 #include "broker/raft/messages.h"
 #include "broker/raft/rules.h"
@@ -33,24 +31,5 @@ bool GrantsVote(const VotingState& voting_state, const VoteRequest& request, con
 // Returns whether a log that ends at `log_end` is at least as up to date as a log that ends at `other`.
 // Epochs are compared first, then offsets (Raft, section 5.4.1).
 bool IsUpToDate(const OffsetAndEpoch& log_end, const OffsetAndEpoch& other);
-
-// Counts the votes of one election or pre-vote round. The class is not thread-safe.
-class VoteTally {
- public:
-  // Starts a new round, in which `self` votes for itself.
-  void Begin(NodeId self);
-  // Records the response of `voter`. Only the first response of each voter counts. The caller records a voter
-  // that will never respond as a rejection.
-  void Record(NodeId voter, bool granted);
-  // Returns whether at least `needed` members of `voters` have granted their vote.
-  bool IsWon(const VoterSet& voters, size_t needed) const;
-  // Returns whether `needed` votes are out of reach, even if all remaining voters grant their vote.
-  bool IsLost(const VoterSet& voters, size_t needed) const;
-  std::vector<NodeId> granting() const { return {granted_.begin(), granted_.end()}; }
-
- private:
-  std::set<NodeId> granted_;
-  std::set<NodeId> rejected_;
-};
 
 }  // namespace dohle::raft

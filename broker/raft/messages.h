@@ -3,13 +3,15 @@
 #pragma once
 
 #include <optional>
+#include <variant>
 #include <vector>
 
 #include "broker/raft/types.h"
 
 namespace dohle::raft {
 
-// The driver sends each value as the Kafka error code with the same name.
+// The reasons for which a request of the quorum protocol can fail. Each value stands for the Kafka error code
+// with the same name. The table in broker/metadata/quorum/wire_format.cc is the only place that converts them.
 enum class RaftError : uint8_t {
   kNone,
   kFencedLeaderEpoch,
@@ -17,7 +19,8 @@ enum class RaftError : uint8_t {
   kNotLeaderOrFollower,
   kInvalidRequest,
   kInvalidVoterKey,
-  kOffsetOutOfRange,
+  kInconsistentClusterId,
+  kUnknownTopicOrPartition,
   kSnapshotNotFound,
   kPositionOutOfRange,
   kUnsupportedVersion,  // For example, kraft.version is too low to change the voter set.
@@ -75,10 +78,10 @@ struct FetchRequest {
   Offset fetch_offset{0};
   LeaderEpoch last_fetched_epoch{0};
 };
-// Tells the driver how to respond to a fetch. At most one of `diverging` and `snapshot` is set. If neither is
-// set and there is no error, the driver returns the records from the fetch offset on. Replicas may read up to
-// the log end offset.
-struct FetchDecision {
+// The response to a fetch, without its records. A leader sets at most one of `diverging` and `snapshot`. If
+// neither is set and there is no error, the driver adds the records from the fetch offset on. Replicas may read
+// up to the log end offset.
+struct FetchResponse {
   RaftError error = RaftError::kNone;
   KnownLeader leader;
   Offset high_watermark = kNoOffset;
@@ -92,13 +95,26 @@ struct FetchSnapshotRequest {
   OffsetAndEpoch snapshot;
 };
 
-// A response to this node's fetch, without its records.
-struct FetchResponse {
-  RaftError error = RaftError::kNone;
-  KnownLeader leader;
-  Offset high_watermark = kNoOffset;
-  std::optional<OffsetAndEpoch> diverging;
-  std::optional<OffsetAndEpoch> snapshot;
+// Adds a voter, which must be an observer that has caught up. The driver must first check that it is reachable.
+struct AddVoterRequest {
+  Voter voter;
 };
+struct RemoveVoterRequest {
+  ReplicaKey voter;
+};
+// Updates the endpoints and supported versions of a voter. With kraft.version 0 nothing is written to the log,
+// and the leader only remembers the details for a RaiseKraftVersionRequest.
+struct UpdateVoterRequest {
+  Voter voter;
+};
+// Upgrades from kraft.version 0 (static voters) to 1 (voters stored in the log). Every other voter must first
+// have sent an UpdateVoterRequest to this leader, or the response is kVoterNotFound. The response is
+// kUnsupportedVersion if a voter does not support `level`, or if `level` is not a valid upgrade.
+struct RaiseKraftVersionRequest {
+  int16_t level = 1;
+  bool validate_only = false;  // If true, only the checks are performed.
+};
+using VoterChange =
+    std::variant<AddVoterRequest, RemoveVoterRequest, UpdateVoterRequest, RaiseKraftVersionRequest>;
 
 }  // namespace dohle::raft

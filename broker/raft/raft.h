@@ -17,23 +17,30 @@
 //   - On a follower, it flushes the fetched records before the next fetch, because the fetch offset
 //     acknowledges them. An observer that cannot become a voter acknowledges nothing and need not wait.
 //
+// Raft itself performs the transitions between roles and emits all effects. Its members hold the state of each
+// role and make the decisions that need no transition. The scenarios in testdata/ show the protocol at work.
+//
 // The class is not thread-safe. It must be used on the lane of the metadata log. All times are milliseconds
 // on a monotonic clock.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "broker/raft/candidate_state.h"
+#include "broker/raft/config.h"
 #include "broker/raft/election.h"
-#include "broker/raft/log_view.h"
+#include "broker/raft/election_delays.h"
+#include "broker/raft/follower_state.h"
+#include "broker/raft/leader_state.h"
+#include "broker/raft/message_validator.h"
 #include "broker/raft/messages.h"
-#include "broker/raft/replica_tracker.h"
-#include "broker/raft/rules.h"
-#include "broker/raft/types.h"
+#include "broker/raft/own_voter_entry.h"
+#include "broker/raft/pending_requests.h"
 
 namespace dohle::raft {
 
@@ -44,17 +51,13 @@ struct Started {};
 // The time that deadline_ms() returned has been reached.
 struct TimerExpired {};
 // Records were appended to the local log, either as the leader or as a follower. They may not be on disk yet.
-struct Appended {
-  OffsetAndEpoch log_end;
-};
+struct Appended {};
 // All records below `offset` are on disk.
 struct Flushed {
   Offset offset;
 };
 // The log was truncated as TruncateTo requested, or was replaced by a fetched snapshot.
-struct Truncated {
-  OffsetAndEpoch log_end;
-};
+struct Truncated {};
 // The latest voter set in the log has changed, because a voters record was appended or truncated, or because
 // a snapshot was installed.
 struct VotersChanged {
@@ -175,9 +178,9 @@ struct TruncateTo {
 struct FetchSnapshot {
   OffsetAndEpoch id;
 };
-// The change that AddVoter(), RemoveVoter(), UpdateVoter() or RaiseKraftVersion() started has ended. `error`
-// is kNone on success, kNotLeaderOrFollower if this node lost its leadership, and kRequestTimedOut if the
-// change was not committed within the request timeout. After an error, the change may still be committed.
+// The change that ChangeVoters() started has ended. `error` is kNone on success, kNotLeaderOrFollower if this
+// node lost its leadership, and kRequestTimedOut if the change was not committed within the request timeout.
+// After an error, the change may still be committed.
 struct VoterChangeDone {
   RaftError error = RaftError::kNone;
 };
@@ -193,36 +196,22 @@ struct ResponseWithEffects {
   Effects effects;  // The driver must perform these before it sends the response.
 };
 
-struct RaftConfig {
-  // The identity of this node.
-  ReplicaKey local;
-  VoterSet voters;
-  // False if `voters` comes from the bootstrap snapshot that `storage format` wrote.
-  bool voters_in_log = true;
-  // With kraft.version 0, the voter set is static and cannot change until the version is raised.
-  int16_t kraft_version = 1;
-  ElectionState persisted;  // The content of the file `quorum-state`.
-  // The controller endpoints of this node. The list is empty for a node that cannot become a voter.
-  std::vector<VoterEndpoint> local_endpoints;
-  bool auto_join = false;        // controller.quorum.auto.join.enable
-  const LogView* log = nullptr;  // The log must outlive the Raft object.
-  uint64_t random_seed = 0;
-  int64_t election_timeout_ms = 1000;      // controller.quorum.election.timeout.ms
-  int64_t election_backoff_max_ms = 1000;  // controller.quorum.election.backoff.max.ms
-  int64_t fetch_timeout_ms = 2000;         // controller.quorum.fetch.timeout.ms
-  int64_t request_timeout_ms = 2000;       // controller.quorum.request.timeout.ms
-  int64_t retry_backoff_ms = 20;           // controller.quorum.retry.backoff.ms
-  RaftRules rules;                         // Only tests change the rules.
+// The node from which the driver should currently fetch.
+struct FetchTarget {
+  // A fetch from a bootstrap server only serves to discover the leader.
+  enum class Kind : uint8_t { kNoTarget, kLeader, kBootstrapServer };
+  Kind kind = Kind::kNoTarget;
+  NodeId leader = kNoNode;
+  LeaderEpoch epoch{0};
+  std::vector<VoterEndpoint> endpoints;  // The endpoints of the leader.
+
+  friend bool operator==(const FetchTarget&, const FetchTarget&) = default;
 };
 
 class Raft {
  public:
-  // Creates the state machine. Returns kFailedPrecondition if the persisted epoch is older than the last
-  // epoch in the log.
-  static StatusOr<Raft> Create(RaftConfig config);
-  Raft(Raft&& other) noexcept;
-  Raft& operator=(Raft&& other) noexcept;
-  ~Raft();
+  explicit Raft(RaftConfig config);
+  Raft(const Raft&) = delete;
 
   // Applies `input` and returns the effects that the driver must perform.
   Effects Step(const Input& input, int64_t now_ms);
@@ -234,78 +223,168 @@ class Raft {
                                                             int64_t now_ms);
   ResponseWithEffects<QuorumEpochResponse> EndQuorumEpoch(const EndQuorumEpochRequest& request,
                                                           int64_t now_ms);
-  ResponseWithEffects<FetchDecision> Fetch(const FetchRequest& request, int64_t now_ms);
-  // Returns a decision without an error if this node may serve the FetchSnapshot request. It does not check
+  ResponseWithEffects<FetchResponse> Fetch(const FetchRequest& request, int64_t now_ms);
+  // Returns a response without an error if this node may serve the FetchSnapshot request. It does not check
   // that the snapshot exists. The request counts as contact with the replica for check-quorum.
-  FetchDecision ValidateFetchSnapshot(const FetchSnapshotRequest& request, int64_t now_ms);
+  FetchResponse ValidateFetchSnapshot(const FetchSnapshotRequest& request, int64_t now_ms);
+  // Changes the voter set (KIP-853). Only the leader accepts changes, and only one at a time. If the response
+  // is kNone, the change has started, and a VoterChangeDone effect reports its outcome. Otherwise nothing was
+  // changed.
+  ResponseWithEffects<RaftError> ChangeVoters(const VoterChange& change, int64_t now_ms);
 
-  // ---- Changes of the voter set (KIP-853). Only the leader accepts them, and only one at a time. If the
-  // response is kNone, the change has started, and a VoterChangeDone effect reports its outcome. Otherwise
-  // nothing was changed. Before AddVoter(), the driver must check that the new voter is reachable.
-  ResponseWithEffects<RaftError> AddVoter(const Voter& voter, int64_t now_ms);
-  ResponseWithEffects<RaftError> RemoveVoter(const ReplicaKey& voter, int64_t now_ms);
-  // Updates the endpoints and supported versions of a voter. With kraft.version 0 nothing is written to the
-  // log, and the leader only remembers the details for RaiseKraftVersion().
-  ResponseWithEffects<RaftError> UpdateVoter(const Voter& voter, int64_t now_ms);
-  // Upgrades from kraft.version 0 (static voters) to 1 (voters stored in the log). Every other voter must
-  // first have reported to this leader through UpdateVoter(), or the response is kVoterNotFound. The response
-  // is kUnsupportedVersion if a voter does not support `level`, or if `level` is not a valid upgrade. If
-  // `validate_only` is true, only the checks are performed.
-  ResponseWithEffects<RaftError> RaiseKraftVersion(int16_t level, bool validate_only, int64_t now_ms);
-
-  // A request that a follower sends to the leader to change its own entry in the voter set (KIP-853):
-  //   - kUpdate: The voter's endpoints or supported versions differ from the stored ones. With kraft.version
-  //     0, a voter sends this to every new leader.
-  //   - kAdd: An observer with `auto_join` asks to become a voter.
-  //   - kRemove: An observer with `auto_join` first removes a voter that has the same node id but another
-  //     directory id, because that directory is lost.
-  struct SelfVoterChange {
-    enum class Kind : uint8_t { kUpdate, kAdd, kRemove };
-    Kind kind = Kind::kUpdate;
-    Voter voter;
-  };
-  // Returns the request that the driver should send to the leader now, if any. The request is returned again
-  // after each fetch timeout for as long as it is still needed.
-  std::optional<SelfVoterChange> TakeSelfVoterChange(int64_t now_ms);
-  // Reports that the leader of `epoch` has accepted this node's kUpdate request or does not need it.
-  void OnSelfUpdateAccepted(LeaderEpoch epoch);
+  // Returns the request with which this follower should now ask the leader to change its own entry in the
+  // voter set, if any. See own_voter_entry.h.
+  std::optional<VoterChange> TakeOwnVoterChange(int64_t now_ms);
+  // Reports that the leader of `leader_epoch` has accepted this node's UpdateVoterRequest or does not need it.
+  void OnOwnUpdateAccepted(LeaderEpoch leader_epoch);
 
   // Returns the time at which the driver must pass TimerExpired, or INT64_MAX if no timer is pending.
   int64_t deadline_ms() const;
-  // The node from which the driver should currently fetch.
-  struct FetchTarget {
-    // A fetch from a bootstrap server only serves to discover the leader.
-    enum class Kind : uint8_t { kNoTarget, kLeader, kBootstrapServer };
-    Kind kind = Kind::kNoTarget;
-    NodeId leader = kNoNode;
-    LeaderEpoch epoch{0};
-    std::vector<VoterEndpoint> endpoints;  // The endpoints of the leader.
-
-    friend bool operator==(const FetchTarget&, const FetchTarget&) = default;
-  };
   FetchTarget fetch_target() const;
-
   Role role() const;
-  bool is_leader() const { return role() == Role::kLeader; }
-  bool is_voter() const;
-  LeaderEpoch epoch() const;
+  bool is_leader() const { return leading() != nullptr; }
+  bool is_voter() const { return membership_.is_voter(); }
+  LeaderEpoch epoch() const { return election_.epoch; }
   // Returns the current leader, or kNoNode if none is known.
-  NodeId leader_id() const;
+  NodeId leader_id() const { return role() == Role::kResigned ? kNoNode : election_.leader_id; }
+  // Returns kNone if this node is the leader of the epoch `expected`, and otherwise the reason why it is not.
+  RaftError CheckLeadership(LeaderEpoch expected) const;
   // Returns the first offset of the current epoch if this node is the leader, and kNoOffset otherwise.
-  Offset epoch_start_offset() const;
-  // Returns the high watermark, or kNoOffset until one is known.
-  Offset high_watermark() const;
-  const VoterSet& voters() const;
-  const ElectionState& election() const;
-  // Return the replication progress of the voters and of the observers. The lists are empty unless this node
-  // is the leader.
+  Offset epoch_start_offset() const { return is_leader() ? leading()->epoch_start() : kNoOffset; }
+  // Returns the high watermark, or kNoOffset until one is known. It never decreases.
+  Offset high_watermark() const { return high_watermark_; }
+  const VoterSet& voters() const { return membership_.voters(); }
+  const ElectionState& election() const { return election_; }
+  // These methods return the replication progress of the voters and of the observers. The lists are empty
+  // unless this node is the leader.
   std::vector<ReplicaProgress> Voters(int64_t now_ms) const;
   std::vector<ReplicaProgress> Observers(int64_t now_ms) const;
 
  private:
-  class Machine;
-  explicit Raft(std::unique_ptr<Machine> machine);
-  std::unique_ptr<Machine> machine_;
+  struct Unattached {};
+  struct Resigned {
+    std::vector<ReplicaKey> successors;  // The preferred next leaders.
+  };
+
+  // Each of these returns the state of a role, or null in other roles. A transition invalidates the pointer.
+  LeaderState* leading() { return std::get_if<LeaderState>(&state_); }
+  const LeaderState* leading() const { return std::get_if<LeaderState>(&state_); }
+  FollowerState* following() { return std::get_if<FollowerState>(&state_); }
+  const FollowerState* following() const { return std::get_if<FollowerState>(&state_); }
+  CandidateState* campaigning() { return std::get_if<CandidateState>(&state_); }
+
+  bool knows_leader() const { return election_.leader_id != kNoNode; }
+  bool leaderless() const { return leader_lost_ || !knows_leader(); }
+  bool has_fetched() const { return following() != nullptr && following()->has_fetched(); }
+  bool may_elect() const { return (is_voter() || addressed_as_voter_) && !stopping_; }
+  OffsetAndEpoch log_end() const { return config_.log->End(); }
+  // Returns the leader and epoch that this node reports to other nodes.
+  KnownLeader AdvertisedLeader() const;
+
+  int64_t StaggeredDelayMs() { return delays_.StaggeredDelayMs(voters(), election_.leader_id); }
+  void BringDeadlineForward(int64_t delay_ms) {
+    role_deadline_ms_ = std::min(role_deadline_ms_, now_ms_ + delay_ms);
+  }
+  void RestartFetchTimer() {
+    role_deadline_ms_ = stopping_ ? INT64_MAX : now_ms_ + config_.timeouts.fetch_timeout_ms;
+  }
+
+  // ---- Transitions between roles
+  // Discards the state and the requests of the current role, and creates the state of the next one.
+  template <typename State, typename... Args>
+  void Enter(Args&&... args);
+  void BecomeUnattached(LeaderEpoch new_epoch, NodeId leader);
+  void BecomeFollower(KnownLeader leader);
+  void BecomeProspective();
+  void LosePreVote();
+  void BecomeCandidate();
+  // Moves on to the next role if the current election or pre-vote round is won or lost.
+  void AdvanceElectionIfDecided();
+  void BecomeLeader();
+  void BecomeResigned();
+  void VoteFor(const ReplicaKey& candidate);
+  // Updates the epoch and the role from the leader that another node reported. Returns false if the report
+  // contradicts what this node knows, because an epoch has at most one leader.
+  bool LearnLeader(const KnownLeader& leader);
+  // Brings the next election forward, because this follower's leader has resigned or died.
+  void OnLeaderLost();
+  // Handles a message from the leader of this epoch, which disproves any earlier sign that it had failed.
+  void OnLeaderAlive();
+
+  // ---- Effects
+  // Replaces the election state, and emits PersistElection if it changed.
+  void AdoptElection(ElectionState election);
+  void ReportLeader();
+  void RaiseHighWatermark(Offset offset);  // A lower offset is ignored.
+  // Commits what a majority has stored. The leader resigns if that includes its own removal.
+  void CommitAsLeader();
+  void EndVoterChange(RaftError error);
+  void SendToAll();
+  // Checks the invariants of the current role, sends the requests that are due, and returns all effects.
+  Effects FinishStep();
+
+  // ---- Inputs
+  void On(const Started&);
+  void On(const TimerExpired&);
+  void On(const Appended&);
+  void On(const Flushed& flushed);
+  void On(const Truncated&);
+  void On(const VotersChanged& changed);
+  void On(const RequestFailed& failed);
+  void On(const PeerDied& peer);
+  void On(const Resign&);
+  void On(const StepDown&);
+  void On(const VoteResponseReceived& received);
+  void On(const BeginQuorumEpochResponseReceived& received);
+  void On(const EndQuorumEpochResponseReceived& received);
+  void On(const FetchResponseReceived& received);
+  void On(const FetchSnapshotResponseReceived& received);
+  // Applies the leader and epoch that every response carries. Returns false if the response is an error or
+  // belongs to another epoch, so that the rest of it must be ignored.
+  bool ApplyResponseHeader(NodeId from, RaftError error, const KnownLeader& leader);
+  void OnFetched();
+
+  // ---- Requests
+  VoteResponse DecideVote(const VoteRequest& request);
+  // Schedules an election if this node is not a voter, but has rejected a candidate with an older log that
+  // regards it as one. See `addressed_as_voter_`.
+  void ScheduleElectionAsRemovedVoter(const VoteRequest& refused);
+  // Validates the claim of a BeginQuorumEpoch or EndQuorumEpoch request, and follows `leader` if it is valid.
+  RaftError LearnFromRequest(KnownLeader leader, const std::optional<ReplicaKey>& recipient);
+  // Returns the fields that the responses to Fetch and FetchSnapshot have in common.
+  FetchResponse LeaderResponse(RaftError error) const;
+
+  const RaftConfig config_;
+  Membership membership_{config_};
+  MessageValidator validator_{config_, membership_};
+  OwnVoterEntry own_entry_{config_, membership_};
+  ElectionDelays delays_{config_.local.id, config_.timeouts, config_.random_seed};
+  PendingRequests requests_{config_.timeouts.retry_backoff_ms};
+  std::variant<Unattached, CandidateState, LeaderState, Resigned, FollowerState> state_;
+
+  ElectionState election_ = config_.persisted;
+  std::vector<VoterEndpoint> leader_endpoints_;
+  // The leader and epoch that the driver was last notified of.
+  std::pair<NodeId, LeaderEpoch> reported_{kNoNode, LeaderEpoch(0)};
+  // True if the last leader is known to have resigned or died, so that an election need not wait for a
+  // timeout.
+  bool leader_lost_ = false;
+  // True if this node must run for election although its own log has removed it from the voter set. Voters
+  // that lack the removal record need this node's vote, but cannot get it, because its log is ahead of theirs
+  // (Ongaro's dissertation, section 4.2.2).
+  bool addressed_as_voter_ = false;
+  bool stopping_ = false;
+  // The time at which the election timeout or fetch timeout of the current role expires.
+  int64_t role_deadline_ms_ = INT64_MAX;
+  // After a StepDown, this node starts no election before this time. That gives voters that can still write a
+  // chance to become the leader.
+  int64_t next_election_allowed_ms_ = 0;
+  Offset flushed_{0};
+  Offset high_watermark_ = kNoOffset;
+
+  // The time of the current call, and the effects that it has produced so far.
+  int64_t now_ms_ = 0;
+  Effects effects_;
 };
 
 }  // namespace dohle::raft

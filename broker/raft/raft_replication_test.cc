@@ -23,11 +23,11 @@ TEST(RaftLeader, CommitsRecordsReplicatedToMajority) {
   ASSERT_TRUE(one.raft->is_leader());
   EXPECT_EQ(one.raft->epoch_start_offset(), Offset(1));
   one.log.Append({LeaderEpoch(2), 0, std::nullopt});
-  one.Step(Appended{one.log.End()});
+  one.Step(Appended{});
   one.FetchBy(2, 2, 2);
   // A majority has the record of epoch 1, but that alone does not commit it.
   EXPECT_TRUE(one.FetchBy(3, 1, 1).effects.empty());
-  const ResponseWithEffects<FetchDecision> last = one.FetchBy(4, 2, 2);
+  const ResponseWithEffects<FetchResponse> last = one.FetchBy(4, 2, 2);
   EXPECT_TRUE(last.effects.empty());  // The leader is the third replica, and it has not flushed yet.
   EXPECT_EQ(last.response.high_watermark, kNoOffset);
   EXPECT_EQ(Of<AdvanceHighWatermark>(one.Step(Flushed{Offset(2)}))[0].offset, Offset(2));
@@ -95,7 +95,7 @@ TEST(RaftFollower, AppendsTruncatesOrFetchesSnapshotAsLeaderDirects) {
   EXPECT_EQ(Of<TruncateTo>(answered({RaftError::kNone, leader, Offset(2), diverging, {}}))[0].offset,
             Offset(3));
   one.log.TruncateTo(Offset(3));
-  one.Step(Truncated{one.log.End()});
+  one.Step(Truncated{});
   // Committed records are never truncated.
   const OffsetAndEpoch below{Offset(1), LeaderEpoch(1)};
   EXPECT_TRUE(answered({RaftError::kNone, leader, Offset(2), below, {}}).empty());
@@ -103,20 +103,20 @@ TEST(RaftFollower, AppendsTruncatesOrFetchesSnapshotAsLeaderDirects) {
   EXPECT_EQ(Of<FetchSnapshot>(answered({RaftError::kNone, leader, Offset(20), {}, snapshot}))[0].id,
             snapshot);
   one.log.Install({snapshot, Voters({1, 2, 3})});
-  EXPECT_EQ(Of<AdvanceHighWatermark>(one.Step(Truncated{one.log.End()}))[0].offset, Offset(20));
+  EXPECT_EQ(Of<AdvanceHighWatermark>(one.Step(Truncated{}))[0].offset, Offset(20));
 }
 
 TEST(RaftFollower, ObserverDiscoversLeaderAndNeverStartsElection) {
   TestRaftNode one(Voters({2, 3, 4}));
   one.Start();
-  EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kBootstrapServer);
+  EXPECT_EQ(one.raft->fetch_target().kind, FetchTarget::Kind::kBootstrapServer);
   EXPECT_TRUE(one.PassTo(kNow + 100'000).empty());
   const KnownLeader leader{NodeId(3), LeaderEpoch(2), VoterOf(3).endpoints};
   one.Step(FetchResponseReceived{kNoNode, {RaftError::kFencedLeaderEpoch, leader, kNoOffset, {}, {}}});
   EXPECT_EQ(one.raft->fetch_target().leader, NodeId(3));
   one.PassTo(kNow + 200'000);
   EXPECT_EQ(one.raft->role(), Role::kFollower);
-  EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kBootstrapServer);
+  EXPECT_EQ(one.raft->fetch_target().kind, FetchTarget::Kind::kBootstrapServer);
 }
 
 // ---- Changes of the voter set
@@ -124,7 +124,7 @@ TEST(RaftFollower, ObserverDiscoversLeaderAndNeverStartsElection) {
 TEST(RaftVoters, AreAddedWhenCaughtUpOneAtATime) {
   TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
-  const auto add = [&](int id) { return one.raft->AddVoter(VoterOf(id), one.now); };
+  const auto add = [&](int id) { return one.raft->ChangeVoters(AddVoterRequest{VoterOf(id)}, one.now); };
   EXPECT_EQ(add(4).response, RaftError::kRequestTimedOut);  // There is no high watermark yet.
   one.FetchBy(2, 1, 1);
   EXPECT_EQ(add(3).response, RaftError::kDuplicateVoter);
@@ -133,10 +133,11 @@ TEST(RaftVoters, AreAddedWhenCaughtUpOneAtATime) {
   const ResponseWithEffects<RaftError> added = add(4);
   EXPECT_EQ(added.response, RaftError::kNone);
   ASSERT_EQ(Of<AppendVoters>(added.effects)[0].voters, Voters({1, 2, 3, 4}));
-  EXPECT_EQ(one.raft->RemoveVoter(VoterOf(2).key, one.now).response, RaftError::kRequestTimedOut);
+  EXPECT_EQ(one.raft->ChangeVoters(RemoveVoterRequest{VoterOf(2).key}, one.now).response,
+            RaftError::kRequestTimedOut);
   one.log.Append({LeaderEpoch(1), 0, Voters({1, 2, 3, 4})});
   one.Step(VotersChanged{Voters({1, 2, 3, 4}), Offset(1)});
-  one.Step(Appended{one.log.End()});
+  one.Step(Appended{});
   one.Step(Flushed{Offset(2)});
   EXPECT_TRUE(one.FetchBy(2, 2, 1).effects.empty());  // Two of four voters are not a majority.
   const Effects done = one.FetchBy(4, 2, 1).effects;
@@ -152,11 +153,12 @@ TEST(RaftVoters, RejectsAddingReplacedDirectory) {
   Voter renewed = VoterOf(4);
   renewed.key.directory_id = DirectoryId(4, 99);
   one.raft->Fetch({renewed.key, one.raft->epoch(), Offset(0), LeaderEpoch(0)}, one.now);
-  EXPECT_EQ(one.raft->AddVoter(VoterOf(4), one.now).response, RaftError::kRequestTimedOut);
-  EXPECT_EQ(one.raft->AddVoter(renewed, one.now).response,
+  EXPECT_EQ(one.raft->ChangeVoters(AddVoterRequest{VoterOf(4)}, one.now).response,
+            RaftError::kRequestTimedOut);
+  EXPECT_EQ(one.raft->ChangeVoters(AddVoterRequest{renewed}, one.now).response,
             RaftError::kRequestTimedOut);  // The new directory has not caught up yet.
   one.raft->Fetch({renewed.key, one.raft->epoch(), Offset(1), LeaderEpoch(1)}, one.now);
-  EXPECT_EQ(one.raft->AddVoter(renewed, one.now).response, RaftError::kNone);
+  EXPECT_EQ(one.raft->ChangeVoters(AddVoterRequest{renewed}, one.now).response, RaftError::kNone);
 }
 
 // Kafka's leader starts this timer before the second voter joins (LeaderState.timeUntilCheckQuorumExpires).
@@ -164,14 +166,14 @@ TEST(RaftVoters, CheckQuorumTimerRestartsWhenSecondVoterJoins) {
   TestRaftNode one(Voters({1}));
   one.Start();
   one.log.Append({LeaderEpoch(1), 0, std::nullopt});
-  one.Step(Appended{one.log.End()});
+  one.Step(Appended{});
   one.Step(Flushed{one.log.End().offset});
   one.PassTo(one.now + 60'000);
   one.FetchBy(2, 1, 1);
-  ASSERT_EQ(one.raft->AddVoter(VoterOf(2), one.now).response, RaftError::kNone);
+  ASSERT_EQ(one.raft->ChangeVoters(AddVoterRequest{VoterOf(2)}, one.now).response, RaftError::kNone);
   one.log.Append({LeaderEpoch(1), 0, Voters({1, 2})});
   one.Step(VotersChanged{Voters({1, 2}), Offset(1)});
-  one.Step(Appended{one.log.End()});
+  one.Step(Appended{});
   one.Step(Flushed{Offset(2)});
   const int64_t joined = one.now;
   one.PassTo(joined + 1);
@@ -188,12 +190,12 @@ TEST(RaftVoters, RemovedLeaderIsNotCountedAndResignsAfterCommit) {
   TestRaftNode one(Voters({1, 2, 3}));
   one.Lead();
   one.FetchBy(2, 1, 1);
-  EXPECT_EQ(one.raft->RemoveVoter({NodeId(2), DirectoryId(9, 9)}, one.now).response,
+  EXPECT_EQ(one.raft->ChangeVoters(RemoveVoterRequest{{NodeId(2), DirectoryId(9, 9)}}, one.now).response,
             RaftError::kVoterNotFound);
-  EXPECT_EQ(one.raft->RemoveVoter(VoterOf(1).key, one.now).response, RaftError::kNone);
+  EXPECT_EQ(one.raft->ChangeVoters(RemoveVoterRequest{VoterOf(1).key}, one.now).response, RaftError::kNone);
   one.log.Append({LeaderEpoch(1), 0, Voters({2, 3})});
   one.Step(VotersChanged{Voters({2, 3}), Offset(1)});
-  one.Step(Appended{one.log.End()});
+  one.Step(Appended{});
   one.Step(Flushed{Offset(2)});
   EXPECT_TRUE(one.FetchBy(2, 2, 1).effects.empty());  // One of two voters is not a majority.
   const Effects done = one.FetchBy(3, 2, 1).effects;
@@ -211,9 +213,11 @@ TEST(RaftVoters, AreStaticWithVersion0) {
   one.config.kraft_version = 0;
   one.Lead();
   one.FetchBy(2, 1, 1);
-  EXPECT_EQ(one.raft->AddVoter(VoterOf(4), one.now).response, RaftError::kUnsupportedVersion);
-  EXPECT_EQ(one.raft->RemoveVoter(VoterOf(2).key, one.now).response, RaftError::kUnsupportedVersion);
-  const ResponseWithEffects<RaftError> told = one.raft->UpdateVoter(VoterOf(2), one.now);
+  EXPECT_EQ(one.raft->ChangeVoters(AddVoterRequest{VoterOf(4)}, one.now).response,
+            RaftError::kUnsupportedVersion);
+  EXPECT_EQ(one.raft->ChangeVoters(RemoveVoterRequest{VoterOf(2).key}, one.now).response,
+            RaftError::kUnsupportedVersion);
+  const ResponseWithEffects<RaftError> told = one.raft->ChangeVoters(UpdateVoterRequest{VoterOf(2)}, one.now);
   EXPECT_EQ(told.response, RaftError::kNone);
   EXPECT_TRUE(Of<AppendVoters>(told.effects).empty());
   EXPECT_EQ(Of<VoterChangeDone>(told.effects).size(), 1u);
@@ -225,7 +229,7 @@ TEST(RaftVoters, AreUpdatedInPlace) {
   one.FetchBy(2, 1, 1);
   Voter moved = VoterOf(2);
   moved.endpoints[0].host = "elsewhere";
-  const ResponseWithEffects<RaftError> updated = one.raft->UpdateVoter(moved, one.now);
+  const ResponseWithEffects<RaftError> updated = one.raft->ChangeVoters(UpdateVoterRequest{moved}, one.now);
   EXPECT_EQ(updated.response, RaftError::kNone);
   EXPECT_EQ(Of<AppendVoters>(updated.effects)[0].voters.voters[1], moved);
 }

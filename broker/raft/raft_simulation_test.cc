@@ -52,11 +52,11 @@ class Run {
     totals->events += cluster_.events();
     totals->leaders += cluster_.checks().leaders();
     totals->committed += static_cast<uint64_t>(cluster_.checks().committed().value());
-    totals->changes += cluster_.changes_done();
-    totals->raised += cluster_.raised();
+    totals->changes += cluster_.counts().voter_changes;
+    totals->raised += cluster_.counts().version_raises;
     totals->disks += disks_;
-    totals->snapshots += cluster_.snapshots_fetched();
-    totals->truncations += cluster_.truncations();
+    totals->snapshots += cluster_.counts().snapshots_fetched;
+    totals->truncations += cluster_.counts().truncations;
     totals->simulated_ms += cluster_.now_ms();
   }
   const SimCluster& cluster() const { return cluster_; }
@@ -74,7 +74,7 @@ class Run {
   }
 
   void DrawRates() {
-    SimNetwork& network = cluster_.network();
+    SimConditions& network = cluster_.conditions();
     pause_ms_ = cluster_.Random(20, 400);
     network.max_delay_ms = cluster_.Chance(0.5) ? 5 : cluster_.Random(10, 600);
     network.max_sync_ms = cluster_.Chance(0.5) ? 5 : cluster_.Random(10, 400);
@@ -153,8 +153,8 @@ class Run {
 
   void Heal() {
     cluster_.Heal();
-    SimNetwork& network = cluster_.network();
-    network = SimNetwork();
+    SimConditions& network = cluster_.conditions();
+    network = SimConditions();
     cluster_.StartAll();
     if (!cluster_.RunUntil([this] { return LeaderOfAll(); }, kHealWithinMs)) {
       stuck_ = "liveness: the nodes did not agree on a leader in time";

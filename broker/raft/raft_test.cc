@@ -43,7 +43,7 @@ TEST(RaftOfOne, CommitsNothingBeforeARecordOfItsOwnEpochIsOnDisk) {
   one.Start();
   EXPECT_TRUE(one.Step(Flushed{Offset(2)}).empty());
   one.log.Append({LeaderEpoch(2), 0, std::nullopt});
-  EXPECT_TRUE(one.Step(Appended{one.log.End()}).empty());
+  EXPECT_TRUE(one.Step(Appended{}).empty());
   const Effects effects = one.Step(Flushed{Offset(3)});
   ASSERT_EQ(effects.size(), 1u);
   EXPECT_EQ(std::get<AdvanceHighWatermark>(effects[0]).offset, Offset(3));
@@ -51,7 +51,7 @@ TEST(RaftOfOne, CommitsNothingBeforeARecordOfItsOwnEpochIsOnDisk) {
 
 TEST(RaftOfOne, RejectsPersistedEpochBehindLog) {
   TestRaftNode one(Voters({1}), {LeaderEpoch(2), kNoNode, std::nullopt}, {3});
-  EXPECT_EQ(Raft::Create(one.config).status().code(), StatusCode::kFailedPrecondition);
+  EXPECT_DEATH(one.Start(), "log_end");
 }
 
 TEST(RaftOfOne, PropertyHighWatermarkIsMonotonicAndOnDisk) {
@@ -65,7 +65,7 @@ TEST(RaftOfOne, PropertyHighWatermarkIsMonotonicAndOnDisk) {
       Effects effects;
       if (append) {
         for (int i = 0; i < amount; ++i) one.log.Append({one.raft->epoch(), 0, std::nullopt});
-        effects = one.Step(Appended{one.log.End()});
+        effects = one.Step(Appended{});
       } else {
         const int64_t up_to = *rc::gen::inRange<int64_t>(0, one.log.End().offset.value() + 1);
         flushed = std::max(flushed, up_to);
@@ -144,7 +144,7 @@ TEST(RaftElection, FollowsLeaderNamedInVoteResponse) {
   EXPECT_EQ(one.raft->role(), Role::kFollower);
   EXPECT_EQ(Of<PersistElection>(effects)[0].state.leader_id, NodeId(3));
   EXPECT_EQ(Of<LeaderChanged>(effects)[0].leader, NodeId(3));
-  EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kLeader);
+  EXPECT_EQ(one.raft->fetch_target().kind, FetchTarget::Kind::kLeader);
 }
 
 TEST(RaftVote, IsPersistedWithDirectoryIdAndGrantedOncePerEpoch) {
@@ -223,7 +223,7 @@ TEST(RaftFailover, FollowerStartsElectionSoonAfterLeaderDies) {
   EXPECT_GE(one.raft->deadline_ms(), kNow + 2000);
   one.Step(PeerDied{NodeId(3)});
   EXPECT_LT(one.raft->deadline_ms(), kNow + 50);
-  EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kBootstrapServer);
+  EXPECT_EQ(one.raft->fetch_target().kind, FetchTarget::Kind::kBootstrapServer);
   const std::vector<SendVote> asked = Of<SendVote>(one.PassTo(one.raft->deadline_ms()));
   ASSERT_EQ(asked.size(), 2u);  // A node that seemed dead may have restarted, so it is asked too.
   one.Step(PeerDied{NodeId(3)});
@@ -243,7 +243,7 @@ TEST(RaftFailover, MessageFromLeaderCancelsFalseFailureReport) {
   one.Step(PeerDied{NodeId(3)});
   one.Follow(3, 1);
   EXPECT_GE(one.raft->deadline_ms(), kNow + 2000);
-  EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kLeader);
+  EXPECT_EQ(one.raft->fetch_target().kind, FetchTarget::Kind::kLeader);
 }
 
 TEST(RaftFailover, CountsPreVoteOfResignedLeaderThatNamesItself) {
@@ -262,10 +262,10 @@ TEST(RaftFailover, AsksBootstrapServerOnceAfterFailedFetch) {
   one.Start();
   one.Follow(3, 1);
   one.Step(RequestFailed{NodeId(3)});
-  EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kBootstrapServer);
+  EXPECT_EQ(one.raft->fetch_target().kind, FetchTarget::Kind::kBootstrapServer);
   const KnownLeader leader{NodeId(3), LeaderEpoch(1), VoterOf(3).endpoints};
   one.Step(FetchResponseReceived{NodeId(2), {RaftError::kNotLeaderOrFollower, leader, kNoOffset, {}, {}}});
-  EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kLeader);
+  EXPECT_EQ(one.raft->fetch_target().kind, FetchTarget::Kind::kLeader);
   // The leader itself responds that it is no longer the leader.
   one.Step(FetchResponseReceived{NodeId(3), {RaftError::kNotLeaderOrFollower, leader, kNoOffset, {}, {}}});
   EXPECT_LT(one.raft->deadline_ms(), kNow + 50);
@@ -325,7 +325,7 @@ TEST(RaftFailover, LeaderThatSteppedDownDelaysItsNextElection) {
   one.Follow(2, next.value());
   (void)one.raft->EndQuorumEpoch({NodeId(2), next, {VoterOf(1).key, VoterOf(3).key}, {}}, one.now);
   EXPECT_TRUE(Of<SendVote>(one.PassTo(one.now)).empty());
-  EXPECT_EQ(one.raft->deadline_ms(), one.now + one.config.election_timeout_ms);
+  EXPECT_EQ(one.raft->deadline_ms(), one.now + one.config.timeouts.election_timeout_ms);
   EXPECT_EQ(Of<SendVote>(one.PassTo(one.raft->deadline_ms())).size(), 2u);
 }
 

@@ -164,10 +164,10 @@ TEST(RaftValidation, AForgedDirectoryOfAStaticVoterIsNotStored) {
   one.FetchBy(2, 1, 1);
   Voter forged = VoterOf(2);
   forged.key.directory_id = DirectoryId(6, 6);
-  ASSERT_EQ(one.raft->UpdateVoter(forged, one.now).response, RaftError::kNone);
+  ASSERT_EQ(one.raft->ChangeVoters(UpdateVoterRequest{forged}, one.now).response, RaftError::kNone);
   one.FetchBy(2, 1, 1);
   const std::vector<AppendVoters> written =
-      Of<AppendVoters>(one.raft->RaiseKraftVersion(1, false, one.now).effects);
+      Of<AppendVoters>(one.raft->ChangeVoters(RaiseKraftVersionRequest{1, false}, one.now).effects);
   ASSERT_EQ(written.size(), 1u);
   EXPECT_EQ(written[0].voters, Voters({1, 2}));
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
+
 namespace dohle::raft {
 namespace {
 
@@ -10,47 +12,28 @@ constexpr int64_t kObserverSessionMs = 5 * 60 * 1000;
 constexpr size_t kMaxTrackedReplicas = 2000;
 constexpr int64_t kCaughtUpWithinMs = 60 * 60 * 1000;
 
-// Returns the voter that `key` identifies, or null. With kraft.version 0, voters have no directory id and the
-// node id is sufficient.
-const Voter* VoterOf(const VoterSet& voters, const ReplicaKey& key) {
-  const Voter* voter = voters.Find(key.id);
-  if (voter == nullptr) return nullptr;
-  if (!voter->key.directory_id.is_zero() && voter->key.directory_id != key.directory_id) return nullptr;
-  return voter;
-}
-
 }  // namespace
 
-ReplicaTracker::ReplicaTracker(ReplicaKey local, int64_t timeout_ms, int64_t now_ms)
-    : local_(local), timeout_ms_(timeout_ms), majority_deadline_ms_(now_ms + timeout_ms) {}
+const Voter* ReplicaTracker::FindVoter(const ReplicaKey& key) const {
+  const Voter* voter = membership_.voters().Find(key.id);
+  const bool matches = voter != nullptr && (voter->key.directory_id.is_zero() || voter->key == key);
+  return matches ? voter : nullptr;
+}
 
-const ReplicaTracker::Progress* ReplicaTracker::Find(const ReplicaKey& key) const {
+bool ReplicaTracker::IsLeader(const Voter& voter) const {
+  return voter.key.id == membership_.local().id && membership_.is_voter();
+}
+
+ReplicaTracker::Progress ReplicaTracker::ProgressOf(const ReplicaKey& key) const {
   const auto found = progress_.find(key);
-  return found == progress_.end() ? nullptr : &found->second;
+  return found == progress_.end() ? Progress() : found->second;
 }
 
-void ReplicaTracker::CountForMajority(const VoterSet& voters, const ReplicaKey& key, int64_t now_ms) {
-  if (VoterOf(voters, key) == nullptr) return;
+void ReplicaTracker::RecordContact(const ReplicaKey& key, int64_t now_ms) {
+  if (key.id < NodeId(0) || key.id == membership_.local().id || IsObserver(key)) return;
   fetched_voters_.insert(key.id);
-  const size_t needed = voters.majority() - (voters.Contains(local_) ? 1 : 0);
-  if (fetched_voters_.size() < needed) return;
-  fetched_voters_.clear();
-  majority_deadline_ms_ = now_ms + timeout_ms_;
-}
-
-void ReplicaTracker::RecordContact(const VoterSet& voters, const ReplicaKey& key, int64_t now_ms) {
-  if (key.id.value() < 0 || key.id == local_.id) return;
-  CountForMajority(voters, key, now_ms);
-}
-
-void ReplicaTracker::AssignDirectoryIds(const VoterSet& voters) {
-  for (const Voter& voter : voters.voters) {
-    if (voter.key.directory_id.is_zero()) continue;
-    auto nameless = progress_.extract(ReplicaKey{voter.key.id, {}});
-    if (nameless.empty()) continue;
-    nameless.key() = voter.key;
-    progress_.insert(std::move(nameless));
-  }
+  const size_t contacts = fetched_voters_.size() + (membership_.is_voter() ? 1 : 0);
+  if (contacts >= membership_.voters().majority()) ResetCheckQuorumTimer(now_ms);
 }
 
 void ReplicaTracker::ResetCheckQuorumTimer(int64_t now_ms) {
@@ -58,110 +41,96 @@ void ReplicaTracker::ResetCheckQuorumTimer(int64_t now_ms) {
   majority_deadline_ms_ = now_ms + timeout_ms_;
 }
 
-void ReplicaTracker::Fetched(const VoterSet& voters, const ReplicaKey& key, Offset offset, Offset leader_end,
-                             int64_t now_ms) {
-  if (key.id.value() < 0 || key.id == local_.id) return;
-  const Voter* voter = VoterOf(voters, key);
-  if (voter == nullptr && !progress_.contains(key)) {
-    RemoveObserversWithId(voters, key.id);
-    if (progress_.size() >= kMaxTrackedReplicas) {
-      const auto eviction_order = [&voters](const auto& entry) {
-        return VoterOf(voters, entry.first) == nullptr ? entry.second.last_fetch_ms : INT64_MAX;
-      };
-      progress_.erase(std::ranges::min_element(progress_, {}, eviction_order));
-    }
+void ReplicaTracker::AssignDirectoryIds() {
+  for (const Voter& voter : membership_.voters().voters) {
+    if (voter.key.directory_id.is_zero()) continue;
+    auto entry = progress_.extract(ReplicaKey{voter.key.id, {}});
+    if (entry.empty()) continue;
+    entry.key() = voter.key;
+    progress_.insert(std::move(entry));
   }
+}
+
+void ReplicaTracker::MakeRoomForObserver(NodeId id) {
+  // The node has a new directory id, and the progress of its old disk must not qualify it as a voter.
+  std::erase_if(progress_,
+                [&](const auto& entry) { return entry.first.id == id && IsObserver(entry.first); });
+  if (progress_.size() < kMaxTrackedReplicas) return;
+  const auto eviction_order = [this](const auto& entry) {
+    return IsObserver(entry.first) ? entry.second.last_fetch_ms : INT64_MAX;
+  };
+  progress_.erase(std::ranges::min_element(progress_, {}, eviction_order));
+}
+
+void ReplicaTracker::RecordFetch(const ReplicaKey& key, Offset offset, Offset leader_end, int64_t now_ms) {
+  DOHLE_CHECK(key.id != membership_.local().id && offset >= Offset(0));
+  if (key.id < NodeId(0)) return;
+  const Voter* voter = FindVoter(key);
+  if (voter == nullptr && !progress_.contains(key)) MakeRoomForObserver(key.id);
   Progress& progress = progress_[voter == nullptr ? key : voter->key];
+  DOHLE_CHECK(leader_end >= progress.leader_end_at_last_fetch);  // A leader never truncates its log.
   if (offset >= leader_end) {
     progress.last_caught_up_ms = now_ms;
-  } else if (progress.leader_end_then > Offset(0) && offset >= progress.leader_end_then) {
+  } else if (progress.leader_end_at_last_fetch > Offset(0) && offset >= progress.leader_end_at_last_fetch) {
     // The replica has reached the log end offset of its previous fetch, so it was caught up as of that time.
     progress.last_caught_up_ms = std::max(progress.last_caught_up_ms, progress.last_fetch_ms);
   }
-  progress.leader_end_then = leader_end;
+  progress.leader_end_at_last_fetch = leader_end;
   progress.last_fetch_ms = std::max(progress.last_fetch_ms, now_ms);
+  DOHLE_CHECK(progress.last_caught_up_ms <= progress.last_fetch_ms);
   // The offset can decrease if the replica crashed before it had flushed all of its records.
   progress.end = offset;
-  CountForMajority(voters, key, now_ms);
+  RecordContact(key, now_ms);
 }
 
-Offset ReplicaTracker::ReplicatedTo(const VoterSet& voters, size_t needed, Offset local_end) const {
+Offset ReplicaTracker::ReplicatedTo(Offset local_end) const {
   std::vector<Offset> ends;
-  for (const Voter& voter : voters.voters) {
-    const bool is_local = voter.key.id == local_.id && voters.Contains(local_);
-    const Progress* progress = Find(voter.key);
-    ends.push_back(is_local ? local_end : progress == nullptr ? kNoOffset : progress->end);
+  for (const Voter& voter : membership_.voters().voters) {
+    ends.push_back(IsLeader(voter) ? local_end : ProgressOf(voter.key).end);
   }
-  if (needed == 0 || needed > ends.size()) return kNoOffset;
-  std::sort(ends.begin(), ends.end(), std::greater<>());
-  return ends[needed - 1];
+  if (membership_.needed() > ends.size()) return kNoOffset;
+  std::ranges::sort(ends, std::greater<>());
+  return ends[membership_.needed() - 1];
 }
 
-bool ReplicaTracker::IsCaughtUpObserver(const VoterSet& voters, const ReplicaKey& key, int64_t now_ms) const {
-  const Progress* progress = Find(key);
-  if (progress == nullptr || VoterOf(voters, key) != nullptr) return false;
-  return progress->last_caught_up_ms >= 0 && progress->last_fetch_ms > now_ms - kCaughtUpWithinMs;
+bool ReplicaTracker::IsCaughtUpObserver(const ReplicaKey& key, int64_t now_ms) const {
+  const Progress progress = ProgressOf(key);
+  return IsObserver(key) && progress.last_caught_up_ms >= 0 &&
+         progress.last_fetch_ms > now_ms - kCaughtUpWithinMs;
 }
 
-int64_t ReplicaTracker::majority_deadline_ms(const VoterSet& voters) const {
-  return voters.IsOnlyVoter(local_) ? INT64_MAX : majority_deadline_ms_;
-}
-
-int64_t ReplicaTracker::LastFetchMs(const VoterSet& voters, const ReplicaKey& key) const {
-  const Voter* voter = VoterOf(voters, key);
-  const Progress* progress = voter == nullptr ? nullptr : Find(voter->key);
-  return progress == nullptr ? -1 : progress->last_fetch_ms;
-}
-
-std::vector<ReplicaKey> ReplicaTracker::Successors(const VoterSet& voters) const {
-  std::vector<std::pair<Offset, ReplicaKey>> others;
-  for (const Voter& voter : voters.voters) {
-    if (voter.key.id == local_.id && voters.Contains(local_)) continue;
-    const Progress* progress = Find(voter.key);
-    others.emplace_back(progress == nullptr ? kNoOffset : progress->end, voter.key);
+std::vector<ReplicaKey> ReplicaTracker::Successors() const {
+  std::vector<ReplicaKey> others;
+  for (const Voter& voter : membership_.voters().voters) {
+    if (!IsLeader(voter)) others.push_back(voter.key);
   }
-  std::sort(others.begin(), others.end(), [](const auto& a, const auto& b) {
-    return a.first != b.first ? a.first > b.first : a.second < b.second;
-  });
-  std::vector<ReplicaKey> keys;
-  for (const auto& [end, key] : others) keys.push_back(key);
-  return keys;
+  std::ranges::sort(others, {},
+                    [this](const ReplicaKey& key) { return std::pair(-ProgressOf(key).end.value(), key); });
+  return others;
 }
 
-std::vector<ReplicaProgress> ReplicaTracker::DescribeVoters(const VoterSet& voters, Offset log_end,
-                                                            int64_t now_ms) const {
+std::vector<ReplicaProgress> ReplicaTracker::DescribeVoters(Offset log_end, int64_t now_ms) const {
   std::vector<ReplicaProgress> described;
-  for (const Voter& voter : voters.voters) {
-    ReplicaProgress replica{voter.key, std::nullopt, -1, -1};
-    if (const Progress* progress = Find(voter.key); progress != nullptr) {
-      replica = {voter.key, progress->end, progress->last_fetch_ms, progress->last_caught_up_ms};
-    }
-    const bool is_local = voter.key.id == local_.id && voters.Contains(local_);
-    if (is_local) replica = {voter.key, log_end, now_ms, now_ms};
-    described.push_back(replica);
+  for (const Voter& voter : membership_.voters().voters) {
+    const Progress progress = IsLeader(voter) ? Progress{log_end, now_ms, now_ms} : ProgressOf(voter.key);
+    described.push_back({voter.key, std::nullopt, progress.last_fetch_ms, progress.last_caught_up_ms});
+    if (progress.end != kNoOffset) described.back().log_end_offset = progress.end;
   }
   return described;
 }
 
-std::vector<ReplicaProgress> ReplicaTracker::DescribeObservers(const VoterSet& voters, int64_t now_ms) const {
+std::vector<ReplicaProgress> ReplicaTracker::DescribeObservers(int64_t now_ms) const {
   std::vector<ReplicaProgress> described;
   for (const auto& [key, progress] : progress_) {
-    if (VoterOf(voters, key) != nullptr || now_ms - progress.last_fetch_ms >= kObserverSessionMs) continue;
+    if (!IsObserver(key) || now_ms - progress.last_fetch_ms >= kObserverSessionMs) continue;
     described.push_back({key, progress.end, progress.last_fetch_ms, progress.last_caught_up_ms});
   }
   return described;
 }
 
-void ReplicaTracker::RemoveObserversWithId(const VoterSet& voters, NodeId id) {
+void ReplicaTracker::RemoveInactiveObservers(int64_t now_ms) {
   std::erase_if(progress_, [&](const auto& entry) {
-    return entry.first.id == id && VoterOf(voters, entry.first) == nullptr;
-  });
-}
-
-void ReplicaTracker::RemoveInactiveObservers(const VoterSet& voters, int64_t now_ms) {
-  std::erase_if(progress_, [&](const auto& entry) {
-    return VoterOf(voters, entry.first) == nullptr &&
-           now_ms - entry.second.last_fetch_ms >= kObserverSessionMs;
+    return IsObserver(entry.first) && now_ms - entry.second.last_fetch_ms >= kObserverSessionMs;
   });
 }
 

@@ -2,14 +2,15 @@
 
 #include <algorithm>
 
-#include "broker/raft/flat_json.h"
+#include "broker/raft/json_object.h"
+#include "lib/base/check.h"
 
 namespace dohle::raft {
 namespace {
 
 // All numbers in `quorum-state` are signed 32-bit integers, so any other value means that the file is
 // corrupt.
-StatusOr<int32_t> Int32Member(const FlatJson& json, std::string_view name) {
+StatusOr<int32_t> Int32Member(const JsonObject& json, const std::string& name) {
   const std::optional<int64_t> value = json.Int(name);
   if (!value.has_value() || *value < INT32_MIN || *value > INT32_MAX) {
     return MakeStatus(StatusCode::kDataLoss, "quorum-state has no valid \"{}\"", name);
@@ -19,9 +20,10 @@ StatusOr<int32_t> Int32Member(const FlatJson& json, std::string_view name) {
 
 }  // namespace
 
+void VoterSet::Sort() { std::ranges::sort(voters, {}, &Voter::id); }
+
 const Voter* VoterSet::Find(NodeId id) const {
-  const auto found =
-      std::find_if(voters.begin(), voters.end(), [&](const Voter& v) { return v.key.id == id; });
+  const auto found = std::ranges::find(voters, id, &Voter::id);
   return found == voters.end() ? nullptr : &*found;
 }
 
@@ -33,6 +35,7 @@ bool VoterSet::Contains(const ReplicaKey& key) const {
 }
 
 std::string FormatQuorumState(const ElectionState& state, int16_t kraft_version) {
+  DOHLE_CHECK(state.epoch >= LeaderEpoch(0));  // ParseQuorumState() would reject the file.
   const int32_t voted_id = state.voted.has_value() ? state.voted->id.value() : -1;
   if (kraft_version == 0) {
     return fmt::format(
@@ -47,7 +50,7 @@ std::string FormatQuorumState(const ElectionState& state, int16_t kraft_version)
 }
 
 StatusOr<ElectionState> ParseQuorumState(std::string_view content) {
-  DOHLE_ASSIGN_OR_RETURN(const FlatJson json, FlatJson::Parse(content));
+  DOHLE_ASSIGN_OR_RETURN(const JsonObject json, ParseJsonObject(content));
   DOHLE_ASSIGN_OR_RETURN(const int32_t data_version, Int32Member(json, "data_version"));
   if (data_version < 0 || data_version > 1) {
     return MakeStatus(StatusCode::kDataLoss,
@@ -63,8 +66,8 @@ StatusOr<ElectionState> ParseQuorumState(std::string_view content) {
   state.leader_id = NodeId(leader_id);
   if (voted_id < 0) return state;
   state.voted = ReplicaKey{NodeId(voted_id), DirectoryId()};
-  if (const std::optional<std::string> directory = json.String("votedDirectoryId"); directory.has_value()) {
-    const std::optional<Uuid> id = Uuid::Parse(*directory);
+  if (const auto directory = json.strings.find("votedDirectoryId"); directory != json.strings.end()) {
+    const std::optional<Uuid> id = Uuid::Parse(directory->second);
     if (!id.has_value())
       return MakeStatus(StatusCode::kDataLoss, "quorum-state has no valid votedDirectoryId");
     state.voted->directory_id = *id;

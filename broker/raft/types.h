@@ -44,6 +44,8 @@ struct Voter {
   int16_t min_kraft_version = 0;  // The range of kraft.version levels that the voter supports.
   int16_t max_kraft_version = 1;
 
+  NodeId id() const { return key.id; }
+
   friend bool operator==(const Voter&, const Voter&) = default;
 };
 
@@ -51,6 +53,8 @@ struct Voter {
 struct VoterSet {
   std::vector<Voter> voters;
 
+  // Restores the order after voters were added.
+  void Sort();
   // Returns the voter with the node id `id`, or null.
   const Voter* Find(NodeId id) const;
   // Returns whether a voter has the node id and directory id of `key`. An unknown directory id on either side
@@ -60,6 +64,14 @@ struct VoterSet {
   size_t majority() const { return voters.size() / 2 + 1; }
 
   friend bool operator==(const VoterSet&, const VoterSet&) = default;
+};
+
+// The state of one replica as DescribeQuorum reports it (KIP-836).
+struct ReplicaProgress {
+  ReplicaKey key;
+  std::optional<Offset> log_end_offset;
+  int64_t last_fetch_ms = -1;  // -1 if the replica has never fetched.
+  int64_t last_caught_up_ms = -1;
 };
 
 // The election state that must survive a restart. It is stored in the file `quorum-state`.

@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/raft/flat_json.h"
-
 namespace dohle::raft {
 namespace {
 

@@ -5,7 +5,6 @@
 #include "broker/controller/controller.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/record.h"
-#include "broker/raft/raft.h"
 #include "broker/replica/partition.h"
 #include "broker/replica/partition_registry.h"
 #include "broker/replica/replica_set.h"

@@ -48,9 +48,7 @@ struct TestRaftNode {
   }
 
   Effects Start() {
-    StatusOr<Raft> made = Raft::Create(config);
-    EXPECT_TRUE(made.ok());
-    raft.emplace(*std::move(made));
+    raft.emplace(config);
     return raft->Step(Started{}, now);
   }
   Effects Step(const Input& input) { return raft->Step(input, now); }
@@ -69,7 +67,7 @@ struct TestRaftNode {
           VoterOf(2).key, request, {RaftError::kNone, {kNoNode, raft->epoch(), {}}, true}});
     }
     log.Append({raft->epoch(), 0, std::nullopt});
-    Step(Appended{log.End()});
+    Step(Appended{});
     Step(Flushed{log.End().offset});
   }
   void Follow(int leader, int epoch) {
@@ -83,7 +81,7 @@ struct TestRaftNode {
     return raft->Vote({VoterOf(candidate).key, LeaderEpoch(epoch), log_end, pre_vote, config.local}, now)
         .response.granted;
   }
-  ResponseWithEffects<FetchDecision> FetchBy(int replica, int64_t offset, int epoch_of_last) {
+  ResponseWithEffects<FetchResponse> FetchBy(int replica, int64_t offset, int epoch_of_last) {
     return raft->Fetch({VoterOf(replica).key, raft->epoch(), Offset(offset), LeaderEpoch(epoch_of_last)},
                        now);
   }

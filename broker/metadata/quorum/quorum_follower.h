@@ -1,0 +1,89 @@
+// QuorumFollower is the fetch loop of followers and observers (KIP-595). It fetches the metadata log and its
+// snapshots from the leader. If no leader is known, it fetches from the bootstrap servers to discover one.
+// The loop is idle while this node is the leader or runs an election.
+//
+// A fetch offset acknowledges all earlier records, so a controller syncs its log before each fetch. This
+// class must be used on the log's executor.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "broker/metadata/quorum/quorum_member.h"
+#include "lib/env/stop_signal.h"
+#include "lib/kafka/error_code.h"
+
+namespace dohle::metadata {
+
+class QuorumFollower {
+ public:
+  // `member` must outlive this object.
+  explicit QuorumFollower(QuorumMember& member) : member_(member) {}
+
+  // Runs the loop until the member stops or fails.
+  env::Task<void> Run(env::RunningTasks::Hold);
+
+ private:
+  // Describes the next fetch: its destination, and the local state on which it is based.
+  struct Plan {
+    raft::FetchTarget target;
+    NodeId from = kNoNode;
+    env::Endpoint endpoint;
+    Offset high_watermark;
+    raft::OffsetAndEpoch log_end;
+    // A voter change to request from the leader before the fetch.
+    std::optional<raft::VoterChange> change;
+  };
+  struct Download;
+
+  // Returns whether this node's fetch offset can count towards a commit, so that its log must be synced
+  // first.
+  bool MustSyncBeforeFetch() const;
+  std::optional<Plan> MakePlan();
+  std::optional<env::Endpoint> NextBootstrapServer(NodeId* id);
+  // Returns whether `plan` is still valid: the member runs, and the fetch target and the log end are
+  // unchanged.
+  bool IsStillValid(const Plan& plan);
+
+  env::Task<Status> Flush();
+  // Sends one fetch and processes its response. Returns true if the next fetch may follow without a backoff.
+  env::Task<bool> Fetch(const Plan& plan);
+  env::Task<bool> HandleFetchResponse(const Plan& plan, const kafka::FetchResponse& message);
+  env::Task<void> ReportFailure(const Plan& plan, Status status);
+  // Requests `plan.change` from the leader. If that fails, the Raft state machine requests the change again.
+  env::Task<void> RequestVoterChange(const Plan& plan);
+  // Sends `request` and returns the error code of the response. Returns nullopt if there is no response or if
+  // the plan is no longer valid.
+  template <typename Response, typename Request>
+  env::Task<std::optional<kafka::ErrorCode>> SendRequest(const Plan& plan, Request request,
+                                                         int16_t min_version = Request::kVersions.min);
+  env::Task<bool> FetchSnapshot(const Plan& plan, raft::OffsetAndEpoch id);
+  env::Task<Status> FetchChunks(const Plan& plan, Download* download);
+  env::Task<StatusOr<std::string>> HandleChunk(const Plan& plan, const kafka::FetchSnapshotResponse& message,
+                                               Download* download);
+  env::Task<Status> Install(const Plan& plan, Download* download);
+  // Runs `work` on an I/O thread, and sends small FetchSnapshot requests to the leader in the meantime.
+  // Without them, a slow disk could let the fetch timeout expire, and the download would start again.
+  env::Task<Status> RunWithKeepAlive(const Plan& plan, raft::OffsetAndEpoch snapshot,
+                                     absl::AnyInvocable<Status()> work);
+  env::Task<void> KeepAliveLoop(Plan plan, raft::OffsetAndEpoch snapshot,
+                                std::shared_ptr<env::StopSignal> done, env::RunningTasks::Hold);
+
+  // Sends `request` and waits for the response. Returns kCancelled if the plan becomes invalid in the
+  // meantime.
+  template <typename Response, typename Request>
+  env::Task<StatusOr<kafka::client::DecodedResponse<Response>>> Call(
+      const Plan& plan, Request request, kafka::VersionRange versions = Request::kVersions) {
+    return kafka::client::AwaitResponse<Response>(
+        CallRaw(plan, kafka::client::AnyRequest(std::move(request)), versions));
+  }
+  env::Task<StatusOr<kafka::client::RawResponse>> CallRaw(const Plan& plan, kafka::client::AnyRequest request,
+                                                          kafka::VersionRange versions);
+
+  QuorumMember& member_;
+  size_t next_bootstrap_ = 0;
+};
+
+}  // namespace dohle::metadata

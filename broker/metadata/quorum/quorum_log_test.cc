@@ -1,0 +1,35 @@
+#include "broker/metadata/quorum/quorum_log.h"
+
+#include <gtest/gtest.h>
+
+#include "broker/metadata/quorum/testing/test_quorum_log.h"
+#include "lib/env/sim/run_in_world.h"
+
+namespace dohle::metadata {
+namespace {
+
+using QuorumLogTest = QuorumLogFixture;
+
+TEST_F(QuorumLogTest, VotersFollowAppendsAndTruncations) {
+  raft::VoterSet voters;
+  voters.voters.push_back({{NodeId(1), DirectoryId(7, 1)}, {{"CONTROLLER", "one", 9093}}});
+  ASSERT_TRUE(quorum_log.AppendLeaderChange({LeaderEpoch(1)}, {}).ok());
+  ASSERT_TRUE(quorum_log.AppendVoters({voters, 1}, LeaderEpoch(1)).ok());
+  EXPECT_EQ(quorum_log.LatestVoters().voters, voters);
+  EXPECT_EQ(quorum_log.LatestVoters().offset, Offset(1));
+  const std::string batch = *quorum_log.store().ReadBytes(Offset(1), Offset(3), 1000);
+
+  const auto voters_changed = env::RunInWorld(world, *node.executors[0], quorum_log.TruncateTo(Offset(1)));
+  EXPECT_TRUE(voters_changed->value());
+  EXPECT_TRUE(quorum_log.LatestVoters().voters.voters.empty());
+
+  const auto changes = quorum_log.AppendFetched(batch, LeaderEpoch(1));
+  ASSERT_TRUE(changes.ok());
+  ASSERT_EQ(changes->size(), 1u);
+  EXPECT_EQ(changes->front().voters, voters);
+  EXPECT_EQ(quorum_log.AppendFetched(batch, LeaderEpoch(1)).status().code(), StatusCode::kInvalidArgument)
+      << "the batch no longer continues the log";
+}
+
+}  // namespace
+}  // namespace dohle::metadata

@@ -1,0 +1,68 @@
+#include "broker/metadata/quorum/quorum_server.h"
+
+#include <utility>
+
+#include "lib/base/check.h"
+
+namespace dohle::metadata {
+namespace {
+
+using raft::RaftError;
+
+template <typename Request>
+using EpochHandler = raft::ResponseWithEffects<raft::QuorumEpochResponse> (raft::Raft::*)(const Request&,
+                                                                                          int64_t);
+
+template <typename Response, typename WireRequest, typename Request>
+env::Task<Response> HandleEpochRequest(QuorumMember& member, const WireRequest& wire, int16_t version,
+                                       EpochHandler<Request> handle) {
+  const env::RunningTasks::Hold hold = member.tasks().Take();
+  Request request;
+  const RaftError invalid = ParseRequest(wire, member.names(), &request);
+  if (invalid != RaftError::kNone) co_return ErrorResponse<Response>(invalid);
+  const env::LaneGuard in_lane = co_await member.lane().Enter();
+  if (member.ended()) co_return ErrorResponse<Response>(RaftError::kBrokerNotAvailable);
+  auto result = (member.raft().*handle)(request, member.NowMs());
+  const Status performed = co_await member.Perform(std::move(result.effects));
+  if (!performed.ok()) co_return ErrorResponse<Response>(RaftError::kUnknownServerError);
+  co_return ToWire<Response>(result.response, version, member.names());
+}
+
+}  // namespace
+
+env::Task<kafka::VoteResponse> QuorumServer::Vote(const kafka::VoteRequest& request, int16_t version) {
+  using Response = kafka::VoteResponse;
+  const env::RunningTasks::Hold hold = member_.tasks().Take();
+  raft::VoteRequest vote;
+  const RaftError invalid = ParseRequest(request, member_.names(), &vote);
+  if (invalid != RaftError::kNone) co_return ErrorResponse<Response>(invalid);
+  const env::LaneGuard in_lane = co_await member_.lane().Enter();
+  // A node that is repairing its log cannot judge whether the candidate has all committed records.
+  if (member_.ended() || member_.log().repair().in_progress()) {
+    co_return ErrorResponse<Response>(RaftError::kBrokerNotAvailable);
+  }
+  raft::ResponseWithEffects<raft::VoteResponse> result = member_.raft().Vote(vote, member_.NowMs());
+  const Status performed = co_await member_.Perform(std::move(result.effects));
+  if (!performed.ok()) co_return ErrorResponse<Response>(RaftError::kUnknownServerError);
+  if (result.response.granted && !vote.pre_vote) {
+    DOHLE_CHECK(member_.raft().election().voted == vote.candidate ||
+                !member_.options().rules.leave_older_epoch);
+    const bool stored = co_await member_.StoreElection();
+    if (!stored) co_return ErrorResponse<Response>(RaftError::kUnknownServerError);
+  }
+  co_return ToWire(result.response, version, member_.names());
+}
+
+env::Task<kafka::BeginQuorumEpochResponse> QuorumServer::BeginQuorumEpoch(
+    const kafka::BeginQuorumEpochRequest& request, int16_t version) {
+  return HandleEpochRequest<kafka::BeginQuorumEpochResponse>(member_, request, version,
+                                                             &raft::Raft::BeginQuorumEpoch);
+}
+
+env::Task<kafka::EndQuorumEpochResponse> QuorumServer::EndQuorumEpoch(
+    const kafka::EndQuorumEpochRequest& request, int16_t version) {
+  return HandleEpochRequest<kafka::EndQuorumEpochResponse>(member_, request, version,
+                                                           &raft::Raft::EndQuorumEpoch);
+}
+
+}  // namespace dohle::metadata
