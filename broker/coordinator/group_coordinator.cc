@@ -26,11 +26,11 @@ env::Task<GroupsByPartition> DistinctByPartition(std::vector<std::string_view> g
                                                  int32_t partitions) {
   GroupsByPartition by_partition;
   absl::flat_hash_set<kafka::Text> seen;
-  env::Pace pace(kMaxBytesPerTurn);
+  env::YieldCounter yield_counter(kMaxBytesPerTurn);
   for (const std::string_view id : group_ids) {
     if (seen.insert(kafka::Text(id)).second)
       by_partition[kafka::PartitionForGroup(id, partitions)].push_back(id);
-    if (pace.IsPauseDue(kWorkBytesPerGroup + id.size())) co_await env::Yield();
+    if (yield_counter.IsPauseDue(kWorkBytesPerGroup + id.size())) co_await env::Yield();
   }
   co_return by_partition;
 }
@@ -297,7 +297,7 @@ env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::L
   }
   const GroupFilter filter(request);
   const auto all = shards_->All();
-  env::Pace pace(kMaxBytesPerTurn);
+  env::YieldCounter yield_counter(kMaxBytesPerTurn);
   size_t response_bytes = 0;
   for (GroupDriver* shard : *all) {
     const size_t listed_before = response.groups.size();
@@ -311,7 +311,7 @@ env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::L
       response_bytes += sizeof(group) + group.group_id.size() + group.protocol_type.size();
     }
     if (may_hold && !may_hold(response_bytes)) co_return kafka::ListGroupsResponse();
-    if (pace.IsPauseDue(group_count * kWorkBytesPerGroup)) co_await env::Yield();
+    if (yield_counter.IsPauseDue(group_count * kWorkBytesPerGroup)) co_await env::Yield();
     if (error == ErrorCode::kNone || error == ErrorCode::kNotCoordinator) continue;
     response.groups.clear();
     response.error_code = Code(error);

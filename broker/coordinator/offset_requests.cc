@@ -93,9 +93,9 @@ env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitReque
   accepted.member_id = request.member_id;
   accepted.group_instance_id = request.group_instance_id;
   accepted.retention_time_ms = request.retention_time_ms;
-  env::Pace pace(kElementsPerTurn);
+  env::YieldCounter yield_counter(kElementsPerTurn);
   for (const auto& topic : request.topics) {
-    if (pace.IsPauseDue(1 + topic.partitions.size())) co_await env::Yield();
+    if (yield_counter.IsPauseDue(1 + topic.partitions.size())) co_await env::Yield();
     std::string name(topic.name.view());
     if (by_id) name = topics.NameOf(topic.topic_id).value_or("");
     const std::optional<TopicLookup::Topic> found = name.empty() ? std::nullopt : topics.Find(name);
@@ -374,7 +374,7 @@ env::Task<kafka::OffsetFetchResponse> ServeOffsetFetch(const GroupShards& shards
   std::vector<FetchGroupRequest> groups = MergeRepeatedGroups(ToGroups(request, version));
   std::vector<FetchedGroup> results;
   size_t response_bytes = 0;
-  env::Pace pace(kMaxBytesPerTurn);
+  env::YieldCounter yield_counter(kMaxBytesPerTurn);
   for (FetchGroupRequest& group : groups) {
     if (response_bytes >= kMaxGroupResponseBytes) {
       results.push_back(GroupFailed(group, ErrorCode::kCoordinatorLoadInProgress, version));
@@ -396,7 +396,7 @@ env::Task<kafka::OffsetFetchResponse> ServeOffsetFetch(const GroupShards& shards
     if (results.size() == groups.size()) break;
     if (may_hold && !may_hold(response_bytes + results.size() * sizeof(FetchedGroup)))
       co_return kafka::OffsetFetchResponse();
-    if (pace.IsPauseDue(work_bytes)) co_await env::Yield();
+    if (yield_counter.IsPauseDue(work_bytes)) co_await env::Yield();
   }
   DOHLE_CHECK(results.size() == groups.size());
   co_return ToResponse(std::move(results), version);
@@ -414,9 +414,9 @@ env::Task<kafka::OffsetDeleteResponse> ServeOffsetDelete(const GroupShards& shar
   TopicEntries<DeleteTopic> entries(&rejected.topics);
   kafka::OffsetDeleteRequest accepted;
   accepted.group_id = request.group_id;
-  env::Pace pace(kElementsPerTurn);
+  env::YieldCounter yield_counter(kElementsPerTurn);
   for (const auto& topic : request.topics) {
-    if (pace.IsPauseDue(1 + topic.partitions.size())) co_await env::Yield();
+    if (yield_counter.IsPauseDue(1 + topic.partitions.size())) co_await env::Yield();
     const std::optional<TopicLookup::Topic> found = topics.Find(topic.name);
     const bool allowed = Allowed(may_read, topic.name);
     kafka::OffsetDeleteRequest::OffsetDeleteRequestTopic good;

@@ -120,11 +120,11 @@ env::Task<Status> QuorumMember::Perform(raft::Effects effects, FetchedRecords* f
   if (!status.ok()) Fail(status);
   DOHLE_CHECK(failed() || leading_ == raft_->is_leader());  // The handler has learned of every change.
 
-  if (raft_->deadline_ms() < timer_due_ms_) timer_event_.Ring();
+  if (raft_->deadline_ms() < timer_due_ms_) timer_event_.Notify();
   if (raft::FetchTarget target = raft_->fetch_target(); target != fetch_target_) {
     fetch_target_ = std::move(target);
     if (fetch_in_progress_ != nullptr) fetch_in_progress_->Set(false);
-    fetch_event_.Ring();
+    fetch_event_.Notify();
   }
   handler_.OnStepped();
   co_return failed() ? MakeStatus(StatusCode::kUnavailable, "the metadata log failed") : OkStatus();
@@ -388,8 +388,8 @@ void QuorumMember::Fail(const Status& status) {
   failure_ = status;
   handler_.OnFailure(status);
   WakeFetches();
-  fetch_event_.Ring();
-  timer_event_.Ring();
+  fetch_event_.Notify();
+  timer_event_.Notify();
 }
 
 env::Task<void> QuorumMember::Stop() {
@@ -411,8 +411,8 @@ env::Task<void> QuorumMember::Stop() {
     if (voter_change_ != nullptr)
       std::exchange(voter_change_, nullptr)->Set(raft::RaftError::kBrokerNotAvailable);
   }
-  timer_event_.Ring();
-  fetch_event_.Ring();
+  timer_event_.Notify();
+  fetch_event_.Notify();
   if (peers_ != nullptr) env::Spawn(*options_.executor, CloseConnections(peers_.get(), tasks_.Take()));
 }
 

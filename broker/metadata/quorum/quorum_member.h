@@ -15,7 +15,7 @@
 #include "broker/metadata/quorum/waiting_fetches.h"
 #include "broker/metadata/quorum/wire_format.h"
 #include "broker/raft/raft.h"
-#include "lib/env/doorbell.h"
+#include "lib/env/auto_reset_event.h"
 #include "lib/env/lane.h"
 #include "lib/env/running_tasks.h"
 
@@ -70,7 +70,7 @@ class QuorumMember {
   // Returns the time on the monotonic clock.
   int64_t NowMs() const { return options_.clock->Now().nanoseconds() / 1'000'000; }
   // This event is signalled when the fetch target changes, and when the member stops or fails.
-  env::Doorbell& fetch_event() { return fetch_event_; }
+  env::AutoResetEvent& fetch_event() { return fetch_event_; }
 
   // ---- Methods that must be called outside the lane, in this order
   // Creates the state machine. The log must be open, and its control state must be restored.
@@ -159,8 +159,8 @@ class QuorumMember {
   const QuorumNames names_;
   std::unique_ptr<QuorumPeers> peers_;
   env::RunningTasks tasks_;
-  env::Doorbell timer_event_;
-  env::Doorbell fetch_event_;
+  env::AutoResetEvent timer_event_;
+  env::AutoResetEvent fetch_event_;
   env::Lane lane_;
 
   // The members below are guarded by the lane.

@@ -3,7 +3,7 @@
 // A connection charges a response only after it has been encoded. If a handler pauses, the handlers of many
 // connections build their responses at the same time, so each must charge its part before every pause:
 //
-//   if (pace.IsPauseDue()) {
+//   if (yield_counter.IsPauseDue()) {
 //     if (!charge.GrowTo(response_bytes)) co_return Response();
 //     co_await env::Yield();
 //   }

@@ -157,16 +157,16 @@ env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContex
                                                              const AlterConfigComponents& components,
                                                              const Request& request, Request* forward) {
   constexpr size_t kSettingsPerTurn = 500;
-  env::Pace pace(kSettingsPerTurn);
+  env::YieldCounter yield_counter(kSettingsPerTurn);
   std::map<ResourceKey, int> times;
   for (const auto& resource : request.resources) {
     ++times[KeyOf(resource)];
-    if (pace.IsPauseDue()) co_await env::Yield();
+    if (yield_counter.IsPauseDue()) co_await env::Yield();
   }
   std::map<ResourceKey, Result> settled;
   forward->validate_only = request.validate_only;
   for (const auto& resource : request.resources) {
-    if (pace.IsPauseDue(1 + resource.configs.size())) co_await env::Yield();
+    if (yield_counter.IsPauseDue(1 + resource.configs.size())) co_await env::Yield();
     const ResourceKey key = KeyOf(resource);
     std::optional<ConfigError> reply =
         times[key] > 1

@@ -209,7 +209,7 @@ env::Task<DescribeConfigsResponse> HandleDescribeConfigs(RequestContext& context
   const metadata::ImagePtr image = metadata.Current();
   const ConfigView view = live_config.ViewOf(*image);
   const NodeId node_id = live_config.startup_config().config.node_id;
-  env::Pace pace(kDescribedEntriesPerTurn);
+  env::YieldCounter yield_counter(kDescribedEntriesPerTurn);
   std::set<std::string_view> described_topics;
   size_t topic_bytes = 0;
   size_t other_bytes = 0;
@@ -247,7 +247,7 @@ env::Task<DescribeConfigsResponse> HandleDescribeConfigs(RequestContext& context
       for (ConfigEntry& entry : entries) result.configs.push_back(ToConfigResult(std::move(entry), request));
       encoded_bytes += EncodedBytes(result);
     }
-    if (!pace.IsPauseDue(work)) continue;
+    if (!yield_counter.IsPauseDue(work)) continue;
     if (!charge.GrowTo(response_bytes)) co_return DescribeConfigsResponse();
     co_await env::Yield();
   }

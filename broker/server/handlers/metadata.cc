@@ -266,14 +266,14 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   const bool operations = request.include_topic_authorized_operations;
   const bool all =
       !request.topics || (context.api_version < kFirstVersionWithNullForAll && request.topics->empty());
-  env::Pace pace(kMaxPartitionsAtOnce);
+  env::YieldCounter yield_counter(kMaxPartitionsAtOnce);
   ResponseCharge charge(context);
   size_t response_bytes = 0;
   if (all) {
     for (const auto& [id, topic] : image->topics.by_id) {
       response.topics.push_back(DescribeMetadata(context, *image, topic, operations));
       response_bytes += DescriptionBytes(response.topics.back());
-      if (!pace.IsPauseDue(1 + response.topics.back().partitions.size())) continue;
+      if (!yield_counter.IsPauseDue(1 + response.topics.back().partitions.size())) continue;
       if (!charge.GrowTo(response_bytes)) co_return MetadataResponse();
       co_await env::Yield();
     }
@@ -282,7 +282,7 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   for (const auto* topic : topics) {
     response.topics.push_back(DescribeOneTopic(context, *image, *topic, operations));
     response_bytes += DescriptionBytes(response.topics.back());
-    if (!pace.IsPauseDue(1 + response.topics.back().partitions.size())) continue;
+    if (!yield_counter.IsPauseDue(1 + response.topics.back().partitions.size())) continue;
     if (!charge.GrowTo(response_bytes)) co_return MetadataResponse();
     co_await env::Yield();
   }

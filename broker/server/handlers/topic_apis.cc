@@ -33,12 +33,12 @@ env::Task<void> AddConfigs(const LiveConfig& live_config, const metadata::Metada
   for (const auto& topic : request.topics) requested.emplace(topic.name.view(), &topic);
   const metadata::ImagePtr image = metadata.Current();
   const ConfigView view = live_config.ViewOf(*image);
-  env::Pace pace(kMaxDescribedAtOnce);
+  env::YieldCounter yield_counter(kMaxDescribedAtOnce);
   for (auto& result : response->topics) {
     const auto topic = requested.find(result.name.view());
     if (result.error_code != 0 || topic == requested.end()) continue;
     // Describing many topics without a pause would block the other connections of this event loop.
-    if (pace.IsPauseDue()) co_await env::Yield();
+    if (yield_counter.IsPauseDue()) co_await env::Yield();
     metadata::ConfigMap overrides;
     for (const auto& config : topic->second->configs) {
       if (config.value) overrides.emplace(config.name.view(), config.value->view());
