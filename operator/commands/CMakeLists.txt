@@ -5,4 +5,4 @@ dohle_library(operator_commands
   DEPS operator_local_mode kafka_client)
 
 dohle_test(operator_command_line_test SRCS command_line_test.cc DEPS operator_command_line)
-dohle_test(operator_commands_test SRCS local_commands_test.cc DEPS operator_commands env_sim)
+dohle_test(operator_commands_test SRCS check_test.cc local_commands_test.cc DEPS operator_commands env_sim)

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 #include "lib/base/text_list.h"
@@ -53,8 +52,7 @@ env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command
   const auto endpoints =
       kafka::client::ParseBootstrapServers(ready ? command.check_ready : command.check_bootstrap);
   if (!endpoints.ok()) co_return endpoints.status();
-  std::vector<env::Endpoint> bootstrap = {endpoints->front()};
-  kafka::client::ClusterClient client(env->transport, *env->executors[0], std::move(bootstrap), {});
+  kafka::client::ClusterClient client(env->transport, *env->executors[0], *endpoints, {});
   kafka::client::TopicAdmin admin(client);
   const env::MonotonicTime deadline = env->clock.Now() + kCheckTimeout;
   StatusOr<std::string> line = MakeStatus(StatusCode::kUnavailable, "the check did not run");

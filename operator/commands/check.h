@@ -9,8 +9,10 @@
 
 namespace dohle {
 
-// Polls for up to 30 seconds until the condition that `command` requests holds. Returns a line to print, or
-// the last error. The task must run on the first executor.
+// Polls until /readyz succeeds at `command.check_ready`. If that field is empty, polls until any server in
+// `command.check_bootstrap` reports a leader for every partition of `command.check_topics`. No attempt starts
+// after 30 seconds. Returns a line to print, or the last error. A malformed address is kInvalidArgument. The
+// task must run on the first executor, and `env` must outlive it.
 env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command);
 
 }  // namespace dohle

@@ -36,7 +36,7 @@ struct OperatorCommand {
 
   // The arguments of `check`, which `helm test` runs.
   std::string check_ready;      // The "host:port" of an HTTP server whose /readyz must succeed.
-  std::string check_bootstrap;  // The bootstrap servers of a Kafka cluster that must respond.
+  std::string check_bootstrap;  // Comma-separated "host:port" of Kafka brokers. One of them must respond.
   std::string check_topics;     // Comma-separated topics whose partitions must all have a leader.
 
   // The arguments of `get KIND [NAME]`, `describe KIND NAME`, `delete KIND NAME`, `delete FILE` and
