@@ -12,11 +12,13 @@ void AddOption(CLI::App& app, const std::string& names, bool* target) { app.add_
 template <typename Target>
 void AddOption(CLI::App& app, const std::string& names, Target* target) {
   // CLI11's own conversions would split a value such as "[a,b]", and a vector would consume further words.
+  // The callback runs once for each occurrence. Later versions of CLI11 append a marker after the value "{}",
+  // so only the first element is the user's text.
   const CLI::callback_t store = [target](const CLI::results_t& values) {
     if constexpr (std::is_same_v<Target, std::vector<std::string>>) {
-      target->push_back(values.back());
+      target->push_back(values.front());
     } else {
-      *target = values.back();
+      *target = values.front();
     }
     return true;
   };

@@ -38,7 +38,11 @@ struct Arguments {
 };
 
 // Stores the values of `options` in their targets, and returns the other arguments. `arguments` excludes the
-// program's name. Options may appear anywhere. Fails if an option is unknown or lacks its value.
+// program's name. Options may appear anywhere, and the target of an absent option keeps its value. Fails if
+// an option is unknown or lacks its value, in which case some targets may already have changed.
+//
+// A value is taken literally, even if it is empty, starts with a dash or equals "--help". Every other
+// argument that starts with a dash must be an option, so "--" is an error and does not end the options.
 StatusOr<Arguments> Parse(std::string_view program, std::span<const char* const> arguments,
                           const std::vector<Option>& options);
 
