@@ -338,7 +338,8 @@ env::Task<Status> Broker::Parts::Start() {
   MakeComponents();
   const server::ApiTable apis = MakeApiTable();
   status = co_await JoinQuorum(apis);
-  if (!status.ok()) co_return status;
+  // If Stop() was called while the storage was being opened, it could not yet cancel the following waits.
+  if (!status.ok() || stopping) co_return status;
   if (config().broker_role) {
     status = co_await WaitForMetadata();
     if (!status.ok()) co_return status;
@@ -399,8 +400,11 @@ env::Task<void> Broker::Parts::Stop() {
   if (start_ended != nullptr && !start_ended->settled()) {
     // Start() can only be blocked on the quorum or on a controller. Stopping these components unblocks it.
     if (registration != nullptr) co_await registration->Stop();
-    if (control != nullptr) control->channel.Stop();
-    if (metadata_log != nullptr) (void)co_await metadata_log->Stop();
+    // Until `control` exists, an I/O thread may be assigning `metadata_log`, and the log has not been started.
+    if (control != nullptr) {
+      control->channel.Stop();
+      (void)co_await metadata_log->Stop();
+    }
     co_await start_ended->WaitForever();
   }
   // Normally the controlled shutdown moves the leaderships away while this broker still serves clients. That

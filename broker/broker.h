@@ -25,7 +25,8 @@ class Broker {
   // and not while the broker is stopping.
   using OnFailure = std::function<void(const Status&)>;
 
-  // `host_name` replaces an empty host in the listener configuration. `env` must outlive the broker. Only tests pass `rules`.
+  // `host_name` replaces an empty host in the listener configuration. `env` must outlive the broker. Only
+  // tests pass `rules`.
   Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure,
          SafetyRules rules = {});
   ~Broker();
@@ -35,7 +36,8 @@ class Broker {
   // run on the first executor.
   env::Task<Status> Start();
   // Stops serving, closes the logs and marks the shutdown as clean. It blocks until that is done. It may be
-  // called while Start() is in progress, which then returns kCancelled. Safe to call more than once.
+  // called while Start() is in progress, which then returns kCancelled or the error of the interrupted step.
+  // Safe to call more than once.
   //
   // Destroying a broker without stopping it is equivalent to a crash, and is only allowed after the
   // environment has stopped.

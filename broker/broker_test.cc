@@ -1,4 +1,4 @@
-// Starts a complete node in the simulation, and checks which APIs its listeners announce.
+// Starts a complete node in the simulation, and checks its shutdown and the APIs that it announces.
 #include "broker/broker.h"
 
 #include <gtest/gtest.h>
@@ -86,6 +86,31 @@ TEST_F(ServedApisTest, ControllersServeTheQuorum) {
     if (info.listeners != kafka::kOnController) continue;
     EXPECT_TRUE(apis.contains(static_cast<int16_t>(info.key))) << info.name;
   }
+}
+
+TEST(BrokerStartTest, StopWhileOpeningStorageDoesNotWaitForTheQuorum) {
+  env::SimWorld world(1);
+  env::SimNode& node = world.AddNode("node");
+  // No controller listens on the bootstrap server's port.
+  auto config = server::LoadBrokerConfig(
+      {{"process.roles", "broker"},
+       {"node.id", "1"},
+       {"dohle.cluster.id", "AAAAAAAAQACAAAAAAAAACg"},
+       {"controller.quorum.bootstrap.servers", "node:9093"},
+       {"listeners", "PLAINTEXT://:9092"},
+       {"controller.listener.names", "CONTROLLER"},
+       {"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"},
+       {"log.dirs", "/data"},
+       {"metrics.port", "-1"}});
+  ASSERT_TRUE(config.ok()) << config.status();
+  env::Executor& executor = *node.env().executors.front();
+  Broker broker(node.env(), *std::move(config), "node", [](const Status&) {});
+
+  const env::Outcome<Status> started = env::Begin(executor, broker.Start());
+  EXPECT_TRUE(env::RunInWorld(world, executor, broker.StopAsync()));
+  const Status status = started->value_or(OkStatus());
+  EXPECT_TRUE(absl::IsCancelled(status)) << status;
+  node.Crash(env::SimNode::CrashKind::kProcess);
 }
 
 }  // namespace
