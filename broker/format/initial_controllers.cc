@@ -11,11 +11,11 @@
 namespace dohle {
 namespace {
 
-StatusOr<int> ParseNumber(std::string_view text, std::string_view what, int most) {
+StatusOr<int> ParseNumber(std::string_view text, std::string_view what, int max_value) {
   int number = -1;
   const char* end = text.data() + text.size();
   const auto [stop, error] = std::from_chars(text.data(), end, number);
-  if (error == std::errc() && stop == end && number >= 0 && number <= most) return number;
+  if (error == std::errc() && stop == end && number >= 0 && number <= max_value) return number;
   return MakeStatus(StatusCode::kInvalidArgument, "initial controllers: {} is not a valid {}", text, what);
 }
 

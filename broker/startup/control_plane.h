@@ -22,7 +22,7 @@ struct ControlPlane {
   ControlPlane(controller::ControllerConfig options, const server::LiveConfig& live_config,
                metadata::MetadataLog& log, const server::ServerMetrics& metrics, env::Env& env);
 
-  const server::BrokerConfig& config;
+  const server::BrokerConfig& config;  // The configuration at startup.
   server::ServerConfigValidator validator;
   // Every node has a controller object. On a node that is only a broker, it never becomes active.
   controller::Controller controller;

@@ -26,7 +26,8 @@ class Listeners {
   // Binds the sockets. Clients that connect have to wait until Serve() is called. Does nothing if the node
   // has no listeners of this role. `metrics` must outlive this object.
   Status Bind(const server::ServerMetrics& metrics);
-  // Starts serving the APIs of this role. `request_metrics` must outlive this object.
+  // Starts serving the APIs of this role, or does nothing if no socket is bound. Must be called at most once.
+  // `apis` is only read during the call. `request_metrics` must outlive this object.
   void Serve(const server::ApiTable& apis, server::RequestMetricsTable& request_metrics);
   // Closes the sockets and all connections.
   env::Task<void> Stop();

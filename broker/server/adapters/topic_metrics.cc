@@ -16,7 +16,7 @@ std::shared_ptr<const TopicMetrics> TopicMetricsTable::OfTopic(std::string_view 
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto found = topics_.find(topic);
   if (found != topics_.end()) {
-    if (auto there = found->second.lock()) return there;
+    if (auto existing = found->second.lock()) return existing;
   }
   auto made = std::make_shared<const TopicMetrics>(server_.ForTopic(topic));
   topics_[std::string(topic)] = made;

@@ -30,17 +30,17 @@ class TopicMetricsTable {
 
   // Returns the metrics of the partition's topic. They live at least as long as the partition.
   const TopicMetrics& Of(replica::Partition& partition) {
-    const replica::Attachment* there = partition.attachment();
-    if (there != nullptr) [[likely]]
-      return *static_cast<const MetricsAttachment*>(there)->metrics;
+    const replica::Attachment* attached = partition.attachment();
+    if (attached != nullptr) [[likely]]
+      return *static_cast<const MetricsAttachment*>(attached)->metrics;
     return Attach(partition);
   }
 
   // Returns the partition's own counters, or null until Of() has been called for it. They live as long as the
   // partition.
   static PartitionTraffic* TrafficOf(const replica::Partition& partition) {
-    const replica::Attachment* there = partition.attachment();
-    return there == nullptr ? nullptr : &static_cast<const MetricsAttachment*>(there)->traffic;
+    const replica::Attachment* attached = partition.attachment();
+    return attached == nullptr ? nullptr : &static_cast<const MetricsAttachment*>(attached)->traffic;
   }
 
  private:

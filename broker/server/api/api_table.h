@@ -40,7 +40,7 @@ class ApiTable {
     Route route;
     // A bit set of kafka::kOnBroker and kafka::kOnController. Add() sets the listeners of Apache Kafka.
     uint8_t listeners;
-    AcceptFunction accept;
+    AcceptFunction accept;  // Checks that a request is well-formed before a broker forwards it.
   };
 
   // The number of replicas in `partitions` determines how large a request may be. The references must outlive
@@ -48,7 +48,8 @@ class ApiTable {
   ApiTable(RecordWorkers& workers, Forwarder forwarder, const replica::PartitionRegistry& partitions)
       : workers_(workers), forwarder_(forwarder), partitions_(partitions) {}
 
-  // Adds the API of `handler`. `versions` must name exactly the versions that work.
+  // Adds the API of `handler`. `versions` must name exactly the versions that work, and the function aborts
+  // if the schema lacks one of them.
   //
   // Each call of the handler receives `arguments` after its context and request. The row stores a copy of an
   // argument that the handler takes by value. An argument that the handler takes by reference must outlive
@@ -66,7 +67,7 @@ class ApiTable {
   }
 
   // Returns a dispatcher for the listeners of `role`, which may outlive the table. `metrics` may be null.
-  // Otherwise it must outlive the dispatcher.
+  // Otherwise it must outlive the dispatcher. Aborts if two rows serve the same API on these listeners.
   std::unique_ptr<const Dispatcher> MakeDispatcher(ListenerRole role, RequestMetricsTable* metrics) const;
 
  private:

@@ -18,8 +18,8 @@ namespace dohle::server {
 struct RecordWorkers {
   static constexpr size_t kMaxLightBytes = size_t{16} << 20;
 
-  // `threads` must outlive this object. `io_threads` is the value of dohle.io.threads. Both pools together
-  // use half of the I/O threads, but each of them gets at least one.
+  // `threads` must outlive this object. `io_threads` is the value of dohle.io.threads, where 0 selects the
+  // default. Both pools together use half of the I/O threads, but each of them gets at least one.
   RecordWorkers(env::BlockingPool& threads, int io_threads)
       : light(threads, io_threads > 0 ? std::max(1, io_threads / 2 - 1) : kDefaultLightWorkers),
         heavy(threads, 1) {}

@@ -66,9 +66,9 @@ env::Task<FetchSessionContext> OpenSession(FetchSessionCache& cache, const kafka
                                            const FetchReader& reader);
 
 // Applies the request to the session and returns the partitions to read. The result is empty if the function
-// sets `use.error`. From then on, `poll` is notified of changes. If the session has grown too large, the
-// error is FETCH_SESSION_ID_NOT_FOUND, and the caller must remove the session. The references must outlive
-// the task.
+// sets `use.error`. If the session has grown too large, the error is FETCH_SESSION_ID_NOT_FOUND, and the
+// caller must remove the session. If the request has a session and succeeds, the function connects `poll`,
+// which must not be null, to the session's listener. The arguments must outlive the task.
 env::Task<std::vector<FetchPartitionRequest>> ApplyRequestToSession(FetchSessionContext& use,
                                                                     const kafka::FetchRequest& request,
                                                                     const FetchReader& reader,

@@ -138,8 +138,8 @@ void AddReachableBrokers(const RequestContext& context, const DepartedBrokers& d
                          const MetadataImage& image, MetadataResponse* response) {
   for (const auto& [id, registration] : image.cluster.brokers) {
     const metadata::ListenerEndpoint* endpoint = registration.Endpoint(context.connection.listener_name);
-    const bool there = !registration.fenced || departed_brokers.DepartedRecently(id);
-    if (!there || endpoint == nullptr) continue;
+    const bool listed = !registration.fenced || departed_brokers.DepartedRecently(id);
+    if (!listed || endpoint == nullptr) continue;
     MetadataResponse::MetadataResponseBroker broker;
     broker.node_id = id.value();
     broker.host = kafka::Text::Copy(endpoint->host);

@@ -84,7 +84,7 @@ const ApiMetrics& RequestMetricsTable::For(kafka::ApiKey key) {
 const ApiMetrics& RequestMetricsTable::Make(kafka::ApiKey key) {
   const std::lock_guard<std::mutex> lock(mutex_);
   auto& slot = by_key_[static_cast<size_t>(key)];
-  if (const ApiMetrics* there = slot.load(std::memory_order_relaxed)) return *there;
+  if (const ApiMetrics* existing = slot.load(std::memory_order_relaxed)) return *existing;
   auto made = std::make_unique<const ApiMetrics>(server_, std::string(kafka::ApiName(key)));
   slot.store(made.get(), std::memory_order_release);
   return *all_.emplace_back(std::move(made));

@@ -40,8 +40,8 @@ ConnectionQuotas::Admission ConnectionQuotas::Admit(size_t listener, std::string
   const std::lock_guard<std::mutex> lock(mutex_);
   if (!HasRoom(listener, limits)) return Admission::kMustWait;
   const auto known = connections_by_address_.find(address);
-  const int64_t there = known == connections_by_address_.end() ? 0 : known->second;
-  if (there >= address_limit) return Admission::kAddressLimitReached;
+  const int64_t from_address = known == connections_by_address_.end() ? 0 : known->second;
+  if (from_address >= address_limit) return Admission::kAddressLimitReached;
   if (known == connections_by_address_.end()) {
     connections_by_address_.emplace(address, 1);
   } else {

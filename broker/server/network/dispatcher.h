@@ -33,7 +33,8 @@ using ServeFunction = std::function<env::Task<std::optional<kafka::EncodedMessag
 // metadata quorum and the requests that brokers send to the active controller.
 enum class ListenerRole { kBroker, kController };
 
-// Returns whether requests of this API keep replication, the quorum or the cluster's membership alive.
+// Returns whether requests of this API keep replication, the quorum or the cluster's membership alive. The
+// result is true for Fetch, even though consumers send that API too.
 bool IsNodeTraffic(kafka::ApiKey key);
 
 struct ServedApi {

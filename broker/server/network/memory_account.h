@@ -38,11 +38,13 @@ class MemoryAccount {
   // Sets the function that MemoryBudget::Member::reclaim describes. Must be called before any charge.
   void OnReclaim(std::function<void(bool urgent)> reclaim) { member_.reclaim = std::move(reclaim); }
 
-  // Transfers the account to another budget. No request may be partly received at that time.
+  // Transfers the account to another budget. No request may be partly received at that time. The function
+  // aborts if ChargeForRequest() is waiting.
   void MoveTo(std::shared_ptr<MemoryBudget> budget);
 
   // Charges memory that has already been allocated. The charge cannot fail.
   void Charge(size_t bytes);
+  // Releases memory that was charged before. Aborts if `bytes` exceeds used_bytes().
   void Release(size_t bytes);
   // Charges a positive number of bytes, or releases a negative one.
   void Adjust(int64_t bytes) {

@@ -220,7 +220,8 @@ void MemoryBudget::Reclaim(env::MonotonicTime now, bool urgent) {
     const env::MonotonicTime stalled_since = member->stalled_since.load(std::memory_order_relaxed);
     if (stalled_since < now) holder.stalled_for = now - stalled_since;
     // A connection that cannot free its memory must not be chosen again and again instead of others.
-    if (member->asked_at_ && now - *member->asked_at_ < (urgent ? kUrgentReclaimLatency : kStallGrace)) {
+    if (member->last_reclaim_at_ &&
+        now - *member->last_reclaim_at_ < (urgent ? kUrgentReclaimLatency : kStallGrace)) {
       holder.stalled_for = -absl::InfiniteDuration();
       if (urgent) needed_bytes -= holder.bytes;
     }
@@ -232,7 +233,7 @@ void MemoryBudget::Reclaim(env::MonotonicTime now, bool urgent) {
   }
   for (const size_t index : ChooseMemoryVictims(holders, needed_bytes, grace)) {
     Member& victim = *candidates[index];
-    victim.asked_at_ = now;
+    victim.last_reclaim_at_ = now;
     victim.executor->Post([reclaim = victim.reclaim, urgent] { reclaim(urgent); });
   }
 }

@@ -56,7 +56,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
     // The budget's mutex guards the remaining fields.
     int64_t* address_waiting_bytes_ = nullptr;
     uint64_t id_ = 0;
-    std::optional<env::MonotonicTime> asked_at_;
+    std::optional<env::MonotonicTime> last_reclaim_at_;
     int64_t missing_bytes_ = 0;  // A part of the member's key in `waiters` while it waits.
   };
 
@@ -68,7 +68,8 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   void Join(Member& member);
   void Leave(Member& member);
 
-  // Charges `bytes` unconditionally, or releases them if the number is negative.
+  // Charges `bytes` unconditionally, or releases them if the number is negative. Aborts if the member
+  // releases more than it holds.
   void Add(Member& member, int64_t bytes);
 
   // Charges `bytes` of a request of `request_bytes` if they fit, and returns whether it did.
@@ -78,7 +79,8 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   bool TryAddAhead(Member& member, int64_t bytes);
 
   // Queues the member for `bytes` of a request of `request_bytes`, of which `missing_bytes` have no buffer
-  // yet. The result becomes true when the bytes have been charged, and false after EndRequest().
+  // yet. The result becomes true when the bytes have been charged, and false after EndRequest(). A member
+  // may have only one waiting request.
   std::shared_ptr<env::OneShot<bool>> Enqueue(Member& member, int64_t bytes, int64_t request_bytes,
                                               int64_t missing_bytes);
 

@@ -35,8 +35,9 @@ struct ConnectionInfo {
   // Adds `bytes` to the memory that the connection holds, or releases memory if `bytes` is negative. Returns
   // false if memory is exhausted. The function is empty in tests of handlers.
   std::function<bool(int64_t bytes)> charge_memory;
-  // Moves the connection to the resources that are reserved for other nodes. It is empty once that has
-  // happened. It must be called before RequestContext::AllowNext().
+  // Moves the connection to the resources that are reserved for other nodes. It must be called before
+  // RequestContext::AllowNext(), because the connection must not be receiving another request. The caller
+  // resets the function, so that it runs only once. It is also empty for enveloped and background requests.
   std::function<void()> mark_as_node;
 };
 
@@ -111,8 +112,8 @@ class RequestContext {
   std::string_view frame() const { return {frame_.data(), frame_.size()}; }
   // Keeps `what` alive for as long as this context, so that the response may borrow from it.
   void Keep(std::shared_ptr<const void> what) { kept_.push_back(std::move(what)); }
-  // Returns a writable view of `part`, which must lie inside the request. This allows offsets to be assigned
-  // to a record batch without copying it.
+  // Returns a writable view of `part`, and aborts unless `part` is empty or lies inside the request. This
+  // allows offsets to be assigned to a record batch without copying it.
   std::span<char> Writable(std::string_view part) const;
   // Frees the request's buffer, so that other requests can use the memory while this one waits. At most
   // `kept` bytes remain charged, to account for data that was derived from the request. Afterwards, the

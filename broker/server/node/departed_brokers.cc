@@ -42,8 +42,8 @@ void DepartedBrokers::RecordChanges(const metadata::MetadataUpdate& update) {
     if (failed_as_leader) fenced_at->insert_or_assign(id, now);
   }
   std::erase_if(*fenced_at, [&](const auto& departed) {
-    const metadata::BrokerRegistration* there = update.after->cluster.Broker(departed.first);
-    return there == nullptr || !there->fenced || now - departed.second >= linger_;
+    const metadata::BrokerRegistration* registered = update.after->cluster.Broker(departed.first);
+    return registered == nullptr || !registered->fenced || now - departed.second >= linger_;
   });
   fenced_at_.Set(std::move(fenced_at));
 }
