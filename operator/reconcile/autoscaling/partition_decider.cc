@@ -179,12 +179,15 @@ void UpdateLagState(const PartitionLimits& limits, const PartitionObservation& o
   if (any_ended || state.groups.empty()) {
     state.lag = std::move(found);
     state.lag_ms = observed.time_ms;
+    state.lag_partitions = observed.partitions;
   }
 }
 
 std::optional<PartitionDecision> DecideByLag(const PartitionObservation& observed,
                                              const PartitionScalingState& state) {
-  if (!state.lag || observed.time_ms - state.lag_ms > kLagDecisionTtlMs) return std::nullopt;
+  // The result compares the consumers with the partitions, so it is void once the topic has grown.
+  if (observed.partitions != state.lag_partitions || observed.time_ms - state.lag_ms > kLagDecisionTtlMs)
+    return std::nullopt;
   return state.lag;
 }
 
@@ -287,6 +290,7 @@ PartitionDecision DecidePartitions(const PartitionLimits& limits, const Partitio
                     "The topic has enough partitions for its load.");
   }
   PartitionDecision decision = DecideNow(limits, observed, state);
+  DOHLE_CHECK(decision.wanted >= observed.partitions);
   if (decision.grow) {
     // Partitions cannot be removed again, so no path may bypass the limits or the key order.
     DOHLE_CHECK(observed.partitions < limits.max_partitions);

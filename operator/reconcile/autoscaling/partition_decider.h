@@ -79,8 +79,8 @@ inline constexpr std::string_view kUneven = "FewPartitionsBehind";
 
 struct PartitionDecision {
   bool grow = false;
-  // The number of partitions that the load requires. If `grow` is true, it is within the limits. It can be
-  // below the current number if the topic has grown since the lag was evaluated.
+  // The number of partitions that the load requires. It is never below the current number. If `grow` is
+  // true, it is within the limits.
   int32_t wanted = 0;
   std::string reason;
   std::string note;  // A sentence that explains the decision with the measured figures.
@@ -104,7 +104,8 @@ struct PartitionScalingState {
   };
   std::map<std::string, Group> groups;
   std::optional<PartitionDecision> lag;  // The result of the last complete evaluation window.
-  int64_t lag_ms = 0;
+  int64_t lag_ms = 0;                    // The time when that window ended.
+  int32_t lag_partitions = 0;            // The number of partitions at that time.
 };
 
 // Returns the decision for the observation `observed` and updates `state`. Call it for every observation, in

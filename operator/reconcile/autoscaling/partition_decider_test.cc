@@ -345,5 +345,17 @@ TEST_F(LagTest, DoesNotGrowWhenLagIsWithinTarget) {
   EXPECT_EQ(decision.reason, partition_reason::kWithinTargets);
 }
 
+TEST_F(LagTest, DiscardsTheLagDecisionAfterTheTopicHasGrown) {
+  limits_.key_order = api::KeyOrder::kStrict;
+  ASSERT_EQ(Run(4, 4, 1000, 600).reason, partition_reason::kKeyOrder);
+  limits_.key_order = api::KeyOrder::kRelaxed;
+  PartitionObservation observed;
+  observed.time_ms = now_ms_ + 1000;
+  observed.partitions = 16;
+  const PartitionDecision decision = DecidePartitions(limits_, observed, state_);
+  EXPECT_FALSE(decision.grow);
+  EXPECT_EQ(decision.wanted, 16);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile::autoscaling
