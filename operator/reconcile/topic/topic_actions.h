@@ -18,7 +18,7 @@ env::Task<std::vector<TopicId>> ExecuteDeletions(KafkaClient* kafka, const Obser
                                                  TopicChanges* changes);
 env::Task<void> ExecuteCreations(KafkaClient* kafka, const ObservedCluster* observed, TopicChanges* changes);
 // Adds partitions as partition_growth.h describes. `can_act` is called again immediately before they are
-// added.
+// added. If it returns false, the changes fail with kCancelled.
 env::Task<void> ExecuteGrowths(KafkaClient* kafka, const ObservedCluster* observed, TopicChanges* changes,
                                std::function<bool()> can_act);
 env::Task<void> ExecuteConfigChanges(KafkaClient* kafka, const ObservedCluster* observed,

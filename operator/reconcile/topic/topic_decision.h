@@ -67,7 +67,7 @@ struct ObservedCluster {
   // If this is an error, the cluster did not respond and nothing is known about its topics.
   Status observe_status;
   int64_t unreachable_for_ms = 0;
-  int64_t now_ms = 0;
+  int64_t now_ms = 0;  // The Unix time of the observation.
   std::string cluster_id;
   int32_t brokers = 0;            // The number of registered brokers.
   bool brokers_arriving = false;  // True while the Cluster's missing brokers are expected within seconds.
@@ -91,7 +91,7 @@ struct TopicInput {
   // The status and the finalizer as last written. They can be newer than `resource`.
   const api::TopicStatus* status = nullptr;
   bool finalizer = false;
-  int64_t deletion_seen_ms = 0;  // The time when this process first saw that the Topic is being deleted.
+  int64_t deletion_seen_ms = 0;  // The Unix time when this process first saw the deletion, or 0.
   TopicOwnership ownership;
   const ObservedTopic* topic = nullptr;                  // Null if the topic does not exist.
   const kafka::client::TopicConfigs* configs = nullptr;  // Null if they were not read this time.

@@ -18,11 +18,11 @@ namespace dohle::reconcile {
 inline constexpr int64_t kReadyUnreachableGraceMs = 30'000;
 inline constexpr int64_t kUnreachableGraceMs = 3'000;
 
-// Returns the actions and the status for one Topic. After executing the actions, the caller must pass the
-// decision to Complete() or Fail().
+// Returns the actions and the status for one Topic. The caller must pass the decision to Complete() after
+// it has created the topic, and to Fail() to report that an action has failed.
 TopicDecision DecideTopic(const TopicInput& input, const ObservedCluster& observed);
 
-// Completes the status after the actions of `decision` have succeeded. `created` is the id of a new topic.
+// Completes the status after the topic of `decision` has been created with the id `created`.
 void Complete(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
               const TopicId& created);
 // Replaces the status and the events of `decision` with a report of the failure `cause`. Gives up a deletion

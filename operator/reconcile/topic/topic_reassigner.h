@@ -34,6 +34,7 @@ class TopicReassigner {
   // Returns true if the cluster may have a throttle that the operator has set. The caller must then keep
   // running passes, even without candidates, so that the throttle is removed.
   bool may_be_throttled() const { return may_be_throttled_; }
+  // Set this to true to look for a throttle that an earlier process has left behind, or to false to give up.
   void set_may_be_throttled(bool throttled) { may_be_throttled_ = throttled; }
 
  private:

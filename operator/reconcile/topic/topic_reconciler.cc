@@ -146,14 +146,23 @@ env::Task<void> TopicReconciler::Act(const TopicInputs* inputs, const TopicSnaps
   KafkaClient* const kafka = kafka_.get();
   const ObservedCluster* const observed = &snapshot->observed;
   const std::function<bool()> can_act = [this] { return CanAct(); };
+  const Status cancelled = MakeStatus(StatusCode::kCancelled, "this operator is no longer the leader");
   // The operator may lose its leadership or shut down during any step, so each step checks again.
-  if (CanAct()) observer_.IgnoreDeleted(co_await ExecuteDeletions(kafka, observed, changes));
+  if (CanAct()) {
+    observer_.IgnoreDeleted(co_await ExecuteDeletions(kafka, observed, changes));
+  } else {
+    // The finalizers must stay, so that the next leader deletes these topics.
+    for (TopicChange& change : *changes) {
+      if (!change.decision.remove) continue;
+      change.decision.finalizer = TopicDecision::Finalizer::kKeep;
+      change.Abandon(cancelled);
+    }
+  }
   if (CanAct()) co_await ExecuteCreations(kafka, observed, changes);
   if (CanAct()) co_await ExecuteGrowths(kafka, observed, changes, can_act);
   if (CanAct()) co_await ExecuteConfigChanges(kafka, observed, changes);
   if (CanAct()) co_await reassigner_.Reassign(kafka, inputs, snapshot, changes);
   if (CanAct()) co_return;
-  const Status cancelled = MakeStatus(StatusCode::kCancelled, "this operator is no longer the leader");
   for (TopicChange& change : *changes) change.failure.Update(cancelled);
 }
 

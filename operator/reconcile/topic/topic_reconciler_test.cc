@@ -5,6 +5,7 @@
 #include "lib/kafka/messages/create_topics_response.h"
 #include "operator/reconcile/topic/testing/pass_fixture.h"
 #include "operator/reconcile/topic/testing/write_log.h"
+#include "operator/reconcile/topic/topic_deletion.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -51,6 +52,24 @@ TEST_F(TopicReconcilerTest, ReportsAnUnusableAddressAfterAGracePeriod) {
   world_.RunFor(absl::Milliseconds(kUnreachableGraceMs));
   Do(reconciler_.RunOnce(inputs_));
   EXPECT_THAT(events_, testing::ElementsAre("BrokerUnreachable"));
+}
+
+TEST_F(TopicReconcilerTest, KeepsTheFinalizerIfItMayNotDeleteTheTopic) {
+  // After this full resync, the passes below read no configurations, which the fake broker does not serve.
+  inputs_.topics.clear();
+  Do(reconciler_.RunOnce(inputs_));
+  kafka_topics_["orders"] = TopicId{0, 1};
+  topic_.spec.deletion_policy = api::DeletionPolicy::kDelete;
+  topic_.meta.finalizers.emplace_back(kTopicFinalizer);
+  topic_.meta.deletion_time_ms = executor_.clock().WallTimeMs();
+  inputs_.topics = {std::make_shared<TopicResource>(topic_)};
+  owners_.Update(nullptr, inputs_.topics[0]);
+  Do(reconciler_.RunOnce(inputs_));
+  world_.RunFor(absl::Milliseconds(2 * kDeletionDelayMs));
+  leader_ = false;
+  EXPECT_EQ(Do(reconciler_.RunOnce(inputs_)), absl::Milliseconds(200));
+  EXPECT_THAT(api_.writes, testing::IsEmpty());
+  EXPECT_THAT(events_, testing::IsEmpty());
 }
 
 }  // namespace

@@ -37,7 +37,8 @@ class TopicRecord {
 
   // Returns true if `status` has to be written. Otherwise drops any status whose write has failed.
   bool BeginStatusWrite(const TopicResource& resource, const api::TopicStatus& status);
-  // Records an attempt to write `status`. `failed` is true if the write has to be repeated.
+  // Records an attempt to write `status`. `failed` is true if the write has to be repeated. StatusOf()
+  // returns `status` afterwards in either case, so that its events are not recorded again.
   void OnStatusWrite(api::TopicStatus status, bool failed);
   void OnFinalizerWritten(const TopicResource& resource, bool present);
   // Records that the API server no longer has the Topic, so that any cached copy is stale.

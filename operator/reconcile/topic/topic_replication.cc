@@ -48,6 +48,16 @@ Topology WithoutSurplusPartitions(Topology topology, const StringMap<ReplicaTarg
   return topology;
 }
 
+// The balancer aborts if it cannot number the brokers with 16 bits, and an external cluster can report any
+// number of them.
+bool HasTooManyBrokers(const Topology& topology) {
+  constexpr size_t kMaxPlannedBrokers = 30'000;
+  std::set<NodeId> ids;
+  for (const PartitionInfo& partition : topology.partitions)
+    ids.insert(partition.replicas.begin(), partition.replicas.end());
+  return std::max(ids.size(), topology.brokers.size()) > kMaxPlannedBrokers;
+}
+
 bool RepeatsABroker(const Replicas& replicas) {
   return std::set<NodeId>(replicas.begin(), replicas.end()).size() != replicas.size();
 }
@@ -122,6 +132,7 @@ ReplicationDecision DecideReplication(const std::string& topic, const Replicatio
 
 ReplicationStep PlanReplication(const Topology& observed, const StringMap<ReplicaTarget>& wanted,
                                 std::optional<int32_t> max_moves_in_flight) {
+  if (HasTooManyBrokers(observed)) return {.refusal = "the cluster reports too many brokers"};
   const Topology topology = WithoutSurplusPartitions(observed, wanted);
   BalanceGoals goals;
   goals.only_factors = true;

@@ -104,5 +104,11 @@ TEST(TopicReplicationLimitTest, CopiesNoMorePartitionsAtOnceThanTheClusterAllows
   EXPECT_EQ(PlanReplication(text.topology, {{"t", {2}}}, 1).moves.size(), 1U);
 }
 
+TEST(TopicReplicationLimitTest, RefusesAClusterThatReportsTooManyBrokers) {
+  Topology topology = TopologyText("broker 0\ntopic t\nt-0 0\n").topology;
+  for (int32_t id = 1; id < 70'000; ++id) topology.brokers.emplace_back().id = NodeId(id);
+  EXPECT_EQ(PlanReplication(topology, {{"t", {2}}}).refusal, "the cluster reports too many brokers");
+}
+
 }  // namespace
 }  // namespace dohle::reconcile

@@ -37,7 +37,7 @@ std::set<std::string> Throttled(const Topology& topology, std::set<std::string> 
 
 bool IsTopicThrottle(const std::map<std::string, std::string>& defaults) {
   const int64_t leaders = RateOf(defaults, kLeaderThrottle);
-  return leaders > 0 && RateOf(defaults, kFollowerThrottle) == leaders + 1;
+  return leaders > 0 && leaders < INT64_MAX && RateOf(defaults, kFollowerThrottle) == leaders + 1;
 }
 
 TopicThrottle PlanTopicThrottle(const Topology& topology, const std::set<std::string>& copied) {

@@ -69,5 +69,10 @@ TEST(TopicThrottleTest, ChangesNothingWhileConfigIsUnknown) {
       << "a list that another client set could be overwritten";
 }
 
+TEST(TopicThrottleTest, AnUnlimitedRateIsNotTheOperatorsThrottle) {
+  EXPECT_FALSE(IsTopicThrottle(
+      {{kLeaderThrottle, "9223372036854775807"}, {kFollowerThrottle, "-9223372036854775808"}}));
+}
+
 }  // namespace
 }  // namespace dohle::reconcile

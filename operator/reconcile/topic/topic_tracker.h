@@ -19,9 +19,13 @@ class TopicTracker {
   // `clock` and `events` must outlive the tracker.
   TopicTracker(const env::Clock& clock, EventSink& events) : clock_(clock), events_(events) {}
 
-  // Starts a pass and returns its candidates, the oldest first. These are the Topics that are due. A full
-  // resync sets `slice`, which adds the settled Topics and marks that many Topics as `in_slice`. Stale copies
-  // of deleted Topics are removed from `inputs`. The records stay valid until the next call.
+  // Starts a pass and returns its candidates, the oldest first. These are the Topics that are due. It sorts
+  // `inputs.topics` and removes stale copies of deleted Topics from it. The candidates point into `inputs`,
+  // and their records stay valid until the next call.
+  //
+  // For a full resync, set `slice`. The settled Topics, which have no pending work, are then candidates too.
+  // The slice is a window of that many Topics, which moves through all Topics in rotation. The candidates in
+  // it are marked as `in_slice`.
   std::vector<TopicCandidate> SelectCandidates(TopicInputs& inputs, std::optional<size_t> slice);
   // Moves the slice on by `topics`. Call it after a full resync.
   void AdvanceSlice(size_t topics) { slice_begin_ += topics; }
