@@ -31,8 +31,8 @@ struct CelNode;
 
 class CelProgram {
  public:
-  // Returns kInvalidArgument with the position if `text` is malformed or uses unsupported syntax. Unknown
-  // functions and variables are detected only during evaluation.
+  // Returns kInvalidArgument if `text` is malformed, or if it uses syntax, a function or a variable that
+  // is not supported. The tests parse every rule of our CRDs, so they detect such a rule.
   static StatusOr<CelProgram> Parse(std::string_view text);
 
   // Returns true if the expression refers to oldSelf. Such a transition rule applies only to updates.

@@ -36,7 +36,7 @@ struct CelNode {
 };
 
 // Parses `text`, and sets `*uses_old_self` to whether it refers to oldSelf. Returns kInvalidArgument with the
-// position of a syntax error.
+// position of a syntax error, or with the name of an unsupported function or variable.
 StatusOr<CelNode> ParseCel(std::string_view text, bool* uses_old_self);
 
 }  // namespace dohle::local

@@ -13,6 +13,9 @@ namespace dohle::local {
 namespace {
 
 constexpr std::array<std::string_view, 3> kMacros{"all", "exists", "exists_one"};
+// The functions that cel.cc implements, each with its number of arguments including the receiver.
+constexpr std::array<std::pair<std::string_view, size_t>, 5> kFunctions{
+    {{"size", 1}, {"type", 1}, {"isQuantity", 1}, {"matches", 2}, {"startsWith", 2}}};
 
 struct Token {
   enum class Kind { kEnd, kName, kNumber, kString, kSign };
@@ -318,6 +321,21 @@ class Parser {
   int depth_ = 0;
 };
 
+// Rejects unknown functions and variables. An evaluation would miss those in a branch that it skips.
+Status CheckNames(const CelNode& node, std::vector<std::string_view> variables) {
+  const std::pair<std::string_view, size_t> signature(node.name, node.parts.size());
+  if (node.kind == CelNode::Kind::kCall && std::ranges::count(kFunctions, signature) == 0)
+    return MakeStatus(StatusCode::kInvalidArgument, "unsupported CEL function or arguments: {}()", node.name);
+  if (node.kind == CelNode::Kind::kName && std::ranges::count(variables, signature.first) == 0)
+    return MakeStatus(StatusCode::kInvalidArgument, "undeclared reference to '{}'", node.name);
+  for (const CelNode& part : node.parts) {
+    DOHLE_RETURN_IF_ERROR(CheckNames(part, variables));
+    // The variable of a macro is visible in its expression, but not in its range.
+    if (node.kind == CelNode::Kind::kMacro) variables.push_back(node.variable);
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 StatusOr<CelNode> ParseCel(std::string_view text, bool* uses_old_self) {
@@ -326,7 +344,9 @@ StatusOr<CelNode> ParseCel(std::string_view text, bool* uses_old_self) {
     return MakeStatus(StatusCode::kInvalidArgument, "a CEL expression must have at most {} characters",
                       kMaxCelBytes);
   DOHLE_ASSIGN_OR_RETURN(std::vector<Token> tokens, Lexer(text).Tokens());
-  return Parser(std::move(tokens), uses_old_self).Parse();
+  DOHLE_ASSIGN_OR_RETURN(CelNode root, Parser(std::move(tokens), uses_old_self).Parse());
+  DOHLE_RETURN_IF_ERROR(CheckNames(root, {"self", "oldSelf"}));
+  return root;
 }
 
 }  // namespace dohle::local

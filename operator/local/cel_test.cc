@@ -67,8 +67,7 @@ TEST(Cel, ExplainsEvaluationErrors) {
       {"9223372036854775807 + 1", "integer overflow"},
       {"-9223372036854775807 - 2", "integer overflow"},
       {"self.tags[2]", "index out of bounds"},
-      {"other", "undeclared reference to 'other'"},
-      {"self.name.reverse()", "no such overload: reverse"},
+      {"size(self.n)", "no such overload: size"},
       {"self.n && true", "no such overload: &&"},
       {"self.volumes.all(v, v.missing == 1)", "no such key: missing"},
       {"self.name.matches(self.name + '(')", "not a regular expression"},
@@ -89,6 +88,18 @@ TEST(Cel, RejectsUnsupportedSyntax) {
         "self.all(1, true)", "'\\z'", "a ? b", "#", "self.matches('(')", "self.all(x)"}) {
     EXPECT_THAT(Result(bad), HasSubstr("parse: ")) << bad;
   }
+}
+
+TEST(Cel, RejectsUnsupportedNamesInBranchesThatAreNeverEvaluated) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"true || self.name.endsWith('1')", "parse: unsupported CEL function or arguments: endsWith()"},
+      {"true || self.name.size(1) > 0", "parse: unsupported CEL function or arguments: size()"},
+      {"true || self.tags.map(t, t) == []", "parse: unsupported CEL function or arguments: map()"},
+      {"true || type(self) == int", "parse: undeclared reference to 'int'"},
+      {"true || t.all(t, true)", "parse: undeclared reference to 't'"},
+      {"self.tags.all(t, true) || t", "parse: undeclared reference to 't'"},
+  };
+  for (const auto& [text, expected] : cases) EXPECT_EQ(Result(text), expected) << text;
 }
 
 TEST(Cel, IsBounded) {
