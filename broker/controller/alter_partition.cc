@@ -149,7 +149,10 @@ class PartitionAlteration {
     return ApiError();
   }
 
-  RecordList TakeRecords() { return std::move(records_); }
+  RecordList TakeRecords() {
+    DOHLE_CHECK(records_.size() <= altered_.size());  // Each partition changes at most once.
+    return std::move(records_);
+  }
 
  private:
   ApiError Check(const TopicImage& topic, const PartitionData& data, const std::vector<IsrMember>& isr) {
@@ -164,15 +167,18 @@ class PartitionAlteration {
 
   ApiError Change(const PartitionView& partition, const PartitionData& data, const Replicas& isr,
                   PartitionRegistration* after) {
+    // A leader that leaves the ISR cannot write to its disk, so not even an unclean election may choose it.
+    const bool leaves = !Contains(isr, broker_);
     const PartitionChange change{
         .election = AllowedElection(partition.settings),
+        .broker = {.removed = leaves ? broker_ : kNoNode},
         .isr = isr,
         .leader_recovery_state = static_cast<LeaderRecoveryState>(data.leader_recovery_state)};
     if (!AppendPartitionChange(context_, partition, change, &records_)) return ApiError();
     // The record was built here, so it is valid.
     (void)metadata::Apply(std::get<kafka::PartitionChangeRecord>(records_.back().record), after);
     // A leader that can only serve reads is better than no leader.
-    if (after->leader == kNoNode && !Contains(isr, broker_)) {
+    if (after->leader == kNoNode && leaves) {
       records_.pop_back();
       return ApiError(ErrorCode::kIneligibleReplica);
     }

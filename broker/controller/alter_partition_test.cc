@@ -1,5 +1,6 @@
 #include "broker/controller/alter_partition.h"
 
+#include "broker/controller/partition_change.h"
 #include "broker/controller/testing/test_cluster.h"
 
 namespace dohle::controller {
@@ -158,6 +159,29 @@ TEST_F(AlterPartitionTest, LeaderCanRemoveItselfFromIsr) {
   // The leader cannot hand over to a replica that is out of sync.
   EXPECT_EQ(ErrorOf(Request(2, {{1, 10}})), ErrorCode::kInvalidRequest);
   EXPECT_EQ(ErrorOf(Request(2, {{1, 10}, {3, 30}})), ErrorCode::kInvalidRequest);
+}
+
+TEST_F(AlterPartitionTest, LeaderStaysInIsrIfNoOtherReplicaCanLead) {
+  cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", "unclean.leader.election.enable", "true");
+  PartitionRegistration partition = cluster.Partition("demo");
+  partition.directories[1] = partition.directories[2] = kLostDirectory;
+  cluster.SetPartition("demo", 0, partition);
+  EXPECT_EQ(ErrorOf(Request(1, {{2, 20}, {3, 30}})), ErrorCode::kIneligibleReplica);
+  EXPECT_EQ(cluster.Partition("demo").isr, Ids({1, 2, 3}));
+}
+
+TEST_F(AlterPartitionTest, UncleanElectionPutsTheCurrentLeaderBackIntoIsr) {
+  PartitionRegistration partition = cluster.Partition("demo");
+  partition.isr = Ids({2, 3});
+  partition.directories[1] = partition.directories[2] = kLostDirectory;
+  cluster.SetPartition("demo", 0, partition);
+  const PartitionView view{*cluster.image().topics.Find(topic), PartitionIndex(0), partition, {}};
+  RecordList changes;
+  ASSERT_TRUE(AppendPartitionChange(cluster.Context(), view, {.election = Election::kUnclean}, &changes));
+  cluster.Replay(changes);
+  EXPECT_EQ(cluster.Partition("demo").leader, NodeId(1));
+  EXPECT_EQ(cluster.Partition("demo").isr, Ids({1}));
+  EXPECT_EQ(cluster.Partition("demo").leader_recovery_state, LeaderRecoveryState::kRecovering);
 }
 
 TEST_F(AlterPartitionTest, OnlyLiveReplicasMayBeInSync) {

@@ -71,15 +71,15 @@ std::optional<int64_t> BrokerSessions::NextExpiryMs(const MetadataImage& image) 
 void BrokerSessions::SetControlledShutdownOffset(NodeId broker, Offset offset) {
   const auto found = brokers_.find(broker);
   DOHLE_CHECK(found != brokers_.end());
-  found->second.moved_offset = offset;
+  found->second.controlled_shutdown_offset = offset;
 }
 
 bool BrokerSessions::AllBrokersPassedShutdownOffset(const MetadataImage& image, NodeId broker) const {
   const auto found = brokers_.find(broker);
-  if (found == brokers_.end() || !found->second.moved_offset.has_value()) return true;
+  if (found == brokers_.end() || !found->second.controlled_shutdown_offset.has_value()) return true;
   return std::all_of(brokers_.begin(), brokers_.end(), [&](const auto& entry) {
     return entry.first == broker || !image.cluster.IsActive(entry.first) ||
-           entry.second.metadata_offset >= found->second.moved_offset->value();
+           entry.second.metadata_offset >= found->second.controlled_shutdown_offset->value();
   });
 }
 

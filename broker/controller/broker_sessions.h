@@ -52,7 +52,7 @@ class BrokerSessions {
   struct State {
     std::optional<int64_t> last_contact_ms;
     int64_t metadata_offset = -1;
-    std::optional<Offset> moved_offset;
+    std::optional<Offset> controlled_shutdown_offset;
   };
 
   int64_t session_timeout_ms_;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "lib/base/check.h"
+
 namespace dohle::controller {
 
 ClientRequestQueue::Ticket::Ticket(std::shared_ptr<ClientRequestQueue> queue) : queue_(std::move(queue)) {
@@ -16,6 +18,7 @@ void ClientRequestQueue::Ticket::Release() {
   std::shared_ptr<Turn> next;
   {
     const std::lock_guard<std::mutex> lock(queue->mutex_);
+    DOHLE_CHECK(*position_ == turn_);
     const bool was_first = position_ == queue->turns_.begin();
     queue->turns_.erase(position_);
     if (was_first && !queue->turns_.empty()) next = queue->turns_.front();

@@ -221,6 +221,7 @@ env::Task<StatusOr<kafka::BrokerRegistrationResponse>> Controller::RegisterBroke
     if (decision.records.empty() || decision.more) return decision;
     // The broker is unfenced when it has applied this record, so the record must be the last of the batch.
     DOHLE_CHECK(std::holds_alternative<kafka::RegisterBrokerRecord>(decision.records.back().record));
+    DOHLE_CHECK(decision.response.error_code == 0);
     const NodeId broker(request.broker_id);
     const metadata::BrokerRegistration* existing = context.image.cluster.Broker(broker);
     const bool new_incarnation = existing == nullptr || existing->incarnation_id != request.incarnation_id;
@@ -237,6 +238,7 @@ env::Task<StatusOr<kafka::BrokerHeartbeatResponse>> Controller::BrokerHeartbeat(
     const NodeId broker(request.broker_id);
     const Offset registration_offset = sessions_->RegistrationOffset(context.image, broker);
     HeartbeatDecision decision = DecideHeartbeat(context, *sessions_, registration_offset, request);
+    DOHLE_CHECK(decision.response.error_code == 0 || decision.records.empty());
     if (decision.response.error_code == 0) {
       sessions_->Touch(broker, request.current_metadata_offset, context.now_ms);
       DOHLE_CHECK(!decision.moves_leaders || !decision.response.should_shut_down);
@@ -256,7 +258,9 @@ env::Task<StatusOr<kafka::UnregisterBrokerResponse>> Controller::UnregisterBroke
     const kafka::UnregisterBrokerRequest& request) {
   return runner_->Run<kafka::UnregisterBrokerResponse>([this, &request](const DecisionContext& context) {
     auto decision = controller::UnregisterBroker(context, NodeId(request.broker_id));
-    if (!decision.records.empty() && !decision.more) sessions_->Remove(NodeId(request.broker_id));
+    if (decision.records.empty() || decision.more) return decision;
+    DOHLE_CHECK(std::holds_alternative<kafka::UnregisterBrokerRecord>(decision.records.back().record));
+    sessions_->Remove(NodeId(request.broker_id));
     return decision;
   });
 }

@@ -123,29 +123,29 @@ TEST_F(ControllerTest, CreatesGrowsAndDeletesTopics) {
 
 TEST_F(ControllerTest, RejectsInvalidTopicsWithKafkaMessages) {
   using E = ErrorCode;
-  using Answer = std::pair<ErrorCode, std::string>;
+  using Outcome = std::pair<ErrorCode, std::string>;
   EXPECT_EQ(CreateOne(Topics({"a.b"})).first, E::kNone);
-  EXPECT_EQ(CreateOne(Topics({"a.b"})), Answer(E::kTopicAlreadyExists, "Topic 'a.b' already exists."));
+  EXPECT_EQ(CreateOne(Topics({"a.b"})), Outcome(E::kTopicAlreadyExists, "Topic 'a.b' already exists."));
   EXPECT_EQ(CreateOne(Topics({"a_b"})),
-            Answer(E::kInvalidTopicException, "Topic 'a_b' collides with existing topic: a.b"));
+            Outcome(E::kInvalidTopicException, "Topic 'a_b' collides with existing topic: a.b"));
   EXPECT_EQ(CreateOne(Topics({""})),
-            Answer(E::kInvalidTopicException, "Topic name is invalid: the empty string is not allowed"));
+            Outcome(E::kInvalidTopicException, "Topic name is invalid: the empty string is not allowed"));
   EXPECT_EQ(
       CreateOne(Topics({"a b"})),
-      Answer(E::kInvalidTopicException,
-             "Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, "
-             "'.', '_' and '-'"));
+      Outcome(E::kInvalidTopicException,
+              "Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, "
+              "'.', '_' and '-'"));
   EXPECT_EQ(CreateOne(Topics({"__cluster_metadata"})),
-            Answer(E::kInvalidRequest, "Creation of internal topic __cluster_metadata is prohibited."));
+            Outcome(E::kInvalidRequest, "Creation of internal topic __cluster_metadata is prohibited."));
   EXPECT_EQ(CreateOne(Topics({"z"}, 0)),
-            Answer(E::kInvalidPartitions, "Number of partitions was set to an invalid non-positive value."));
+            Outcome(E::kInvalidPartitions, "Number of partitions was set to an invalid non-positive value."));
   EXPECT_EQ(CreateOne(Topics({"z"}, 10'001)),
-            Answer(E::kPolicyViolation, "Excessively large number of partitions per request."));
+            Outcome(E::kPolicyViolation, "Excessively large number of partitions per request."));
   auto many = Topics({"z"});
   many.topics[0].replication_factor = 2;
   EXPECT_EQ(
       CreateOne(many),
-      Answer(
+      Outcome(
           E::kInvalidReplicationFactor,
           "Unable to replicate the partition 2 time(s): The target replication factor of 2 cannot be reached "
           "because only 1 broker(s) are registered "
@@ -153,13 +153,13 @@ TEST_F(ControllerTest, RejectsInvalidTopicsWithKafkaMessages) {
   auto config = Topics({"z"});
   config.topics[0].configs.emplace_back().name = "bogus";
   config.topics[0].configs[0].value = kafka::Text("1");
-  EXPECT_EQ(CreateOne(config), Answer(E::kInvalidConfig, "Unknown topic config name: bogus"));
+  EXPECT_EQ(CreateOne(config), Outcome(E::kInvalidConfig, "Unknown topic config name: bogus"));
   auto assigned = Topics({"z"}, -1);
   assigned.topics[0].replication_factor = -1;
   assigned.topics[0].assignments.emplace_back().broker_ids = {7};
   EXPECT_EQ(CreateOne(assigned),
-            Answer(E::kInvalidReplicaAssignment,
-                   "The manual partition assignment includes broker 7, but no such broker is registered."));
+            Outcome(E::kInvalidReplicaAssignment,
+                    "The manual partition assignment includes broker 7, but no such broker is registered."));
   const auto twice = Create(Topics({"z", "z"}));
   ASSERT_EQ(twice.topics.size(), 1u);
   EXPECT_EQ(twice.topics[0].error_message->view(), "Duplicate topic name.");

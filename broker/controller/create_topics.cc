@@ -172,6 +172,7 @@ class TopicCreation {
     DOHLE_RETURN_IF_API_ERROR(topic.assignments.empty() ? Place(topic, &partitions)
                                                         : Assign(topic, &partitions));
     DOHLE_CHECK(!partitions.empty());
+    DOHLE_CHECK(std::ssize(partitions) <= kMaxPartitionsPerRequest);
 
     result->topic_id = context_.random.NextUuid();
     result->num_partitions = static_cast<int32_t>(partitions.size());
@@ -256,6 +257,7 @@ class TopicCreation {
       }
       partitions->push_back(std::move(partition));
     }
+    DOHLE_CHECK(partitions->size() == topic.assignments.size());
     return ApiError();
   }
 

@@ -38,6 +38,7 @@ class TopicDeletion {
       }
     }
     for (const TopicId& id : deleted) {
+      DOHLE_CHECK(!duplicate_ids_.contains(id));  // A topic whose deletion was refused must survive.
       Respond(topics_.Find(id)->name, id, ApiError());
       kafka::RemoveTopicRecord record;
       record.topic_id = id;

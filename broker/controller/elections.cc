@@ -109,6 +109,7 @@ Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& contex
 bool ApplyBrokerChange(const DecisionContext& context, const BrokerChange& change,
                        absl::FunctionRef<bool(const PartitionRegistration&)> select, RecordList* records) {
   DOHLE_CHECK(!change.unclean_shutdown || change.removed != kNoNode);
+  DOHLE_CHECK(change.removed == kNoNode || change.removed != change.added);
   return VisitPartitions(context, select, [&](const PartitionView& partition) {
     if (records->size() >= kMaxRecordsPerBatch) return false;
     AppendPartitionChange(context, partition,

@@ -153,6 +153,8 @@ HeartbeatDecision DecideHeartbeat(const DecisionContext& context, const BrokerSe
   DOHLE_CHECK(CurrentState(broker) != State::kControlledShutdown || next != State::kUnfenced);
   DOHLE_CHECK(next != State::kShutdownNow || request.want_shut_down || broker.in_controlled_shutdown);
   AppendTransition(context, broker, next, &decision);
+  // An unfencing is never repeated, because the next decision would no longer see a fenced broker.
+  DOHLE_CHECK(!decision.more || !broker.fenced);
   RecordList* records = &decision.records;
   if (!decision.more && context.metadata_version() >= kDirectoryAssignmentVersion) {
     decision.more = !AppendOfflineDirectories(context, broker, request.offline_log_dirs, records);

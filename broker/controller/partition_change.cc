@@ -141,7 +141,8 @@ class Builder {
 
   void Elect() {
     const Leader leader = Choose();
-    if (leader.id == partition_.leader) return;
+    // A leader that is outside the ISR is elected like any other replica, which puts it back into the ISR.
+    if (leader.id == partition_.leader && (leader.id == kNoNode || Contains(isr_, leader.id))) return;
     if (Contains(elr_, leader.id)) {
       isr_ = {leader.id};
       elr_ = Without(elr_, isr_);
@@ -235,10 +236,14 @@ class Builder {
     DOHLE_CHECK(ContainsAll(after.replicas, after.elr));
     DOHLE_CHECK(Without(after.elr, after.isr) == after.elr);
     DOHLE_CHECK(!change_.broker.unclean_shutdown || !Contains(after.elr, change_.broker.removed));
+    // Without the ELR, the last member stays in the ISR, because no other field records who may lead next.
+    DOHLE_CHECK(elr_enabled_ || (after.elr.empty() && (!after.isr.empty() || before.isr.empty())));
+    if (change_.broker.removed != kNoNode && after.InIsr(change_.broker.removed)) {
+      DOHLE_CHECK(!elr_enabled_ && after.leader == kNoNode);
+    }
 
     if (after.leader == kNoNode) return;
     DOHLE_CHECK(CanLead(after.leader));
-    if (after.leader == before.leader) return;
     DOHLE_CHECK(after.InIsr(after.leader) && after.HasReplica(after.leader));
     // A leader that may lack acknowledged records is marked as recovering. A requested ISR is not judged
     // here.

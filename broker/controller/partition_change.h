@@ -21,7 +21,9 @@ enum class Election : uint8_t {
 
 // A change of a broker's state that affects leaders and ISRs. It is not part of the image yet.
 struct BrokerChange {
-  NodeId removed = kNoNode;  // This broker leaves the ISR and loses its leadership.
+  // This broker loses its leadership and cannot be elected. It also leaves the ISR, unless it is the last
+  // member, the ELR is disabled and no other replica is elected.
+  NodeId removed = kNoNode;
   // True if `removed` shut down uncleanly. It may have lost acknowledged records, so it also leaves the ELR.
   bool unclean_shutdown = false;
   NodeId added = kNoNode;  // This broker is treated as active although the image shows it as fenced.
@@ -42,7 +44,7 @@ struct PartitionChange {
 // Appends the PartitionChangeRecord for `change` and returns true, or returns false if the partition stays
 // the same. As in Apache Kafka, a broker can lead if it is active and the log directory of its replica is
 // online. A broker with a restart permit keeps its leadership, but is elected only if no other replica can
-// lead.
+// lead. After the change, the leader is always a member of the ISR.
 bool AppendPartitionChange(const DecisionContext& context, const PartitionView& partition,
                            const PartitionChange& change, RecordList* records);
 

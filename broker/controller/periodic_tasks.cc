@@ -22,6 +22,7 @@ Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& contex
   if (!stale.empty()) {
     log::Info("controller", "Fencing broker {} because its session has timed out.", stale.front().value());
     decision.response.timed_out = FenceBroker(context, stale.front(), &decision.records);
+    DOHLE_CHECK(!decision.records.empty());  // The caller decides again at once, so it needs progress.
     return decision;
   }
   // This controller has to register itself if metadata.version was raised while it was active.
@@ -48,6 +49,7 @@ Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& contex
     DOHLE_CHECK(*expiry_ms > now_ms);  // An expired session was handled above.
     next_ms = std::min(next_ms, *expiry_ms);
   }
+  DOHLE_CHECK(decision.records.empty());
   decision.response.wait_ms = std::max<int64_t>(1, next_ms - now_ms);
   return decision;
 }

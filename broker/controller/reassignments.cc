@@ -76,6 +76,7 @@ ApiError Start(const DecisionContext& context, const PartitionView& partition,
                         "The replication factor is changed from {} to {}", current, wanted.size());
   }
   const Replicas target = ToReplicas(wanted);
+  DOHLE_CHECK(!target.empty() && AreDistinct(target));
   // These lists are sorted by ID, as in Apache Kafka's records.
   const Replicas removing = Sorted(Without(partition.state.replicas, target));
   const Replicas adding = Sorted(Without(target, partition.state.replicas));

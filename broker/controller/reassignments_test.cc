@@ -39,8 +39,8 @@ class ReassignmentsTest : public ::testing::Test {
             result.error_message.has_value() ? std::string(result.error_message->view()) : ""};
   }
 
-  using Answer = std::pair<ErrorCode, std::string>;
-  const Answer kOk{ErrorCode::kNone, ""};
+  using Outcome = std::pair<ErrorCode, std::string>;
+  const Outcome kOk{ErrorCode::kNone, ""};
   TestCluster cluster;
 };
 
@@ -72,26 +72,26 @@ TEST_F(ReassignmentsTest, ReorderingOrRemovingReplicasCompletesImmediately) {
 
 TEST_F(ReassignmentsTest, ReportsInvalidRequests) {
   EXPECT_EQ(Alter(Request({{1}}, 0, "none")),
-            Answer(ErrorCode::kUnknownTopicOrPartition, "Unable to find a topic named none."));
+            Outcome(ErrorCode::kUnknownTopicOrPartition, "Unable to find a topic named none."));
   EXPECT_EQ(Alter(Request({{1}}, 2)),
-            Answer(ErrorCode::kUnknownTopicOrPartition, "Unable to find partition demo:2."));
+            Outcome(ErrorCode::kUnknownTopicOrPartition, "Unable to find partition demo:2."));
   EXPECT_EQ(Alter(Request({{1, 9}})),
-            Answer(ErrorCode::kInvalidReplicaAssignment,
-                   "The manual partition assignment includes broker 9, but no such broker is registered."));
+            Outcome(ErrorCode::kInvalidReplicaAssignment,
+                    "The manual partition assignment includes broker 9, but no such broker is registered."));
   EXPECT_EQ(Alter(Request({{1, 1}})),
-            Answer(ErrorCode::kInvalidReplicaAssignment,
-                   "The manual partition assignment includes the broker 1 more than once."));
+            Outcome(ErrorCode::kInvalidReplicaAssignment,
+                    "The manual partition assignment includes the broker 1 more than once."));
   EXPECT_EQ(Alter(Request(std::vector<int32_t>())),
-            Answer(ErrorCode::kInvalidReplicaAssignment,
-                   "The manual partition assignment includes an empty replica list."));
-  EXPECT_EQ(Alter(Request(std::nullopt)), Answer(ErrorCode::kNoReassignmentInProgress, ""));
+            Outcome(ErrorCode::kInvalidReplicaAssignment,
+                    "The manual partition assignment includes an empty replica list."));
+  EXPECT_EQ(Alter(Request(std::nullopt)), Outcome(ErrorCode::kNoReassignmentInProgress, ""));
 }
 
 TEST_F(ReassignmentsTest, CanForbidReplicationFactorChange) {
   AlterPartitionReassignmentsRequest request = Request({{1, 2}});
   request.allow_replication_factor_change = false;
   EXPECT_EQ(Alter(request),
-            Answer(ErrorCode::kInvalidReplicationFactor, "The replication factor is changed from 3 to 2"));
+            Outcome(ErrorCode::kInvalidReplicationFactor, "The replication factor is changed from 3 to 2"));
   request = Request({{1, 2, 4}});
   request.allow_replication_factor_change = false;
   EXPECT_EQ(Alter(request), kOk);
@@ -125,9 +125,9 @@ TEST_F(ReassignmentsTest, CancelsUncleanlyOnlyIfThatIsAllowed) {
   partition.leader = NodeId(4);
   cluster.SetPartition("demo", 0, partition);
   EXPECT_EQ(Alter(Request(std::nullopt)),
-            Answer(ErrorCode::kInvalidReplicaAssignment,
-                   "Unable to revert partition assignment for demo:0 because it would require an unclean "
-                   "leader election."));
+            Outcome(ErrorCode::kInvalidReplicaAssignment,
+                    "Unable to revert partition assignment for demo:0 because it would require an unclean "
+                    "leader election."));
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", "unclean.leader.election.enable", "true");
   EXPECT_EQ(Alter(Request(std::nullopt)), kOk);
   EXPECT_EQ(cluster.Partition("demo").replicas, Ids({1, 2, 3}));
@@ -142,9 +142,9 @@ TEST_F(ReassignmentsTest, RejectsCancellationIfTooFewReplicasStayInSync) {
   partition.isr = Ids({1, 4});
   cluster.SetPartition("demo", 0, partition);
   EXPECT_EQ(Alter(Request(std::nullopt)),
-            Answer(ErrorCode::kInvalidReplicaAssignment,
-                   "Unable to revert partition assignment for demo:0 because fewer than min.insync.replicas "
-                   "of the replicas that would stay are in sync."));
+            Outcome(ErrorCode::kInvalidReplicaAssignment,
+                    "Unable to revert partition assignment for demo:0 because fewer than min.insync.replicas "
+                    "of the replicas that would stay are in sync."));
   EXPECT_EQ(cluster.Partition("demo").isr, Ids({1, 4}));
   partition.isr = Ids({1, 3, 4});
   cluster.SetPartition("demo", 0, partition);

@@ -155,6 +155,7 @@ Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext
     return Reject<kafka::BrokerRegistrationResponse>(error);
   }
   Decision<kafka::BrokerRegistrationResponse> decision;
+  DOHLE_CHECK(id.value() >= 0);  // A negative ID could be mistaken for kNoNode or kKeepLeader.
   BrokerRegistration broker;
   broker.id = id;
   broker.incarnation_id = request.incarnation_id;

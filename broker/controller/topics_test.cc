@@ -37,15 +37,15 @@ class TopicsTest : public ::testing::Test {
     }
     return request;
   }
-  using Answer = std::pair<ErrorCode, std::string>;
-  Answer Create(const kafka::CreateTopicsRequest& request) {
+  using Outcome = std::pair<ErrorCode, std::string>;
+  Outcome Create(const kafka::CreateTopicsRequest& request) {
     auto decision = CreateTopics(cluster.Context(), request);
     cluster.Replay(decision.records);
     const auto& topic = decision.response.topics.at(0);
     return {kafka::ErrorFromCode(topic.error_code),
             topic.error_message.has_value() ? std::string(topic.error_message->view()) : ""};
   }
-  Answer Grow(int32_t count, std::optional<std::vector<std::vector<int32_t>>> replicas = std::nullopt) {
+  Outcome Grow(int32_t count, std::optional<std::vector<std::vector<int32_t>>> replicas = std::nullopt) {
     kafka::CreatePartitionsRequest request;
     auto& topic = request.topics.emplace_back();
     topic.name = "demo";
@@ -62,7 +62,7 @@ class TopicsTest : public ::testing::Test {
             result.error_message.has_value() ? std::string(result.error_message->view()) : ""};
   }
 
-  const Answer kOk{ErrorCode::kNone, ""};
+  const Outcome kOk{ErrorCode::kNone, ""};
   TestCluster cluster;
 };
 
@@ -100,10 +100,10 @@ TEST_F(TopicsTest, FencedBrokersGetReplicasOnlyIfNecessary) {
   request.topics[0].name = "another";
   EXPECT_EQ(
       Create(request),
-      Answer(ErrorCode::kInvalidReplicationFactor,
-             "Unable to replicate the partition 4 time(s): The target replication factor of 4 cannot be "
-             "reached because only 3 broker(s) are registered or some brokers have all their log "
-             "directories cordoned."));
+      Outcome(ErrorCode::kInvalidReplicationFactor,
+              "Unable to replicate the partition 4 time(s): The target replication factor of 4 cannot be "
+              "reached because only 3 broker(s) are registered or some brokers have all their log "
+              "directories cordoned."));
 }
 
 TEST_F(TopicsTest, UsesManualAssignment) {
@@ -116,27 +116,27 @@ TEST_F(TopicsTest, UsesManualAssignment) {
   EXPECT_EQ(Grow(3, {{{1, 2}}}), kOk);
   EXPECT_EQ(cluster.Partition("demo", 2).isr, Ids({1}));
   EXPECT_EQ(Grow(4, {{{1}}}),
-            Answer(ErrorCode::kInvalidReplicaAssignment,
-                   "The manual partition assignment includes a partition with 1 replica(s), but this is not "
-                   "consistent with previous partitions, which have 2 replica(s)."));
+            Outcome(ErrorCode::kInvalidReplicaAssignment,
+                    "The manual partition assignment includes a partition with 1 replica(s), but this is not "
+                    "consistent with previous partitions, which have 2 replica(s)."));
   EXPECT_EQ(Grow(4), kOk);
   EXPECT_EQ(cluster.Partition("demo", 3).replicas.size(), 2u);
 }
 
 TEST_F(TopicsTest, ReportsInvalidManualAssignments) {
   EXPECT_EQ(Create(Assigned({{1, 9}})),
-            Answer(ErrorCode::kInvalidReplicaAssignment,
-                   "The manual partition assignment includes broker 9, but no such broker is registered."));
+            Outcome(ErrorCode::kInvalidReplicaAssignment,
+                    "The manual partition assignment includes broker 9, but no such broker is registered."));
   EXPECT_EQ(Create(Assigned({{1, 2}, {3}})),
-            Answer(ErrorCode::kInvalidReplicaAssignment,
-                   "The manual partition assignment includes a partition with 1 replica(s), but this is not "
-                   "consistent with previous partitions, which have 2 replica(s)."));
+            Outcome(ErrorCode::kInvalidReplicaAssignment,
+                    "The manual partition assignment includes a partition with 1 replica(s), but this is not "
+                    "consistent with previous partitions, which have 2 replica(s)."));
   cluster.SetFenced(4, true);
   EXPECT_EQ(
       Create(Assigned({{4}})),
-      Answer(ErrorCode::kInvalidReplicaAssignment,
-             "All brokers specified in the manual partition assignment for partition 0 are fenced or in "
-             "controlled shutdown."));
+      Outcome(ErrorCode::kInvalidReplicaAssignment,
+              "All brokers specified in the manual partition assignment for partition 0 are fenced or in "
+              "controlled shutdown."));
 }
 
 TEST_F(TopicsTest, DeletesByNameOrIdEachOnce) {
