@@ -1,5 +1,6 @@
 #include "broker/storage/batch_cleaner.h"
 
+#include "lib/base/check.h"
 #include "lib/kafka/record_batch_builder.h"
 
 namespace dohle::storage {
@@ -117,6 +118,7 @@ Status BatchCleaner::Rebuild(const BatchHeader& header, std::string_view batch, 
 
 Status BatchCleaner::Clean(std::string_view batch, std::string& out) {
   const BatchHeader header = DecodeBatchHeader(batch.data());
+  DOHLE_CHECK(static_cast<size_t>(header.size()) == batch.size());
   if (!BatchCrcMatches(batch))
     return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} is corrupt: its CRC does not match",
                       header.base_offset.value());

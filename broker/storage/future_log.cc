@@ -48,6 +48,7 @@ FutureLog::Outcome FutureLog::Write(const Chunk& chunk, int64_t now_ms) {
   if (log_->log_end_offset() > chunk.truncate_to) {
     if (Status cut = log_->TruncateTo(chunk.truncate_to); !cut.ok()) return {OkStatus(), cut};
   }
+  DOHLE_CHECK(log_->log_end_offset() <= chunk.truncate_to);
   std::string records(chunk.records.length, '\0');
   if (!records.empty()) {
     const auto read = chunk.records.file->ReadAt(chunk.records.position, records.data(), records.size());

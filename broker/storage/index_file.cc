@@ -83,6 +83,7 @@ StatusOr<std::string_view> IndexFile::Entries(const SegmentPlace& place, uint64_
 
 StatusOr<IndexFile::Prefix> IndexFile::FindPrefix(const SegmentPlace& place,
                                                   absl::FunctionRef<bool(std::string_view entry)> belongs) {
+  DOHLE_CHECK(loaded_);
   Prefix prefix;
   std::array<char, kSearchedBytes> buffer;
   const uint64_t at_once = buffer.size() / entry_size_;
@@ -111,6 +112,7 @@ StatusOr<IndexFile::Prefix> IndexFile::FindPrefix(const SegmentPlace& place,
     if (belonging < read) high = first + belonging;
     if (belonging > 0) low = first + belonging;
   }
+  DOHLE_CHECK(prefix.count <= count());
   return prefix;
 }
 

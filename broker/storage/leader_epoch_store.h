@@ -31,7 +31,7 @@ class LeaderEpochStore {
     if (std::exchange(awaiting_records_, false)) unsaved_ = true;
   }
   // Removes the offsets below `start` and the epochs that begin at or after `end`. If that changes anything,
-  // it calls TrySave().
+  // it calls TrySave(). A bound that is nullopt leaves that side unchanged.
   void Truncate(std::optional<Offset> start, std::optional<Offset> end);
   // These methods replace all entries. The next Save() writes them.
   void Replace(LeaderEpochCache epochs);

@@ -76,6 +76,7 @@ StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, L
                                           config_->segment_bytes, ToString(partition()));
     return result;
   }
+  DOHLE_RETURN_IF_ERROR(FinishTruncation());
   if (std::optional<AppendResult> done = CheckProducers(batches, origin)) return *std::move(done);
 
   std::optional<int64_t> append_time_ms;
@@ -91,11 +92,12 @@ StatusOr<AppendResult> Log::AppendReplicated(std::span<const char> bytes, int64_
   DOHLE_ASSIGN_OR_RETURN(const ParsedBatches batches, ParsedBatches::Parse({bytes.data(), bytes.size()}));
   if (batches.headers.empty()) return AppendResult{.log_start_offset = log_start_offset()};
   DOHLE_RETURN_IF_ERROR(batches.CheckReplicated(log_end_offset(), partition()));
+  DOHLE_RETURN_IF_ERROR(FinishTruncation());
   return Write(batches, now_ms);
 }
 
 StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms) {
-  DOHLE_CHECK(batches.headers.front().base_offset >= log_end_offset());
+  DOHLE_CHECK(!truncation_unfinished_ && batches.headers.front().base_offset >= log_end_offset());
   DOHLE_RETURN_IF_ERROR(CreateFiles());
   DOHLE_RETURN_IF_ERROR(RollIfNeeded(batches, now_ms));
   Segment& active = segments_.active();
@@ -129,6 +131,7 @@ void Log::ApplyBatches(const ParsedBatches& batches) {
     }
     rest.remove_prefix(static_cast<size_t>(header.size()));
   }
+  DOHLE_CHECK(rest.empty());
 }
 
 Status Log::RollIfNeeded(const ParsedBatches& batches, int64_t now_ms) {
@@ -167,6 +170,7 @@ Status Log::MaybeRoll(int64_t now_ms, bool force) {
 
 Status Log::RollAt(Offset base_offset, int64_t now_ms, bool dropping) {
   DOHLE_CHECK(base_offset >= log_end_offset());
+  DOHLE_RETURN_IF_ERROR(FinishTruncation());
   Segment& active = segments_.active();
   if (active.size() == 0 && active.base_offset() == base_offset) return OkStatus();
   // The log can end below its active segment if a truncation has met a damaged base offset, or if an append
@@ -228,6 +232,7 @@ Status Log::PrepareSegmentsForFlush(FlushBy by, FlushPlan& plan) {
 }
 
 StatusOr<FlushPlan> Log::PlanFlush(FlushBy by) {
+  DOHLE_RETURN_IF_ERROR(FinishTruncation());
   FlushPlan plan;
   plan.offset = log_end_offset();
   plan.bytes = unflushed_bytes();
@@ -273,7 +278,7 @@ void Log::RemoveStraySnapshots() {
 
 bool Log::needs_flush() const {
   return recovery_point() < log_end_offset() || directory_->needs_flush() || epochs_.needs_flush() ||
-         has_unsynced_files();
+         has_unsynced_files() || truncation_unfinished_;
 }
 
 bool Log::has_unsynced_files() const {
@@ -283,6 +288,7 @@ bool Log::has_unsynced_files() const {
 
 Status Log::TruncateTo(Offset offset) {
   if (offset >= log_end_offset()) {
+    DOHLE_RETURN_IF_ERROR(FinishTruncation());
     // This replica may have started an epoch as leader without appending any record. The next leader does not
     // know that epoch, so it is removed.
     epochs_.Truncate(std::nullopt, offset);
@@ -291,27 +297,55 @@ Status Log::TruncateTo(Offset offset) {
   if (offset < segments_.at(0).base_offset()) return TruncateFullyAndStartAt(offset);
   log::Info("storage", "Truncating {} from offset {} to offset {}.", ToString(partition()),
             log_end_offset().value(), offset.value());
+  DOHLE_RETURN_IF_ERROR(BeginTruncation(segments_.IndexOf(offset) + 1));
+  DOHLE_CHECK(segments_.active().base_offset() <= offset);
+  const StatusOr<Offset> kept_to = segments_.active().RemoveBatchesFrom(offset);
+  if (!kept_to.ok()) return AbortTruncation(kept_to.status());
+  truncation_unfinished_ = true;
+  offsets_.OnTruncation(offset, *kept_to);
+  DOHLE_CHECK(log_end_offset() <= offset);
+  return FinishTruncation();
+}
+
+// The segments are deleted from the end, so that a crash leaves no gap.
+Status Log::BeginTruncation(size_t kept_segments) {
   segments_.BeginRewrite();
-  DOHLE_RETURN_IF_ERROR(segments_.DeleteAllAfter(segments_.IndexOf(offset) + 1));
+  while (segments_.size() > kept_segments) {
+    const Offset base = segments_.active().base_offset();
+    if (const Status deleted = segments_.Delete(segments_.size() - 1); !deleted.ok())
+      return AbortTruncation(deleted);
+    truncation_unfinished_ = true;
+    if (base < log_end_offset()) offsets_.OnTruncation(base, base);
+  }
+  return OkStatus();
+}
+
+Status Log::AbortTruncation(const Status& cause) {
+  if (env::IsDeviceFailure(cause)) return cause;
+  const Status finished = FinishTruncation();
+  return env::IsDeviceFailure(finished) ? finished : cause;
+}
+
+Status Log::FinishTruncation() {
+  if (!truncation_unfinished_) return OkStatus();
   Segment& active = segments_.active();
-  DOHLE_CHECK(active.base_offset() <= offset);
-  DOHLE_ASSIGN_OR_RETURN(const Offset kept_to, active.TruncateTo(offset));
-  offsets_.OnTruncation(offset, kept_to);
+  DOHLE_RETURN_IF_ERROR(active.FinishTruncation(log_end_offset()));
   epochs_.Truncate(std::nullopt, log_end_offset());
   DOHLE_ASSIGN_OR_RETURN(const TimestampOffset newest, active.MaxTimestamp());
   DOHLE_RETURN_IF_ERROR(ReplayProducers(segments_, offsets_, newest.timestamp_ms,
                                         config_->producer_id_expiration_ms, snapshots_, producers_,
                                         findings_.suspects));
   DOHLE_CHECK(snapshots_.latest() <= log_end_offset());  // A restart would load the removed records' state.
-  return directory_->Sync();
+  DOHLE_RETURN_IF_ERROR(directory_->Sync());
+  truncation_unfinished_ = false;
+  return OkStatus();
 }
 
 Status Log::TruncateFullyAndStartAt(Offset offset) {
   if (!directory_->exists()) DOHLE_RETURN_IF_ERROR(CreateFiles());
   log::Info("storage", "Removing all records of {} and starting an empty log at offset {}.",
             ToString(partition()), offset.value());
-  segments_.BeginRewrite();
-  DOHLE_RETURN_IF_ERROR(segments_.DeleteAllAfter(0));
+  DOHLE_RETURN_IF_ERROR(BeginTruncation(0));
   // The segment is added in memory first, so that the log has an active segment even if the disk is too full
   // to create its files.
   segments_.Begin(offset, last_flush_ms_);
@@ -320,6 +354,7 @@ Status Log::TruncateFullyAndStartAt(Offset offset) {
   offsets_ = LogOffsets(offset);
   epochs_.Replace({});
   DOHLE_RETURN_IF_ERROR(snapshots_.RemoveAll());
+  truncation_unfinished_ = false;
   DOHLE_RETURN_IF_ERROR(CreateFiles());
   DOHLE_RETURN_IF_ERROR(directory_->Sync());
   epochs_.TrySave();
@@ -343,6 +378,7 @@ StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark) {
   DOHLE_ASSIGN_OR_RETURN(const RetentionPlan plan,
                          PlanRetention(segments_, offsets_, *config_, now_ms, high_watermark));
   if (plan.segments == 0) return 0;
+  DOHLE_CHECK(plan.segments <= segments_.size());
   size_t removed = 0;
   Status done;
   while (done.ok() && removed < plan.segments) {
@@ -373,6 +409,7 @@ StatusOr<FlushPlan> Log::PlanClose(FlushBy by) {
                  Message(created));
     return FlushPlan();
   }
+  DOHLE_RETURN_IF_ERROR(FinishTruncation());
   DOHLE_RETURN_IF_ERROR(segments_.active().Seal());
   DOHLE_RETURN_IF_ERROR(epochs_.Save());
   producers_.set_end_offset(log_end_offset());
@@ -400,7 +437,7 @@ Status Log::InstallCleaned(const CleanedSegment& cleaned, int64_t now_ms) {
 
 Status Log::InstallRepaired(const Segment& copy) {
   const size_t i = segments_.IndexOf(copy.base_offset());
-  DOHLE_CHECK(!segments_.is_active(i));
+  DOHLE_CHECK(segments_.HasBase(copy.base_offset()) && !segments_.is_active(i));
   segments_.BeginRewrite();  // Compactions and verifications that are in progress have read the old file.
   return segments_.at(i).ReplaceFilesWith(copy);
 }
@@ -420,6 +457,9 @@ Status Log::RebuildEpochs() {
 
 Status Log::CopyMetadataFrom(const Log& source) {
   DOHLE_CHECK(source.partition() == partition() && source.log_end_offset() == log_end_offset());
+  if (source.truncation_unfinished_)
+    return MakeStatus(StatusCode::kAborted, "a truncation of {} has not finished yet", ToString(partition()));
+  DOHLE_RETURN_IF_ERROR(FinishTruncation());
   config_ = source.config_;
   offsets_.SetStart(source.log_start_offset());
   epochs_.CopyFrom(source.epochs_);

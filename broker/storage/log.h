@@ -161,9 +161,14 @@ class Log {
   // epochs that start there and have no records are removed.
   //
   // The recovery point may decrease. The caller must write its checkpoint before appending again.
+  //
+  // A failed truncation may have removed some or all of the records, and the log end offset reflects that.
+  // If it could not update the leader epochs and the producer state, the next append, roll, flush or
+  // truncation does so first, and blocks.
   Status TruncateTo(Offset offset);
   // Removes all records, and makes the log start and end at `offset`. If only the creation of the new files
-  // fails, the log is nevertheless empty at `offset`, and the next write creates the files.
+  // fails, the log is nevertheless empty at `offset`, and the next write creates the files. An earlier
+  // failure has the same effects as in TruncateTo().
   Status TruncateFullyAndStartAt(Offset offset);
   // Raises the log start offset, for DeleteRecords or to follow the leader. The next ApplyRetention() deletes
   // the segments below it. Returns kOutOfRange if `offset` is beyond the log end. The caller is responsible
@@ -210,7 +215,8 @@ class Log {
   Status RebuildEpochs();
   // Takes over the state of `source` that cannot be rebuilt from the batches, such as the leader epochs and
   // producers whose records were deleted. Both logs must end at the same offset. The producer state is only
-  // written to a snapshot, because `source` needs it until SwapProducers() is called.
+  // written to a snapshot, because `source` needs it until SwapProducers() is called. Returns kAborted if a
+  // failed truncation has left the state of `source` out of date.
   Status CopyMetadataFrom(const Log& source);
   void SwapProducers(Log& other) { std::swap(producers_, other.producers_); }
 
@@ -223,6 +229,13 @@ class Log {
   Status RollIfNeeded(const ParsedBatches& batches, int64_t now_ms);
   // Starts a new active segment. `dropping` is true if the caller deletes the old active segment next.
   Status RollAt(Offset base_offset, int64_t now_ms, bool dropping = false);
+  // Deletes all segments except for the first `kept_segments`, and lowers the log end offset after each one.
+  Status BeginTruncation(size_t kept_segments);
+  // Adapts the indexes, the leader epochs and the producer state to the log end, and makes the truncation
+  // durable. Does nothing unless a truncation is unfinished. It can be repeated after a failure.
+  Status FinishTruncation();
+  // Tries to finish a failed truncation at the offset that it has reached. Returns the error to report.
+  Status AbortTruncation(const Status& cause);
   bool reached_flush_messages() const {
     return log_end_offset() - recovery_point() >= config_->flush_messages;
   }
@@ -239,6 +252,8 @@ class Log {
   LoadFindings findings_;
   std::shared_ptr<const LogConfig> config_;
   int64_t last_flush_ms_;
+  // True if a truncation has removed something, and FinishTruncation() has not succeeded since.
+  bool truncation_unfinished_ = false;
 };
 
 }  // namespace dohle::storage

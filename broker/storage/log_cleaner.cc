@@ -149,6 +149,7 @@ StatusOr<bool> LogCleaner::VisitBatches(size_t end_segment, uint64_t max_bytes, 
       if (step_bytes_ >= max_bytes) return false;
       DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
       if (batch.empty()) {
+        DOHLE_CHECK(reader.damage().has_value());
         return MakeStatus(StatusCode::kDataLoss, "in {}, {}",
                           PlaceOf(segment.base_offset, "").Path(kLogSuffix), Describe(*reader.damage()));
       }
@@ -205,6 +206,7 @@ Status LogCleaner::StartGroup() {
 Status LogCleaner::CleanGroup(const std::atomic<bool>& stop, uint64_t max_bytes) {
   DOHLE_CHECK(!done());
   if (!cursor_) DOHLE_RETURN_IF_ERROR(StartGroup());
+  DOHLE_CHECK(output_ != nullptr && next_group_ < groups_.size());
   const SegmentGroup group = groups_[next_group_];
   BatchCleaner cleaner(
       {map_, latest_offset_, last_records_, *config_, cleanliness_.first_uncleanable, now_ms_},
@@ -225,6 +227,7 @@ Status LogCleaner::CleanGroup(const std::atomic<bool>& stop, uint64_t max_bytes)
 Status LogCleaner::WriteOutput(std::string& buffer) {
   if (buffer.empty()) return OkStatus();
   DOHLE_ASSIGN_OR_RETURN(const ParsedBatches batches, ParsedBatches::Parse(buffer));
+  DOHLE_CHECK(batches.bytes.size() == buffer.size());  // Otherwise, records would be dropped.
   DOHLE_RETURN_IF_ERROR(output_->Append(batches, config_->index_interval_bytes));
   buffer.clear();
   return OkStatus();
@@ -236,6 +239,7 @@ Status LogCleaner::FinishGroup() {
   cleaned_->has_transaction_index = output_->maybe_has_transaction_index();
   DOHLE_RETURN_IF_ERROR(output_->Seal());
   DOHLE_RETURN_IF_ERROR(output_->Sync());
+  DOHLE_CHECK(!output_->has_unsynced_files());  // The old segments are deleted next.
   result_.bytes_after += output_->size();
   output_.reset();
   cursor_.reset();
@@ -243,8 +247,8 @@ Status LogCleaner::FinishGroup() {
 }
 
 Status LogCleaner::Install(Log& log) {
-  DOHLE_CHECK(cleaned_.has_value() &&
-              output_ == nullptr);  // CleanGroup() has completed and synced the files.
+  // CleanGroup() has completed and synced the files.
+  DOHLE_CHECK(cleaned_.has_value() && output_ == nullptr);
   const SegmentGroup group = groups_[next_group_];
   const SegmentList& list = log.segments();
   const size_t at = list.IndexOf(cleaned_->base_offset);

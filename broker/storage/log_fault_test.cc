@@ -426,6 +426,36 @@ TEST_F(LogFaultTest, FullTruncationLeavesEmptyLogWhenFilesCannotBeCreated) {
   EXPECT_EQ(log_->log_end_offset(), Offset(505));
 }
 
+TEST_F(LogFaultTest, AFailedTruncationEndsTheLogAtTheLastDeletedSegment) {
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(Append().ok());
+    ASSERT_TRUE(log_->Roll(1).ok());
+  }
+  disk_.AddFault({.pattern = "*/" + SegmentFileName(Offset(5), kIndexSuffix),
+                  .op = env::DiskOp::kRename,
+                  .kind = env::DiskFaultKind::kNoSpace});
+  EXPECT_EQ(log_->TruncateTo(Offset(0)).code(), StatusCode::kResourceExhausted);
+  EXPECT_EQ(log_->log_end_offset(), Offset(10));
+  EXPECT_EQ(log_->producers().end_offset(), Offset(10));
+  Flush();
+  ASSERT_TRUE(Append().ok());
+  EXPECT_EQ(log_->TruncateFullyAndStartAt(Offset(500)).code(), StatusCode::kResourceExhausted);
+  ASSERT_TRUE(Open(0).ok());
+  EXPECT_EQ(log_->log_end_offset(), Offset(15));
+}
+
+TEST_F(LogFaultTest, AnAppendFinishesAFailedTruncation) {
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(Append().ok());
+  disk_.AddFault({.pattern = "*.index", .op = env::DiskOp::kOpen, .kind = env::DiskFaultKind::kTooManyFiles});
+  EXPECT_EQ(log_->TruncateTo(Offset(5)).code(), StatusCode::kResourceExhausted);
+  EXPECT_EQ(log_->log_end_offset(), Offset(5));
+  EXPECT_EQ(Append().code(), StatusCode::kResourceExhausted);
+  disk_.ClearFaults();
+  ASSERT_TRUE(Append().ok());
+  ASSERT_TRUE(Open(0).ok());
+  EXPECT_EQ(log_->log_end_offset(), Offset(10));
+}
+
 TEST_F(LogFaultTest, RefusesToStartASegmentOutOfOrder) {
   ASSERT_TRUE(Append().ok());
   std::string far = SimpleBatch(1);

@@ -121,6 +121,7 @@ Status LogLoader::RestoreMissingSegments(std::set<Offset> lost) {
     const bool is_first = base < segments_.at(0).base_offset();
     const size_t next = is_first ? 0 : segments_.IndexOf(base) + 1;
     const Offset end = segments_.at(next).base_offset();
+    DOHLE_CHECK(base < end);
     if (end <= options_.log_start_offset) continue;
     if (!is_first) {
       // The index may be left over from a segment that compaction has merged into the previous one.
@@ -257,6 +258,7 @@ StatusOr<Offset> LogLoader::FindLogEnd(ProducerSnapshotFiles& snapshots) {
     epochs_.TrySave();
     DOHLE_RETURN_IF_ERROR(snapshots.RemoveAll());
   }
+  DOHLE_CHECK(segments_.empty());
   DOHLE_RETURN_IF_ERROR(segments_.Create(options_.log_start_offset, options_.now_ms));
   directory_->MarkCreated();
   return options_.log_start_offset;

@@ -35,6 +35,7 @@ class LogOffsets {
   }
   // Records that `bytes` were flushed, and that all records below `offset` are on the disk.
   void OnFlush(Offset offset, uint64_t bytes) {
+    DOHLE_CHECK(recovery_point_ <= end_);
     recovery_point_ = std::clamp(offset, recovery_point_, end_);
     unflushed_bytes_ -= std::min(unflushed_bytes_, bytes);
   }

@@ -108,6 +108,7 @@ void LogRegistry::ResolveInterruptedMoves(std::vector<StoredLog>& logs, LoadRepo
 
 env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config_of, IsAssigned belongs,
                                         int64_t now_ms, int parallel) {
+  DOHLE_CHECK(parallel > 0);
   LoadReport report;
   std::vector<StoredLog> logs = FindLogs(report);
   auto next = std::make_shared<std::atomic<size_t>>(0);
@@ -159,9 +160,11 @@ void LogRegistry::RegisterLoadedLog(LoadedLog loaded, const IsAssigned& belongs,
   // Two directories contain this partition, which has two possible causes. A failing disk may have carried
   // out a rename that FutureLog::Replace() saw fail, so that the old log stayed in use. Or a disk has
   // returned with the log of a topic that was deleted and recreated while the disk was offline.
-  LoadedLog& other = *std::find_if(report.logs.begin(), report.logs.end(), [&](const LoadedLog& known) {
+  const auto registered = std::find_if(report.logs.begin(), report.logs.end(), [&](const LoadedLog& known) {
     return known.partition == loaded.partition && known.directory_id == placed->second;
   });
+  DOHLE_CHECK(registered != report.logs.end());
+  LoadedLog& other = *registered;
   const auto rank = [&](const LoadedLog& one) {
     return std::tuple(belongs(one.partition, one.topic_id), one.log->latest_epoch(),
                       one.log->log_end_offset());
@@ -244,6 +247,7 @@ StatusOr<std::string> LogRegistry::RemoveFuture(Log& future) {
 }
 
 void LogRegistry::RecordMove(const TopicPartition& partition, const DirectoryId& to) {
+  DOHLE_CHECK(FindDirectory(to) != nullptr);
   // The partition may have been deleted during the move.
   if (!Unplace(partition) || FindDirectory(to)->offline()) return;
   placement_[partition] = to;
@@ -357,7 +361,9 @@ bool LogRegistry::MarkOffline(const DirectoryId& id) {
   directory->MarkOffline();
   offline_paths_.push_back(directory->path());
   // The logs are unregistered, so that their topics can be deleted and recreated in another directory.
+  const size_t placed_before = placement_.size();
   absl::erase_if(placement_, [&id](const auto& placed) { return placed.second == id; });
+  DOHLE_CHECK(placed_before - placement_.size() == counts_[id]);
   counts_.erase(id);
   return true;
 }

@@ -75,7 +75,7 @@ class LogRegistry {
   // Opens all logs on `parallel` threads of `pool`, and recovers those that need it. `config_of` is called on
   // those threads. If two directories contain a log for the same partition, the one for which `belongs`
   // returns true is preferred, then the one with the newer leader epoch, and then the longer one. The other
-  // log is renamed to "-stray".
+  // log is renamed to "-stray". `parallel` must be positive.
   env::Task<LoadReport> Load(env::BlockingPool& pool, ConfigOf config_of, IsAssigned belongs, int64_t now_ms,
                              int parallel);
 
@@ -102,7 +102,7 @@ class LogRegistry {
   Status Restore(Log& replaced);
   // Renames the directory of `log` to "-delete" or "-stray", and unregisters the log. Reads that are in
   // progress can finish. Returns the new path. The caller should pass a "-delete" path to RemovePath() after
-  // file.delete.delay.ms.
+  // file.delete.delay.ms. If the rename fails, the log stays registered. The rename is not synced.
   StatusOr<std::string> Remove(Log& log, PartitionDirectoryKind kind = PartitionDirectoryKind::kDelete);
   // Does the same as Remove() for a log that could not be loaded. The caller must also call ForgetUnloaded()
   // before the checkpoints are written, so that the old entries are not applied to a new log of the same

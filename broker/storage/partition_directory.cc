@@ -61,6 +61,7 @@ std::string PartitionDirectoryNameOf(const TopicPartition& partition, PartitionD
 
 std::string RenamedPartitionDirectory(const std::string& path, const TopicPartition& partition,
                                       PartitionDirectoryKind kind, const Uuid& unique) {
+  DOHLE_CHECK(kind != PartitionDirectoryKind::kCurrent);  // The next start would load the log again.
   return env::JoinPath(env::ParentPath(path), PartitionDirectoryNameOf(partition, kind, unique));
 }
 

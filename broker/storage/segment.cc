@@ -227,6 +227,7 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
       if (!*next) return std::nullopt;
       const BatchHeader& header = scanner.header();
       if (at_entry && header.base_offset > start.offset) break;
+      DOHLE_CHECK(scanner.position() + static_cast<uint64_t>(header.size()) <= size_);
       if (header.last_offset() >= offset)
         return BatchPosition{scanner.position(), static_cast<uint64_t>(header.size()), header.base_offset,
                              header.last_offset(), header.leader_epoch};
@@ -302,7 +303,7 @@ Status Segment::CutTail(uint64_t position) {
   return OkStatus();
 }
 
-StatusOr<Offset> Segment::TruncateTo(Offset offset) {
+StatusOr<Offset> Segment::RemoveBatchesFrom(Offset offset) {
   StatusOr<std::optional<BatchPosition>> found = Find(offset);
   if (IndicatesDamage(found.status())) {
     // The damaged batch may be the first one that is cut off.
@@ -310,22 +311,24 @@ StatusOr<Offset> Segment::TruncateTo(Offset offset) {
     found = std::optional(BatchPosition{end, 0, offset, offset, kNoLeaderEpoch});
   }
   DOHLE_ASSIGN_OR_RETURN(const std::optional<BatchPosition> first, std::move(found));
+  if (!first.has_value()) return offset;
+  DOHLE_CHECK(first->position <= size_);
+  DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, this->file());
+  DOHLE_RETURN_IF_ERROR(file->Truncate(first->position));
+  size_ = first->position;
+  return std::min(offset, first->base_offset);
+}
+
+Status Segment::FinishTruncation(Offset end_offset) {
+  if (!has_files_) return OkStatus();
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
-  if (first.has_value()) {
-    DOHLE_CHECK(first->position <= size_);
-    DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, this->file());
-    DOHLE_RETURN_IF_ERROR(file->Truncate(first->position));
-    size_ = first->position;
-  }
-  DOHLE_RETURN_IF_ERROR(index_.TruncateTo(offset));
+  DOHLE_RETURN_IF_ERROR(index_.TruncateTo(end_offset));
   DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, this->file());
   DOHLE_ASSIGN_OR_RETURN(const bool index_is_valid, index_.ScanTail(*file, size_));
   if (!index_is_valid) DOHLE_RETURN_IF_ERROR(RebuildIndexes());
   DOHLE_RETURN_IF_ERROR(file->Sync());
   DOHLE_RETURN_IF_ERROR(index_.Sync());
-  const Offset kept_to = first.has_value() ? std::min(offset, first->base_offset) : offset;
-  DOHLE_RETURN_IF_ERROR(TruncateAbortedTransactions(kept_to));
-  return kept_to;
+  return TruncateAbortedTransactions(end_offset);
 }
 
 }  // namespace dohle::storage

@@ -92,10 +92,13 @@ class Segment {
   // Replaces the log file and both indexes by renaming those of `copy`, which must be sealed and synced, and
   // must have the same base offset. The replacement is durable. Blocks.
   Status ReplaceFilesWith(const Segment& copy);
-  // Removes the batch that contains `offset` and all later batches. Returns the base offset of the first
-  // removed batch, or `offset` if that is lower or nothing was removed. The truncation is durable, so that
-  // neither the batches nor their index entries can reappear after a power failure. Blocks.
-  StatusOr<Offset> TruncateTo(Offset offset);
+  // Removes the batch that contains `offset` and all later batches from the log file. Returns the base offset
+  // of the first removed batch, or `offset` if that is lower or nothing was removed. On failure, no batch is
+  // removed. FinishTruncation() must succeed before the next append. Blocks.
+  StatusOr<Offset> RemoveBatchesFrom(Offset offset);
+  // Removes the index entries at or above `end_offset`, and makes the truncation durable, so that neither the
+  // batches nor their entries can reappear after a power failure. It can be repeated after a failure. Blocks.
+  Status FinishTruncation(Offset end_offset);
   // Durably removes the bytes from `position` on, which a recovery has found to be invalid. The indexes must
   // not refer to them. Blocks.
   Status CutTail(uint64_t position);

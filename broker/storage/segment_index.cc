@@ -83,6 +83,7 @@ Status SegmentIndex::LoadMaxTimestamp() {
 
 // Retention deletes a segment according to this entry, so a value that is too low would lose records.
 StatusOr<bool> SegmentIndex::LastTimestampIsPlausible(bool has_batches) {
+  DOHLE_CHECK(loaded());  // An index that is not loaded appears to be empty.
   const uint64_t count = times_.count();
   if (count == 0) return !has_batches;
   DOHLE_ASSIGN_OR_RETURN(const TimestampOffset last, times_.Last(place_));
@@ -98,7 +99,7 @@ Status SegmentIndex::IndexMaxTimestamp() {
 }
 
 Status SegmentIndex::Add(std::span<const BatchHeader> headers, uint64_t position, int32_t interval_bytes) {
-  DOHLE_CHECK(progress_.max_timestamp.has_value());
+  DOHLE_CHECK(loaded() && progress_.max_timestamp.has_value());
   const uint64_t offset_entries = offsets_.count();
   const uint64_t time_entries = times_.count();
   const Progress before = progress_;
@@ -148,6 +149,7 @@ Status SegmentIndex::AddAll(const env::File& file, uint64_t size) {
 }
 
 Status SegmentIndex::TruncateTo(Offset offset) {
+  DOHLE_CHECK(loaded());  // Otherwise, the entries would stay in the files.
   DOHLE_RETURN_IF_ERROR(offsets_.TruncateTo(place_, offset));
   DOHLE_RETURN_IF_ERROR(times_.TruncateTo(place_, offset));
   progress_.first_timestamp_ms.reset();
@@ -161,8 +163,8 @@ StatusOr<bool> SegmentIndex::ScanTail(const env::File& file, uint64_t size) {
   BatchScanner scanner(file, start.position, size);
   while (true) {
     const StatusOr<bool> more = scanner.Next();
-    // The index entry does not point to a batch, probably because a power failure tore it.
-    if (absl::IsDataLoss(more.status()) && scanner.position() == start.position) return false;
+    // A power failure has torn the index entry, or a batch is damaged. A rebuild copes with both.
+    if (IndicatesDamage(more.status())) return false;
     if (!more.ok()) return more.status();
     if (!*more) break;
     progress_.ObserveTimestamp(scanner.header());

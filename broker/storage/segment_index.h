@@ -69,7 +69,7 @@ class SegmentIndex {
   // Removes the entries at or above `offset`. The caller then calls ScanTail().
   Status TruncateTo(Offset offset);
   // Recomputes the greatest timestamp from the batches that the time index does not cover. Returns false if
-  // the index does not match the log file and must be rebuilt.
+  // the index must be rebuilt, because it does not match the log file or one of those batches is damaged.
   StatusOr<bool> ScanTail(const env::File& file, uint64_t size);
   // Drops the entries that a crash may have invalidated, and returns the last remaining one. That is the last
   // entry below the offset `trusted` that points to its batch in the log file.

@@ -23,6 +23,13 @@ TEST_F(SegmentIndexTest, IndexesPositionsAndRisingTimestamps) {
   EXPECT_EQ(index.max_timestamp()->timestamp_ms, 300);
 }
 
+TEST_F(SegmentIndexTest, ADamagedBatchInTheTailRequestsARebuild) {
+  AddSegment({100, 300, 200, 150});
+  Overwrite(PathOf(0, kLogSuffix), 2 * batch_bytes_, std::string(kBatchHeaderBytes, '\0'));
+  Segment& segment = segments_.at(0);
+  EXPECT_FALSE(segment.index().ScanTail(*segment.file().value(), segment.size()).value());
+}
+
 TEST_F(SegmentIndexTest, RewindDistrustsEntriesBehindAHole) {
   AddSegment({100, 200, 300, 400});
   Overwrite(PathOf(0, kIndexSuffix), OffsetPosition::kBytes, std::string(OffsetPosition::kBytes, '\0'));

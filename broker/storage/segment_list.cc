@@ -3,6 +3,24 @@
 #include <algorithm>
 
 namespace dohle::storage {
+namespace {
+
+std::string DeletedPath(const std::string& path) { return path + std::string(kDeletedSuffix); }
+
+// Gives the files of a partially deleted segment their original `paths` again, in reverse order.
+Status RestoreFiles(PartitionDirectory& directory, const std::vector<std::string>& paths) {
+  for (auto path = paths.rbegin(); path != paths.rend(); ++path) {
+    directory.MarkChanged();
+    const Status restored = directory.file_system().Rename(DeletedPath(*path), *path);
+    if (restored.ok()) continue;
+    // The next start completes the deletion, so the log must go offline before it accepts more records.
+    return env::MarkDeviceFailure(MakeStatus(
+        StatusCode::kDataLoss, "cannot restore {} after a failed deletion: {}", *path, Message(restored)));
+  }
+  return OkStatus();
+}
+
+}  // namespace
 
 size_t SegmentList::IndexOf(Offset offset) const {
   const auto above =
@@ -46,14 +64,16 @@ Status SegmentList::Create(Offset base_offset, int64_t now_ms) {
 Status SegmentList::Delete(size_t i) {
   Segment& segment = at(i);
   segment.CloseFiles();
+  std::vector<std::string> renamed_paths;
   for (const std::string_view suffix : kSegmentSuffixes) {
-    const std::string path = segment.place().Path(suffix);
-    std::string deleted = path + std::string(kDeletedSuffix);
-    const Status renamed = directory_.file_system().Rename(path, deleted);
-    if (absl::IsNotFound(renamed)) continue;
-    DOHLE_RETURN_IF_ERROR(renamed);
-    deleted_files_.push_back(std::move(deleted));
+    std::string path = segment.place().Path(suffix);
+    const Status renamed = directory_.file_system().Rename(path, DeletedPath(path));
+    if (renamed.ok()) renamed_paths.push_back(std::move(path));
+    if (renamed.ok() || absl::IsNotFound(renamed)) continue;
+    DOHLE_RETURN_IF_ERROR(RestoreFiles(directory_, renamed_paths));
+    return renamed;
   }
+  for (const std::string& path : renamed_paths) deleted_files_.push_back(DeletedPath(path));
   segments_.erase(segments_.begin() + static_cast<ptrdiff_t>(i));
   directory_.MarkChanged();
   return OkStatus();

@@ -97,8 +97,9 @@ class SegmentList {
   void Begin(Offset base_offset, int64_t now_ms) {
     Insert(Segment::Begin(directory_.PlaceOf(base_offset), now_ms));
   }
-  // Removes segment `i`, and renames its files to *.deleted. After a failure the segment stays in the list,
-  // although some of its files may have been renamed.
+  // Removes segment `i`, and renames its files to *.deleted. The caller must add a segment if it has removed
+  // the only one. After a failure, the segment stays in the list and its files have their original names. If
+  // those names cannot be restored, the result is a device failure.
   Status Delete(size_t i);
   // Deletes all segments except for the first `count`. It starts at the end, so that a crash leaves no gap.
   Status DeleteAllAfter(size_t count);
@@ -108,9 +109,9 @@ class SegmentList {
   // Returns the files that were renamed to *.deleted since the last call.
   std::vector<std::string> TakeDeletedFiles() { return std::exchange(deleted_files_, {}); }
 
-  // These methods concern the segments from FirstToFlush() on. TakeUnsyncedFiles() hands the descriptors with
-  // unsynced writes over to `plan`.
+  // Returns true if a segment from FirstToFlush() on has a descriptor with unsynced writes.
   bool has_unsynced_files(Offset recovery_point) const;
+  // Hands those descriptors over to `plan`, and closes the other files of the inactive segments among them.
   void TakeUnsyncedFiles(Offset recovery_point, FlushPlan& plan);
   // Closes all files that have no unsynced writes.
   void CloseFiles();

@@ -28,6 +28,19 @@ TEST_F(SegmentListTest, DeletesFromTheEndAndTheLogFileFirst) {
   EXPECT_EQ(deleted[3], PathOf(1, ".log.deleted"));
 }
 
+TEST_F(SegmentListTest, AFailedDeletionRestoresTheFiles) {
+  AddSegment({1000});
+  disk_.AddFault(
+      {.pattern = "*.timeindex", .op = env::DiskOp::kRename, .kind = env::DiskFaultKind::kNoSpace});
+  EXPECT_EQ(segments_.Delete(0).code(), StatusCode::kResourceExhausted);
+  EXPECT_EQ(segments_.size(), 1u);
+  EXPECT_TRUE(file_system_.Exists(PathOf(0, ".log")) && file_system_.Exists(PathOf(0, ".index")));
+  EXPECT_TRUE(segments_.TakeDeletedFiles().empty());
+
+  disk_.AddFault({.pattern = "*.deleted", .op = env::DiskOp::kRename, .kind = env::DiskFaultKind::kNoSpace});
+  EXPECT_TRUE(env::IsDeviceFailure(segments_.Delete(0)));
+}
+
 TEST_F(SegmentListTest, ReplacesARunWithItsCleanedSegment) {
   for (int i = 0; i < 3; ++i) AddSegment({1000});
   ASSERT_TRUE(Segment::Create(directory_.PlaceOf(Offset(0), kSwapSuffix), 0).ok());

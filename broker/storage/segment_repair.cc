@@ -77,6 +77,7 @@ Status SegmentRepair::Step(uint64_t max_bytes) {
 
 // Copies intact batches, and sets `hole_` if it reaches offsets that must come from another replica.
 Status SegmentRepair::CopyLocalBatches(uint64_t max_bytes) {
+  DOHLE_CHECK(!hole_.has_value() && !needs_offer_);
   // Each hole needs an offer of its own, so that the caller can ask all replicas before a batch is dropped.
   offered_at_ = offered_.size();
   if (view_.file == nullptr) {
@@ -107,6 +108,7 @@ Status SegmentRepair::CopyLocalBatches(uint64_t max_bytes) {
 
 // Finds the first intact local batch at or after `position` whose base offset is at least `min_offset`.
 StatusOr<SegmentRepair::Hole> SegmentRepair::FindEndOfHole(uint64_t position, Offset min_offset) const {
+  DOHLE_CHECK(view_.file != nullptr);
   // A batch with a wrong epoch ends the hole too, and then becomes a hole of its own.
   BatchRules rules;
   rules.end_offset = end_offset();
@@ -135,6 +137,7 @@ void SegmentRepair::CloseHole() {
 // Handles a replica whose next batch, at `peer_offset`, lies behind the hole. Returns true if it closed the
 // hole.
 bool SegmentRepair::AcceptGap(Offset peer_offset) {
+  DOHLE_CHECK(hole_.has_value() && peer_offset >= hole_->end_offset);
   if (hole_->has_intact_records) return false;
   if (!view_.rules.gaps_allowed) {
     // Only the same gap in both replicas shows that the topic was once compacted.

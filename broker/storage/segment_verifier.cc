@@ -19,6 +19,7 @@ StatusOr<std::unique_ptr<SegmentVerifier>> SegmentVerifier::Start(Log& log, cons
   DOHLE_ASSIGN_OR_RETURN(SegmentView view, SegmentView::Open(log, options.from, options.gaps_allowed));
   std::unique_ptr<SegmentVerifier> verifier(new SegmentVerifier(std::move(view)));
   const SegmentView& own = verifier->view_;
+  DOHLE_CHECK(own.FindIn(log) != nullptr);
   Segment& segment = *own.FindIn(log);
   verifier->next_offset_ = own.base_offset;
   if (own.file != nullptr && options.from > own.base_offset) {

@@ -80,6 +80,7 @@ void FlushRecoveredLogs(const LogDirectory& directory, std::span<StoredLog> logs
   if (!recovered) return;
   const std::vector<Status> flushed =
       FlushRecoveredTails(opened, directory.whole_file_system().get(), now_ms);
+  DOHLE_CHECK(flushed.size() == statuses.size());
   for (size_t i = 0; i < flushed.size(); ++i) {
     // A flush that fails on a full disk does not fail the load, because SafeEndOffset() hides the unflushed
     // records from consumers.

@@ -38,15 +38,17 @@ struct StoredLog {
 Status ListStoredLogs(LogDirectory& directory, std::vector<StoredLog>& logs,
                       std::vector<std::string>& to_be_removed);
 
-// Durably gives a complete future log the regular name of its partition.
+// Durably gives a complete future log the regular name of its partition. On success, `future` describes a
+// current log at the new path.
 Status PromoteFutureLog(env::FileSystem& file_system, StoredLog& future);
 
 // Opens and recovers the log with the checkpoints of its directory. Different logs may be opened in parallel.
+// The result or the error is stored in `log`, which must be a current log that is not open yet.
 void OpenStoredLog(env::FileSystem& file_system, std::shared_ptr<const LogConfig> config, int64_t now_ms,
                    StoredLog& log);
 
 // Flushes the opened logs of `directory` if any of them was recovered (see recovered_tail.h). A device
-// failure is stored in the status of the affected logs.
+// failure is stored in the status of the affected logs. The logs of other directories in `logs` are ignored.
 void FlushRecoveredLogs(const LogDirectory& directory, std::span<StoredLog> logs, int64_t now_ms);
 
 // Returns true and logs an error if records have disappeared that a clean shutdown had flushed.

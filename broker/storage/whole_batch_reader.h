@@ -21,7 +21,9 @@ class WholeBatchReader {
   static constexpr size_t kReadBytes = 256 << 10;
   // Reads the bytes [position, limit) of `file`, which must outlive the reader.
   WholeBatchReader(const env::File& file, uint64_t position, uint64_t limit, size_t read_bytes = kReadBytes)
-      : file_(file), position_(position), limit_(limit), read_bytes_(read_bytes) {}
+      : file_(file), position_(position), limit_(limit), read_bytes_(read_bytes) {
+    DOHLE_CHECK(position <= limit);
+  }
 
   uint64_t position() const { return position_; }
 
