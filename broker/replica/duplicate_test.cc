@@ -14,7 +14,7 @@
 namespace dohle::replica {
 namespace {
 
-using Answer = std::optional<StatusOr<storage::AppendResult>>;
+using AppendOutcome = std::optional<StatusOr<storage::AppendResult>>;
 
 class DuplicateTest : public ::testing::Test {
  protected:
@@ -49,11 +49,12 @@ class DuplicateTest : public ::testing::Test {
     return partition;
   }
 
-  static env::Task<void> Send(std::shared_ptr<Partition> partition, int32_t sequence, Answer* answer) {
+  static env::Task<void> Send(std::shared_ptr<Partition> partition, int32_t sequence,
+                              AppendOutcome* outcome) {
     std::string batch = storage::testing::ProducerBatchOf(7, 0, sequence, 2);
     const std::span<char> bytes(batch.data(), batch.size());
     const AppendOptions options;
-    *answer = co_await partition->Append(bytes, options);
+    *outcome = co_await partition->Append(bytes, options);
   }
 
   static env::Task<void> FetchOnce(std::shared_ptr<Partition> partition, std::optional<Offset>* seen) {
@@ -71,8 +72,8 @@ TEST_F(DuplicateTest, SurvivesALossOfPowerOnceItIsAcknowledged) {
     env::SimNode& node = world.AddNode("node-1");
     node.SetBlockingDelay(absl::Milliseconds(1), absl::Milliseconds(20));
     auto partition = Lead(world, node);
-    Answer first;
-    Answer again;
+    AppendOutcome first;
+    AppendOutcome again;
     env::Executor& executor = *node.env().executors.front();
     env::Spawn(executor, Send(partition, 0, &first));
     world.RunFor(absl::Microseconds(world.random().Below(1500)));
@@ -95,8 +96,8 @@ TEST_F(DuplicateTest, IsNotAcknowledgedWhenFlushOfOriginalFailed) {
   env::SimNode& node = world.AddNode("node-1");
   auto partition = Lead(world, node);
   node.disk().AddFault({.pattern = "*.log", .op = env::DiskOp::kSync, .times = 1});
-  Answer first;
-  Answer again;
+  AppendOutcome first;
+  AppendOutcome again;
   env::Executor& executor = *node.env().executors.front();
   env::Spawn(executor, Send(partition, 0, &first));
   env::Spawn(executor, Send(partition, 0, &again));
@@ -104,7 +105,7 @@ TEST_F(DuplicateTest, IsNotAcknowledgedWhenFlushOfOriginalFailed) {
   EXPECT_TRUE(absl::IsDataLoss(first->status())) << first->status();
   // The kernel may drop the dirty pages after a failed fsync, so a later successful one proves nothing.
   EXPECT_FALSE(again->ok());
-  Answer later;
+  AppendOutcome later;
   env::Spawn(executor, Send(partition, 0, &later));
   ASSERT_TRUE(world.RunUntil([&] { return later.has_value(); }, absl::Seconds(10)));
   EXPECT_TRUE(absl::IsDataLoss(later->status())) << later->status();
@@ -115,12 +116,12 @@ TEST_F(DuplicateTest, DoesNotExposeLaterUnflushedRecords) {
   env::SimNode& node = world.AddNode("node-1");
   auto partition = Lead(world, node);
   env::Executor& executor = *node.env().executors.front();
-  Answer first;
+  AppendOutcome first;
   env::Spawn(executor, Send(partition, 0, &first));
   ASSERT_TRUE(world.RunUntil([&] { return first.has_value(); }, absl::Seconds(10)));
   node.SetBlockingDelay(absl::Seconds(10), absl::Seconds(10));
-  Answer next;
-  Answer again;
+  AppendOutcome next;
+  AppendOutcome again;
   std::optional<Offset> seen;
   env::Spawn(executor, Send(partition, 2, &next));
   world.RunFor(absl::Milliseconds(10));

@@ -74,6 +74,8 @@ void FetchPlan::MarkChanged(const TopicIdPartition& key, Entry& entry) {
 }
 
 void FetchPlan::SetDelayed(const TopicIdPartition& key, Entry& entry, int64_t until_ms) {
+  // The end of the delay would revive a partition that has failed for the rest of its leader epoch.
+  DOHLE_CHECK(entry.state != kFailed);
   SetState(key, entry, kDelayed);
   entry.due_ms = until_ms;
   delayed_.insert({until_ms, key});
@@ -157,6 +159,8 @@ void FetchPlan::AddChanges(FetchRequest* request) {
 
 void FetchPlan::AddToRequest(const TopicIdPartition& key, Entry& entry, FetchRequest* request) const {
   DOHLE_CHECK(entry.state == kReady);
+  // The leader would remove a partition that the request also lists as forgotten.
+  DOHLE_CHECK(!forgotten_.contains(key));
   entry.session_position = entry.position;
   FetchRequest::FetchPartition& partition = TopicOf(request->topics, key.topic_id).partitions.emplace_back();
   partition.partition = key.partition.value();
@@ -179,8 +183,7 @@ SessionResult FetchPlan::OnResponse(const FetchResponse& response) {
       break;
     case ErrorCode::kFetchSessionIdNotFound:
       session_id_ = 0;
-      session_epoch_ = 0;
-      return full ? SessionResult::kBackOff : SessionResult::kNewSession;
+      [[fallthrough]];
     case ErrorCode::kInvalidFetchSessionEpoch:
     case ErrorCode::kFetchSessionTopicIdError:
       session_epoch_ = 0;

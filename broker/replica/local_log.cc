@@ -47,6 +47,8 @@ env::Task<Status> LocalLog::CreateFiles() {
 }
 
 bool LocalLog::AdvanceHighWatermark(Offset offset, Notifications& notifications) {
+  // The records of an offline log may be lost, so they must not be committed.
+  DOHLE_CHECK(usable());
   offset = std::min(offset, log().log_end_offset());
   if (offset <= high_watermark_) return false;
   high_watermark_ = offset;
@@ -62,8 +64,7 @@ void LocalLog::OnAppend(uint64_t bytes, int64_t now_ms) {
   if (unflushed_bytes_.exchange(log_->unflushed_bytes(), std::memory_order_relaxed) == 0)
     unflushed_since_ms_.store(now_ms, std::memory_order_relaxed);
   if (bytes == 0) return;
-  // An append lowers the log end only if a faulty peer has sent offsets that overflow.
-  high_watermark_ = std::min(high_watermark_, log_->log_end_offset());
+  DOHLE_CHECK(high_watermark_ < log_->log_end_offset());
   MarkChanged();
   uncommitted_.Add(log_->log_end_offset(), static_cast<int64_t>(bytes));
 }

@@ -96,11 +96,13 @@ class LocalLog {
   // Creates the files of a new log on an I/O thread, and reports a failure.
   env::Task<Status> CreateFiles();
   // Raises the high watermark to `offset`, but not beyond the log end, and adds the waiting consumers to
-  // `notifications`. Returns false if the high watermark has not changed.
+  // `notifications`. Returns false if the high watermark has not changed. The log must be usable.
   bool AdvanceHighWatermark(Offset offset, Notifications& notifications);
   // Records a change that can affect the result of a fetch.
   void MarkChanged() { changes_->fetch_add(1); }
   // These methods update the derived state after the caller has changed the log. `now_ms` is the wall time.
+  // OnRetention() handles a higher log start offset, and OnTruncation() handles any change of both ends. The
+  // log must be usable for OnAppend() and OnFlush().
   void OnAppend(uint64_t bytes, int64_t now_ms);
   void OnFlush(int64_t now_ms);
   void OnRetention();
@@ -114,6 +116,7 @@ class LocalLog {
   // Requests a verification of the whole log if `failure` indicates damage.
   void RequestVerificationAfter(const Status& failure);
   // Reports to the listener that the operation `what` has failed. A device failure takes the log offline.
+  // `failure` must not be OK.
   void ReportFailure(std::string_view what, const Status& failure);
 
   // Runs FutureLog::Replace() on an I/O thread. On success, the log is in the directory of `future`, and

@@ -91,6 +91,8 @@ env::Task<StatusOr<storage::CleaningResult>> CompactLog(Partition& partition, Of
   local.RequestVerificationAfter(done);
   if (!done.ok()) co_return done;
   if (!local.usable()) co_return local.UnusableError();
+  // The cleaner checkpoint must not cover segments that were not installed.
+  DOHLE_CHECK(round->done());
   local.OnCompaction(round->cleaned_to());
   co_return round->result();
 }

@@ -119,9 +119,8 @@ env::Task<bool> LogMaintenance::FlushDueLogs() {
       unflushed.push_back({i, bytes, now_ms - local.unflushed_since_ms(), all[i]->config()->flush_ms});
   }
   std::map<DirectoryId, Partitions> due;
-  for (const size_t i : storage::PlanBackgroundFlush(unflushed, storage::FlushLimits())) {
+  for (const size_t i : storage::PlanBackgroundFlush(unflushed, storage::FlushLimits()))
     due[all[i]->directory_id()].push_back(all[i]);
-  }
   bool many = false;
   for (const auto& [directory, partitions] : due) {
     // Each fsync commits the file system's journal, so thousands of them could not keep up with the

@@ -37,6 +37,8 @@ env::Task<std::unique_ptr<FutureLog>> LogMove::Begin(std::unique_ptr<FutureLog> 
   DOHLE_CHECK(active() == (future_ != nullptr));
   if (!local_.usable() || active() || future->directory_id() == local_.directory_id()) co_return future;
   future_ = std::move(future);
+  // The controller must not learn about a destination before the copy has caught up.
+  DOHLE_CHECK(announced_.load() == nullptr);
   active_.store(true, std::memory_order_relaxed);
   co_return nullptr;
 }
@@ -44,7 +46,7 @@ env::Task<std::unique_ptr<FutureLog>> LogMove::Begin(std::unique_ptr<FutureLog> 
 env::Task<std::unique_ptr<FutureLog>> LogMove::Cancel(std::optional<DirectoryId> to) {
   for (;;) {
     env::LaneGuard in_lane = co_await local_.EnterLane();
-    if (future_ == nullptr || (to && *to != future_->directory_id())) co_return nullptr;
+    if (future_ == nullptr || (to && !MovesTo(*to))) co_return nullptr;
     if (!copying_) co_return TakeFuture();
     const auto copied = waiters_.emplace_back(std::make_shared<env::OneShot<bool>>());
     in_lane.Leave();
@@ -96,17 +98,16 @@ env::Task<MoveStep> LogMove::CopyChunk(int64_t now_ms) {
   co_return step;
 }
 
-env::Task<void> LogMove::Announce() {
+env::Task<void> LogMove::Announce(DirectoryId to) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  if (local_.usable() && future_ != nullptr)
-    announced_ = std::make_shared<const DirectoryId>(future_->directory_id());
+  if (local_.usable() && MovesTo(to)) announced_ = std::make_shared<const DirectoryId>(to);
 }
 
-env::Task<std::unique_ptr<storage::Log>> LogMove::ReplaceLog(Uuid unique, int64_t now_ms) {
+env::Task<std::unique_ptr<storage::Log>> LogMove::ReplaceLog(DirectoryId to, Uuid unique, int64_t now_ms) {
   for (;;) {
     env::LaneGuard in_lane = co_await local_.EnterLane();
     DOHLE_CHECK(!copying_);
-    if (!local_.usable() || future_ == nullptr || local_.damage().HasRepairableDamage()) co_return nullptr;
+    if (!local_.usable() || !MovesTo(to) || local_.damage().HasRepairableDamage()) co_return nullptr;
     // The replacement waits for a flush, whose result must be applied to the log that it was planned for.
     if (const auto flushed = flusher_.JoinFlush()) {
       in_lane.Leave();

@@ -24,7 +24,7 @@ struct MoveStep {
   };
   Next next = Next::kPause;
   uint64_t bytes = 0;  // The number of bytes that the step has copied.
-  DirectoryId to;
+  DirectoryId to;      // The destination. It is unset if the move has ended or the log is not usable.
 };
 
 class LogMove {
@@ -47,12 +47,13 @@ class LogMove {
   // Copies the next chunk of the log. Only one coroutine may call this method and ReplaceLog().
   env::Task<MoveStep> CopyChunk(int64_t now_ms);
   // Makes announced_directory_id() return the destination. The caller calls this when the copy has caught up,
-  // because the controller must know the new directory before the logs are swapped (KIP-858).
-  env::Task<void> Announce();
-  // Replaces the current log with the future log. Returns the old log, whose directory now has a "-delete"
-  // name that contains `unique`. Returns null if the replacement failed or has to wait, or if the move has
-  // ended.
-  env::Task<std::unique_ptr<storage::Log>> ReplaceLog(Uuid unique, int64_t now_ms);
+  // because the controller must know the new directory before the logs are swapped (KIP-858). It does nothing
+  // unless the destination is still `to`.
+  env::Task<void> Announce(DirectoryId to);
+  // Replaces the current log with the future log in `to`. Returns the old log, whose directory now has a
+  // "-delete" name that contains `unique`. Returns null if the replacement failed or has to wait, or if the
+  // move has ended or now has another destination.
+  env::Task<std::unique_ptr<storage::Log>> ReplaceLog(DirectoryId to, Uuid unique, int64_t now_ms);
   // Cancels the move and returns its future log, after waiting for a copy step that is in progress. If `to`
   // is set, only a move to that directory is cancelled. Returns null if there is no such move. It also works
   // after the log was released or has gone offline.
@@ -65,6 +66,7 @@ class LogMove {
   void InvalidateFrom(Offset offset);
 
  private:
+  bool MovesTo(const DirectoryId& to) const { return future_ != nullptr && future_->directory_id() == to; }
   void ReportFutureLogFailure(const Status& failure);
   std::unique_ptr<storage::FutureLog> TakeFuture();
 
@@ -76,8 +78,8 @@ class LogMove {
   std::atomic<std::shared_ptr<const DirectoryId>> announced_;  // It is null until Announce().
   std::unique_ptr<storage::FutureLog> future_;
   bool copying_ = false;  // True while an I/O thread writes to `future_` outside the lane.
-  std::vector<std::shared_ptr<env::OneShot<bool>>>
-      waiters_;  // The calls of Cancel() that wait for that write.
+  // The calls of Cancel() that wait for that write.
+  std::vector<std::shared_ptr<env::OneShot<bool>>> waiters_;
 };
 
 }  // namespace dohle::replica

@@ -19,7 +19,7 @@ class LogMoveTest : public LeadTest {
     return std::make_unique<storage::FutureLog>(LoadLog(disk).log, directory);
   }
   static env::Task<bool> Announce(LogMove& log_move) {
-    co_await log_move.Announce();
+    co_await log_move.Announce(kDestination);
     co_return true;
   }
 
@@ -40,6 +40,17 @@ TEST_F(LogMoveTest, CancellingWithdrawsTheAnnouncement) {
   EXPECT_EQ(move_.announced_directory_id(), kDestination);
   EXPECT_NE(Run(move_.Cancel()), nullptr);
   EXPECT_EQ(move_.announced_directory_id(), partition_->directory_id());
+}
+
+TEST_F(LogMoveTest, ARedirectedMoveIgnoresTheStepsForItsOldDestination) {
+  const DirectoryId source = partition_->directory_id();
+  ASSERT_NE(Run(move_.Cancel()), nullptr);
+  ASSERT_EQ(Run(move_.Begin(FutureIn(kOtherDestination, 9))), nullptr);
+  Run(Announce(move_));
+  EXPECT_EQ(move_.announced_directory_id(), source);
+  EXPECT_EQ(Run(move_.ReplaceLog(kDestination, Uuid(), 1000)), nullptr);
+  EXPECT_EQ(partition_->directory_id(), source);
+  EXPECT_TRUE(move_.active());
 }
 
 TEST_F(LogMoveTest, CancellingWaitsForTheChunkThatIsBeingCopied) {

@@ -133,7 +133,7 @@ bool LogMover::IsKnownIn(const Partition& partition, const DirectoryId& director
 }
 
 env::Task<void> LogMover::FinishMove(Partition& partition, DirectoryId to) {
-  if (!IsKnownIn(partition, to)) co_return co_await partition.log_move().Announce();
+  if (!IsKnownIn(partition, to)) co_return co_await partition.log_move().Announce(to);
   const DirectoryId from = partition.directory_id();
   // If the process dies between the two renames, the next start promotes the copy and needs its checkpoint
   // entries.
@@ -146,9 +146,11 @@ env::Task<void> LogMover::FinishMove(Partition& partition, DirectoryId to) {
   const bool over = co_await CancelMoveIfOffline(partition, to);
   if (over) co_return;
   const Uuid unique = env_.random.NextUuid();
+  // MoveTo() may have redirected the move at any suspension point above. ReplaceLog() then does nothing.
   const std::unique_ptr<storage::Log> old =
-      co_await partition.log_move().ReplaceLog(unique, env_.clock.WallTimeMs());
+      co_await partition.log_move().ReplaceLog(to, unique, env_.clock.WallTimeMs());
   if (old == nullptr) co_return;
+  DOHLE_CHECK(partition.directory_id() == to && from != to);
 
   env::LaneGuard in_lane = co_await directories_.EnterLane();
   storage::LogRegistry& logs = directories_.registry();

@@ -53,6 +53,8 @@ class LogMover {
   bool IsKnownIn(const Partition& partition, const DirectoryId& directory) const;
   // Copies the next chunks of a move. If `throttled` is true, it stops when the quota is exhausted.
   env::Task<MoveStep> CopyChunks(Partition& partition, bool throttled);
+  // Announces the destination `to` of a copy that has caught up. If the controller has already recorded it,
+  // the method swaps the logs instead. If either step is impossible, a later call retries.
   env::Task<void> FinishMove(Partition& partition, DirectoryId to);
   // Returns true, and cancels the move, if its destination `to` is offline.
   env::Task<bool> CancelMoveIfOffline(Partition& partition, DirectoryId to);

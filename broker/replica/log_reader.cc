@@ -89,6 +89,7 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   read.max_bytes = options.max_bytes;
   read.upper_bound = options.read_committed ? fetched.last_stable_offset : local.high_watermark();
   if (options.follower || !rules.read_below_high_watermark) read.upper_bound = log.log_end_offset();
+  DOHLE_CHECK(read.upper_bound <= log.log_end_offset());
   fetched.at_end = options.offset >= read.upper_bound;
   read.min_one_batch = options.min_one_batch;
   read.may_block = may_block;

@@ -28,9 +28,8 @@ Partition::Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_wate
 
 const Attachment& Partition::Attach(std::unique_ptr<const Attachment> attachment) {
   const Attachment* stored = nullptr;
-  if (attachment_.compare_exchange_strong(stored, attachment.get(), std::memory_order_acq_rel)) {
+  if (attachment_.compare_exchange_strong(stored, attachment.get(), std::memory_order_acq_rel))
     return *attachment.release();
-  }
   return *stored;
 }
 

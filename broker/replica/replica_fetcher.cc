@@ -106,11 +106,10 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
     if (connection_ == nullptr || connection_->closed()) {
       if (!connecting_ && connect_at_ms_ <= now_ms) {
         Connect();
-      } else if (connecting_) {
-        co_await WaitForChange(std::nullopt);
-      } else {
-        co_await WaitForChange(connect_at_ms_);
+        continue;
       }
+      const std::optional<int64_t> until_ms = connecting_ ? std::nullopt : std::optional(connect_at_ms_);
+      co_await WaitForChange(until_ms);
       continue;
     }
     std::optional<kafka::FetchRequest> request = plan.Next(broker_epoch, now_ms);
@@ -153,6 +152,7 @@ void ReplicaFetcher::AbortFetch() {
     });
     return;
   }
+  DOHLE_CHECK(connection_ != nullptr && !connecting_);
   last_abort_ms_ = now_ms;
   fetch_aborted_ = true;
   connection_->Close();

@@ -83,10 +83,9 @@ env::Task<void> ReplicaFetchers::WakeAll() {
 }
 
 env::Task<void> ReplicaFetchers::Stop() {
-  {
-    env::LaneGuard in_lane = co_await lane_.Enter();
-    stopped_ = true;
-  }
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  stopped_ = true;
+  in_lane.Leave();
   const std::vector<std::shared_ptr<ReplicaFetcher>> all = co_await All();
   for (const auto& fetcher : all) co_await fetcher->Stop();
 }

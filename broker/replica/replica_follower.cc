@@ -21,6 +21,12 @@ Offset TruncationOffset(const storage::Log& log, Offset high_watermark, storage:
   return std::min(leaders.end_offset, ours.end_offset == kNoOffset ? end : ours.end_offset);
 }
 
+// Discards the log and restarts it at `offset`, which comes from the leader and may therefore be invalid.
+Status RestartLog(storage::Log& log, Offset offset) {
+  if (offset >= Offset(0)) return log.TruncateFullyAndStartAt(offset);
+  return MakeStatus(StatusCode::kInvalidArgument, "the leader sent the negative offset {}", offset.value());
+}
+
 }  // namespace
 
 Status ReplicaFollower::NotFollowerError(LeaderEpoch leader_epoch) const {
@@ -111,13 +117,13 @@ env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,
                                                        storage::EpochEnd leader_epoch_end) {
   auto truncate = [&](storage::Log& log) {
     const Offset target = TruncationOffset(log, local_.high_watermark(), leader_epoch_end);
-    return target < log.log_start_offset() ? log.TruncateFullyAndStartAt(target) : log.TruncateTo(target);
+    return target < log.log_start_offset() ? RestartLog(log, target) : log.TruncateTo(target);
   };
   co_return co_await Truncate(leader_epoch, truncate);
 }
 
 env::Task<Status> ReplicaFollower::RestartAt(LeaderEpoch leader_epoch, Offset offset) {
-  auto truncate = [offset](storage::Log& log) { return log.TruncateFullyAndStartAt(offset); };
+  auto truncate = [offset](storage::Log& log) { return RestartLog(log, offset); };
   co_return co_await Truncate(leader_epoch, truncate);
 }
 

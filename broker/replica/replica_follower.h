@@ -33,6 +33,7 @@ class ReplicaFollower {
 
   // The next three methods apply the leader's responses on a follower. `leader_epoch` is the epoch of the
   // fetch. If the replica is not a follower in that epoch, they return kFailedPrecondition and do nothing.
+  // A truncation to a negative offset fails with kInvalidArgument and keeps the log.
 
   // Appends `batches` exactly as the leader stored them, and adopts the leader's high watermark and log start
   // offset as far as the log reaches. `batches` may be empty. It returns when the records are as durable as

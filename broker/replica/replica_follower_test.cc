@@ -42,5 +42,16 @@ TEST_F(ReplicaFollowerTest, IgnoresFollowerCallsWithStaleLeaderEpoch) {
   EXPECT_EQ(Run(follower->follower().Position()).fetch_offset, Offset(7));
 }
 
+TEST_F(ReplicaFollowerTest, KeepsTheLogIfTheLeaderSendsANegativeOffset) {
+  auto partition = Open(2);
+  Lead(*partition, {1, 2}, 1, 3);
+  ReplicaFollower& follower = partition->follower();
+  ASSERT_TRUE(Run(follower.RestartAt(LeaderEpoch(3), Offset(7))).ok());
+  const storage::EpochEnd negative{LeaderEpoch(2), Offset(-5)};
+  EXPECT_TRUE(absl::IsInvalidArgument(Run(follower.TruncateToDiverging(LeaderEpoch(3), negative))));
+  EXPECT_TRUE(absl::IsInvalidArgument(Run(follower.RestartAt(LeaderEpoch(3), Offset(-5)))));
+  EXPECT_EQ(Run(follower.Position()).fetch_offset, Offset(7));
+}
+
 }  // namespace
 }  // namespace dohle::replica

@@ -203,6 +203,8 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
 
 // Writes the repaired copy of the segment, but does not install it.
 env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
+  // Offer() treats the first request to the peers as a probe only while no repair exists.
+  DOHLE_CHECK(attempt.damage && attempt.repair == nullptr);
   const Damage& damage = *attempt.damage;
   // Copying a segment is expensive, so the peers are asked first whether they can help at all.
   const Status probed = co_await FetchFromPeers(attempt, damage.first_offset);

@@ -63,6 +63,7 @@ class ReplicaRepairer {
   void RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica);
   env::Task<Status> Repair(Attempt& attempt);
   env::Task<Status> FetchFromPeers(Attempt& attempt, Offset offset);
+  // Returns true if the repair accepts `batches`, or if it has not started and the request was only a probe.
   env::Task<StatusOr<bool>> Offer(Attempt& attempt, const std::string& batches);
   env::Task<void> HandOverLeadership(Attempt& attempt, Offset required_end);
   int64_t NowMs() const;

@@ -211,7 +211,7 @@ TEST_F(ReplicaRepairerTest, AMoveWaitsForTheRepairAndThenCopiesAgain) {
   ASSERT_EQ(Run(partition_->log_move().Begin(std::move(future))), nullptr);
   Scrub();
   EXPECT_EQ(Run(partition_->log_move().CopyChunk(1000)).next, MoveStep::Next::kPause);
-  EXPECT_EQ(Run(partition_->log_move().ReplaceLog(Uuid(), 1000)), nullptr);
+  EXPECT_EQ(Run(partition_->log_move().ReplaceLog(DirectoryId(0, 200), Uuid(), 1000)), nullptr);
   Repair();
   for (int i = 0; i < 3; ++i) Run(partition_->log_move().CopyChunk(1000));
   EXPECT_EQ(node_.env().file_system.ReadFileToString("/data-2/t-0/00000000000000000000.log").value(),

@@ -51,6 +51,7 @@ StatusOr<LeadershipChange> ReplicaRole::Apply(Leadership leadership, Notificatio
   has_followers_.store(leader_ != nullptr, std::memory_order_relaxed);
   DOHLE_CHECK((leader_ != nullptr) == (leads() && leadership_.replicas.size() > 1));
   DOHLE_CHECK(leading_since_ <= leadership_.leader_epoch);
+  DOHLE_CHECK(!leads() || epoch_start_ <= local_.log().log_end_offset());
   return change;
 }
 

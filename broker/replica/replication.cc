@@ -275,12 +275,12 @@ Replication::Outcome Replication::OnIsrUpdateResult(uint64_t id, const IsrUpdate
       // Until then, it is safe to wait for the larger of the two ISRs.
       return Outcome::kNothing;
     default:
+      DOHLE_CHECK(!in_flight_);
       in_flight_ = id;
       return Outcome::kRetry;
   }
-  if (result.leader_epoch != leader_epoch_ || result.partition_epoch < partition_epoch_) {
+  if (result.leader_epoch != leader_epoch_ || result.partition_epoch < partition_epoch_)
     return Outcome::kNothing;
-  }
   const Outcome outcome = pending_->outcome();
   pending_.reset();
   partition_epoch_ = result.partition_epoch;
@@ -294,6 +294,7 @@ std::optional<Replication::Proposal> Replication::ProposalToRetry(uint64_t id) {
     in_flight_.reset();
     return std::nullopt;
   }
+  DOHLE_CHECK(pending_->proposal.isr.partition_epoch == partition_epoch_);
   return pending_->proposal;
 }
 

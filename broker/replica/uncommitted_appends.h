@@ -20,6 +20,7 @@ class UncommittedAppends {
   // Records an append of `bytes` that ends at `end`. The offsets must increase from call to call.
   void Add(Offset end, int64_t bytes) {
     DOHLE_CHECK(bytes > 0 && first_ <= appends_.size());
+    DOHLE_CHECK(first_ == appends_.size() || appends_.back().first < end);
     if (appends_.size() - first_ < kMaxEntries) {
       appends_.emplace_back(end, bytes);
     } else {
