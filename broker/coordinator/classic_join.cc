@@ -320,6 +320,7 @@ void ClassicJoin::OnReplacedMemberStored(Group& group, RequestId request, int16_
   if (member == nullptr || member->awaiting_join != request) return;
   // A rebalance has started in the meantime and will send the response.
   if (group.Is(GroupState::kPreparingRebalance)) return;
+  DOHLE_CHECK(group.Is(GroupState::kStable));  // A new generation would have answered the request.
   group.TakeAwaitingJoin(*member);
   const bool can_skip = version >= kFirstVersionWithSkipAssignment;
   const bool is_leader = group.IsLeader(new_id);

@@ -104,6 +104,7 @@ void ClassicMembership::StartGeneration(Group& group) {
   log::LimitedInfo("coordinator", "Group {} has started generation {} with {} members.", group.id(),
                    group.generation(), group.members().size());
   for (Member& member : group.members()) {
+    DOHLE_CHECK(!member.awaiting_sync);  // PrepareRebalance() has failed the previous generation's requests.
     if (const auto waiting = group.TakeAwaitingJoin(member)) {
       core_.Respond(*waiting, CurrentGeneration(group, member, group.IsLeader(member.id)));
     }
@@ -112,9 +113,10 @@ void ClassicMembership::StartGeneration(Group& group) {
     group.pending_syncs().insert(member.id);
   }
   DOHLE_CHECK(group.awaiting_join_count() == 0);
+  DOHLE_CHECK(group.pending_syncs().size() == group.members().size());
   Timer timer{TimerKind::kSync, group.id(), ""};
   timer.generation = group.generation();
-  group.sync_timer = core_.timers.Schedule(In(group.RebalanceTimeoutMs()), std::move(timer));
+  group.sync_timer = core_.timers.Schedule(DeadlineAfter(group.RebalanceTimeoutMs()), std::move(timer));
 }
 
 void ClassicMembership::Heartbeat(const Call& call, const kafka::HeartbeatRequest& request) {
@@ -189,7 +191,8 @@ ErrorCode ClassicMembership::LeaveOne(Group& group,
 }
 
 void ClassicMembership::AddPendingMember(Group& group, std::string member_id, int32_t timeout_ms) {
-  const TimerId timer = core_.timers.Schedule(In(timeout_ms), {TimerKind::kHeartbeat, group.id(), member_id});
+  const TimerId timer =
+      core_.timers.Schedule(DeadlineAfter(timeout_ms), {TimerKind::kHeartbeat, group.id(), member_id});
   group.AddPendingMember(std::move(member_id), timer);
 }
 
@@ -253,6 +256,7 @@ void ClassicMembership::FailSyncs(Group& group, ErrorCode error) {
 }
 
 void ClassicMembership::MarkSynced(Group& group, std::string_view member_id) {
+  DOHLE_CHECK(group.Is(GroupState::kCompletingRebalance) || group.Is(GroupState::kStable));
   group.pending_syncs().erase(member_id);
   if (group.pending_syncs().empty()) core_.timers.Cancel(std::exchange(group.sync_timer, kNoTimer));
 }
@@ -281,18 +285,18 @@ void ClassicMembership::OnLoaded() {
 void ClassicMembership::RenewSession(Group& group, Member& member, int32_t timeout_ms) {
   if (member.heartbeat_timer == kNoTimer) {
     member.heartbeat_timer =
-        core_.timers.Schedule(In(timeout_ms), {TimerKind::kHeartbeat, group.id(), member.id});
+        core_.timers.Schedule(DeadlineAfter(timeout_ms), {TimerKind::kHeartbeat, group.id(), member.id});
   } else {
-    core_.timers.Move(member.heartbeat_timer, In(timeout_ms));
+    core_.timers.Move(member.heartbeat_timer, DeadlineAfter(timeout_ms));
   }
 }
 
 void ClassicMembership::ArmJoin(Group& group, Timer timer, int32_t timeout_ms) {
-  core_.timers.Cancel(group.join_timer);
-  group.join_timer = core_.timers.Schedule(In(timeout_ms), std::move(timer));
+  DOHLE_CHECK(group.Is(GroupState::kPreparingRebalance) && group.join_timer == kNoTimer);
+  group.join_timer = core_.timers.Schedule(DeadlineAfter(timeout_ms), std::move(timer));
 }
 
-env::MonotonicTime ClassicMembership::In(int32_t delay_ms) const {
+env::MonotonicTime ClassicMembership::DeadlineAfter(int32_t delay_ms) const {
   return core_.now.monotonic + absl::Milliseconds(delay_ms);
 }
 

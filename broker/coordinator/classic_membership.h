@@ -45,7 +45,8 @@ class ClassicMembership {
   // Asks all members to rejoin, and logs `reason`. If the group is already waiting for them, it starts the
   // next generation if the last one has rejoined.
   void Rebalance(Group& group, std::string_view reason);
-  // Clears all assignments, and fails the waiting SyncGroup requests with `error`.
+  // Clears all assignments, and fails the waiting SyncGroup requests with `error`. The group must be in
+  // the state CompletingRebalance, and the caller must then start a rebalance.
   void FailSyncs(Group& group, ErrorCode error);
   // Records that a member has sent its SyncGroup request in time.
   void MarkSynced(Group& group, std::string_view member_id);
@@ -59,7 +60,7 @@ class ClassicMembership {
   void ExpireMember(Group& group, const TimerQueue::Due& due);
   void ExpirePendingSyncs(Group& group);
   void ArmJoin(Group& group, Timer timer, int32_t timeout_ms);
-  env::MonotonicTime In(int32_t delay_ms) const;
+  env::MonotonicTime DeadlineAfter(int32_t delay_ms) const;
 
   ShardCore& core_;
 };

@@ -74,6 +74,14 @@ TEST_F(ClassicProtocolTest, AGroupWithoutMembersBecomesEmptyInANewGeneration) {
   EXPECT_EQ(group().generation(), 2);
 }
 
+TEST(GroupGenerationTest, WrapsAroundToOne) {
+  Group group("g", 0);
+  group.Restore(INT32_MAX, std::nullopt, std::nullopt, std::nullopt, 0, GroupState::kEmpty);
+  group.TransitionTo(GroupState::kPreparingRebalance, 0);
+  group.StartNextGeneration(0);
+  EXPECT_EQ(group.generation(), 1);
+}
+
 }  // namespace
 
 }  // namespace dohle::coordinator

@@ -209,6 +209,7 @@ void Group::AwaitJoin(Member& member, RequestId request) {
 }
 
 std::optional<RequestId> Group::TakeAwaitingJoin(Member& member) {
+  DOHLE_CHECK(!member.awaiting_join || awaiting_join_count_ > 0);
   if (member.awaiting_join) --awaiting_join_count_;
   return std::exchange(member.awaiting_join, std::nullopt);
 }
@@ -253,9 +254,9 @@ std::string Group::SelectProtocol() const {
       break;
     }
   }
-  const auto most = std::max_element(votes.begin(), votes.end(),
-                                     [](const auto& a, const auto& b) { return a.second < b.second; });
-  return most == votes.end() ? std::string() : std::string(most->first);
+  const auto winner = std::max_element(votes.begin(), votes.end(),
+                                       [](const auto& a, const auto& b) { return a.second < b.second; });
+  return winner == votes.end() ? std::string() : std::string(winner->first);
 }
 
 bool Group::ElectJoinedLeader() {
@@ -270,7 +271,8 @@ bool Group::ElectJoinedLeader() {
 }
 
 void Group::StartNextGeneration(int64_t now_ms) {
-  ++generation_;
+  // A negative generation means "no generation" in requests, so the counter wraps around to 1.
+  generation_ = generation_ == INT32_MAX ? 1 : generation_ + 1;
   protocol_name_.reset();
   if (!members_.empty()) protocol_name_ = SelectProtocol();
   ComputeSubscriptions();

@@ -116,6 +116,7 @@ class Group {
   Member& ReplaceStaticMember(std::string_view old_id, std::string new_id);
   void SetProtocols(Member& member, std::vector<MemberProtocol> protocols);
   void SetAssignment(Member& member, std::string_view assignment);
+  // Records that `member` waits in the JoinGroup `request`. It must not be waiting in another one.
   void AwaitJoin(Member& member, RequestId request);
   // Clears and returns the JoinGroup request in which `member` is waiting, if there is one.
   std::optional<RequestId> TakeAwaitingJoin(Member& member);
@@ -138,8 +139,8 @@ class Group {
     return members_.size() == awaiting_join_count_ && pending_joins_.empty();
   }
   int32_t RebalanceTimeoutMs() const;  // Returns the longest rebalance timeout of any member.
-  // Returns whether `protocol_type` matches the group's and all members support one of `protocols`. An empty
-  // group accepts any non-empty type and list.
+  // Returns whether `protocol_type` matches the group's and all members support one of `protocols`. A group in
+  // the state Empty accepts any non-empty type and list.
   bool Supports(std::string_view protocol_type, const std::vector<MemberProtocol>& protocols) const;
   // Returns the protocol that most members prefer among those that all members support. The group must have
   // members.
@@ -148,6 +149,7 @@ class Group {
   // has rejoined.
   bool ElectJoinedLeader();
   // Ends the join phase. The group becomes Empty if it has no members, and CompletingRebalance otherwise.
+  // The generation after INT32_MAX is 1.
   void StartNextGeneration(int64_t now_ms);
   // The legal transitions are Empty -> PreparingRebalance -> CompletingRebalance -> Stable, from the last two
   // back to PreparingRebalance, and from PreparingRebalance to Empty.

@@ -60,6 +60,7 @@ void GroupBudget::Release(std::string_view address, size_t bytes) {
   DOHLE_CHECK(found != bytes_by_address_.end() && bytes <= found->second);
   found->second -= bytes;
   if (found->second == 0) bytes_by_address_.erase(found);
+  DOHLE_CHECK(used_bytes_ > 0 || bytes_by_address_.empty());
 }
 
 size_t GroupBudget::used_bytes() const {
@@ -112,6 +113,7 @@ void GroupReservation::ShrinkTo(size_t bytes) {
     bytes_ -= released_bytes;
     if (last.bytes == 0) shares_.pop_back();
   }
+  DOHLE_CHECK(shares_.empty() == (bytes_ == 0));
 }
 
 }  // namespace dohle::coordinator

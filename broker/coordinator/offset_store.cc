@@ -123,6 +123,7 @@ void OffsetStore::DropIfVacant(const OffsetKey& key) {
   partitions->second.erase(slot);
   ShrinkIfSparse(partitions->second);
   if (!partitions->second.empty()) return;
+  DOHLE_CHECK(group->second.bytes >= TopicBytes(key.topic));
   group->second.bytes -= TopicBytes(key.topic);
   topics.erase(partitions);
   ShrinkIfSparse(topics);
@@ -158,6 +159,7 @@ void OffsetStore::Revert(const OffsetKey& key, WritePosition committed) {
   slot->Revert(committed, [](const CommittedOffset&) {});
   group_bytes += LatestBytes(key.group, *slot);
   const bool is_there = slot->Latest() != nullptr;
+  DOHLE_CHECK(!was_there || size_ > 0);
   if (was_there && !is_there) --size_;
   if (!was_there && is_there) ++size_;
   DropIfVacant(key);

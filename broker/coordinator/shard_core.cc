@@ -37,6 +37,8 @@ Group& ShardCore::CreateGroup(std::string_view id) {
 }
 
 ErrorCode ShardCore::TryCreateGroup(std::string_view id, const GroupGrowth& growth) {
+  // Replacing a group with members would leave their waiting requests without a response.
+  DOHLE_CHECK(FindGroup(id) == nullptr || FindGroup(id)->members().empty());
   auto group = std::make_unique<Group>(std::string(id), now.wall_ms);
   const ErrorCode error = admission.Reserve(*group, growth);
   if (error == ErrorCode::kNone) PutGroup(std::move(group));
@@ -92,10 +94,12 @@ void ShardCore::RespondWhenCommitted(RequestId request, Response response) {
 void ShardCore::AppendRecords(std::vector<Record> records, Continuation continuation) {
   DOHLE_CHECK(!loading_);
   DOHLE_CHECK(touched_.offsets.size() <= records.size());  // Each changed offset has a record.
+  for (const TouchedOffset& offset : touched_.offsets) DOHLE_CHECK(offset.record_index < records.size());
   writes_.Append(std::move(records), std::exchange(touched_, {}), std::move(continuation), WriteDeadline());
 }
 
 void ShardCore::OnWritten(WritePosition position, int64_t base_offset) {
+  DOHLE_CHECK(touched_.offsets.empty());  // Earlier operations have written every offset that they changed.
   writes_.OnWritten(position, base_offset, [this](const Touched& touched, int64_t first_offset) {
     for (const TouchedOffset& offset : touched.offsets) {
       offsets.Commit(offset.key, committed(), first_offset + static_cast<int64_t>(offset.record_index));

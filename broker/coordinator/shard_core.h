@@ -48,12 +48,13 @@ class ShardCore {
   // Creates a group regardless of the memory limits. Use it only while loading.
   Group& CreateGroup(std::string_view id);
   // Creates a group if memory can be reserved for it and for `growth`, and replaces any group with the same
-  // ID. Returns the result of GroupAdmission::Reserve().
+  // ID, which must have no members. Returns the result of GroupAdmission::Reserve().
   ErrorCode TryCreateGroup(std::string_view id, const GroupGrowth& growth);
   // Calls GroupAdmission::Settle() if the group exists.
   void SettleGroup(std::string_view id);
   // Inserts `group`, and replaces any group with the same ID.
   Group& PutGroup(std::unique_ptr<Group> group);
+  // Removes a group as part of the next AppendRecords() call. Except while loading, it must have no members.
   void RemoveGroup(std::string_view id);
   const StringMap<Versioned<std::unique_ptr<Group>>>& groups() const { return groups_; }
   // Returns the IDs of all groups. They are sorted, so that the order of processing does not depend on a
@@ -85,7 +86,8 @@ class ShardCore {
   void ExpireWrites() { writes_.Expire(now.monotonic); }
   env::MonotonicTime NextDeadline() const { return std::min(timers.Next(), writes_.NextDeadline()); }
 
-  // Fails the waiting JoinGroup and SyncGroup requests of a group that is being discarded.
+  // Fails the waiting JoinGroup and SyncGroup requests of a group that is being discarded. The group and its
+  // timers are not removed.
   void DropGroup(Group& group, ErrorCode error);
 
   // Returns the size of the records that the running operation has appended so far.

@@ -59,8 +59,8 @@ class PendingWrites {
     effects_.writes.push_back({last_position_, std::move(records)});
   }
 
-  // Completes the writes up to `position`, whose first record has the log offset `base_offset`. For each
-  // write, it first calls `commit(changes, offset of the write's first record)`.
+  // Completes the pending writes up to `position`. `base_offset` is the log offset of the first record of the
+  // oldest of them. For each write, it first calls `commit(changes, offset of the write's first record)`.
   template <typename Commit>
   void OnWritten(WritePosition position, int64_t base_offset, Commit&& commit) {
     DOHLE_CHECK(position > committed_ && position <= last_position_);

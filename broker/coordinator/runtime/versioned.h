@@ -57,10 +57,11 @@ class Versioned {
     }
   }
 
-  // Discards all versions after `committed`, and calls `dropped` with each of their values.
+  // Discards all versions after the position `last_kept`, which need not be committed, and calls `dropped`
+  // with each of their values.
   template <typename Dropped>
-  void Revert(WritePosition committed, Dropped&& dropped) {
-    while (newest_.position > committed) {
+  void Revert(WritePosition last_kept, Dropped&& dropped) {
+    while (newest_.position > last_kept) {
       DOHLE_CHECK(newest_.older != nullptr);
       if (newest_.value) dropped(*newest_.value);
       Version older = std::move(*newest_.older);

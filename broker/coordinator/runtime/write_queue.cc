@@ -31,7 +31,8 @@ std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms
   for (const Record& record : records) builder.Append(timestamp_ms, record.key, record.value);
   StatusOr<std::string> batch = builder.Build();
   if (batch.ok()) return *std::move(batch);
-  DOHLE_CHECK(codec != kafka::Codec::kNone);  // Only compression can fail.
+  // Without compression, only a batch of more than 1 GiB fails, and the memory limits keep writes far smaller.
+  DOHLE_CHECK(codec != kafka::Codec::kNone);
   return EncodeBatch(records, timestamp_ms);
 }
 
