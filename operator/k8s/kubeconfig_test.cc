@@ -131,7 +131,8 @@ users:
 class PluginTest : public KubeconfigTest {
  protected:
   // Reads the kubeconfig `text` with a fake plugin whose output or error is `printed`.
-  StatusOr<ServerAccess> Ask(const std::string& text, StatusOr<std::string> printed, bool terminal = false) {
+  StatusOr<ServerAccess> ReadWithPlugin(const std::string& text, StatusOr<std::string> printed,
+                                        bool terminal = false) {
     EXPECT_TRUE(files_.WriteFileAtomically(kPath, text).ok());
     PluginHost host;
     host.terminal = terminal;
@@ -156,7 +157,7 @@ class PluginTest : public KubeconfigTest {
 };
 
 TEST_F(PluginTest, ProvidesToken) {
-  const StatusOr<ServerAccess> access = Ask(kWithPlugin, Credential(R"({"token": "t"})"));
+  const StatusOr<ServerAccess> access = ReadWithPlugin(kWithPlugin, Credential(R"({"token": "t"})"));
   ASSERT_TRUE(access.ok()) << access.status();
   EXPECT_EQ(access->token, "t");
   EXPECT_EQ(access->server, "https://eks.example");
@@ -176,7 +177,7 @@ TEST_F(PluginTest, ProvidesToken) {
 TEST_F(PluginTest, ProvidesCertificateAndMayPromptUser) {
   const std::string status = R"({"clientCertificateData": "CERT", "clientKeyData": "KEY"})";
   const StatusOr<ServerAccess> access =
-      Ask(With("command: aws", "command: bin/me"), Credential(status), true);
+      ReadWithPlugin(With("command: aws", "command: bin/me"), Credential(status), true);
   ASSERT_TRUE(access.ok()) << access.status();
   EXPECT_EQ(access->client_certificate, "CERT");
   EXPECT_EQ(access->client_key, "KEY");
@@ -184,12 +185,12 @@ TEST_F(PluginTest, ProvidesCertificateAndMayPromptUser) {
   EXPECT_EQ(asked_[0].argv[0], "/home/me/.kube/bin/me")
       << "A relative path starts at the kubeconfig's directory.";
   EXPECT_TRUE(asked_[0].inherit_stdin);
-  ASSERT_TRUE(Ask(With("IfAvailable", "Never"), Credential(status), true).ok());
+  ASSERT_TRUE(ReadWithPlugin(With("IfAvailable", "Never"), Credential(status), true).ok());
   EXPECT_FALSE(asked_[1].inherit_stdin);
 }
 
 TEST_F(PluginTest, IsNotRunIfUserHasToken) {
-  const StatusOr<ServerAccess> access = Ask(With("    exec:", "    token: mine\n    exec:"), "");
+  const StatusOr<ServerAccess> access = ReadWithPlugin(With("    exec:", "    token: mine\n    exec:"), "");
   ASSERT_TRUE(access.ok()) << access.status();
   EXPECT_EQ(access->token, "mine");
   EXPECT_TRUE(asked_.empty());
@@ -197,7 +198,7 @@ TEST_F(PluginTest, IsNotRunIfUserHasToken) {
 
 TEST_F(PluginTest, SaysWhatIsWrong) {
   const auto refusal = [this](const std::string& text, StatusOr<std::string> printed) {
-    return std::string(Message(Ask(text, std::move(printed)).status()));
+    return std::string(Message(ReadWithPlugin(text, std::move(printed)).status()));
   };
   EXPECT_THAT(refusal(kWithPlugin, MakeStatus(StatusCode::kNotFound, "cannot run aws")),
               HasSubstr("/home/me/.kube/config: cannot run aws\nInstall it."));

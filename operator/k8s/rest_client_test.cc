@@ -143,7 +143,7 @@ env::Task<void> BadNames(RestClientFixture* t) {
 }
 TEST_F(RestClientTest, NeverDeletesACollectionByMistake) { Run(BadNames(this)); }
 
-env::Task<void> HalfAnswer(RestClientFixture* t) {
+env::Task<void> TruncatedResponse(RestClientFixture* t) {
   auto client = t->Connect();
   const std::string whole = CompleteResponse(200, R"({"metadata": {"name": "p"}})");
   t->server->QueueResponse(Script{Step{whole.substr(0, whole.size() - 5), nullptr, true}});
@@ -160,7 +160,7 @@ env::Task<void> HalfAnswer(RestClientFixture* t) {
   t->server->QueueResponse(whole);
   EXPECT_TRUE((co_await GetP(client.get())).ok());
 }
-TEST_F(RestClientTest, SurvivesMalformedResponses) { Run(HalfAnswer(this)); }
+TEST_F(RestClientTest, SurvivesMalformedResponses) { Run(TruncatedResponse(this)); }
 
 env::Task<void> Unreachable(RestClientFixture* t) {
   auto client = t->Connect();

@@ -92,7 +92,7 @@ class RestClientTlsTest : public ::testing::Test {
   RestClientTlsTest() : posix_({.event_loops = 1, .io_threads = 1, .own_process = false}) { posix_.Start(); }
 
   static std::string Pem(const std::string& name) { return Content(folder_ + "/" + name); }
-  static env::Task<StatusOr<Json>> Ask(env::Env* env, const ServerAccess* access) {
+  static env::Task<StatusOr<Json>> SendRequest(env::Env* env, const ServerAccess* access) {
     auto client = RestClient::Open(*access, {}, *env);
     if (!client.ok()) co_return client.status();
     ObjectName name{"", "x"};
@@ -100,7 +100,8 @@ class RestClientTlsTest : public ::testing::Test {
   }
   // Returns the client's name as the server sees it, or the error if the request fails.
   std::string Seen(const ServerAccess& access) {
-    const StatusOr<Json> answer = env::RunAndWait(*posix_.env().executors[0], Ask(&posix_.env(), &access));
+    const StatusOr<Json> answer =
+        env::RunAndWait(*posix_.env().executors[0], SendRequest(&posix_.env(), &access));
     return answer.ok() ? FindString(*answer, "metadata.name") : answer.status().ToString();
   }
 

@@ -179,11 +179,11 @@ TEST_F(RestWatchTest, EndsWithItsClient) {
   for (int i = 0; i < 20; ++i) Run(ClientGone(this));
 }
 
-env::Task<void> NeverAnswered(RestClientFixture* t) {
+env::Task<void> NoResponse(RestClientFixture* t) {
   auto client = t->Connect(absl::Milliseconds(20));
   EXPECT_EQ((co_await Open(client.get())).status().code(), StatusCode::kDeadlineExceeded);
 }
-TEST_F(RestWatchTest, TimesOutIfServerDoesNotRespond) { Run(NeverAnswered(this)); }
+TEST_F(RestWatchTest, TimesOutIfServerDoesNotRespond) { Run(NoResponse(this)); }
 
 env::Task<void> Slow(RestClientFixture* t) {
   constexpr int kEvents = 400;

@@ -29,7 +29,8 @@ inline constexpr std::string_view kNamespaceFinalizer = "kubernetes";
 // and the status, but not the name or the namespace.
 using AdmissionRule = std::function<Status(k8s::Json& object, const k8s::Json* before)>;
 
-// The object that a request addresses. It is valid until that object is changed.
+// The object that a request addresses. Changing that object invalidates `record`, and `object` keeps the
+// old content. Call Locate() again before another Create(), Update() or Delete().
 struct RequestTarget {
   const Kind* kind;
   k8s::ObjectName name;

@@ -23,7 +23,7 @@ std::string Address() {
   return ChooseLoopbackAddress("/data", kName, [](const std::string&) { return false; });
 }
 
-env::Task<http::HttpResponse> Answer(int status) {
+env::Task<http::HttpResponse> Respond(int status) {
   http::HttpResponse response;
   response.status = status;
   co_return response;
@@ -75,7 +75,7 @@ class PodRunnerTest : public StoreTest {
   // Starts a server that responds to the broker's probes with the HTTP status in `*status`.
   void Serve(int* status) {
     std::vector<http::HttpRoute> routes;
-    routes.push_back({"/readyz", [status] { return Answer(*status); }});
+    routes.push_back({"/readyz", [status] { return Respond(*status); }});
     server_ = http::HttpServer::Listen(host_.env(), {"", 9404}, std::move(routes)).value();
   }
 

@@ -82,7 +82,7 @@ class ServiceProxyTest : public StoreTest {
     }
     out->emplace(std::move(answer));
   }
-  std::string Ask(uint16_t port, std::string data = "hello") {
+  std::string RoundTrip(uint16_t port, std::string data = "hello") {
     std::optional<std::string> answer;
     env::Spawn(*client_.env().executors[0], AskTask(&client_.env(), port, std::move(data), &answer));
     EXPECT_TRUE(world().RunUntil([&] { return answer.has_value(); }, absl::Minutes(5)));
@@ -96,30 +96,30 @@ class ServiceProxyTest : public StoreTest {
 
 TEST_F(ServiceProxyTest, ForwardsToReadyPodsInRoundRobinOrder) {
   AddService(30092);
-  EXPECT_EQ(Ask(30092), "") << "The Service has no Pod yet.";
+  EXPECT_EQ(RoundTrip(30092), "") << "The Service has no Pod yet.";
   AddPod("p0", "127.0.1.1", true);
   AddPod("p1", "127.0.1.2", false);
-  EXPECT_EQ(Ask(30092), "p0hello");
-  EXPECT_EQ(Ask(9092), "p0hello");
+  EXPECT_EQ(RoundTrip(30092), "p0hello");
+  EXPECT_EQ(RoundTrip(9092), "p0hello");
   SetReady("p1", "127.0.1.2", true);
-  const std::string one = Ask(30092).substr(0, 2);
-  const std::string two = Ask(30092).substr(0, 2);
+  const std::string one = RoundTrip(30092).substr(0, 2);
+  const std::string two = RoundTrip(30092).substr(0, 2);
   EXPECT_NE(one, two);
   SetReady("p0", "127.0.1.1", false);
-  EXPECT_EQ(Ask(30092), "p1hello");
+  EXPECT_EQ(RoundTrip(30092), "p1hello");
   const std::string large(300'000, 'x');
-  EXPECT_EQ(Ask(30092, large), "p1" + large);
+  EXPECT_EQ(RoundTrip(30092, large), "p1" + large);
 }
 
 TEST_F(ServiceProxyTest, FollowsTheService) {
   AddPod("p0", "127.0.1.1", true);
   AddService(30092);
   AddService(30093);
-  EXPECT_EQ(Ask(30092), "");
-  EXPECT_EQ(Ask(30093), "p0hello");
+  EXPECT_EQ(RoundTrip(30092), "");
+  EXPECT_EQ(RoundTrip(30093), "p0hello");
   ASSERT_TRUE(Do(store().Delete(k8s::kServices, {"default", "s"}, {})).ok());
   world().RunFor(absl::Milliseconds(100));
-  EXPECT_EQ(Ask(30093), "");
+  EXPECT_EQ(RoundTrip(30093), "");
 }
 
 TEST_F(ServiceProxyTest, TakesAPortOnceItIsFree) {
@@ -129,13 +129,13 @@ TEST_F(ServiceProxyTest, TakesAPortOnceItIsFree) {
       node().env().transport.Listen(taken, node().env().executors, [](std::unique_ptr<env::Connection>) {});
   ASSERT_TRUE(other.ok());
   AddService(30092);
-  EXPECT_EQ(Ask(30092), "p0hello");
+  EXPECT_EQ(RoundTrip(30092), "p0hello");
   ASSERT_EQ(proxy_->errors().size(), 1U);
   EXPECT_TRUE(proxy_->errors()[0].starts_with("Cannot expose Service default/s on port 9092: "))
       << proxy_->errors()[0];
   other->reset();
   world().RunFor(kListenRetryDelay);
-  EXPECT_EQ(Ask(9092), "p0hello");
+  EXPECT_EQ(RoundTrip(9092), "p0hello");
   EXPECT_TRUE(proxy_->errors().empty());
 }
 
@@ -164,7 +164,7 @@ TEST_F(ServiceProxyTest, StopClosesConnections) {
   world().RunFor(absl::Seconds(1));
   EXPECT_EQ(answer, "p0");
   proxy_->Stop();
-  EXPECT_EQ(Ask(30092), "");
+  EXPECT_EQ(RoundTrip(30092), "");
 }
 
 }  // namespace
