@@ -39,9 +39,9 @@ uint32_t Crc32cExtend(uint32_t crc, std::string_view data) {
   // ISA-L takes a mutable pointer but does not write through it. Its length is an int, hence the chunks.
   auto* bytes = reinterpret_cast<unsigned char*>(const_cast<char*>(data.data()));
   size_t left = data.size();
-  constexpr size_t kMost = size_t{1} << 30;
+  constexpr size_t kMaxChunkBytes = size_t{1} << 30;
   while (left > 0) {
-    const size_t chunk = left < kMost ? left : kMost;
+    const size_t chunk = left < kMaxChunkBytes ? left : kMaxChunkBytes;
     state = crc32_iscsi(bytes, static_cast<int>(chunk), state);
     bytes += chunk;
     left -= chunk;

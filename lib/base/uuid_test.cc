@@ -10,7 +10,7 @@ TEST(UuidTest, PrintsAsKafkaDoes) {
   EXPECT_EQ(ToString(kMetadataTopicId), "AAAAAAAAAAAAAAAAAAAAAQ");
 }
 
-TEST(UuidTest, ParsesWhatItPrints) {
+TEST(UuidTest, ParsesItsOwnText) {
   const Uuid id(0x0123456789abcdefULL, 0xfedcba9876543210ULL);
   EXPECT_EQ(Uuid::Parse(ToString(id)), id);
 }

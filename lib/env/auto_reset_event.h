@@ -1,5 +1,5 @@
-// AutoResetEvent is an auto-reset event that wakes a background coroutine when there is work for it. If Notify() is
-// called while no coroutine is waiting, the next wait returns immediately. Several calls count as one.
+// AutoResetEvent wakes a background coroutine when there is work for it. If Notify() is called while no
+// coroutine is waiting, the next wait returns immediately. Several calls count as one.
 //
 //   for (;;) { ... co_await wake_up.WaitFor(absl::Seconds(1)); }  // Other code calls wake_up.Notify().
 //

@@ -7,8 +7,8 @@
 //     ...
 //   }
 //
-// Use this class instead of YieldCounter (yield.h) if a client decides how expensive one iteration is. A TimeSlice
-// belongs to one coroutine, and it must be used on the thread of an executor.
+// Use this class instead of YieldCounter (yield.h) if a client decides how expensive one iteration is. A
+// TimeSlice belongs to one coroutine, and it must be used on the thread of an executor.
 #pragma once
 
 #include <cstdint>

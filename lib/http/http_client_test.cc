@@ -30,7 +30,7 @@ TEST(HttpClientResponse, IsParsedInEveryForm) {
   EXPECT_FALSE(ParseHttpResponse("HTTP/1.0 200 OK\r\n\r\nto the end", false).ok());
 }
 
-TEST(HttpClientResponse, RefusesWhatIsNone) {
+TEST(HttpClientResponse, RejectsMalformedResponses) {
   for (const char* bad : {"x", "HTTQ", "HTTP/2 200\r\n\r\n", "HTTP/1.1 20 OK\r\n\r\n", "HTTP/1.1 abc\r\n\r\n",
                           "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n",
                           "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nx\r\n"})

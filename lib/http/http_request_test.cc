@@ -7,7 +7,7 @@ namespace {
 
 using Kind = HttpParse::Kind;
 
-TEST(HttpRequest, ParsesWhatPrometheusAndCurlSend) {
+TEST(HttpRequest, ParsesRequestsOfPrometheusAndCurl) {
   const std::string head =
       "GET /metrics?name=a HTTP/1.1\r\nHost: a:1\r\nAccept: */*\r\nConnection: Close\r\n\r\n";
   const HttpParse parse = ParseHttpRequest(head + "GET /next");
@@ -30,7 +30,7 @@ TEST(HttpRequest, EveryPrefixIsIncomplete) {
   EXPECT_FALSE(parse.request.has_body);
 }
 
-TEST(HttpRequest, RefusesWhatIsNone) {
+TEST(HttpRequest, RejectsMalformedRequests) {
   for (const char* bad :
        {"\r\n\r\n", "GET\r\n\r\n", "GET /\r\n\r\n", "GET / HTTP/2\r\n\r\n", "GET a HTTP/1.1\r\n\r\n",
         "GET / HTTP/1.1\r\nno colon\r\n\r\n", "GET / HTTP/1.1\r\n: x\r\n\r\n", "GET / / HTTP/1.1\r\n\r\n",

@@ -136,7 +136,7 @@ TEST(MetadataRecordTest, FramedRoundTrip) {
   EXPECT_EQ(InfoOf(*decoded).name, "TopicRecord");
 }
 
-TEST(MetadataRecordTest, RefusesWhatItDoesNotKnow) {
+TEST(MetadataRecordTest, RejectsUnknownRecords) {
   EXPECT_EQ(DecodeMetadataRecord(std::string_view("\x01\x7f\x00", 3)).status().code(),
             absl::StatusCode::kUnimplemented);
   EXPECT_EQ(DecodeMetadataRecord(std::string_view("\x02\x02\x00", 3)).status().code(),

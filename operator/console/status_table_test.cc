@@ -72,7 +72,7 @@ TEST(StatusTable, AlignsItsColumns) {
             "a       yes    3           2.0 KiB  0 B/s    0 B/s  600 records, 12 s (readers)  \n");
 }
 
-TEST(StatusTable, TellsWhatIsWrong) {
+TEST(StatusTable, ShowsProblems) {
   TableInput input;
   input.clusters[{"default", "quickstart"}] = Cluster();
   input.clusters[{"default", "quickstart"}].conditions.push_back(

@@ -3,7 +3,7 @@
 // store.
 //
 // The caller starts in this order: OpenStore(), the Operator, Start(). It stops in this order:
-// StopApplyingManifests(), the Operator, Stop().
+// StopApplyingManifests(), the Operator, Stop(). The Operator uses the store, so it must be destroyed first.
 //
 // The data directory (DIR/.dohle by default) contains the stored objects and the brokers' volumes and logs.
 // The class is not thread-safe and must be used on the first executor.
@@ -46,7 +46,8 @@ class LocalMode {
   Status Start(const env::Endpoint& http);
   // Stops reading the manifest directory.
   void StopApplyingManifests();
-  // Stops the proxy and shuts the brokers down gracefully. Their Pods remain in the store.
+  // Stops the proxy and shuts the brokers down gracefully. Their Pods remain in the store. Background tasks
+  // may still refer to this object, so the caller must stop the executor before destroying it.
   env::Task<void> Stop();
 
   // Returns the current errors in the manifests, followed by those of the proxy.

@@ -58,6 +58,7 @@ class Measurements {
   // Returns the latest lag in the cluster of the target `key`, or null before the first measurement.
   std::shared_ptr<const kafka::lag::LagSnapshot> Lag(const std::string& key) const;
 
+  // Writes the latest measurements to `sink` as metrics. Writes nothing while Options::active returns false.
   void Collect(runtime::MetricSink& sink) const;
 
  private:

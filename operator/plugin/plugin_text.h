@@ -9,7 +9,9 @@
 
 namespace dohle::plugin {
 
+// Returns a summary of the Cluster, followed by its brokers, its dedicated controllers and its plan.
 std::string StatusText(const k8s::Json& cluster);
+// Returns the numbered steps in the Cluster's status.plan.
 std::string PlanText(const k8s::Json& cluster);
 
 // Returns `objects` as a JSON List that users can share. Removes managedFields. Redacts strings and numbers

@@ -31,6 +31,7 @@ class EventLoop : public Executor {
     ~Handler() = default;
   };
 
+  // `clock` must outlive the loop. `index` appears only in the name of the thread.
   EventLoop(const Clock& clock, int index);
   ~EventLoop() override;
 

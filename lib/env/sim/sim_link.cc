@@ -27,7 +27,7 @@ bool SimLink::Joins(const std::string& a, const std::string& b) const {
 }
 
 void SimLink::NotifyPeer(int side) {
-  if (SimEnd* told = end(side).end) told->OnChange();
+  if (SimEnd* listener = end(side).end) listener->OnChange();
 }
 
 void SimLink::Fail(int side) {
@@ -35,7 +35,7 @@ void SimLink::Fail(int side) {
   NotifyPeer(side);
 }
 
-void SimLink::Attach(int side, SimEnd* told) { end(side).end = told; }
+void SimLink::Attach(int side, SimEnd* listener) { end(side).end = listener; }
 
 void SimLink::Detach(int side) {
   if (std::exchange(end(side).gone, true)) return;
@@ -83,8 +83,8 @@ void SimLink::Arrive(int from) {
   direction.in_flight.pop_front();
   const int to = 1 - from;
   if (end(to).gone) {
-    const bool answers = segment.kind == Kind::kData && network_.IsUp(endpoint(to).host);
-    if (answers && !end(from).gone) Send(to, {Kind::kReset, {}});
+    const bool resets = segment.kind == Kind::kData && network_.IsUp(endpoint(to).host);
+    if (resets && !end(from).gone) Send(to, {Kind::kReset, {}});
     return;
   }
   switch (segment.kind) {

@@ -41,12 +41,14 @@ class SimScheduler {
   // Returns a hash of the scheduling decisions so far and of their times.
   uint64_t trace() const { return trace_; }
   Xoshiro& random() { return random_; }
+  // Discards the work that After() has scheduled. The work of the executors is kept.
   void Clear() { events_.Clear(); }
 
  private:
   // Returns the time of the next piece of work, and stores the executors that are ready at that time in
   // `ready_`.
   MonotonicTime FindReady();
+  // Mixes `word` into the hash that trace() returns.
   void Note(uint64_t word);
 
   Xoshiro random_;

@@ -33,7 +33,7 @@ struct SimTransport::NodeIncarnation {
 namespace {
 
 using NodeIncarnation = SimTransport::NodeIncarnation;
-using Answer = StatusOr<std::shared_ptr<SimLink>>;
+using ConnectResult = StatusOr<std::shared_ptr<SimLink>>;
 constexpr size_t kCopyBytes = size_t{64} << 10;
 
 class SimConnection final : public Connection, private SimEnd {
@@ -134,16 +134,16 @@ class SimListener : public Listener {
 struct Attempt {
   std::shared_ptr<NodeIncarnation> client;
   std::shared_ptr<SimLink> link;
-  std::shared_ptr<OneShot<Answer>> answered;
+  std::shared_ptr<OneShot<ConnectResult>> connect_result;
 
-  void Answered(bool accepted) const {
+  void Complete(bool accepted) const {
     if (!accepted) {
-      answered->Set(Refused(link->endpoint(1)));
+      connect_result->Set(Refused(link->endpoint(1)));
     } else if (!client->alive) {
       link->Vanish(0);
     } else {
       client->Hold(link, 0);
-      if (answered->Set(link)) return;
+      if (connect_result->Set(link)) return;
       client->LetGo(link.get(), 0);
       link->Abort(0);  // The connection attempt has already timed out.
     }
@@ -157,7 +157,7 @@ void ArriveAtServer(SimNetwork& network, const Attempt& attempt) {
   const bool accepted = port != nullptr && port->accept != nullptr;
   if (accepted) port->accept(attempt.link);
   network.Transmit(server.host, attempt.link->endpoint(0).host,
-                   [attempt, accepted] { attempt.Answered(accepted); });
+                   [attempt, accepted] { attempt.Complete(accepted); });
 }
 
 }  // namespace
@@ -214,10 +214,10 @@ Task<StatusOr<std::unique_ptr<Connection>>> SimTransport::Connect(Executor& exec
   const Endpoint client{incarnation->host, network.EphemeralPort(incarnation->host)};
   auto link = std::make_shared<SimLink>(network, client, server);
   link->set_number(network.AddLink(link));
-  auto answered = std::make_shared<OneShot<Answer>>();
-  const Attempt attempt{incarnation, link, answered};
+  auto connect_result = std::make_shared<OneShot<ConnectResult>>();
+  const Attempt attempt{incarnation, link, connect_result};
   network.Transmit(client.host, server.host, [&network, attempt] { ArriveAtServer(network, attempt); });
-  const std::optional<Answer> response = co_await answered->WaitFor(timeout);
+  const std::optional<ConnectResult> response = co_await connect_result->WaitFor(timeout);
   if (!response) {
     co_return MakeStatus(StatusCode::kDeadlineExceeded, "timed out connecting to {}", ToString(endpoint));
   }

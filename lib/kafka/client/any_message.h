@@ -5,7 +5,7 @@
 //
 //   AnyRequest request(std::move(vote_request));
 //   StatusOr<RawResponse> raw = co_await connection.CallRaw(std::move(request), version);
-//   StatusOr<Answer<VoteResponse>> answer = DecodeResponse<VoteResponse>(std::move(raw));
+//   StatusOr<DecodedResponse<VoteResponse>> response = DecodeResponse<VoteResponse>(std::move(raw));
 #pragma once
 
 #include <cstdint>

@@ -294,18 +294,18 @@ env::Task<std::vector<StatusOr<NodeId>>> ClusterClient::FindCoordinators(std::ve
   for (const std::string& group : groups) {
     if (!coordinators_.contains(std::string_view(group))) unknown.push_back(group);
   }
-  Status asked;
-  for (size_t begin = 0; begin < unknown.size() && asked.ok(); begin += kMaxGroupsPerRequest) {
+  Status lookup;
+  for (size_t begin = 0; begin < unknown.size() && lookup.ok(); begin += kMaxGroupsPerRequest) {
     const size_t end = std::min(begin + kMaxGroupsPerRequest, unknown.size());
     std::vector<std::string> part(unknown.begin() + static_cast<ptrdiff_t>(begin),
                                   unknown.begin() + static_cast<ptrdiff_t>(end));
-    asked = co_await FindCoordinatorsOf(std::move(part));
+    lookup = co_await FindCoordinatorsOf(std::move(part));
   }
-  if (asked.ok()) asked = MakeStatus(StatusCode::kUnavailable, "the response does not include the group");
+  if (lookup.ok()) lookup = MakeStatus(StatusCode::kUnavailable, "the response does not include the group");
   std::vector<StatusOr<NodeId>> found;
   for (const std::string& group : groups) {
     const auto it = coordinators_.find(std::string_view(group));
-    found.push_back(it == coordinators_.end() ? StatusOr<NodeId>(asked) : it->second);
+    found.push_back(it == coordinators_.end() ? StatusOr<NodeId>(lookup) : it->second);
   }
   // Errors are returned but not cached, so the next call asks again.
   for (const std::string& group : groups) {

@@ -42,7 +42,7 @@ struct ClusterClientOptions {
   // The initial and the maximum backoff between connection attempts.
   absl::Duration initial_backoff = absl::Milliseconds(100);
   absl::Duration max_backoff = absl::Seconds(5);
-  absl::Duration metadata_max_age = absl::Minutes(1);  // How long the list of brokers is cached.
+  absl::Duration metadata_max_age = absl::Minutes(1);  // The list of brokers is cached for this long.
 };
 
 // Selects the broker that receives a request.

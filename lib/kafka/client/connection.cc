@@ -86,11 +86,11 @@ env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, i
   if (!prepared.ok()) co_return prepared.status();
   const std::shared_ptr<State> state = state_;
   if (!state->failure.ok()) co_return state->failure;
-  auto answered = std::make_shared<env::OneShot<State::Received>>();
-  state->waiting.emplace(prepared->correlation_id, answered);
+  auto pending = std::make_shared<env::OneShot<State::Received>>();
+  state->waiting.emplace(prepared->correlation_id, pending);
   Status sent = Send(std::move(prepared->bytes));
   if (!sent.ok()) co_return sent;
-  std::optional<State::Received> received = co_await answered->WaitFor(state->options.request_timeout);
+  std::optional<State::Received> received = co_await pending->WaitFor(state->options.request_timeout);
   if (!received) {
     Status late = MakeStatus(StatusCode::kDeadlineExceeded, "{} did not respond in time",
                              env::ToString(state->stream->peer()));

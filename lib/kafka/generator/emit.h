@@ -18,6 +18,7 @@ std::string Include(const Message& message);
 
 // Returns a lower bound, over all versions, for the encoded size of `message_struct`. It is at least 1.
 int MinSize(const Message& message, const Struct& message_struct);
+// Returns the same lower bound for one element of the field `array`.
 int MinElementSize(const Message& message, const Field& array);
 
 // Return the text of the header and of the source file for one message.
