@@ -6,7 +6,6 @@
 #include "lib/kafka/lag/lag_series.h"
 #include "operator/metering/cluster_meter.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
-#include "operator/reconcile/resync_interval.h"
 
 namespace dohle {
 namespace {

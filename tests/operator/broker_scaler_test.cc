@@ -22,7 +22,7 @@
 #include "lib/kafka/messages/list_partition_reassignments_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
-#include "operator/reconcile/cluster/testing/test_objects.h"
+#include "operator/reconcile/membership/testing/test_objects.h"
 #include "operator/resources/names.h"
 #include "tests/operator/api_fixture.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "operator/reconcile/event_sink.h"
+#include "operator/reconcile/common/event_sink.h"
 
 namespace dohle::tests {
 

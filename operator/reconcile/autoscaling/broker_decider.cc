@@ -9,8 +9,8 @@
 #include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/autoscaling/number_format.h"
-#include "operator/reconcile/byte_size_text.h"
-#include "operator/reconcile/message_text.h"
+#include "operator/reconcile/common/byte_size_text.h"
+#include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/balancing/testing/test_topology.h"
-#include "operator/reconcile/testing/test_plan_cases.h"
+#include "operator/reconcile/common/testing/test_plan_cases.h"
 
 namespace dohle::reconcile {
 namespace {

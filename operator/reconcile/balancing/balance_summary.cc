@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "operator/reconcile/byte_size_text.h"
-#include "operator/reconcile/message_text.h"
+#include "operator/reconcile/common/byte_size_text.h"
+#include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
 namespace {

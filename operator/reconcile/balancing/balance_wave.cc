@@ -7,8 +7,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "operator/reconcile/balancing/disks.h"
-#include "operator/reconcile/byte_size_text.h"
-#include "operator/reconcile/message_text.h"
+#include "operator/reconcile/common/byte_size_text.h"
+#include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -7,7 +7,7 @@
 #include "lib/base/status.h"
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
-#include "operator/reconcile/cluster/cluster_resource.h"
+#include "operator/reconcile/state/cluster_resource.h"
 
 namespace dohle::reconcile {
 

@@ -14,7 +14,7 @@
 #include "lib/env/task.h"
 #include "lib/env/transport.h"
 #include "lib/http/http_client.h"
-#include "operator/reconcile/cluster/pod_state.h"
+#include "operator/reconcile/state/pod_state.h"
 
 namespace dohle::reconcile {
 

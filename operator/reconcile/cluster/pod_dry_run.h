@@ -8,7 +8,7 @@
 #include "lib/base/status.h"
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
-#include "operator/reconcile/cluster/cluster_plan.h"
+#include "operator/reconcile/plan/object_steps.h"
 
 namespace dohle::reconcile {
 

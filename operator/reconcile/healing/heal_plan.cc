@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/common/rough_duration.h"
 #include "operator/reconcile/healing/heal_safety.h"
-#include "operator/reconcile/message_text.h"
-#include "operator/reconcile/rough_duration.h"
 #include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {

@@ -6,8 +6,8 @@
 
 #include <algorithm>
 
+#include "operator/reconcile/common/testing/test_plan_cases.h"
 #include "operator/reconcile/healing/testing/test_input.h"
-#include "operator/reconcile/testing/test_plan_cases.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "operator/reconcile/message_text.h"
+#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/rolling/wave.h"
 
 namespace dohle::reconcile {

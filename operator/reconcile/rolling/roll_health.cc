@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "operator/reconcile/message_text.h"
-#include "operator/reconcile/rough_duration.h"
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/common/rough_duration.h"
 
 namespace dohle::reconcile {
 

@@ -8,9 +8,9 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
-#include "operator/reconcile/message_text.h"
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/common/rough_duration.h"
 #include "operator/reconcile/rolling/wave.h"
-#include "operator/reconcile/rough_duration.h"
 
 namespace dohle::reconcile {
 namespace {

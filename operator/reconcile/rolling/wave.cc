@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
-#include "operator/reconcile/message_text.h"
+#include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
 namespace {

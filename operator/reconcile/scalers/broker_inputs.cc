@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "operator/reconcile/cluster/replication_defaults.h"
+#include "operator/reconcile/config/replication_defaults.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/resources/names.h"
 

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "operator/reconcile/autoscaling/broker_decider.h"
-#include "operator/reconcile/cluster/cluster_plan.h"
-#include "operator/reconcile/cluster/cluster_resource.h"
 #include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/state/cluster_resource.h"
 
 namespace dohle::reconcile::autoscaling {
 

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/balancing/testing/test_topology.h"
-#include "operator/reconcile/cluster/testing/test_objects.h"
+#include "operator/reconcile/membership/testing/test_objects.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {

@@ -23,10 +23,10 @@
 #include "operator/k8s/client.h"
 #include "operator/reconcile/autoscaling/broker_decider.h"
 #include "operator/reconcile/autoscaling/broker_page.h"
-#include "operator/reconcile/cluster/cluster_plan.h"
-#include "operator/reconcile/cluster/cluster_resource.h"
-#include "operator/reconcile/event_sink.h"
+#include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
+#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/state/cluster_resource.h"
 #include "operator/runtime/informer.h"
 
 namespace dohle::reconcile::autoscaling {

@@ -9,7 +9,7 @@ dohle_library(reconcile_topic
        kafka_client kafka_lag nlohmann_json::nlohmann_json)
 
 dohle_test(reconcile_topic_test
-  SRCS ../resync_interval_test.cc broker_bytes_test.cc consumer_lag_test.cc growth_plan_test.cc topic_actions_test.cc
+  SRCS ../common/resync_interval_test.cc broker_bytes_test.cc consumer_lag_test.cc growth_plan_test.cc topic_actions_test.cc
        topic_config_test.cc topic_observer_test.cc topic_owners_test.cc topic_plan_test.cc topic_reassigner_test.cc
        topic_reconciler_test.cc topic_record_test.cc topic_replication_test.cc topic_throttle_test.cc
        topic_throughput_test.cc topic_tracker_test.cc topic_writer_test.cc

@@ -9,7 +9,7 @@
 #include "lib/base/check.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/api/config_keys.h"
-#include "operator/reconcile/message_text.h"
+#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/topic/topic_deletion.h"
 
 namespace dohle::reconcile {

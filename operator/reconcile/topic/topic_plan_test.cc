@@ -25,7 +25,7 @@
 
 #include "lib/base/check.h"
 #include "lib/kafka/client/kafka_status.h"
-#include "operator/reconcile/testing/test_plan_cases.h"
+#include "operator/reconcile/common/testing/test_plan_cases.h"
 
 namespace dohle::reconcile {
 namespace {

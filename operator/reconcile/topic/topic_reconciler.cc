@@ -4,7 +4,7 @@
 #include <tuple>
 #include <utility>
 
-#include "operator/reconcile/resync_interval.h"
+#include "operator/reconcile/common/resync_interval.h"
 #include "operator/reconcile/topic/topic_actions.h"
 #include "operator/reconcile/topic/topic_plan.h"
 

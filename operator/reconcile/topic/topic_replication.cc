@@ -7,9 +7,9 @@
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_wave.h"
-#include "operator/reconcile/byte_size_text.h"
-#include "operator/reconcile/message_text.h"
-#include "operator/reconcile/rough_duration.h"
+#include "operator/reconcile/common/byte_size_text.h"
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/common/rough_duration.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/node_hash_map.h"
-#include "operator/reconcile/event_sink.h"
+#include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/topic/topic_pass.h"
 
 namespace dohle::reconcile {

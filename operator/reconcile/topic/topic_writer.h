@@ -6,7 +6,7 @@
 
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
-#include "operator/reconcile/event_sink.h"
+#include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/topic/topic_pass.h"
 
 namespace dohle::reconcile {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "operator/api/time_text.h"
-#include "operator/reconcile/message_text.h"
+#include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
 namespace {

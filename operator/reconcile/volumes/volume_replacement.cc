@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "operator/api/quantity.h"
-#include "operator/reconcile/byte_size_text.h"
-#include "operator/reconcile/message_text.h"
+#include "operator/reconcile/common/byte_size_text.h"
+#include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
 namespace {

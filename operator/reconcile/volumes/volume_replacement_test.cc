@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/cluster/testing/test_topology.h"
+#include "operator/reconcile/kafka/testing/test_topology.h"
 #include "operator/reconcile/volumes/testing/test_claims.h"
 
 namespace dohle::reconcile {

@@ -16,7 +16,7 @@
 #include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
-#include "operator/reconcile/event_sink.h"
+#include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/reconcile/topic/topic_pass.h"
 #include "operator/reconcile/topic/topic_plan.h"

@@ -1,0 +1,335 @@
+#include "operator/reconcile/balancing/balance_steps.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "operator/api/quantity.h"
+#include "operator/reconcile/balancing/balance_plan.h"
+#include "operator/reconcile/balancing/balance_summary.h"
+#include "operator/reconcile/balancing/balance_wave.h"
+#include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/common/byte_size_text.h"
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/membership/desired_objects.h"
+#include "operator/resources/names.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// Hashes `text` with FNV-1a. The ID only has to be short enough to type, and it is not a secret.
+std::string Digest(std::string_view text) {
+  uint64_t hash = 14695981039346656037U;
+  for (const char c : text) {
+    hash ^= static_cast<unsigned char>(c);
+    hash *= 1099511628211U;
+  }
+  return fmt::format("{:08x}", static_cast<uint32_t>(hash ^ (hash >> 32)));
+}
+
+std::string PlanId(const ClusterResource& cluster, const Topology& topology, const BalanceGoals& goals) {
+  std::string text = fmt::format("{} {} after {}", cluster.meta.uid, cluster.spec.balance.tolerance_percent,
+                                 cluster.status.balance.finished);
+  for (const BrokerInfo& broker : topology.brokers) {
+    const auto has = [&](const std::vector<NodeId>& ids) {
+      return std::find(ids.begin(), ids.end(), broker.id) != ids.end();
+    };
+    const bool used = (goals.brokers.empty() || has(goals.brokers)) && !has(goals.drained);
+    if (used) text += fmt::format(" {}@{}", broker.id.value(), broker.rack);
+  }
+  return Digest(text);
+}
+
+int64_t Quantity(const std::string& text) { return api::ParseQuantity(text).value_or(0); }
+
+// Returns the moves of `wave` that drain brokers if `drains` is true, and all other moves otherwise.
+ReassignPartitions MovesOf(const BalancePlan& plan, const BalanceWave& wave, bool drains) {
+  ReassignPartitions moves;
+  for (size_t i = 0; i < wave.started.size(); ++i) {
+    if ((plan.moves[wave.started[i]].reason == MoveReason::kDrain) == drains)
+      moves.moves.push_back(wave.reassign.moves[i]);
+  }
+  return moves;
+}
+
+class Steps {
+ public:
+  explicit Steps(const ClusterResource& cluster) : cluster_(cluster) {}
+
+  void ReportBlocks(const BalancePlan& plan) {
+    if (!plan.load_wait_reason.empty()) {
+      PlannedStep& step =
+          Add("ReassignPartitions", "the load of the brokers should be balanced", std::nullopt);
+      step.description.blocked_by = plan.load_wait_reason;
+      step.waiting = true;
+    }
+    for (const BalanceBlock& block : plan.blocks) {
+      if (block.reason == MoveReason::kDrain) continue;
+      Add("ReassignPartitions", "some replicas need to be moved or added", std::nullopt)
+          .description.blocked_by = block.message;
+    }
+  }
+
+  // Adds the step that starts the next wave, or one that explains why it waits. `id` is the approved plan, or
+  // "".
+  void StartWave(const BalancePlan& plan, const BalanceWave& wave, const std::string& id) {
+    std::string reason = BalanceSummary(plan);
+    if (!id.empty()) reason += fmt::format("; plan {} is approved", id);
+    ReassignPartitions moves = MovesOf(plan, wave, /*drains=*/false);
+    if (!moves.moves.empty()) {
+      if (wave.waiting > 0)
+        reason += fmt::format("; the first batch has {}", CountText(moves.moves.size(), "partition"));
+      Add("ReassignPartitions", std::move(reason), std::move(moves));
+    } else if (wave.waiting > 0) {
+      PlannedStep& step = Add("ReassignPartitions", reason, std::nullopt);
+      step.description.blocked_by = wave.wait_reason;
+      step.waiting = true;
+    }
+  }
+  void Elect(const BalanceWave& wave) {
+    if (wave.elect.partitions.empty()) return;
+    Add("ElectLeaders",
+        fmt::format("the preferred replica takes over the leadership of {}",
+                    CountText(wave.elect.partitions.size(), "partition")),
+        wave.elect);
+  }
+
+  // Adds the step that is shown while all moves have started and some are still copying.
+  void AwaitCopies(const BalanceWave& wave) {
+    PlannedStep& step = Add("ReassignPartitions", "all planned moves have started", std::nullopt);
+    step.description.blocked_by = fmt::format("the brokers are still copying {} with a total size of {}",
+                                              CountText(wave.in_progress, "partition"),
+                                              BytesText(static_cast<double>(wave.bytes_in_progress)));
+    step.waiting = true;
+  }
+
+  // `left` is the number of replicas that remain on the drained brokers.
+  void Drain(const BalancePlan& plan, const BalanceWave& wave, const std::vector<NodeId>& drained,
+             int64_t left) {
+    std::vector<int32_t> ids;
+    for (const NodeId id : drained) ids.push_back(id.value());
+    const std::string object = fmt::format("Broker/{}", fmt::join(ids, ","));
+    ReassignPartitions moves = MovesOf(plan, wave, /*drains=*/true);
+    if (!moves.moves.empty()) {
+      std::string reason = fmt::format("the operator moves {} of {} to the remaining brokers",
+                                       moves.moves.size(), CountText(left, "replica"));
+      PlannedStep& step = Add("MoveReplicas", std::move(reason), std::move(moves));
+      step.description.object = object;
+      step.background = false;
+      return;
+    }
+    PlannedStep& wait = Add(
+        "MoveReplicas",
+        fmt::format("{} must still move to the remaining brokers", CountText(left, "replica")), std::nullopt);
+    wait.description.object = object;
+    wait.background = false;
+    const auto block = std::find_if(plan.blocks.begin(), plan.blocks.end(),
+                                    [](const BalanceBlock& b) { return b.reason == MoveReason::kDrain; });
+    if (block != plan.blocks.end()) {
+      wait.description.blocked_by = block->message;
+      return;
+    }
+    wait.description.blocked_by = wave.waiting > 0 ? wave.wait_reason : "the replicas are being copied";
+    wait.waiting = wave.waiting == 0 || wave.in_progress > 0 || wave.held;
+  }
+
+  void RequestApproval(const BalancePlan& plan, const std::string& id) {
+    PlannedStep& step =
+        Add("ReassignPartitions", fmt::format("{}; this is plan {}", BalanceSummary(plan), id), std::nullopt);
+    step.description.blocked_by =
+        fmt::format("the plan has not started because it waits for approval; set the annotation {} to {}",
+                    resources::kApproveAnnotation, id);
+  }
+
+  void Throttle(AlterConfigs changes) {
+    if (changes.changes.empty()) return;
+    const bool sets =
+        std::any_of(changes.changes.begin(), changes.changes.end(),
+                    [](const AlterConfigs::Change& change) { return change.value.has_value(); });
+    Add("AlterConfigs",
+        sets ? "the replication throttle from spec.balance.throttle is applied to the topics that are being "
+               "copied"
+             : "the replication throttle is removed from the topics whose copies have finished",
+        std::move(changes));
+  }
+
+  std::vector<PlannedStep> TakeSteps() { return std::move(steps_); }
+
+ private:
+  PlannedStep& Add(std::string action, std::string reason, std::optional<KafkaAction> done) {
+    PlannedStep step;
+    step.kind = PlannedStep::Kind::kKafka;
+    step.resource = k8s::kClusters;
+    step.name = cluster_.meta.name;
+    step.background = true;
+    if (done) step.action = std::make_shared<const KafkaAction>(*std::move(done));
+    step.description.action = std::move(action);
+    step.description.object = fmt::format("Cluster/{}", cluster_.meta.name.name);
+    step.description.reason = std::move(reason);
+    return steps_.emplace_back(std::move(step));
+  }
+
+  const ClusterResource& cluster_;
+  std::vector<PlannedStep> steps_;
+};
+
+bool MovesForLoad(const BalancePlan& plan) {
+  return std::any_of(plan.moves.begin(), plan.moves.end(), [](const BalanceMove& move) {
+    return move.reason == MoveReason::kTraffic || move.reason == MoveReason::kLoad ||
+           move.reason == MoveReason::kLeaders;
+  });
+}
+
+// The plan that may run now, and the plan that still needs approval.
+struct Approved {
+  BalancePlan plan;
+  std::string id;                         // The ID of the approved plan, or "".
+  std::optional<BalancePlan> unapproved;  // The full plan, if its moves for load are not approved yet.
+};
+
+Approved Approve(const ClusterResource& cluster, const Topology& topology, BalanceGoals goals,
+                 api::BalanceStatus* status) {
+  Approved approved;
+  approved.plan = MakeBalancePlan(topology, goals);
+  if (cluster.spec.balance.mode != api::BalanceMode::kApprove || !goals.load) return approved;
+  const BalancePlan& plan = approved.plan;
+  const std::string id = PlanId(cluster, topology, goals);
+  const auto& annotations = cluster.meta.annotations;
+  const bool is_approved = std::any_of(annotations.begin(), annotations.end(), [&](const auto& annotation) {
+    return annotation.first == resources::kApproveAnnotation && annotation.second == id;
+  });
+  const bool loads = MovesForLoad(plan);
+  if (loads) status->plan = id;
+  if (loads && is_approved) approved.id = id;
+  if (!loads && cluster.status.balance.plan == id) {
+    const bool complete = plan.load_wait_reason.empty() && plan.blocks.empty() && plan.moves.empty();
+    status->plan = complete ? "" : id;
+    if (complete && is_approved) status->finished = id;
+  }
+  if (loads && !is_approved) {
+    approved.unapproved = std::move(approved.plan);
+    goals.load = false;
+    approved.plan = MakeBalancePlan(topology, goals);
+  }
+  return approved;
+}
+
+int64_t WantedThrottle(const api::Balance& spec, const ThrottleState& throttle) {
+  if (spec.throttle == api::kNoThrottle || throttle.set_externally) return 0;
+  ThrottleGoals goals;
+  goals.bytes_per_second = Quantity(spec.throttle);  // It is 0 for kAutoThrottle.
+  goals.broker_bytes_per_second = Quantity(spec.network_bytes_per_second);
+  goals.busiest_bytes_per_second = throttle.busiest_broker;
+  goals.copied_bytes_per_second = throttle.copied_produce_rate;
+  goals.set_bytes_per_second = throttle.operator_rate;
+  return ThrottleRate(goals);
+}
+
+// Postpones a wave that copies data until the throttle is set. The moves of empty partitions wait too.
+// Otherwise a new broker would be filled with empty partitions, and the next plan would consider it balanced.
+void PostponeUntilThrottled(const BalancePlan& plan, BalanceWave& wave) {
+  const bool copies = std::any_of(wave.started.begin(), wave.started.end(),
+                                  [&](size_t move) { return plan.moves[move].bytes > 0; });
+  if (!copies) return;
+  wave.waiting += wave.started.size();
+  wave.started.clear();
+  wave.reassign.moves.clear();
+  wave.wait_reason = "the replication throttle must be set first";
+  wave.held = true;
+}
+
+bool IsThrottled(const Topology& topology) {
+  if (!topology.throttled_topics) return true;  // Assume the worst while the state is unknown.
+  return std::any_of(topology.throttled_topics->begin(), topology.throttled_topics->end(),
+                     [](const auto& topic) { return topic.second == "*"; });
+}
+
+}  // namespace
+
+ThrottleState ObserveThrottle(const std::map<std::string, std::string>& defaults,
+                              const std::map<std::string, std::string>& remembered) {
+  ThrottleState state;
+  if (ThrottleOf(defaults) == 0) return state;
+  state.operator_rate = ThrottleOf(remembered);
+  state.set_externally = state.operator_rate == 0;
+  return state;
+}
+
+BalanceGoals GoalsOf(const Membership& membership, const Topology& topology) {
+  BalanceGoals goals;
+  goals.load = membership.leaving.empty();
+  for (const resources::Member& member : membership.members) {
+    const NodeId id(member.id);
+    if (!membership.NeedsDrain(member.id)) {
+      goals.brokers.push_back(id);
+    } else if (RejectsNewReplicas(topology, id)) {
+      goals.drained.push_back(id);
+    }
+  }
+  return goals;
+}
+
+BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topology,
+                         std::optional<BalanceGoals> goals, const ThrottleState& throttle) {
+  const api::Balance& spec = cluster.spec.balance;
+  BalanceSteps planned;
+  planned.status.finished = cluster.status.balance.finished;
+  Approved approval;
+  if (goals) {
+    goals->tolerance = spec.tolerance_percent / 100.0;
+    goals->load = goals->load && spec.mode != api::BalanceMode::kOff;
+    approval = Approve(cluster, topology, *goals, &planned.status);
+  }
+  const BalancePlan& plan = approval.plan;
+  MoveLimits limits;
+  limits.partitions = spec.max_moves_in_flight;
+  BalanceWave wave = NextWave(topology, plan, limits);
+
+  const int64_t rate = WantedThrottle(spec, throttle);
+  std::set<std::string> other_copied_topics = RefilledTopics(topology);
+  other_copied_topics.insert(throttle.requested_topics.begin(), throttle.requested_topics.end());
+  const bool copies =
+      rate > 0 && (HasCopiesInProgress(topology) || wave.copied > 0 || !other_copied_topics.empty());
+  const bool in_place = throttle.operator_rate > 0 && topology.throttled_topics.has_value();
+  for (const std::string& topic : throttle.requested_topics) {
+    if (rate == 0 || (in_place && topology.throttled_topics->contains(topic)))
+      planned.permitted.insert(topic);
+  }
+  if (copies && !in_place) PostponeUntilThrottled(plan, wave);
+  if (copies) {
+    planned.throttle = rate;
+  } else if (throttle.operator_rate > 0 && IsThrottled(topology)) {
+    // Remove the topics' throttles first, because only the brokers' rate shows that the operator set them.
+    planned.throttle = throttle.operator_rate;
+  }
+  Steps steps(cluster);
+  if (throttle.operator_rate > 0) {
+    std::set<std::string> copied;
+    if (copies) copied = CopiedTopics(TopologyAfterStart(topology, plan, wave));
+    if (copies) copied.merge(other_copied_topics);
+    steps.Throttle(ThrottleTopics(topology, copied));
+  }
+  int64_t left = 0;
+  if (goals) {
+    for (const NodeId id : goals->drained) left += ReplicasOn(topology, id);
+  }
+  if (left > 0) steps.Drain(plan, wave, goals->drained, left);
+  steps.ReportBlocks(approval.unapproved ? *approval.unapproved : plan);
+  const bool spreads = std::any_of(plan.moves.begin(), plan.moves.end(),
+                                   [](const BalanceMove& move) { return move.reason != MoveReason::kDrain; });
+  if (spreads) steps.StartWave(plan, wave, approval.id);
+  steps.Elect(wave);
+  if (plan.moves.empty() && left == 0 && wave.in_progress > 0) steps.AwaitCopies(wave);
+  if (approval.unapproved) steps.RequestApproval(*approval.unapproved, planned.status.plan);
+  planned.steps = steps.TakeSteps();
+  if (goals && plan.load_wait_reason.empty()) planned.pending = PendingMovesOf(topology, plan);
+  planned.remaining = CountRemainingMoves(topology, plan);
+  return planned;
+}
+
+}  // namespace dohle::reconcile

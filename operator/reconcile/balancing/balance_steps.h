@@ -1,0 +1,70 @@
+// Turns a balance plan into the steps of a Cluster: the moves that start now, the moves that wait, and the
+// replication throttle. The functions are pure, and everything is planned again in each reconcile pass.
+//
+// spec.balance.mode only governs moves that even out load. Moves for any other reason need no approval. The
+// ID of a plan that needs approval is derived from the brokers and their racks, the tolerance, and the
+// previously finished plan. It does not depend on sizes or traffic, so an approval stays valid until the plan
+// has finished or a broker is added or removed.
+//
+// Moves are background steps (PlannedStep::background), except for those that drain a broker.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "operator/api/cluster.h"
+#include "operator/reconcile/balancing/balance_goals.h"
+#include "operator/reconcile/balancing/remaining_moves.h"
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/state/cluster_resource.h"
+
+namespace dohle::reconcile {
+
+// The observed state of the replication throttle. All rates are in bytes per second.
+struct ThrottleState {
+  int64_t operator_rate =
+      0;  // The throttle that the operator has set, or 0 if there is none or it is unknown.
+  // True if another tool has set a throttle.
+  bool set_externally = false;
+  double busiest_broker = 0;       // The result of MaxBrokerTraffic(), or 0 if it is unknown.
+  double copied_produce_rate = 0;  // The result of MaxCopiedProduceRate(), or 0 if it is unknown.
+  // The topics that the topic reconciler wants to copy once they are throttled (see copy_permits.h).
+  std::set<std::string> requested_topics;
+};
+
+// Determines whether the operator or another tool has set the current throttle. `defaults` is the
+// cluster-wide dynamic broker configuration. `remembered` is the operator's record of its own settings, which
+// may still list a throttle that has already been removed.
+ThrottleState ObserveThrottle(const std::map<std::string, std::string>& defaults,
+                              const std::map<std::string, std::string>& remembered);
+
+struct BalanceSteps {
+  std::vector<PlannedStep> steps;
+  api::BalanceStatus status;  // The new value of status.balance.
+  int64_t throttle = 0;       // The throttle that the operator should set, or 0 for none.
+  // The topics from ThrottleState::requested_topics that may be copied now, because their throttle is in place or
+  // none is wanted.
+  std::set<std::string> permitted;
+  RemainingMoves remaining;
+  // The value for BalanceGoals::pending in the next pass. It is unset while balancing is interrupted, and the
+  // previous value then stays valid.
+  std::optional<PendingMoves> pending;
+};
+
+// Returns the balance goals for `membership`. Brokers that stay hold the replicas. Brokers that leave are
+// drained once they are cordoned or down. Load is balanced only while no broker is being removed.
+BalanceGoals GoalsOf(const Membership& membership, const Topology& topology);
+
+// Plans the balancing steps and the throttle. `goals` supplies the brokers and the replication factors, while
+// the mode, the tolerance and the limits come from the spec. If `goals` is nullopt, no move is started and
+// only the throttle is maintained. `topology` must be a complete observation. Without one, the caller must
+// skip this function and keep status.balance unchanged.
+BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topology,
+                         std::optional<BalanceGoals> goals, const ThrottleState& throttle = {});
+
+}  // namespace dohle::reconcile

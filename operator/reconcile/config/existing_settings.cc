@@ -1,0 +1,173 @@
+#include "operator/reconcile/config/existing_settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_split.h"
+#include "operator/api/quantity.h"
+#include "operator/reconcile/config/live_config_plan.h"
+#include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/omitted_fields.h"
+#include "operator/reconcile/volumes/claim.h"
+#include "operator/resources/broker_config.h"
+#include "operator/resources/names.h"
+#include "operator/resources/objects.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::Json;
+
+// Summarises the claims of one volume over all nodes.
+struct ExistingVolume {
+  int64_t size_bytes = 0;  // The largest size that the spec requested. Automatic growth does not count.
+  std::set<std::string> storage_classes;
+};
+
+// Summarises the claims of all nodes that may still hold data.
+struct ExistingNodes {
+  std::set<int32_t> brokers, controllers;
+  std::map<std::string, ExistingVolume> broker_volumes;  // The key is the name of the volume.
+  ExistingVolume controller_volume;
+};
+
+ExistingNodes FindExistingNodes(const ClusterResource& cluster, const LiveObjects& live) {
+  ExistingNodes nodes;
+  const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
+  if (claims == live.end()) return nodes;
+  for (const auto& [name, object] : claims->second) {
+    const int32_t id = NodeOfClaim(object->meta);
+    const resources::Removal removal = resources::ReadRemoval(object->meta);
+    const bool drained = removal == resources::Removal::kStopping || removal == resources::Removal::kDone;
+    if (id < 0 || drained || object->meta.deleting()) continue;
+    ExistingVolume* volume = &nodes.controller_volume;
+    if (resources::IsDedicated(id)) {
+      nodes.controllers.insert(id);
+    } else {
+      const std::string suffix = resources::ClaimName("", cluster.meta.name.name, id);
+      if (!name.name.ends_with(suffix)) continue;
+      nodes.brokers.insert(id);
+      volume = &nodes.broker_volumes[name.name.substr(0, name.name.size() - suffix.size())];
+    }
+    const Claim claim = ReadClaim(object->meta, *object->body);
+    volume->size_bytes =
+        std::max(volume->size_bytes, claim.specified > 0 ? claim.specified : claim.requested);
+    volume->storage_classes.insert(claim.storage_class);
+  }
+  return nodes;
+}
+
+// Sets the size and the storage class in `settings` to those of the claims.
+void UpdateVolumeSettings(const ClusterResource& cluster, const ExistingVolume& volume, Json* settings) {
+  if (volume.size_bytes <= 0) return;
+  if (api::ParseQuantity(k8s::FindString(*settings, "size")) != volume.size_bytes)
+    (*settings)["size"] = api::FormatQuantity(volume.size_bytes);
+  // A cluster that never named a class continues to use the default class for new claims. For a Cluster that
+  // was created again, it is unknown whether its predecessor named one.
+  const bool named = settings->erase("storageClassName") > 0 || cluster.status.observed_generation == 0;
+  // If the claims differ, naming either class would replace the volumes of the other class.
+  if (named && volume.storage_classes.size() == 1 && !volume.storage_classes.begin()->empty())
+    (*settings)["storageClassName"] = *volume.storage_classes.begin();
+}
+
+// Returns the properties that the operator last wrote for the user, without the operator's own defaults.
+Json ConfigOfConfigMap(const ClusterResource& cluster, const LiveObjects& live) {
+  Json config = RememberedLiveConfig(cluster, live);
+  const auto maps = live.find(k8s::kConfigMaps.plural);
+  if (maps == live.end()) return config;
+  const auto map =
+      maps->second.find({cluster.meta.name.ns, resources::ConfigMapName(cluster.meta.name.name)});
+  if (map == maps->second.end()) return config;
+  const Json* data = k8s::Find(*map->second->body, "data");
+  if (data == nullptr || !data->is_object()) return config;
+  api::ClusterSpec large;
+  large.brokers = api::kMaxBrokers;
+  const resources::ConfigValues defaults = resources::DefaultConfig(large);
+  const std::string properties = data->value(std::string(resources::kPropertiesFile), "");
+  const std::vector<std::string> lines = absl::StrSplit(properties, '\n');
+  for (const std::string& line : lines) {
+    const std::pair<std::string, std::string> entry = absl::StrSplit(line, absl::MaxSplits('=', 1));
+    const auto default_value = defaults.find(entry.first);
+    if (default_value == defaults.end() || default_value->second != entry.second) config.emplace(entry);
+  }
+  return config;
+}
+
+// Returns a replacement for a missing `status.effective`. The caller adds the numbers and sizes.
+Json ReconstructSettings(const ClusterResource& cluster, const LiveObjects& live,
+                         const ExistingNodes& nodes) {
+  Json settings = {{"config", ConfigOfConfigMap(cluster, live)}};
+  const bool lists_volumes = k8s::Find(k8s::ReadJson(cluster.stated_spec), "storage.volumes") != nullptr;
+  for (const auto& [name, volume] : nodes.broker_volumes) {
+    // A claim that the spec does not list may be left over from an earlier Cluster of the same name.
+    if (!lists_volumes ||
+        std::ranges::count(cluster.spec.storage.volumes, name, &api::StorageVolume::name) > 0)
+      settings["storage"]["volumes"].push_back({{"name", name}});
+  }
+  if (!nodes.controllers.empty()) settings["dedicatedControllers"] = Json::object();
+  return settings;
+}
+
+void UpdateBrokerSettings(const ClusterResource& cluster, const ExistingNodes& nodes, Json* settings) {
+  if (nodes.brokers.empty()) return;
+  (*settings)["brokers"] =
+      std::max<int64_t>(k8s::FindInt(*settings, "brokers", 0), std::ssize(nodes.brokers));
+  const Json* volumes = k8s::Find(*settings, "storage.volumes");
+  if (volumes == nullptr || !volumes->is_array()) return;
+  for (Json& volume : (*settings)["storage"]["volumes"]) {
+    const auto existing = nodes.broker_volumes.find(k8s::FindString(volume, "name"));
+    if (existing != nodes.broker_volumes.end()) UpdateVolumeSettings(cluster, existing->second, &volume);
+  }
+}
+
+void UpdateControllerSettings(const ClusterResource& cluster, const LiveObjects& live,
+                              const ExistingNodes& nodes, Json* settings) {
+  const Json* dedicated = k8s::Find(*settings, "dedicatedControllers");
+  if (dedicated == nullptr || !dedicated->is_object()) return;
+  if (nodes.controllers.empty()) {
+    // A fixed quorum refuses dedicated controllers, and the user must be able to withdraw the request.
+    const std::optional<resources::Quorum> quorum = ReadClaims(cluster, live).quorum;
+    if (!nodes.brokers.empty() && !(quorum && quorum->dynamic())) settings->erase("dedicatedControllers");
+    return;
+  }
+  const int64_t rounded_up_to_odd = std::ssize(nodes.controllers) | 1;
+  Json& controllers = (*settings)["dedicatedControllers"];
+  controllers["replicas"] = std::max(k8s::FindInt(controllers, "replicas", 0), rounded_up_to_odd);
+  if (!controllers["storage"].is_object()) controllers["storage"] = Json::object();
+  UpdateVolumeSettings(cluster, nodes.controller_volume, &controllers["storage"]);
+}
+
+// The first volume holds the metadata log, and the claims do not record which volume that is.
+void RequireVolumeOrder(const ExistingNodes& nodes, ClusterResource* cluster) {
+  if (nodes.broker_volumes.size() < 2) return;
+  if (k8s::Find(k8s::ReadJson(cluster->stated_spec), "storage.volumes") != nullptr) return;
+  std::vector<std::string> names;
+  for (const auto& [name, volume] : nodes.broker_volumes) names.push_back(name);
+  cluster->errors.push_back(
+      {"spec.storage.volumes",
+       fmt::format("is required, because the existing claims belong to several volumes ({}) and do not "
+                   "record their order. List the volumes in their original order",
+                   fmt::join(names, ", "))});
+}
+
+}  // namespace
+
+ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects& live) {
+  const ExistingNodes nodes = FindExistingNodes(cluster, live);
+  const bool recorded = !cluster.status.effective.empty();
+  Json settings =
+      recorded ? k8s::ReadJson(cluster.status.effective) : ReconstructSettings(cluster, live, nodes);
+  UpdateBrokerSettings(cluster, nodes, &settings);
+  UpdateControllerSettings(cluster, live, nodes, &settings);
+  ResolveSpec(settings, &cluster);
+  if (!recorded) RequireVolumeOrder(nodes, &cluster);
+  return cluster;
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,16 @@
+// Resolves a Cluster's omitted fields against its claims and its ConfigMap. `status.effective` records only
+// the requested values, and it is missing if an older operator ran the Cluster, or if the Cluster was deleted
+// and created again on its retained claims. The function is pure and may be called on any thread.
+#pragma once
+
+#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/state/cluster_resource.h"
+
+namespace dohle::reconcile {
+
+// Returns `cluster` with its spec resolved again (omitted_fields.h), so that each omitted field describes
+// what the cluster has according to `live`. Omitting a field therefore also cancels a reduction that is
+// refused or still in progress.
+ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects& live);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,162 @@
+#include "operator/reconcile/config/live_config_plan.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "operator/api/config_value.h"
+#include "operator/resources/broker_config.h"
+#include "operator/resources/live_config.h"
+#include "operator/resources/names.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::Json;
+
+constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
+
+// Normalizes a value, because brokers return values in their own spelling.
+std::string Canonical(std::string value) {
+  std::erase_if(value, [](char c) { return c == ' ' || c == '\t'; });
+  for (char& c : value) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+  return api::CanonicalConfigValue(value);
+}
+
+bool Has(const ConfigValues& values, const std::string& key, const std::string& value) {
+  const auto it = values.find(key);
+  return it != values.end() && Canonical(it->second) == Canonical(value);
+}
+
+ConfigValues ReadRemembered(const std::string& text) {
+  ConfigValues values;
+  const Json json = k8s::ReadJson(text);
+  if (!json.is_object()) return values;
+  for (const auto& [key, value] : json.items()) {
+    if (value.is_string()) values[key] = value.get<std::string>();
+  }
+  return values;
+}
+
+std::string Text(const std::vector<AlterConfigs::Change>& changes) {
+  std::string text;
+  for (const AlterConfigs::Change& change : changes) {
+    if (!text.empty()) text += ", ";
+    text += change.value ? fmt::format("{}={}", change.key, *change.value)
+                         : fmt::format("{} back to its default", change.key);
+  }
+  return text;
+}
+
+// Returns the values of log.retention.hours and log.retention.minutes with which `pod` starts its broker.
+Json StaticRetentionOf(const Json& pod) {
+  const Json* annotations = k8s::Find(pod, "metadata.annotations");
+  const std::string key(resources::kPodSettingsAnnotation);
+  const Json made_of = k8s::ReadJson(annotations == nullptr ? "" : annotations->value(key, ""));
+  const Json* config = k8s::Find(made_of, "config");
+  if (config == nullptr || !config->is_object()) return nullptr;
+  // A respelled value restarts no broker, so it must not count as outdated.
+  Json digests = *config;
+  const Json* canonical = k8s::Find(made_of, "canonicalConfig");
+  if (canonical != nullptr && canonical->is_object()) digests.update(*canonical);
+  return Json::array({digests.value("log.retention.hours", ""), digests.value("log.retention.minutes", "")});
+}
+
+// Returns true if a Pod still runs with another log.retention.hours or log.retention.minutes than it should.
+bool StaticRetentionIsOutdated(const LiveObjects& live, const std::vector<DesiredObject>& desired) {
+  const auto pods = live.find(k8s::kPods.plural);
+  const auto wanted =
+      std::ranges::find_if(desired, [](const auto& object) { return object.resource == k8s::kPods; });
+  if (pods == live.end() || wanted == desired.end()) return false;
+  const Json retention = StaticRetentionOf(wanted->body);
+  return std::ranges::any_of(
+      pods->second, [&](const auto& pod) { return StaticRetentionOf(*pod.second->body) != retention; });
+}
+
+PlannedStep Set(const ClusterResource& cluster, std::vector<AlterConfigs::Change> changes) {
+  PlannedStep step;
+  step.kind = PlannedStep::Kind::kKafka;
+  step.resource = k8s::kClusters;
+  step.name = cluster.meta.name;
+  step.description.action = "AlterConfig";
+  step.description.object = "Cluster/" + cluster.meta.name.name;
+  step.description.reason = fmt::format("the configuration changes without a restart: {}", Text(changes));
+  step.action = std::make_shared<const KafkaAction>(AlterConfigs{std::move(changes)});
+  return step;
+}
+
+}  // namespace
+
+LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& remembered,
+                              const std::optional<ConfigValues>& observed, const ConfigValues& fallback) {
+  LiveConfigPlan plan;
+  plan.remembered = desired;
+  const auto change = [&](const std::string& key, std::optional<std::string> value) {
+    plan.changes.push_back({AlterConfigs::Kind::kBroker, "", key, std::move(value)});
+  };
+  for (const auto& [key, value] : desired) {
+    if (observed && !Has(*observed, key, value)) change(key, value);
+  }
+  for (const auto& [key, value] : remembered) {
+    if (desired.contains(key)) continue;
+    if (!observed) {
+      plan.remembered[key] = value;
+      continue;
+    }
+    const auto fallback_value = fallback.find(key);
+    const bool settled = fallback_value != fallback.end() && Has(*observed, key, fallback_value->second);
+    // The key has been removed or reset already, or another tool has changed it.
+    if (!Has(*observed, key, value) || settled) continue;
+    plan.remembered[key] = value;
+    change(key, fallback_value == fallback.end() ? std::nullopt : std::optional(fallback_value->second));
+  }
+  return plan;
+}
+
+ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObjects& live) {
+  const auto maps = live.find(k8s::kConfigMaps.plural);
+  if (maps == live.end()) return {};
+  const auto it = maps->second.find({cluster.meta.name.ns, resources::ConfigMapName(cluster.meta.name.name)});
+  if (it == maps->second.end()) return {};
+  return ReadRemembered(std::string(it->second->meta.Annotation(resources::kLiveConfigAnnotation)));
+}
+
+std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const LiveObjects& live,
+                                         const std::optional<ConfigValues>& observed,
+                                         const ConfigValues& more, std::vector<DesiredObject>* desired) {
+  const std::string name = resources::ConfigMapName(cluster.meta.name.name);
+  const std::string annotation(resources::kLiveConfigAnnotation);
+  const ConfigValues remembered = RememberedLiveConfig(cluster, live);
+  ConfigValues desired_config = resources::LiveConfig(cluster.spec);
+  desired_config.insert(more.begin(), more.end());
+  // Without log.retention.ms, a broker that has not restarted yet would delete records by its old settings.
+  const auto retention = remembered.find("log.retention.ms");
+  if (retention != remembered.end() && !desired_config.contains(retention->first) &&
+      StaticRetentionIsOutdated(live, *desired))
+    desired_config.insert(*retention);
+  // With eligible leader replicas (KIP-966), the cluster-wide min.insync.replicas cannot be removed.
+  ConfigValues fallback = resources::DefaultConfig(cluster.spec);
+  std::erase_if(fallback, [](const auto& value) { return value.first != kMinInSyncReplicas; });
+  LiveConfigPlan plan = PlanLiveConfig(desired_config, remembered, observed, fallback);
+  for (DesiredObject& object : *desired) {
+    const bool is_config_map =
+        object.resource == k8s::kConfigMaps && k8s::FindString(object.body, "metadata.name") == name;
+    if (is_config_map && !(plan.remembered.empty() && remembered.empty()))
+      object.body["metadata"]["annotations"][annotation] = k8s::WriteJson(Json(plan.remembered));
+  }
+  const auto throttles = std::stable_partition(plan.changes.begin(), plan.changes.end(), [](const auto& one) {
+    return one.key != kLeaderThrottle && one.key != kFollowerThrottle;
+  });
+  std::vector<PlannedStep> steps;
+  if (throttles != plan.changes.begin()) steps.push_back(Set(cluster, {plan.changes.begin(), throttles}));
+  if (throttles != plan.changes.end()) {
+    steps.push_back(Set(cluster, {throttles, plan.changes.end()}));
+    // Changes of the throttle do not affect the Cluster's readiness.
+    steps.back().background = true;
+  }
+  return steps;
+}
+
+}  // namespace dohle::reconcile

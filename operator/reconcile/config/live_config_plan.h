@@ -1,0 +1,43 @@
+// Plans the changes of spec.config that need no restart (see resources/live_config.h). They are applied as
+// cluster-wide dynamic broker configuration. The operator records its settings in an annotation of the
+// ConfigMap, so that it never removes keys that other tools have set. All functions are pure.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/resources/live_config.h"
+
+namespace dohle::reconcile {
+
+using resources::ConfigValues;
+
+struct LiveConfigPlan {
+  std::vector<AlterConfigs::Change> changes;
+  // The settings that the operator has made or has not removed yet. Store them before applying `changes`.
+  ConfigValues remembered;
+};
+
+// Returns the changes that make the dynamic configuration match `desired`. `remembered` is the stored record,
+// and `observed` is the current configuration, or nullopt if it is unknown.
+//
+// A key that is no longer desired is reset only if it still has the value that the operator set. It is reset
+// to its value in `fallback`, which lists the keys that must always be set, or otherwise to Kafka's default.
+LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& remembered,
+                              const std::optional<ConfigValues>& observed, const ConfigValues& fallback);
+
+// Returns the record of the operator's settings from the ConfigMap.
+ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObjects& live);
+
+// Writes the updated record into the ConfigMap in `desired`, and returns the steps that change the dynamic
+// configuration, if any. `more` holds temporary settings in addition to the spec, namely the replication
+// throttle. The throttle gets its own step, because the brokers may reject a value in the spec.
+std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const LiveObjects& live,
+                                         const std::optional<ConfigValues>& observed,
+                                         const ConfigValues& more, std::vector<DesiredObject>* desired);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,54 @@
+#include "operator/reconcile/config/replication_defaults.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/reconcile/kafka/testing/test_topology.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using ::testing::IsEmpty;
+using ::testing::Pair;
+using ::testing::UnorderedElementsAre;
+
+constexpr const char* kOffsetsTopic = "__consumer_offsets";
+
+TEST(InternalReplicationFactorsTest, RiseAsBrokersArrive) {
+  TestTopology topology({0, 1, 2, 3, 4});
+  topology.Topic(kOffsetsTopic, {{0}, {0}}).Topic("__transaction_state", {{0}}).Topic("orders", {{0}});
+  EXPECT_THAT(InternalReplicationFactors({}, *topology, 1), IsEmpty());
+  EXPECT_THAT(InternalReplicationFactors({}, *topology, 2),
+              UnorderedElementsAre(Pair(kOffsetsTopic, 2), Pair("__transaction_state", 2)));
+  EXPECT_THAT(InternalReplicationFactors({}, *topology, 5),
+              UnorderedElementsAre(Pair(kOffsetsTopic, 3), Pair("__transaction_state", 3)));
+}
+
+TEST(InternalReplicationFactorsTest, FinishAnInterruptedChange) {
+  TestTopology topology({0, 1, 2});
+  topology.Topic(kOffsetsTopic, {{0, 1, 2}, {0}});
+  EXPECT_THAT(InternalReplicationFactors({}, *topology, 3), UnorderedElementsAre(Pair(kOffsetsTopic, 3)));
+}
+
+TEST(InternalReplicationFactorsTest, FallOnlyWhenThereAreTooFewBrokers) {
+  TestTopology topology({0, 1, 2, 3, 4});
+  topology.Topic(kOffsetsTopic, {{0, 1, 2, 3}});
+  EXPECT_THAT(InternalReplicationFactors({}, *topology, 5), IsEmpty());
+  EXPECT_THAT(InternalReplicationFactors({}, *topology, 2), UnorderedElementsAre(Pair(kOffsetsTopic, 2)));
+}
+
+TEST(InternalReplicationFactorsTest, RespectTheConfiguredFactor) {
+  TestTopology topology({0, 1, 2, 3, 4});
+  topology.Topic(kOffsetsTopic, {{0}});
+  api::ClusterSpec spec;
+  EXPECT_TRUE(ReplicationFollowsBrokers(spec, kOffsetsTopic));
+  EXPECT_FALSE(ReplicationFollowsBrokers(spec, "orders"));
+  spec.config = {{"offsets.topic.replication.factor", "1"}};
+  EXPECT_FALSE(ReplicationFollowsBrokers(spec, kOffsetsTopic));
+  EXPECT_THAT(InternalReplicationFactors(spec, *topology, 5), IsEmpty());
+  spec.config = {{"offsets.topic.replication.factor", "4"}};
+  EXPECT_THAT(InternalReplicationFactors(spec, *topology, 5), UnorderedElementsAre(Pair(kOffsetsTopic, 4)));
+}
+
+}  // namespace
+}  // namespace dohle::reconcile

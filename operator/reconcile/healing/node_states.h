@@ -1,0 +1,44 @@
+// Fetches the state of the Nodes behind Pods that are stuck or unschedulable. Nodes are read individually and
+// only in those cases, so the operator needs no permission to read Nodes while the cluster is healthy.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "lib/env/task.h"
+#include "operator/k8s/client.h"
+#include "operator/reconcile/healing/healing_input.h"
+#include "operator/reconcile/plan/object_steps.h"
+
+namespace dohle::reconcile {
+
+struct NodeStates {
+  std::map<std::string, NodeState> by_name;  // The state of a Node that is not listed is unknown.
+  // The claims whose volumes are accessible only on the Node for which they were provisioned. A network
+  // volume is not listed, because it outlives that Node.
+  std::set<k8s::ObjectName> local_claims;
+
+  NodeState StateOf(const std::string& node) const;
+  // Returns the state of the Node that holds the volume of `claim`, or kUnknown if the volume is not local.
+  NodeState StateOfVolumeNode(const k8s::ObjectMeta& claim) const;
+};
+
+// Converts the result of getting a Node. NotFound means kGone, and any other error means kUnknown.
+NodeState ReadNodeState(const StatusOr<k8s::Json>& node);
+
+// Returns true if the node affinity of the PersistentVolume `volume` allows only `node`.
+bool IsOnlyOn(const k8s::Json& volume, std::string_view node);
+
+// The annotation that names the Node for which the volume of a claim was provisioned (volumeBindingMode:
+// WaitForFirstConsumer).
+inline constexpr std::string_view kSelectedNodeAnnotation = "volume.kubernetes.io/selected-node";
+
+// Fetches the Nodes of the Pods that are kStuckMs past their deletion deadline, and the Nodes of local
+// volumes that keep a Pod from being scheduled. `now_ms` is the wall-clock time. `client` must outlive the
+// returned task.
+env::Task<NodeStates> FindNodeStates(k8s::Client* client, LiveObjects live, int64_t now_ms);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,44 @@
+// Pure functions that compute the desired Kubernetes objects of a Cluster with operator/resources, and read
+// the state of its existing Pods and Services.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/options.h"
+
+namespace dohle::reconcile {
+
+// Returns the objects that the Cluster should have, in the order in which they must be created.
+std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
+                                                     const Membership& membership, const LiveObjects& live,
+                                                     const resources::Options& options);
+
+// Tightens the PodDisruptionBudget in `desired` while a partition is under-replicated, so that no ready
+// broker can be evicted. Otherwise a Node drain could take down more replicas. Replicas that a reassignment
+// is adding do not count as missing.
+void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
+                   std::vector<resources::DesiredObject>* desired);
+
+// Returns one entry for each broker that has a Pod or should have one (see membership.h), sorted by ID. The
+// name is empty if the Pod does not exist.
+std::vector<PodState> BrokerPods(const ClusterResource& cluster, const Membership& membership,
+                                 const LiveObjects& live);
+// Returns the existing broker Pods, sorted by ID.
+std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live);
+// Returns the existing Pods of brokers and dedicated controllers.
+std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects& live);
+
+// Returns the addresses at which clients reach each listener, as far as they are known.
+std::vector<api::ListenerStatus> ListenerAddresses(const ClusterResource& cluster, const LiveObjects& live,
+                                                   const resources::Options& options);
+
+// Returns the "host:port" at which the operator itself connects to the broker in `pod`.
+std::string ProbeAddress(const ClusterResource& cluster, const PodState& pod);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,437 @@
+#include "operator/reconcile/plan/object_steps.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <regex>
+
+#include "operator/reconcile/membership/testing/test_objects.h"
+#include "operator/reconcile/status/cluster_status.h"
+#include "operator/resources/names.h"
+#include "operator/resources/pod_parts.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::Json;
+
+std::string Plan(const ClusterResource& cluster, const LiveObjects& live,
+                 const resources::Options& options = {}) {
+  const std::string text = ToText(
+      PlanCluster(cluster.meta.name.name, cluster.meta.uid, DesiredObjects(cluster, live, options), live));
+  return std::regex_replace(text, std::regex("-config-[0-9a-f]{16}"), "-config-DIGEST");
+}
+
+constexpr char kExternal[] = R"({"listeners":[{"name":"internal","port":9092},
+                                               {"name":"external","port":9094,"type":"nodePort"}]})";
+
+TEST(ClusterPlanTest, CreatesAllObjectsOfNewCluster) {
+  EXPECT_EQ(Plan(TestCluster(), {}),
+            R"(ApplyServiceAccount ServiceAccount/quickstart-broker: the object does not exist yet
+ApplyConfigMap ConfigMap/quickstart-config: the object does not exist yet
+ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet
+ApplyService Service/quickstart-brokers: the object does not exist yet
+ApplyService Service/quickstart-bootstrap: the object does not exist yet
+ApplyPodDisruptionBudget PodDisruptionBudget/quickstart: the object does not exist yet
+ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-0: the object does not exist yet
+ApplyPod Pod/quickstart-broker-0: the object does not exist yet
+)");
+}
+
+TEST(ClusterPlanTest, PlansNothingWhenObjectsMatch) {
+  for (const char* spec : {"{}", kExternal, R"({"rackTopologyKey":"topology.kubernetes.io/zone"})"}) {
+    const ClusterResource cluster = TestCluster(spec);
+    EXPECT_EQ(Plan(cluster, ConvergedObjects(cluster)), "") << spec;
+  }
+}
+
+TEST(ClusterPlanTest, IgnoresFieldsAddedByServer) {
+  const ClusterResource cluster = TestCluster();
+  LiveObjects live = ConvergedObjects(cluster);
+  const Json service = *live["services"].begin()->second->body;
+  Store(live, k8s::kServices, service,
+        k8s::ReadJson(R"({"spec":{"clusterIPs":["None"],"sessionAffinity":"None","ipFamilies":["IPv4"]}})"));
+  EXPECT_EQ(Plan(cluster, live), "");
+}
+
+TEST(ClusterPlanTest, PodWaitsForNodePortToAdvertise) {
+  EXPECT_NE(Plan(TestCluster(kExternal), {})
+                .find("ApplyPod Pod/quickstart-broker-0: the object does not exist yet | blocked: Service "
+                      "quickstart-external-0 has no node port yet"),
+            std::string::npos);
+}
+
+TEST(ClusterPlanTest, RepairsDrift) {
+  const ClusterResource cluster = TestCluster();
+  LiveObjects live = ConvergedObjects(cluster);
+  Store(live, k8s::kServices, *live["services"].at({"ns", "quickstart-bootstrap"})->body,
+        k8s::ReadJson(R"({"spec":{"selector":{"dohle.dev/cluster":"another"}}})"));
+  EXPECT_EQ(Plan(cluster, live),
+            "ApplyService Service/quickstart-bootstrap: spec.selector.dohle.dev/cluster differs from the "
+            "desired value\n");
+}
+
+// Otherwise a new Cluster would become Ready and lose that state a moment later.
+TEST(ClusterPlanTest, ClaimMetadataIsUpdatedInBackground) {
+  const ClusterResource cluster = TestCluster();
+  LiveObjects live = ConvergedObjects(cluster);
+  Store(live, k8s::kPersistentVolumeClaims, *live["persistentvolumeclaims"].begin()->second->body,
+        k8s::ReadJson(
+            R"({"metadata":{"labels":{"app.kubernetes.io/managed-by":"dohle-operator","dohle.dev/cluster":
+            "quickstart","app.kubernetes.io/name":"another"}}})"));
+  const std::vector<PlannedStep> steps =
+      PlanCluster(cluster.meta.name.name, cluster.meta.uid, DesiredObjects(cluster, live, {}), live);
+  ASSERT_EQ(steps.size(), 1U);
+  EXPECT_TRUE(steps[0].background) << steps[0].description.reason;
+}
+
+TEST(ClusterPlanTest, AChangedConfigRestartsTheBrokerWithTheNewFileInPlace) {
+  const LiveObjects live = ConvergedObjects(TestCluster());
+  EXPECT_EQ(Plan(TestCluster(R"({"config":{"log.retention.hours":"1"}})"), live),
+            R"(ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed
+ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet
+RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: config log.retention.hours
+)");
+}
+
+// Returns a Pod and a server.properties as the templates of an older operator would have generated them.
+LiveObjects ObjectsOfOlderOperator(const ClusterResource& cluster) {
+  LiveObjects live = ConvergedObjects(cluster);
+  Json pod = *live["pods"].begin()->second->body;
+  pod["metadata"]["annotations"]["dohle.dev/revision"] = "another";
+  pod["spec"].erase("hostname");
+  pod["spec"]["volumes"][0]["configMap"]["name"] = "quickstart-config";
+  Store(live, k8s::kPods, pod);
+  Json map = *live["configmaps"].at({"ns", "quickstart-config"})->body;
+  map["data"] = {{"server.properties", "of=another operator"}};
+  live["configmaps"].clear();
+  Store(live, k8s::kConfigMaps, map);
+  return live;
+}
+
+TEST(ClusterPlanTest, OlderOperatorTemplatesCauseNoRestart) {
+  const ClusterResource cluster = TestCluster();
+  const LiveObjects live = ObjectsOfOlderOperator(cluster);
+  EXPECT_EQ(Plan(cluster, live),
+            "ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed\n"
+            "ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet\n");
+  resources::Options options;
+  options.broker_image = "another";
+  EXPECT_EQ(Plan(cluster, ConvergedObjects(cluster), options), "");
+}
+
+// A bad configuration must only reach brokers that are restarted for it, and not containers that restart on
+// their own.
+TEST(ClusterPlanTest, EachPodKeepsItsOriginalConfiguration) {
+  const auto plan = [](const ClusterResource& cluster, const LiveObjects& live) {
+    std::vector<PlannedStep> steps =
+        PlanCluster(cluster.meta.name.name, cluster.meta.uid, DesiredObjects(cluster, live, {}), live);
+    std::erase_if(steps, [](const PlannedStep& step) { return step.kind != PlannedStep::Kind::kDelete; });
+    return steps;
+  };
+  LiveObjects live = ConvergedObjects(TestCluster());
+  const std::string mounted = resources::PropertiesMapOf(*live["pods"].begin()->second->body);
+  ASSERT_TRUE(live["configmaps"].contains({"ns", mounted}));
+  const ClusterResource changed = TestCluster(R"({"config":{"num.partitions":"7"}})");
+  std::vector<PlannedStep> steps = plan(changed, live);
+  ASSERT_EQ(steps.size(), 1U) << ToText(steps);
+  EXPECT_EQ(steps[0].description.action, "RestartBroker");
+  live["pods"].clear();
+  steps = plan(changed, live);
+  ASSERT_EQ(steps.size(), 1U) << ToText(steps);
+  EXPECT_EQ(steps[0].name.name, mounted) << "no Pod mounts the ConfigMap any more";
+}
+
+// The changes are like those of a sidecar injector or a vertical autoscaler.
+TEST(ClusterPlanTest, IgnoresPodChangesByAdmissionWebhooks) {
+  const ClusterResource cluster =
+      TestCluster(R"({"tolerations":[{"key":"a","effect":"NoSchedule"},{"key":"a","effect":"NoExecute"}]})");
+  LiveObjects live = ConvergedObjects(cluster);
+  EXPECT_EQ(Plan(cluster, live), "");
+  Json pod = *live["pods"].begin()->second->body;
+  pod["spec"]["containers"][0]["resources"] = {{"requests", {{"cpu", "2"}}}};
+  pod["spec"]["containers"][0]["image"] = "mirror.example/dohle-broker:latest";
+  pod["spec"]["containers"].push_back({{"name", "sidecar"}});
+  Store(live, k8s::kPods, pod);
+  EXPECT_EQ(Plan(cluster, live), "");
+}
+
+TEST(ClusterPlanTest, KeepsBrokerUntilReplacementCanBeCreated) {
+  const LiveObjects live = ConvergedObjects(TestCluster());
+  const ClusterResource with_external_listener = TestCluster(
+      R"({"listeners":[{"name":"internal","port":9092},{"name":"public","port":9094,"type":"loadBalancer"}]})");
+  const std::string plan = Plan(with_external_listener, live);
+  EXPECT_NE(plan.find("RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was "
+                      "created: listeners | blocked: Service quickstart-public-0 has no load balancer yet\n"),
+            std::string::npos)
+      << plan;
+}
+
+TEST(ClusterPlanTest, BlocksEvictionsWhileUnderReplicated) {
+  const ClusterResource cluster = TestCluster(R"({"brokers":3})");
+  const auto min_available = [&](const Topology& topology) {
+    std::vector<DesiredObject> desired = DesiredObjects(cluster, {}, {});
+    HoldEvictions(cluster, topology, &desired);
+    for (const DesiredObject& object : desired) {
+      if (object.resource == k8s::kPodDisruptionBudgets)
+        return object.body["spec"]["minAvailable"].get<int>();
+    }
+    return -1;
+  };
+  Topology topology;
+  PartitionInfo& partition = topology.partitions.emplace_back();
+  partition.replicas = {NodeId(0), NodeId(1), NodeId(2)};
+  partition.in_sync = {NodeId(0), NodeId(1)};
+  EXPECT_EQ(min_available(topology), 3);
+  partition.adding = {NodeId(2)};
+  EXPECT_EQ(min_available(topology), 2) << "the partition is only being reassigned";
+  partition.adding = {};
+  partition.in_sync = partition.replicas;
+  EXPECT_EQ(min_available(topology), 2);
+}
+
+TEST(ClusterPlanTest, MetadataUpdateKeepsSpecOfOlderPod) {
+  const ClusterResource cluster = TestCluster(R"({"podMetadata":{"labels":{"team":"x"}}})");
+  const LiveObjects live = ObjectsOfOlderOperator(TestCluster());
+  const auto steps =
+      PlanCluster(cluster.meta.name.name, cluster.meta.uid, DesiredObjects(cluster, live, {}), live);
+  ASSERT_EQ(steps.size(), 3U) << ToText(steps);
+  EXPECT_EQ(steps[2].description.reason,
+            "metadata.annotations.dohle.dev/asked differs from the desired value");
+  const Json& applied = *steps[2].body;
+  const OwnedObject& pod = *live.at("pods").begin()->second;
+  EXPECT_EQ(applied["spec"], (*pod.body)["spec"]);
+  EXPECT_EQ(applied["metadata"]["annotations"]["dohle.dev/revision"], "another");
+}
+
+TEST(ClusterPlanTest, RemovesObsoletePodLabelsWithoutRestart) {
+  const LiveObjects live = ConvergedObjects(TestCluster(R"({"podMetadata":{"labels":{"team":"x"}}})"));
+  const std::string text = Plan(TestCluster(), live);
+  EXPECT_EQ(text.find("RestartBroker"), std::string::npos) << text;
+  EXPECT_NE(text.find("ApplyPod Pod/quickstart-broker-0"), std::string::npos) << text;
+  EXPECT_EQ(Plan(TestCluster(), ConvergedObjects(TestCluster())), "");
+}
+
+TEST(ClusterPlanTest, RestartsOlderPodWhenSpecChanges) {
+  const LiveObjects live = ObjectsOfOlderOperator(TestCluster());
+  EXPECT_NE(Plan(TestCluster(R"({"config":{"num.partitions":"7"}})"), live)
+                .find("RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was "
+                      "created: config num.partitions\n"),
+            std::string::npos);
+  ClusterResource rolled = TestCluster();
+  rolled.meta.annotations = {{std::string(resources::kRollAnnotation), "again"}};
+  EXPECT_NE(Plan(rolled, live).find("these settings changed after the Pod was created: roll\n"),
+            std::string::npos);
+}
+
+// Older operators did not record the inputs of a Pod.
+TEST(ClusterPlanTest, ComparesRevisionIfPodRecordsNoInputs) {
+  const ClusterResource cluster = TestCluster();
+  LiveObjects live = ConvergedObjects(cluster);
+  Store(live, k8s::kPods, *live["pods"].begin()->second->body,
+        k8s::ReadJson(R"({"metadata":{"annotations":{"dohle.dev/made-of":null}}})"));
+  EXPECT_EQ(Plan(cluster, live),
+            "ApplyPod Pod/quickstart-broker-0: metadata.annotations.dohle.dev/made-of differs from the "
+            "desired value\n");
+  EXPECT_NE(
+      Plan(TestCluster(R"({"image":"x"})"), live)
+          .find("RestartBroker Pod/quickstart-broker-0: the configuration or the Pod template has changed\n"),
+      std::string::npos);
+}
+
+TEST(ClusterPlanTest, WaitsForTerminatingPod) {
+  const ClusterResource cluster = TestCluster();
+  LiveObjects live = ConvergedObjects(cluster);
+  Store(live, k8s::kPods, *live["pods"].begin()->second->body,
+        k8s::ReadJson(R"({"metadata":{"deletionTimestamp":"2026-01-01T00:00:00Z"}})"));
+  EXPECT_EQ(Plan(cluster, live),
+            "ApplyPod Pod/quickstart-broker-0: the object must be recreated | blocked: the old object is "
+            "still being deleted\n");
+}
+
+TEST(ClusterPlanTest, ReplacesTerminatedPod) {
+  const ClusterResource cluster = TestCluster();
+  LiveObjects live = ConvergedObjects(cluster);
+  Store(live, k8s::kPods, *live["pods"].begin()->second->body,
+        k8s::ReadJson(R"({"status":{"phase":"Failed"}})"));
+  EXPECT_EQ(Plan(cluster, live),
+            "ReplacePod Pod/quickstart-broker-0: the Pod has terminated in phase Failed\n");
+}
+
+TEST(ClusterPlanTest, LeavesForeignObjectsUntouched) {
+  const ClusterResource cluster = TestCluster();
+  LiveObjects live = ConvergedObjects(cluster);
+  Json service = *live["services"].at({"ns", "quickstart-bootstrap"})->body;
+  service["metadata"].erase("ownerReferences");
+  service["spec"]["type"] = "ExternalName";
+  Store(live, k8s::kServices, service);
+  EXPECT_EQ(Plan(cluster, live),
+            "ApplyService Service/quickstart-bootstrap: the Cluster needs the object | blocked: a Service "
+            "with this name already exists and does not belong to this Cluster; delete or rename it\n");
+  // Nor is another Cluster's object pruned.
+  service["metadata"]["name"] = "something";
+  service["metadata"]["ownerReferences"] = Json::array(
+      {{{"apiVersion", "v1"}, {"kind", "X"}, {"name", "x"}, {"uid", "another"}, {"controller", true}}});
+  live = ConvergedObjects(cluster);
+  Store(live, k8s::kServices, service);
+  EXPECT_EQ(Plan(cluster, live), "");
+}
+
+TEST(ClusterPlanTest, PrunesServicesOfRemovedListener) {
+  const LiveObjects live = ConvergedObjects(TestCluster(kExternal));
+  EXPECT_EQ(Plan(TestCluster(), live),
+            R"(ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed
+ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet
+ApplyService Service/quickstart-brokers: metadata.annotations.dohle.dev/asked differs from the desired value
+RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: listeners
+Prune Service/quickstart-external-0: the Cluster no longer needs the object
+Prune Service/quickstart-external-bootstrap: the Cluster no longer needs the object
+)");
+}
+
+TEST(ClusterPlanTest, RemovesOwnerReferenceFromRetainedClaim) {
+  constexpr char kDelete[] =
+      R"({"storage":{"volumes":[{"name":"data","size":"10Gi"}],"deletionPolicy":"Delete"}})";
+  constexpr char kRetain[] =
+      R"({"storage":{"volumes":[{"name":"data","size":"10Gi"}],"deletionPolicy":"Retain"}})";
+  const std::string step = "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-0: ";
+  EXPECT_EQ(
+      Plan(TestCluster(kRetain), ConvergedObjects(TestCluster(kDelete))),
+      step + "metadata.annotations.argocd.argoproj.io/compare-options differs from the desired value\n");
+  EXPECT_EQ(Plan(TestCluster(kDelete), ConvergedObjects(TestCluster(kRetain))),
+            step + "metadata.ownerReferences differs from the desired value\n");
+}
+
+TEST(ClusterPlanTest, ReusesRetainedClaim) {
+  const ClusterResource cluster = TestCluster();
+  LiveObjects live;
+  live["persistentvolumeclaims"] = ConvergedObjects(cluster)["persistentvolumeclaims"];
+  const std::string plan = Plan(cluster, live);
+  EXPECT_EQ(plan.find("PersistentVolumeClaim"), std::string::npos) << plan;
+}
+
+// Returns the phase and one line for each condition, except for FaultTolerant, which has its own tests.
+std::string Conditions(const ClusterObservation& observation) {
+  const api::ClusterStatus status = StatusOf(observation, 1000);
+  std::string text = status.phase + "\n";
+  for (const api::Condition& c : status.conditions) {
+    if (c.type != "FaultTolerant") text += c.type + "=" + c.status + " " + c.reason + "\n";
+  }
+  return text;
+}
+
+class ClusterStatusTest : public testing::Test {
+ protected:
+  ClusterStatusTest() {
+    observation_.cluster = &cluster_;
+    observation_.pods = BrokerPods(cluster_, ConvergedObjects(cluster_));
+    observation_.summary.cluster_id = "id";
+    observation_.summary.brokers.emplace_back();
+    observation_.observe_status = OkStatus();
+  }
+  ClusterResource cluster_ = TestCluster();
+  ClusterObservation observation_;
+};
+
+TEST_F(ClusterStatusTest, ReportsHealthyCluster) {
+  EXPECT_EQ(Conditions(observation_),
+            "Ready\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=False Healthy\n");
+}
+
+TEST_F(ClusterStatusTest, ScaleSubresourceCountsOnlyBrokers) {
+  // Otherwise a Pod that only has the cluster label, such as a client, would count as an idle broker.
+  EXPECT_EQ(StatusOf(observation_, 1000).selector,
+            "app.kubernetes.io/component=broker,dohle.dev/cluster=quickstart");
+}
+
+TEST_F(ClusterStatusTest, PendingStepsAreShownAndDelayReady) {
+  observation_.steps = PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster_, {}, {}), {});
+  observation_.pods.assign(1, PodState{});
+  observation_.starting = true;
+  observation_.observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
+  EXPECT_EQ(Conditions(observation_),
+            "Creating\nReady=False Starting\nProgressing=True StepsPending\nDegraded=False Healthy\n");
+  const api::ClusterStatus status = StatusOf(observation_, 1000);
+  ASSERT_EQ(status.plan.size(), 8U);
+  EXPECT_EQ(status.plan[7].object, "Pod/quickstart-broker-0");
+}
+
+TEST_F(ClusterStatusTest, UnresponsiveBrokerInReadyPodDegradesCluster) {
+  observation_.observe_status = MakeStatus(StatusCode::kDeadlineExceeded, "no answer in 2 s");
+  EXPECT_EQ(Conditions(observation_),
+            "Degraded\nReady=False BrokerUnreachable\nProgressing=False AsAsked\nDegraded=True "
+            "BrokerUnreachable\n");
+}
+
+TEST_F(ClusterStatusTest, LaggingReplicasDegradeUnlessBrokerJustStarted) {
+  cluster_.status.cluster_id = "id";
+  observation_.topology.topics.emplace_back();
+  PartitionInfo& partition = observation_.topology.partitions.emplace_back();
+  partition.replicas = {observation_.pods[0].broker, NodeId(7)};
+  partition.in_sync = {NodeId(7)};
+  observation_.summary.under_replicated_partitions = 1;
+  observation_.pods[0].started_ms = 500;
+  EXPECT_EQ(
+      Conditions(observation_),
+      "Updating\nReady=True AllBrokersReady\nProgressing=True ReplicasCatchingUp\nDegraded=False Healthy\n");
+  observation_.pods[0].started_ms = -70'000;
+  EXPECT_EQ(Conditions(observation_),
+            "Degraded\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=True "
+            "PartitionsUnderReplicated\n");
+}
+
+TEST_F(ClusterStatusTest, ReportsCauseOfFailingPod) {
+  LiveObjects live = ConvergedObjects(cluster_);
+  Store(live, k8s::kPods, *live["pods"].begin()->second->body,
+        k8s::ReadJson(R"({"status":{"phase":"Pending","conditions":[{"type":"Ready","status":"False"}],
+          "containerStatuses":[{"name":"broker","restartCount":4,
+            "state":{"waiting":{"reason":"CrashLoopBackOff"}},"lastState":{"terminated":{"exitCode":1}}}]}})"));
+  observation_.pods = BrokerPods(cluster_, live);
+  observation_.observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
+  EXPECT_EQ(Conditions(observation_),
+            "Degraded\nReady=False BrokerCrashLooping\nProgressing=True WaitingForBrokers\nDegraded=True "
+            "BrokerCrashLooping\n");
+}
+
+TEST_F(ClusterStatusTest, BlockedBackgroundStepDoesNotDegrade) {
+  PlannedStep step;
+  step.kind = PlannedStep::Kind::kKafka;
+  step.background = true;
+  step.description = {"ReassignPartitions", "Cluster/quickstart", "disks are to be relieved",
+                      "no other has room"};
+  observation_.steps = {step};
+  EXPECT_EQ(Conditions(observation_),
+            "Ready\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=False Healthy\n");
+  EXPECT_EQ(StatusOf(observation_, 1000).plan.size(), 1U) << "the step is still shown in the plan";
+  observation_.steps[0].background = false;
+  EXPECT_EQ(Conditions(observation_),
+            "Degraded\nReady=True Serving\nProgressing=False StepBlocked\nDegraded=True StepBlocked\n");
+}
+
+TEST_F(ClusterStatusTest, HibernatingClusterIsNotDegraded) {
+  cluster_.status.cluster_id = "id";
+  observation_.summary.offline_partitions = 2;
+  observation_.summary.under_replicated_partitions = 4;
+  observation_.pods[0].ready = false;
+  EXPECT_THAT(Conditions(observation_), testing::HasSubstr("Degraded=True PartitionsOffline"));
+  cluster_.spec.hibernated = true;
+  EXPECT_EQ(Conditions(observation_),
+            "Updating\nReady=False WaitingForBrokers\nProgressing=True WaitingForBrokers\nDegraded=False "
+            "Healthy\n");
+}
+
+TEST_F(ClusterStatusTest, ReportsPausedCluster) {
+  cluster_.spec.paused = true;
+  EXPECT_EQ(Conditions(observation_),
+            "Paused\nReady=True AllBrokersReady\nProgressing=False Paused\nDegraded=False Healthy\n");
+}
+
+TEST_F(ClusterStatusTest, ReportsInvalidSpec) {
+  cluster_ = TestCluster(R"({"brokers":-1})");
+  EXPECT_FALSE(cluster_.errors.empty());
+  EXPECT_EQ(Conditions(observation_),
+            "Invalid\nReady=True Serving\nProgressing=False InvalidSpec\nDegraded=True InvalidSpec\n");
+}
+
+}  // namespace
+}  // namespace dohle::reconcile

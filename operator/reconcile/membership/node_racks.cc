@@ -1,0 +1,114 @@
+#include "operator/reconcile/membership/node_racks.h"
+
+#include <fmt/core.h>
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "operator/resources/names.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::Json;
+
+// Reads the rack that the Pod has already been given.
+void ReadAnnotations(const OwnedObject& pod, RackFinding& finding) {
+  if (pod.meta.Annotation(resources::kRackNodeAnnotation) != finding.node) return;
+  finding.rack = pod.meta.Annotation(resources::kRackAnnotation);
+  finding.started = finding.rack.empty();
+}
+
+// Returns false if the rack cannot be determined at the moment.
+bool ReadNode(const StatusOr<Json>& node, const std::string& label, RackFinding& finding) {
+  if (absl::IsPermissionDenied(node.status())) {
+    finding.problem =
+        "The brokers have no rack, because the operator may not read Nodes. Grant it `get` on Nodes "
+        "(rbac.readNodes in the Helm chart), or remove spec.rack.";
+    return true;
+  }
+  if (!node.ok()) {
+    finding.problem =
+        fmt::format("The broker on Node {} has no rack, because the operator cannot read the Node: {}",
+                    finding.node, Message(node.status()));
+    return finding.started;
+  }
+  const auto meta = k8s::ReadMeta(*node);
+  if (!meta.ok()) return false;
+  finding.rack = meta->Label(label);
+  if (finding.rack.empty()) {
+    finding.problem = fmt::format(
+        "The broker on Node {} has no rack, because the Node has no label {}. Label the Node, or change "
+        "spec.rack.",
+        finding.node, label);
+  }
+  return true;
+}
+
+// Forces a restart by changing the desired revision. The next Pod gets its rack at startup and lacks this
+// marker.
+void Restart(Json* annotations) {
+  Json& revision = (*annotations)[std::string(resources::kRevisionAnnotation)];
+  revision = revision.get<std::string>() + "-rack";
+  const auto made_of = annotations->find(resources::kPodSettingsAnnotation);
+  if (made_of == annotations->end()) return;
+  Json parts = k8s::ReadJson(made_of->get<std::string>());
+  parts["rackOfNode"] = true;
+  *made_of = k8s::WriteJson(parts);
+}
+
+}  // namespace
+
+env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const ClusterResource> cluster,
+                                  LiveObjects live) {
+  RackFindings findings;
+  if (!cluster->spec.rack_topology_key) co_return findings;
+  const OwnedObjects pods = live[k8s::kPods.plural];
+  for (const auto& [name, pod] : pods) {
+    RackFinding finding;
+    finding.pod_uid = pod->meta.uid;
+    finding.node = k8s::FindString(*pod->body, "spec.nodeName");
+    if (pod->meta.Label(resources::kBrokerIdLabel).empty()) continue;  // Skip dedicated controllers.
+    if (finding.node.empty() || pod->meta.deleting() || !pod->meta.ControlledBy(cluster->meta.uid)) continue;
+    ReadAnnotations(*pod, finding);
+    bool known = !finding.rack.empty();
+    if (!known) {
+      const k8s::ObjectName node_name{"", finding.node};
+      const StatusOr<Json> node = co_await client->Get(k8s::kNodes, node_name);
+      known = ReadNode(node, *cluster->spec.rack_topology_key, finding);
+    }
+    if (known) findings.emplace(name.name, std::move(finding));
+  }
+  co_return findings;
+}
+
+void AddRacks(const RackFindings& findings, const LiveObjects& live, std::vector<DesiredObject>* desired) {
+  const auto pods = live.find(k8s::kPods.plural);
+  if (pods == live.end()) return;
+  for (DesiredObject& object : *desired) {
+    if (object.resource != k8s::kPods) continue;
+    Json& metadata = object.body["metadata"];
+    const std::string name = k8s::FindString(object.body, "metadata.name");
+    const auto finding = findings.find(name);
+    const auto pod = pods->second.find({k8s::FindString(object.body, "metadata.namespace"), name});
+    if (finding == findings.end() || pod == pods->second.end()) continue;
+    if (pod->second->meta.uid != finding->second.pod_uid) continue;
+    Json& annotations = metadata["annotations"];
+    annotations[std::string(resources::kRackNodeAnnotation)] = finding->second.node;
+    annotations[std::string(resources::kRackAnnotation)] = finding->second.rack;
+    // The UID allows only an update. A new Pod may be scheduled on another Node and must not get this rack.
+    metadata["uid"] = finding->second.pod_uid;
+    if (finding->second.started && !finding->second.rack.empty()) {
+      Restart(&annotations);
+    }
+  }
+}
+
+std::string RackProblem(const RackFindings& findings) {
+  for (const auto& [pod, finding] : findings) {
+    if (!finding.problem.empty()) return finding.problem;
+  }
+  return "";
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,121 @@
+#include "operator/reconcile/rolling/controller_roll.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+
+#include "operator/reconcile/kafka/testing/test_topology.h"
+#include "operator/reconcile/membership/controller_membership.h"
+#include "operator/reconcile/membership/testing/test_objects.h"
+
+namespace dohle::reconcile {
+namespace {
+
+constexpr char kBefore[] = R"({"brokers":2,"dedicatedControllers":{"replicas":3}})";
+constexpr char kAfter[] =
+    R"({"brokers":2,"dedicatedControllers":{"replicas":3,"resources":{"limits":{"cpu":"1"}}}})";
+
+class ControllerRollTest : public testing::Test {
+ protected:
+  ControllerRollTest()
+      : live_(ConvergedObjects(TestCluster(kBefore))),
+        topology_({0, 1, 1000, 1001, 1002}, {1000, 1001, 1002}) {}
+
+  // Returns "restarting now | waiting | why they wait | why brokers wait | why the restart has halted".
+  std::string Plan(const Topology* topology, const std::string& hold = "", const std::string& pause = "") {
+    const Membership membership = ComputeMembership(cluster_, live_, topology);
+    std::vector<PlannedStep> steps =
+        PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster_, membership, live_, {}), live_);
+    std::vector<PodState> pods = ControllerPods(cluster_, membership, live_);
+    for (PodState& pod : pods) {
+      if (const auto pod_override = pod_states_.find(pod.broker.value()); pod_override != pod_states_.end()) {
+        pod.ready = false;
+        pod.problem_message = pod_override->second;
+      }
+    }
+    const ControllerRoll roll =
+        PlanControllerRoll({cluster_.spec, membership, pods, topology, [](NodeId) { return false; }, hold,
+                            pause, 600'000, 1'000'000},
+                           &steps);
+    std::string now, later, why;
+    for (const PlannedStep& step : steps) {
+      if (step.restarts == kNoNode) continue;
+      EXPECT_EQ(step.description.action, "RestartController");
+      (step.blocked() ? later : now) += fmt::format("{} ", step.restarts.value());
+      if (step.blocked()) why = step.description.blocked_by;
+      EXPECT_EQ(step.blocked(), step.waiting);
+      permits_ += step.action != nullptr ? 1 : 0;
+    }
+    return fmt::format("{}| {}| {} | {} | {}", now, later, why, roll.pause, roll.halted);
+  }
+  void RemovePod(int32_t id) { live_["pods"].erase({"ns", fmt::format("quickstart-controller-{}", id)}); }
+
+  ClusterResource cluster_ = TestCluster(kAfter);
+  LiveObjects live_;
+  TestTopology topology_;
+  std::map<int32_t, std::string> pod_states_;  // The unready controllers, each with its error message.
+  int permits_ = 0;                            // The number of permits that were requested.
+};
+
+TEST_F(ControllerRollTest, RestartsOneAtATimeWithActiveControllerLast) {
+  EXPECT_EQ(Plan(&*topology_),
+            "1001 | 1000 1002 | controller 1001 must restart first (remaining controllers: 2) | the "
+            "controllers are restarted first | ");
+  EXPECT_EQ(permits_, 1);
+  topology_->quorum.leader = NodeId(1001);
+  EXPECT_EQ(Plan(&*topology_).substr(0, 16), "1000 | 1001 1002");
+  RemovePod(1000);
+  EXPECT_EQ(Plan(&*topology_),
+            "| 1001 1002 | controller 1000 has no Pod yet | the controllers are restarted first | ");
+  cluster_ = TestCluster(kBefore);
+  EXPECT_EQ(Plan(&*topology_), "| |  |  | ") << "a missing controller does not delay other restarts";
+}
+
+TEST_F(ControllerRollTest, RequiresCaughtUpMajority) {
+  topology_.SetLag(1002, 60'000);
+  EXPECT_EQ(Plan(&*topology_).substr(0, 53), "| 1000 1001 1002 | the quorum needs 2 of its 3 voters");
+  EXPECT_EQ(Plan(nullptr),
+            "| 1000 1001 1002 | no broker answers, so the operator cannot check the quorum | the controllers "
+            "are restarted first | ");
+}
+
+TEST_F(ControllerRollTest, RestartsSoleVoter) {
+  cluster_ = TestCluster(R"({"dedicatedControllers":{"replicas":1,"resources":{"limits":{"cpu":"1"}}}})");
+  live_ = ConvergedObjects(TestCluster(R"({"dedicatedControllers":{"replicas":1}})"));
+  topology_ = TestTopology({0, 1000}, {1000});
+  EXPECT_EQ(Plan(&*topology_).substr(0, 6), "1000 |");
+}
+
+TEST_F(ControllerRollTest, RestartsUnreadyControllersFirst) {
+  pod_states_ = {{1002, ""}};
+  EXPECT_EQ(Plan(&*topology_).substr(0, 47), "| 1000 1001 1002 | controller 1002 is not ready")
+      << "the controller is a voter even though its probe fails";
+  topology_.SetLag(1002, 60'000);
+  EXPECT_EQ(Plan(&*topology_).substr(0, 16), "1002 | 1000 1001");
+  EXPECT_EQ(permits_, 0) << "the quorum does not depend on the controller";
+  // Without a topology, they restart one at a time while any controller is ready, and otherwise all at once.
+  EXPECT_EQ(Plan(nullptr).substr(0, 16), "1002 | 1000 1001");
+  pod_states_ = {{1001, ""}, {1002, ""}};
+  EXPECT_EQ(Plan(nullptr).substr(0, 16), "1001 | 1000 1002");
+  pod_states_ = {{1000, ""}, {1001, ""}, {1002, ""}};
+  EXPECT_EQ(Plan(nullptr).substr(0, 17), "1000 1001 1002 | ");
+}
+
+TEST_F(ControllerRollTest, ReportsWhyRollIsHalted) {
+  pod_states_ = {{1002, "it can't be started"}};
+  EXPECT_TRUE(Plan(&*topology_).ends_with("| it can't be started"));
+  pod_states_.clear();
+  EXPECT_EQ(Plan(&*topology_, "clients notice"),
+            "| 1000 1001 1002 | clients notice | the controllers are restarted first | clients notice");
+  EXPECT_EQ(Plan(&*topology_, "", "voters change"),
+            "| 1000 1001 1002 | voters change | the controllers are restarted first | ");
+}
+
+TEST_F(ControllerRollTest, DoesNotRestartControllerBeingRemoved) {
+  cluster_ = TestCluster(R"({"brokers":2,"dedicatedControllers":{"replicas":1}})");
+  live_ = ConvergedObjects(TestCluster(kAfter));
+  EXPECT_EQ(Plan(&*topology_).substr(0, 7), "1000 | ");
+}
+
+}  // namespace
+}  // namespace dohle::reconcile

@@ -1,0 +1,68 @@
+#include "operator/reconcile/rolling/roll_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace dohle::reconcile {
+namespace {
+
+// The minimum time between probes. During a rolling restart, the Cluster is reconciled more often than this.
+constexpr int64_t kProbeIntervalMs = 500;
+
+}  // namespace
+
+env::Task<void> RollMonitor::RunCanaryIfDue(std::shared_ptr<const ClusterResource> cluster,
+                                            std::string bootstrap) {
+  const k8s::ObjectName name = cluster->meta.name;
+  const bool wanted = cluster->spec.roll.canary && cluster->spec.brokers > 1 && !cluster->spec.paused;
+  if (!wanted || !rolls_[name].in_progress) {
+    rolls_[name].failing_since_ms = -1;
+    co_return;
+  }
+  if (NowMs() < rolls_[name].next_probe_ms) co_return;
+  CanaryResult probe_result = co_await kafka_.RunCanaryProbe(std::move(bootstrap), cluster->spec.brokers);
+  Roll& roll = rolls_[name];
+  const int64_t now_ms = NowMs();
+  roll.next_probe_ms = now_ms + kProbeIntervalMs;
+  if (probe_result.status.ok()) {
+    roll.failing_since_ms = -1;
+  } else if (roll.failing_since_ms < 0) {
+    roll.failing_since_ms = now_ms;
+  }
+  roll.max_round_trip = std::max(roll.max_round_trip, probe_result.longest);
+  roll.probe_result = std::move(probe_result);
+}
+
+std::string RollMonitor::HoldReason(const ClusterObservation& observation,
+                                    const std::vector<RollBroker>& brokers) {
+  Roll& roll = rolls_[observation.cluster->meta.name];
+  RollHealth health;
+  health.now_ms = NowMs();
+  health.in_progress = std::any_of(observation.steps.begin(), observation.steps.end(),
+                                   [](const PlannedStep& step) { return step.restarts != kNoNode; });
+  health.all_ready = std::all_of(brokers.begin(), brokers.end(), [](const auto& b) { return b.ready; });
+  if (observation.observe_status.ok()) {
+    health.leaderless = observation.summary.offline_partitions;
+    health.under_replicated = CountUnderReplicated(observation.topology);
+  }
+  if (health.in_progress && !roll.in_progress) roll.max_round_trip = absl::ZeroDuration();
+  roll.in_progress = health.in_progress;
+  if (roll.failing_since_ms >= 0) health.canary_failing_ms = health.now_ms - roll.failing_since_ms;
+  health.canary_error = Message(roll.probe_result.status);
+  return roll.watch.Observe(health);
+}
+
+bool RollMonitor::IsRolling(const k8s::ObjectName& cluster) const {
+  const auto roll = rolls_.find(cluster);
+  return roll != rolls_.end() && roll->second.in_progress;
+}
+
+std::map<k8s::ObjectName, absl::Duration> RollMonitor::CanaryLatencies() const {
+  std::map<k8s::ObjectName, absl::Duration> canaries;
+  for (const auto& [name, roll] : rolls_) {
+    if (roll.max_round_trip > absl::ZeroDuration()) canaries[name] = roll.max_round_trip;
+  }
+  return canaries;
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,144 @@
+#include "operator/reconcile/rolling/roll_steps.h"
+
+#include <gtest/gtest.h>
+
+#include "operator/reconcile/membership/testing/test_objects.h"
+
+namespace dohle::reconcile {
+namespace {
+
+constexpr char kThree[] = R"({"brokers":3})";
+constexpr char kChanged[] =
+    R"({"brokers":3,"config":{"log.retention.hours":"1"},"terminationGracePeriodSeconds":30})";
+
+class ClusterRollTest : public testing::Test {
+ protected:
+  ClusterRollTest() : live_(ConvergedObjects(TestCluster(kThree))) {}
+
+  std::vector<PlannedStep> Steps() const {
+    return PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster_, live_, {}), live_);
+  }
+  std::vector<RollBroker> Brokers() const {
+    return RollBrokers(
+        BrokerPods(cluster_, live_), Steps(), [](const std::string&) { return false; }, "quickstart");
+  }
+  std::string Applied(const RollPlan& roll) const {
+    std::vector<PlannedStep> steps = Steps();
+    ApplyRoll(roll, cluster_, 1'000'000, &steps);
+    std::string text;
+    for (const PlannedStep& step : steps) {
+      if (step.restarts == kNoNode && step.action == nullptr) continue;
+      text +=
+          fmt::format("{} {}: {}", step.description.action, step.description.object, step.description.reason);
+      if (step.blocked()) text += " | " + step.description.blocked_by;
+      if (step.action != nullptr) {
+        if (const auto* alter = std::get_if<AlterConfigs>(step.action.get())) {
+          const AlterConfigs::Change& change = alter->changes.at(0);
+          text += fmt::format(" | {} of broker {}: {}", change.key, change.name, change.value.value_or("-"));
+        }
+      }
+      text += "\n";
+    }
+    return text;
+  }
+
+  ClusterResource cluster_ = TestCluster(kChanged);
+  LiveObjects live_;
+};
+
+TEST_F(ClusterRollTest, MarksBrokersThatNeedRestart) {
+  const std::vector<RollBroker> brokers = Brokers();
+  ASSERT_EQ(brokers.size(), 3u);
+  for (const RollBroker& broker : brokers) {
+    EXPECT_TRUE(broker.restart && broker.ready && broker.pod && !broker.deleting) << broker.id.value();
+  }
+  cluster_ = TestCluster(kThree);
+  for (const RollBroker& broker : Brokers()) EXPECT_FALSE(broker.restart) << broker.id.value();
+}
+
+TEST_F(ClusterRollTest, WaveGetsPermitsAndOtherRestartsWait) {
+  RollPlan roll;
+  roll.wave = {NodeId(0), NodeId(2)};
+  roll.needs_permit = true;
+  roll.wave_reason = "two at once";
+  roll.wait_reason = "its turn comes";
+  EXPECT_EQ(Applied(roll),
+            "RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: config "
+            "log.retention.hours, terminationGracePeriodSeconds; two at once | dohle.restart.permit.until.ms "
+            "of broker 0: 1090000\n"
+            "RestartBroker Pod/quickstart-broker-1: these settings changed after the Pod was created: config "
+            "log.retention.hours, terminationGracePeriodSeconds | its turn comes\n"
+            "RestartBroker Pod/quickstart-broker-2: these settings changed after the Pod was created: config "
+            "log.retention.hours, terminationGracePeriodSeconds; two at once | dohle.restart.permit.until.ms "
+            "of broker 2: 1090000\n");
+}
+
+TEST_F(ClusterRollTest, OrdersStepsLikeWave) {
+  RollPlan roll;
+  roll.wave = {NodeId(1), NodeId(2), NodeId(0)};
+  std::vector<PlannedStep> steps = Steps();
+  ApplyRoll(roll, cluster_, 1'000'000, &steps);
+  std::vector<NodeId> order;
+  for (const PlannedStep& step : steps) {
+    if (step.restarts != kNoNode) order.push_back(step.restarts);
+  }
+  EXPECT_EQ(order, roll.wave);
+  EXPECT_EQ(steps.size(), Steps().size());
+}
+
+TEST_F(ClusterRollTest, NonServingBrokerNeedsNoPermit) {
+  RollPlan roll;
+  roll.wave = {NodeId(1)};
+  roll.wave_reason = "the broker serves no clients";
+  roll.wait_reason = "not now";
+  EXPECT_NE(Applied(roll).find(
+                "broker-1: these settings changed after the Pod was created: config log.retention.hours, "
+                "terminationGracePeriodSeconds; the broker serves no clients\n"),
+            std::string::npos)
+      << Applied(roll);
+}
+
+TEST_F(ClusterRollTest, ElectsLeadersBeforeOtherSteps) {
+  RollPlan roll;
+  roll.wait_reason = "leaders first";
+  roll.preferred_elections = {{"t", 3}, {"t", 4}};
+  EXPECT_TRUE(
+      Applied(roll).starts_with("ElectLeaders Cluster/quickstart: the preferred replica takes over the "
+                                "leadership of 2 partitions, such as t-3\n"))
+      << Applied(roll);
+}
+
+PlannedStep StepWithAction(KafkaAction action) {
+  PlannedStep step;
+  step.action = std::make_shared<const KafkaAction>(std::move(action));
+  return step;
+}
+
+TEST_F(ClusterRollTest, ElectsLeadersOnlyOnce) {
+  // No broker needs a restart. All have just started, as after hibernation.
+  cluster_ = TestCluster(kThree);
+  std::vector<PlannedStep> moves = {StepWithAction(ElectPreferredLeaders{{{"t", 3}}}),
+                                    StepWithAction(ReassignPartitions{})};
+  std::vector<PlannedStep> steps = Steps();
+  DropMovesDuringRoll(steps, /*leaving=*/false, &moves);
+  EXPECT_EQ(moves.size(), 2U) << "the rolling restart does not elect leaders";
+  RollPlan roll;
+  roll.preferred_elections = {{"t", 3}};
+  ApplyRoll(roll, cluster_, 1'000'000, &steps);
+  DropMovesDuringRoll(steps, /*leaving=*/false, &moves);
+  ASSERT_EQ(moves.size(), 1U);
+  EXPECT_TRUE(std::holds_alternative<ReassignPartitions>(*moves[0].action));
+}
+
+TEST_F(ClusterRollTest, SuspendsMovesDuringRestartsUnlessDraining) {
+  std::vector<PlannedStep> moves = {StepWithAction(ElectPreferredLeaders{{{"t", 3}}}),
+                                    StepWithAction(ReassignPartitions{}), StepWithAction(AlterConfigs{})};
+  DropMovesDuringRoll(Steps(), /*leaving=*/true, &moves);
+  EXPECT_EQ(moves.size(), 3U);
+  DropMovesDuringRoll(Steps(), /*leaving=*/false, &moves);
+  ASSERT_EQ(moves.size(), 1U);
+  EXPECT_TRUE(std::holds_alternative<AlterConfigs>(*moves[0].action));
+}
+
+}  // namespace
+}  // namespace dohle::reconcile

@@ -1,0 +1,43 @@
+// Reads the nodes and the quorum of a Cluster from its PersistentVolumeClaims. The claims are the durable
+// record, because they outlive the Pods, the operator and even the Cluster resource. All functions are pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/resources/member.h"
+#include "operator/resources/quorum.h"
+
+namespace dohle::reconcile {
+
+struct ClaimState {
+  // The nodes that have claims, by ID. This includes nodes whose removal is complete.
+  std::map<int32_t, resources::Member> brokers, controllers;
+  // The quorum, merged from all claims, or nullopt if no claim describes one. It is formed if any claim
+  // records that. It has dedicated controllers only if a claim that is still in use records that.
+  std::optional<resources::Quorum> quorum;
+};
+
+// Returns the state that the claims in `live` record. A claim that is being deleted still counts while its
+// node has a Pod that is not being deleted.
+ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live);
+
+// Removes the observers from `quorum` that were last caught up before their node's first claim was created.
+// The quorum leader keeps reporting a node's previous disk for minutes, and if that disk were added as a
+// voter, it would never vote. `now_ms` is the wall-clock time.
+void DropStaleObservers(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
+                        QuorumInfo* quorum);
+
+// Returns the ID of the broker or dedicated controller that owns `claim`, or -1 if its labels name none.
+int32_t NodeOfClaim(const k8s::ObjectMeta& claim);
+// Returns true if node `id` has a Pod, even one that is being deleted.
+bool HasPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id);
+// Returns true if a claim of node `id` is being deleted. A Pod that was created now would wait for that
+// claim.
+bool HasTerminatingClaim(const ClusterResource& cluster, const LiveObjects& live, int32_t id);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,99 @@
+#include "operator/reconcile/state/kept_config.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <string>
+
+#include "absl/strings/numbers.h"
+#include "operator/resources/broker_config.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// A key whose value is a duration, and the largest value that Kafka's default does not reduce.
+struct RetentionKey {
+  std::string_view name;
+  int64_t default_value = 0;
+};
+
+constexpr int64_t kDefaultLogRetentionMs = 604'800'000;
+// These keys are three spellings of one setting. The first one that is set takes precedence.
+constexpr RetentionKey kLogRetentionKeys[] = {{"log.retention.ms", kDefaultLogRetentionMs},
+                                              {"log.retention.minutes", 10'080},
+                                              {"log.retention.hours", 168}};
+// `log.retention.bytes` is missing, because its default is unlimited.
+constexpr RetentionKey kOtherRetentionKeys[] = {{"log.cleaner.delete.retention.ms", 86'400'000},
+                                                {"log.cleaner.min.compaction.lag.ms", 0},
+                                                {"offsets.retention.minutes", 10'080}};
+constexpr std::string_view kCleanupPolicyKey = "log.cleanup.policy";
+// The defaults of these keys depend on the number of brokers (resources::DefaultConfig).
+constexpr std::string_view kReplicationKeys[] = {
+    "default.replication.factor", "min.insync.replicas", "offsets.topic.replication.factor",
+    "transaction.state.log.min.isr", "transaction.state.log.replication.factor"};
+
+std::optional<int64_t> IntegerAt(const resources::ConfigValues& values, std::string_view key) {
+  const auto found = values.find(std::string(key));
+  int64_t number = 0;
+  if (found == values.end() || !absl::SimpleAtoi(found->second, &number)) return std::nullopt;
+  return number;
+}
+
+bool IsLogRetentionKey(std::string_view key) {
+  return std::ranges::count(kLogRetentionKeys, key, &RetentionKey::name) > 0;
+}
+
+double LogRetentionMs(const resources::ConfigValues& values) {
+  for (const RetentionKey& key : kLogRetentionKeys) {
+    const std::optional<int64_t> value = IntegerAt(values, key.name);
+    if (!value) continue;
+    // A negative value retains records forever.
+    if (*value < 0) return std::numeric_limits<double>::infinity();
+    const int64_t unit_ms = kDefaultLogRetentionMs / key.default_value;
+    return static_cast<double>(*value) * static_cast<double>(unit_ms);
+  }
+  return kDefaultLogRetentionMs;
+}
+
+// A retention key that was added or changed is a request. One that was merely left in place is not.
+bool KeepsLogRetention(const resources::ConfigValues& earlier, const api::ClusterSpec& spec) {
+  const resources::ConfigValues stated(spec.config.begin(), spec.config.end());
+  const auto is_requested = [&](const RetentionKey& key) {
+    const std::optional<int64_t> value = IntegerAt(stated, key.name);
+    return value && value != IntegerAt(earlier, key.name);
+  };
+  return std::ranges::none_of(kLogRetentionKeys, is_requested) &&
+         LogRetentionMs(stated) < LogRetentionMs(earlier);
+}
+
+bool DefaultWouldReduce(const std::string& key, const resources::ConfigValues& earlier,
+                        const api::ClusterSpec& spec) {
+  if (IsLogRetentionKey(key)) return KeepsLogRetention(earlier, spec);
+  if (key == kCleanupPolicyKey) return earlier.at(key).find("delete") == std::string::npos;
+  const int64_t value = IntegerAt(earlier, key).value_or(0);
+  for (const RetentionKey& retention : kOtherRetentionKeys) {
+    if (key == retention.name) return value > retention.default_value;
+  }
+  return std::ranges::count(kReplicationKeys, key) > 0 && value <= spec.brokers &&
+         value > IntegerAt(resources::DefaultConfig(spec), key).value_or(1);
+}
+
+}  // namespace
+
+bool MayBeKept(std::string_view key) {
+  return IsLogRetentionKey(key) || key == kCleanupPolicyKey ||
+         std::ranges::count(kReplicationKeys, key) > 0 ||
+         std::ranges::count(kOtherRetentionKeys, key, &RetentionKey::name) > 0;
+}
+
+api::StringPairs KeptConfig(const resources::ConfigValues& earlier, const api::ClusterSpec& spec) {
+  const resources::ConfigValues stated(spec.config.begin(), spec.config.end());
+  api::StringPairs kept;
+  for (const auto& [key, value] : earlier) {
+    if (!stated.contains(key) && DefaultWouldReduce(key, earlier, spec)) kept.emplace_back(key, value);
+  }
+  return kept;
+}
+
+}  // namespace dohle::reconcile

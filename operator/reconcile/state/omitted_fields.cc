@@ -1,0 +1,140 @@
+#include "operator/reconcile/state/omitted_fields.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+
+#include "operator/api/decode.h"
+#include "operator/api/encode.h"
+#include "operator/api/quantity.h"
+#include "operator/reconcile/state/kept_config.h"
+#include "operator/resources/quorum.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::Json;
+
+bool IsStated(const Json& object, std::string_view path) {
+  const Json* value = k8s::Find(object, path);
+  return value != nullptr && !value->is_null();
+}
+
+// Copies the value at the dotted `path` from `from` to `to`, unless `to` already has a value there. Does
+// nothing if a parent in `to` is not an object; decoding reports that.
+void CopyIfOmitted(const Json& from, std::string_view path, Json* to) {
+  if (!IsStated(from, path) || IsStated(*to, path)) return;
+  for (std::string_view rest = path; !rest.empty();) {
+    if (!to->is_object() && !to->is_null()) return;
+    const size_t end = std::min(rest.find('.'), rest.size());
+    to = &(*to)[std::string(rest.substr(0, end))];
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+  }
+  *to = *k8s::Find(from, path);
+}
+
+void KeepBrokers(const Json& earlier, Json* spec) {
+  CopyIfOmitted(earlier, "brokers", spec);
+  const int64_t max_brokers = k8s::FindInt(*spec, "autoscaling.maxBrokers", 0);
+  if (max_brokers == 0) return;
+  const int64_t min_brokers =
+      k8s::FindInt(earlier, "autoscaling.minBrokers", k8s::FindInt(earlier, "brokers", 1));
+  if (!IsStated(*spec, "autoscaling.minBrokers"))
+    (*spec)["autoscaling"]["minBrokers"] = std::min(min_brokers, max_brokers);
+  if (!IsStated(*spec, "brokers") && !k8s::FindBool(*spec, "autoscaling.dryRun", false))
+    (*spec)["brokers"] = k8s::FindInt(*spec, "autoscaling.minBrokers", 1);
+}
+
+void KeepVoters(const Json& earlier, Json* spec) {
+  // Setting `controllers` is how the user moves the quorum from dedicated controllers back to the brokers.
+  if (IsStated(*spec, "controllers")) return;
+  CopyIfOmitted(earlier, "dedicatedControllers", spec);
+  if (IsStated(*spec, "dedicatedControllers")) {
+    CopyIfOmitted(earlier, "dedicatedControllers.replicas", spec);
+    CopyIfOmitted(earlier, "dedicatedControllers.storage.size", spec);
+    CopyIfOmitted(earlier, "dedicatedControllers.storage.storageClassName", spec);
+    return;
+  }
+  const auto brokers = static_cast<int32_t>(k8s::FindInt(*spec, "brokers", 1));
+  const int64_t voters = k8s::FindInt(earlier, "controllers", 0);
+  if (voters > resources::DefaultVoterCount(brokers) && voters <= brokers) (*spec)["controllers"] = voters;
+}
+
+int64_t GrowthLimitBytes(const Json& owner, int64_t fallback) {
+  const Json* limit = k8s::Find(owner, "autoGrow.maxSize");
+  if (limit == nullptr) return fallback;
+  return api::ParseQuantity(limit->is_string() ? limit->get<std::string>() : limit->dump())
+      .value_or(fallback);
+}
+
+void KeepVolumes(const Json& earlier, Json* spec) {
+  CopyIfOmitted(earlier, "storage.volumes", spec);
+  const Json* before = k8s::Find(earlier, "storage.volumes");
+  const Json* stated = k8s::Find(*spec, "storage.volumes");
+  if (before == nullptr || !before->is_array() || stated == nullptr || !stated->is_array()) return;
+  const int64_t shared_limit = GrowthLimitBytes((*spec)["storage"], INT64_MAX);
+  Json& volumes = (*spec)["storage"]["volumes"];
+  for (size_t i = 0; i < before->size(); ++i) {
+    const Json& old = (*before)[i];
+    const auto volume = std::find_if(volumes.begin(), volumes.end(), [&](const Json& candidate) {
+      return k8s::FindString(candidate, "name") == k8s::FindString(old, "name");
+    });
+    if (volume == volumes.end()) {
+      // The CRD rejects the removal of a volume only if the previous spec listed it.
+      volumes.insert(volumes.begin() + static_cast<ptrdiff_t>(std::min(i, volumes.size())), old);
+      continue;
+    }
+    CopyIfOmitted(old, "size", &*volume);
+    CopyIfOmitted(old, "storageClassName", &*volume);
+    // Falling back to a lower limit would shrink a volume that has grown beyond that limit.
+    if (GrowthLimitBytes(old, 0) > shared_limit) CopyIfOmitted(old, "autoGrow", &*volume);
+  }
+}
+
+resources::ConfigValues EarlierConfig(const Json& earlier) {
+  resources::ConfigValues values;
+  const Json* config = k8s::Find(earlier, "config");
+  if (config == nullptr || !config->is_object()) return values;
+  for (const auto& [key, value] : config->items()) {
+    if (value.is_string()) values[key] = value.get<std::string>();
+  }
+  return values;
+}
+
+}  // namespace
+
+void ResolveSpec(const Json& earlier, ClusterResource* cluster) {
+  Json object = {{"metadata", {{"name", cluster->meta.name.name}}}};
+  Json& spec = object["spec"];
+  if (!cluster->stated_spec.empty()) spec = k8s::ReadJson(cluster->stated_spec);
+  cluster->brokers_omitted = !IsStated(spec, "brokers");
+  if (spec.is_object() || spec.is_null()) {
+    KeepBrokers(earlier, &spec);
+    KeepVoters(earlier, &spec);
+    KeepVolumes(earlier, &spec);
+  }
+  api::Decoded<api::ClusterSpec> decoded = api::DecodeClusterSpec(object);
+  cluster->spec = std::move(decoded.value);
+  cluster->errors = std::move(decoded.errors);
+  cluster->kept_config = KeptConfig(EarlierConfig(earlier), cluster->spec);
+  api::StringPairs& config = cluster->spec.config;
+  config.insert(config.end(), cluster->kept_config.begin(), cluster->kept_config.end());
+  std::sort(config.begin(), config.end());
+}
+
+api::RawJson EffectiveSettings(const ClusterResource& cluster) {
+  if (!cluster.errors.empty()) return cluster.status.effective;
+  const Json spec = api::EncodeSpec(cluster.spec);
+  Json effective = Json::object();
+  for (const char* path :
+       {"brokers", "controllers", "dedicatedControllers", "storage.volumes", "autoscaling.minBrokers"}) {
+    CopyIfOmitted(spec, path, &effective);
+  }
+  for (const auto& [key, value] : cluster.spec.config) {
+    if (MayBeKept(key)) effective["config"][key] = value;
+  }
+  return k8s::WriteJson(effective);
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,25 @@
+// Resolves the fields that a Cluster's spec omits. An omitted field must never reduce brokers, voters,
+// storage or retention, so these fields have no default in the CRD and keep their earlier value instead. The
+// usual default applies only if there is no earlier value. Code that reads ClusterResource::spec sees the
+// result and does not need to know which fields were omitted.
+//
+// The earlier values are stored in `status.effective`, so they survive a restart of the operator. The
+// functions are pure and may be called on any thread.
+#pragma once
+
+#include "operator/api/cluster.h"
+#include "operator/k8s/json.h"
+#include "operator/reconcile/state/cluster_resource.h"
+
+namespace dohle::reconcile {
+
+// Decodes `cluster->stated_spec` and sets `spec`, `errors`, `brokers_omitted` and `kept_config`. `earlier`
+// holds the earlier values in the structure of a spec. For a new cluster it may be any value that is not an
+// object.
+void ResolveSpec(const k8s::Json& earlier, ClusterResource* cluster);
+
+// Returns the value for `status.effective`. An invalid spec is not acted on, so it leaves the value
+// unchanged.
+api::RawJson EffectiveSettings(const ClusterResource& cluster);
+
+}  // namespace dohle::reconcile

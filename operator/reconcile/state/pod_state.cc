@@ -1,0 +1,149 @@
+#include "operator/reconcile/state/pod_state.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string_view>
+
+#include "operator/api/time_text.h"
+#include "operator/reconcile/common/message_text.h"
+#include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::Find;
+using k8s::FindBool;
+using k8s::FindInt;
+using k8s::FindString;
+using k8s::Json;
+
+const Json& ListAt(const Json& object, std::string_view path) {
+  static const Json* const kNone = new Json(Json::array());
+  const Json* found = Find(object, path);
+  return found != nullptr && found->is_array() ? *found : *kNone;
+}
+
+// Returns true for the scheduler's message about a volume that is bound to unavailable Nodes. The wording
+// differs between Kubernetes versions (pkg/scheduler/framework/plugins/volumebinding).
+bool IsVolumeAffinityConflict(std::string_view message) {
+  return message.find("volume node affinity conflict") != std::string_view::npos ||
+         message.find("PersistentVolume's node affinity") != std::string_view::npos;
+}
+
+// Returns the last line of a container's termination message, quoted and with a leading space, or "".
+std::string TerminationMessage(std::string message) {
+  while (!message.empty() && message.back() == '\n') message.pop_back();
+  const size_t line = message.rfind('\n');
+  if (line != std::string::npos) message.erase(0, line + 1);
+  constexpr size_t kMaxMessageLength = 400;
+  if (message.size() > kMaxMessageLength) message.resize(kMaxMessageLength);
+  return message.empty() ? "" : fmt::format(" (\"{}\")", message);
+}
+
+// A single restart may be an accident, so a crash is reported only once the container is in CrashLoopBackOff.
+void ReadContainer(const Json& container, PodState& state) {
+  state.restarts += FindInt(container, "restartCount", 0);
+  const std::string waiting = FindString(container, "state.waiting.reason");
+  const std::string message = FindString(container, "state.waiting.message");
+  if (waiting == "CrashLoopBackOff") {
+    const int64_t code = FindInt(container, "lastState.terminated.exitCode", 0);
+    const std::string reason = FindString(container, "lastState.terminated.reason");
+    const bool dedicated = resources::IsDedicated(state.broker.value());
+    const std::string_view kind = resources::NodeKind(state.broker.value());
+    state.crash_looping = true;
+    state.problem_reason = reason == "OOMKilled" ? "OutOfMemory" : "BrokerCrashLooping";
+    state.problem_message =
+        reason == "OOMKilled"
+            ? fmt::format(
+                  "the {} in Pod {} was killed because it ran out of memory; raise the memory in "
+                  "spec.{}resources",
+                  kind, state.name, dedicated ? "dedicatedControllers." : "")
+            : fmt::format("the {} in Pod {} exited with code {} after {}{}; see `kubectl logs {} --previous`",
+                          kind, state.name, code, CountText(FindInt(container, "restartCount", 0), "restart"),
+                          TerminationMessage(FindString(container, "lastState.terminated.message")),
+                          state.name);
+  } else if (waiting == "ImagePullBackOff" || waiting == "ErrImagePull" || waiting == "InvalidImageName" ||
+             waiting == "ErrImageNeverPull") {
+    state.problem_reason = "ImageUnavailable";
+    state.problem_message =
+        fmt::format("the image of Pod {} cannot be pulled ({}): {}", state.name, waiting, message);
+  } else if (waiting == "CreateContainerConfigError" || waiting == "CreateContainerError" ||
+             waiting == "RunContainerError") {
+    state.problem_reason = "ContainerFailed";
+    state.problem_message =
+        fmt::format("the container of Pod {} cannot start ({}): {}", state.name, waiting, message);
+  }
+}
+
+// Prefers the recorded image, because an admission webhook may have redirected the Pod's image to a mirror.
+std::string RequestedImage(const k8s::ObjectMeta& meta, std::string image) {
+  const Json record = k8s::ReadJson(meta.Annotation(resources::kPodSettingsAnnotation));
+  return record.is_object() ? FindString(record, "image", image) : image;
+}
+
+PodState Read(const OwnedObject& pod) {
+  const Json& body = *pod.body;
+  PodState state;
+  std::string_view id = pod.meta.Label(resources::kBrokerIdLabel);
+  if (id.empty()) id = pod.meta.Label(resources::kControllerIdLabel);
+  if (int32_t number = -1; std::from_chars(id.data(), id.data() + id.size(), number).ec == std::errc())
+    state.broker = NodeId(number);
+  state.name = pod.meta.name.name;
+  state.uid = pod.meta.uid;
+  state.node = FindString(body, "spec.nodeName");
+  state.pod_ip = FindString(body, "status.podIP");
+  state.host_ip = FindString(body, "status.hostIP");
+  for (const Json& container : ListAt(body, "spec.containers")) {
+    if (FindString(container, "name") != resources::kBrokerContainer) continue;
+    state.image = RequestedImage(pod.meta, FindString(container, "image"));
+    const Json& ports = ListAt(container, "ports");
+    state.controller = std::any_of(ports.begin(), ports.end(),
+                                   [](const Json& port) { return FindString(port, "name") == "controller"; });
+  }
+  state.phase = FindString(body, "status.phase", "Unknown");
+  state.started_ms = pod.meta.creation_time_ms;
+  state.deleting = pod.meta.deleting();
+  state.deletion_time_ms = pod.meta.deletion_time_ms.value_or(0);
+  for (const Json& condition : ListAt(body, "status.conditions")) {
+    const std::string type = FindString(condition, "type");
+    const std::string status = FindString(condition, "status");
+    if (type == "Ready") {
+      state.ready = status == "True" && !state.deleting;
+      state.ready_since_ms = api::ParseTimestamp(FindString(condition, "lastTransitionTime")).value_or(0);
+    }
+    if (type == "PodScheduled" && status == "False") {
+      state.problem_reason = "Unschedulable";
+      state.volume_affinity_conflict = IsVolumeAffinityConflict(FindString(condition, "message"));
+      state.problem_message = fmt::format("Pod {} cannot be scheduled on any Node: {}", state.name,
+                                          FindString(condition, "message"));
+    }
+  }
+  state.started = state.ready;
+  for (const Json& container : ListAt(body, "status.containerStatuses")) {
+    if (FindString(container, "name") != resources::kBrokerContainer) continue;  // Skip sidecars.
+    state.started = state.started || FindBool(container, "started", false);
+    // While the container is terminated, lastState describes the exit before the latest one.
+    state.exit_code = FindInt(container, "state.terminated.exitCode",
+                              FindInt(container, "lastState.terminated.exitCode", 0));
+    if (const auto started_ms = api::ParseTimestamp(FindString(container, "state.running.startedAt")))
+      state.started_ms = std::max(state.started_ms, *started_ms);
+  }
+  for (const char* containers : {"status.initContainerStatuses", "status.containerStatuses"}) {
+    for (const Json& container : ListAt(body, containers)) ReadContainer(container, state);
+  }
+  return state;
+}
+
+}  // namespace
+
+const PodState& ReadPodState(const OwnedObject& pod) {
+  if (pod.pod_state == nullptr) pod.pod_state = std::make_shared<const PodState>(Read(pod));
+  return *pod.pod_state;
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,38 @@
+// The state of the Pod of a broker or dedicated controller, as the operator uses it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "lib/base/ids.h"
+#include "operator/reconcile/state/live_objects.h"
+
+namespace dohle::reconcile {
+
+struct PodState {
+  NodeId broker = kNoNode;  // The ID of the broker or dedicated controller, from the Pod's label.
+  std::string name, uid, node, pod_ip, host_ip;
+  std::string image;       // The image that the operator requested for the broker container.
+  std::string phase;       // Pending, Running, Succeeded, Failed or Unknown.
+  bool controller = true;  // True if the Pod has a controller port, so that it can be a voter.
+  // True if the Pod is ready and is not being deleted.
+  bool ready = false;
+  bool started = false;  // True if the container has been ready at least once since it started.
+  bool deleting = false;
+  int64_t deletion_time_ms = 0;  // For a terminating Pod, its deletion deadline.
+  int64_t ready_since_ms = 0;    // The time when the Ready condition last changed, or 0 if unknown.
+  int64_t started_ms = 0;        // The time when the container started, or else when the Pod was created.
+  int64_t restarts = 0;
+  bool crash_looping = false;             // True if a container is in CrashLoopBackOff.
+  int64_t exit_code = 0;                  // The last exit code of the broker container.
+  bool volume_affinity_conflict = false;  // True if the Pod cannot be scheduled because of its volumes.
+  // The reason why the Pod will not become ready without help, as a CamelCase reason and a message. Both are
+  // "" if no problem is known.
+  std::string problem_reason, problem_message;
+};
+
+// Parses the state of `pod`. It never fails, and missing fields stay empty. The result is valid for as long
+// as `pod` is.
+const PodState& ReadPodState(const OwnedObject& pod);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,62 @@
+#include "operator/reconcile/status/cluster_events.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "operator/reconcile/status/cluster_status.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// These are the prefixes of the actions that operations consist of.
+constexpr std::string_view kRoutineActions[] = {
+    "AddVoter", "Apply",       "Cordon",        "ElectLeaders",      "MoveReplicas", "Prune",
+    "Reassign", "RemoveVoter", "RestartBroker", "RestartController", "Stop",         "Unregister"};
+
+}  // namespace
+
+std::vector<ClusterEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus& status,
+                                                       const std::optional<Operation>& operation,
+                                                       int64_t now_ms) {
+  std::vector<ClusterEvent> events;
+  if (operation) {
+    if (stages_.empty()) started_ms_ = now_ms;
+    if (stages_.insert(operation->reason).second) {
+      const std::string cause = operation->cause.empty() ? "" : fmt::format(" ({})", operation->cause);
+      events.push_back({false, std::string(operation->reason), ProgressMessage(*operation) + cause});
+    }
+  }
+  const api::Condition& ready = *api::FindCondition(status.conditions, "Ready");
+  const bool is_ready = ready.status == "True";
+  const bool ready_changed = std::exchange(ready_, is_ready).value_or(is_ready) != is_ready;
+  const std::string_view problem = DegradedReason(status);
+  const bool problem_changed = problem != std::exchange(problem_, std::string(problem));
+  const bool idle = !operation && api::FindCondition(status.conditions, "Progressing")->status != "True";
+  if (!problem.empty()) {
+    if (problem_changed)
+      events.push_back({true, problem_, api::FindCondition(status.conditions, "Degraded")->message});
+  } else if (idle && !stages_.empty()) {
+    events.push_back(
+        {false, "OperationFinished",
+         fmt::format("Finished after {} s. {}", (now_ms - started_ms_ + 500) / 1000, ready.message)});
+  } else if (problem_changed || (ready_changed && stages_.empty())) {
+    events.push_back({ready.reason == kReasonOffline, ready.reason, ready.message});
+  }
+  if (idle) stages_.clear();
+  return events;
+}
+
+bool ClusterEventFilter::IsWorthAnEvent(const PlannedStep& step) const {
+  const std::string& action = step.description.action;
+  // Configuration changes in the background only set and remove replication throttles.
+  if (action.starts_with("AlterConfig")) return !step.background;
+  const bool routine = std::ranges::any_of(
+      kRoutineActions, [&](std::string_view prefix) { return action.starts_with(prefix); });
+  // Elections and writes of ConfigMaps only ever follow another change, which has its own event.
+  const bool bookkeeping = step.background || action == "ElectLeaders" || step.resource == k8s::kConfigMaps;
+  return !routine || (stages_.empty() && !bookkeeping);
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,30 @@
+// Warns about a Cluster's `config` with conditions and events. The conditions exist only while there is
+// something to report, and they affect neither the phase nor the other conditions.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "operator/api/condition.h"
+#include "operator/reconcile/common/event_sink.h"
+#include "operator/reconcile/state/cluster_resource.h"
+
+namespace dohle::reconcile {
+
+// The type of the condition that lists unknown keys, each with the key that was probably meant.
+inline constexpr std::string_view kUnknownConfigCondition = "UnknownConfig";
+// The type of the condition that lists keys which were removed but stay in effect (kept_config.h).
+inline constexpr std::string_view kConfigKeptCondition = "ConfigKept";
+
+// Adds, updates or removes the two conditions in `conditions`. `now_ms` is the wall clock time. The function
+// is pure.
+void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
+                       std::vector<api::Condition>* conditions);
+
+// Emits one Warning event for each of the two conditions that is new in `after` or has another message than
+// in `before`. Must be called on the executor of `events`.
+void EmitConfigWarnings(const ClusterResource& cluster, const std::vector<api::Condition>& before,
+                        const std::vector<api::Condition>& after, EventSink* events);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,57 @@
+#include "operator/reconcile/status/fault_tolerance.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/reconcile/kafka/testing/test_topology.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using ::testing::HasSubstr;
+
+TEST(FaultToleranceTest, ReportsEachKindOfRisk) {
+  TestTopology topology({0, 1, 2});
+  topology.Topic("behind", {{0, 1, 2}})
+      .Topic("copying", {{0, 1, 2}})
+      .Topic("strict", {{0, 1}})
+      .Topic("safe", {{0, 1}, {0, 1, 2}})
+      .Topic("__dohle_canary", {{0}});
+  topology->partitions[0].in_sync = {NodeId(0)};
+  topology->partitions[1].in_sync = {NodeId(0)};
+  topology->partitions[1].adding = {NodeId(1), NodeId(2)};
+  topology->topics[2].min_in_sync_replicas = 2;
+  const api::FaultToleranceStatus status = FindTopicsAtRisk(*topology);
+  ASSERT_EQ(status.topics_at_risk, 3);
+  EXPECT_EQ(status.topics[0].message, "Partition 0 has 1 of its 3 replicas in sync.");
+  EXPECT_EQ(status.topics[1].message, "Partition 0 has only one replica.");
+  EXPECT_THAT(status.topics[2].message, HasSubstr("min.insync.replicas=2 requires all of them"));
+}
+
+TEST(FaultToleranceTest, ASecondFailureWouldStopProducers) {
+  TestTopology topology({0, 1, 2});
+  topology.Topic("orders", {{0, 1, 2}});
+  topology->topics[0].min_in_sync_replicas = 2;
+  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, 0);
+  topology->partitions[0].in_sync.pop_back();
+  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, 1);
+}
+
+TEST(FaultToleranceTest, ReplicasDoNotHelpWithoutAQuorum) {
+  TestTopology topology({0, 1}, /*voters=*/{0});
+  topology.Topic("on-voter", {{0, 1}}).Topic("on-observer", {{1, 0}});
+  const api::FaultToleranceStatus status = FindTopicsAtRisk(*topology);
+  ASSERT_EQ(status.topics_at_risk, 1);
+  EXPECT_EQ(status.topics[0].name, "on-voter");
+}
+
+TEST(FaultToleranceTest, CountsAllTopicsButListsFew) {
+  TestTopology topology({0});
+  for (int i = 0; i < 80; ++i) topology.Topic("topic-" + std::to_string(i), {{0}, {0}});
+  const api::FaultToleranceStatus status = FindTopicsAtRisk(*topology);
+  EXPECT_EQ(status.topics_at_risk, 80);
+  EXPECT_EQ(status.topics.size(), api::kMaxListedTopicsAtRisk);
+}
+
+}  // namespace
+}  // namespace dohle::reconcile

@@ -1,0 +1,51 @@
+// Turns the observations of Clusters into their statuses, events and log lines.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "lib/env/clock.h"
+#include "operator/reconcile/common/event_sink.h"
+#include "operator/reconcile/status/cluster_events.h"
+#include "operator/reconcile/status/cluster_status.h"
+#include "operator/reconcile/status/operation.h"
+
+namespace dohle::reconcile {
+
+// Keeps the history that a status depends on: how long a problem has lasted, how fast an operation advances
+// and which events have been emitted. The history is lost when the operator restarts, which only delays an
+// estimate or repeats an event. All methods must be called on the operator's executor.
+class StatusReporter {
+ public:
+  // `events` and `clock` must outlive the reporter.
+  StatusReporter(EventSink& events, const env::Clock& clock) : events_(events), clock_(clock) {}
+
+  // Returns the status for `observed`, and emits the events for what has changed. The caller stores the
+  // status. `observed_at` is the time at which the observation began. Fills in the fields of `observed` that
+  // depend on history: `operation`, `starting`, `was_ready` and `in_grace_period`.
+  api::ClusterStatus Report(env::MonotonicTime observed_at, ClusterObservation* observed);
+
+  // Logs that `step` has been carried out, and emits an event if the step is not routine.
+  void StepDone(const ClusterResource& cluster, const PlannedStep& step);
+
+  // Discards the history of a Cluster that no longer exists.
+  void Forget(const k8s::ObjectName& cluster);
+
+  // Returns the status that was reported last for each Cluster.
+  const std::map<k8s::ObjectName, api::ClusterStatus>& statuses() const { return statuses_; }
+
+ private:
+  struct History {
+    std::string uid;  // Distinguishes a Cluster from an earlier one with the same name.
+    OperationEstimator estimator;
+    ClusterEventFilter event_filter;
+    std::optional<env::MonotonicTime> transient_problem_since;
+  };
+
+  EventSink& events_;
+  const env::Clock& clock_;
+  std::map<k8s::ObjectName, History> histories_;
+  std::map<k8s::ObjectName, api::ClusterStatus> statuses_;
+};
+
+}  // namespace dohle::reconcile
