@@ -3,11 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <vector>
 
 #include "absl/strings/numbers.h"
 #include "operator/resources/names.h"
+#include "operator/resources/options.h"
+#include "operator/resources/quorum.h"
 
 namespace dohle::resources {
 namespace {
@@ -66,9 +67,9 @@ std::string PropertiesLine(std::string_view key, std::string_view value) {
   return line + "\n";
 }
 
-std::string LogDirs(const api::ClusterSpec& spec) {
+std::string LogDirs(const api::ClusterSpec& spec, Role role) {
   std::vector<std::string> directories;
-  for (const api::StorageVolume& volume : spec.storage.volumes) {
+  for (const api::StorageVolume& volume : VolumesOf(spec, role)) {
     directories.push_back(fmt::format("{}/{}/log", kDataMountPath, volume.name));
   }
   return fmt::format("{}", fmt::join(directories, ","));
@@ -103,7 +104,8 @@ std::string QuorumBootstrap(const ClusterContext& subject) {
           fmt::format("{}:{}", PodHost(subject.name(), subject.ns(), id), api::kControllerPort));
     }
   };
-  if (!ControllersOf(subject).empty()) add(ControllerServiceName(subject.name()), api::kFirstControllerId);
+  if (!MembersOf(subject, Role::kController).empty())
+    add(ControllerServiceName(subject.name()), api::kFirstControllerId);
   if (!subject.quorum.dedicated) add(HeadlessServiceName(subject.name()), 0);
   return fmt::format("{}", fmt::join(servers, ","));
 }

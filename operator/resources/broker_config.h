@@ -2,12 +2,14 @@
 // may be called on any thread.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "operator/api/cluster.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/live_config.h"
+#include "operator/resources/member.h"
 
 namespace dohle::resources {
 
@@ -36,8 +38,8 @@ ConfigValues DefaultConfig(const api::ClusterSpec& spec);
 // file. Values from spec.config override DefaultConfig(), and the properties that the operator owns override
 // both. The dynamic properties in spec.config (see live_config.h) are omitted.
 //
-// Addresses, node ids and paths are passed as arguments of the container instead (see pod.cc and
-// controller_pod.cc), where local mode can rewrite the paths. The roles of a node that is not both a broker
+// Addresses, node ids and paths are passed as arguments of the container instead (see pod.cc),
+// where local mode can rewrite the paths. The roles of a node that is not both a broker
 // and a controller are arguments too, so that they do not depend on the version of the file that it starts
 // with.
 std::string ServerProperties(const ClusterContext& subject);
@@ -57,6 +59,6 @@ std::string PropertiesLine(std::string_view key, std::string_view value);
 
 // Returns log.dirs. Each log directory is a subdirectory of its volume, because the root of a volume may
 // contain lost+found, which is not a partition.
-std::string LogDirs(const api::ClusterSpec& spec);
+std::string LogDirs(const api::ClusterSpec& spec, Role role);
 
 }  // namespace dohle::resources

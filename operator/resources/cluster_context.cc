@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <span>
 #include <utility>
 
 #include "operator/resources/names.h"
@@ -12,29 +13,37 @@ namespace dohle::resources {
 
 using k8s::Json;
 
-std::vector<Member> MembersOf(const ClusterContext& subject) {
-  if (!subject.members.empty()) return subject.members;
-  std::vector<Member> members;
-  for (int32_t id = 0; id < subject.spec.brokers; ++id) {
-    Member member;
-    member.id = id;
-    member.initial_voter = subject.quorum.IsInitialVoter(id);
-    members.push_back(member);
+std::vector<Member> MembersOf(const ClusterContext& subject, Role role) {
+  if (!subject.members.empty()) {
+    const std::span<const Member> members = WithRole(subject.members, role);
+    return {members.begin(), members.end()};
   }
+  const auto& dedicated = subject.spec.dedicated_controllers;
+  const int32_t first = role == Role::kBroker ? 0 : api::kFirstControllerId;
+  const int32_t count = role == Role::kBroker ? subject.spec.brokers : dedicated ? dedicated->replicas : 0;
+  std::vector<Member> members;
+  for (int32_t id = first; id < first + count; ++id)
+    members.push_back({.id = id, .initial_voter = subject.quorum.IsInitialVoter(id)});
   return members;
 }
 
-std::vector<Member> ControllersOf(const ClusterContext& subject) {
-  const bool settled = !subject.members.empty() || !subject.controllers.empty();
-  if (settled || !subject.spec.dedicated_controllers) return subject.controllers;
-  std::vector<Member> controllers;
-  for (int32_t i = 0; i < subject.spec.dedicated_controllers->replicas; ++i) {
-    Member member;
-    member.id = api::kFirstControllerId + i;
-    member.initial_voter = subject.quorum.IsInitialVoter(member.id);
-    controllers.push_back(member);
+std::vector<api::StorageVolume> VolumesOf(const api::ClusterSpec& spec, Role role) {
+  if (role == Role::kController) {
+    const auto dedicated = spec.dedicated_controllers.value_or(api::DedicatedControllers{});
+    return {api::StorageVolume{.name = std::string(kControllerVolume),
+                               .size = dedicated.size,
+                               .storage_class_name = dedicated.storage_class_name}};
   }
-  return controllers;
+  std::vector<api::StorageVolume> volumes = spec.storage.volumes;
+  for (api::StorageVolume& volume : volumes) {
+    if (!volume.auto_grow) volume.auto_grow = spec.storage.auto_grow;
+  }
+  return volumes;
+}
+
+api::RawJson ResourcesOf(const api::ClusterSpec& spec, Role role) {
+  if (role == Role::kBroker) return spec.resources;
+  return spec.dedicated_controllers.value_or(api::DedicatedControllers{}).resources;
 }
 
 int32_t CountNotRemoved(const std::vector<Member>& members) {

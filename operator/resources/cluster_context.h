@@ -23,10 +23,8 @@ struct ClusterContext {
   const api::ClusterSpec& spec;  // The spec must have been decoded without errors.
   const Options& options;
   Quorum quorum = {};
-  // The brokers, sorted by id. If empty, MembersOf() assumes a new Cluster with spec.brokers brokers.
+  // The brokers and the dedicated controllers, sorted by id. If empty, MembersOf() derives them from the spec.
   std::vector<Member> members = {};
-  // The dedicated controllers. If this and `members` are empty, ControllersOf() derives them from the spec.
-  std::vector<Member> controllers = {};
 
   // Returns true if brokers get a rack. Racks come from node labels, so local mode has none.
   bool has_racks() const {
@@ -36,9 +34,16 @@ struct ClusterContext {
   const std::string& ns() const { return meta.name.ns; }
 };
 
-// Return the brokers and the dedicated controllers of the Cluster.
-std::vector<Member> MembersOf(const ClusterContext& subject);
-std::vector<Member> ControllersOf(const ClusterContext& subject);
+// Returns the nodes of the Cluster that have `role`.
+std::vector<Member> MembersOf(const ClusterContext& subject, Role role);
+
+// Returns the volumes that each node with `role` has. The first one holds the metadata log. In the result,
+// `auto_grow` is the setting that applies to the volume. If spec.dedicatedControllers has been removed, the
+// departing controllers use its defaults.
+std::vector<api::StorageVolume> VolumesOf(const api::ClusterSpec& spec, Role role);
+
+// Returns the resource requests and limits of each node with `role`.
+api::RawJson ResourcesOf(const api::ClusterSpec& spec, Role role);
 
 // Counts the members that have not been removed, for a PodDisruptionBudget. Members that are temporarily
 // stopped count too, so that fewer others can be evicted meanwhile. The budgets need an absolute number,

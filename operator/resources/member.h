@@ -1,7 +1,12 @@
-// The desired state of one broker or dedicated controller of a Cluster.
+// The desired state of one node of a Cluster. Brokers and dedicated controllers are nodes of the same type
+// that differ in their role.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <span>
+
+#include "operator/resources/names.h"
 
 namespace dohle::resources {
 
@@ -17,6 +22,25 @@ enum class Removal {
   kDone,
 };
 
+// The main role of a node, which follows from its ID.
+enum class Role {
+  // The node serves clients. It may also have the controller role (see Quorum::IsController).
+  kBroker,
+  // The node is a dedicated controller (spec.dedicatedControllers), which only keeps the metadata.
+  kController,
+};
+
+inline Role RoleOf(int32_t id) { return IsDedicated(id) ? Role::kController : Role::kBroker; }
+
+// Returns the elements of `nodes` that have `role`. `nodes` must be sorted by ID and must outlive the result.
+template <typename Nodes>
+auto WithRole(Nodes& nodes, Role role) {
+  const auto first_controller = std::partition_point(
+      nodes.begin(), nodes.end(), [](const auto& node) { return node.role() == Role::kBroker; });
+  return role == Role::kBroker ? std::span(nodes.begin(), first_controller)
+                               : std::span(first_controller, nodes.end());
+}
+
 struct Member {
   int32_t id = 0;
   bool runs = true;            // True if the node should have a Pod.
@@ -25,6 +49,7 @@ struct Member {
   // True if the node's claims have kRemovalAnnotation. The annotation remains if a removal is cancelled.
   bool marked = false;
 
+  Role role() const { return RoleOf(id); }
   friend bool operator==(const Member&, const Member&) = default;
 };
 

@@ -65,22 +65,27 @@ inline constexpr std::string_view kPodInfoMountPath = "/etc/dohle-pod";
 inline constexpr std::string_view kDataMountPath = "/var/lib/dohle";
 inline constexpr std::string_view kPropertiesFile = "server.properties";
 
+// Returns true if `id` belongs to a dedicated controller.
+inline bool IsDedicated(int32_t id) { return id >= api::kFirstControllerId; }
+
+// Returns "broker" or "controller", which is the value of kComponentLabel on the objects of node `id`.
+inline std::string_view ComponentOf(int32_t id) {
+  return IsDedicated(id) ? kControllerComponent : kBrokerComponent;
+}
+// Returns the label that carries the ID on the objects of node `id`.
+inline std::string IdLabelOf(int32_t id) {
+  return std::string(IsDedicated(id) ? kControllerIdLabel : kBrokerIdLabel);
+}
+
+// Return the names of the Pod and of a claim of a broker or dedicated controller.
 inline std::string PodName(std::string_view cluster, int32_t id) {
-  return fmt::format("{}-broker-{}", cluster, id);
+  return fmt::format("{}-{}-{}", cluster, ComponentOf(id), id);
 }
 inline std::string ClaimName(std::string_view volume, std::string_view cluster, int32_t id) {
-  return fmt::format("{}-{}-{}", volume, cluster, id);
+  return fmt::format("{}-{}{}-{}", volume, cluster, IsDedicated(id) ? "-controller" : "", id);
 }
 inline std::string HeadlessServiceName(std::string_view cluster) {
   return fmt::format("{}-brokers", cluster);
-}
-// The next functions name the objects of dedicated controllers. A controller's only volume has the same name
-// as a broker's default volume.
-inline std::string ControllerPodName(std::string_view cluster, int32_t id) {
-  return fmt::format("{}-controller-{}", cluster, id);
-}
-inline std::string ControllerClaimName(std::string_view cluster, int32_t id) {
-  return fmt::format("{}-{}-controller-{}", kControllerVolume, cluster, id);
 }
 inline std::string ControllerServiceName(std::string_view cluster) {
   return fmt::format("{}-controllers", cluster);
@@ -90,16 +95,13 @@ inline std::string ControllerServiceName(std::string_view cluster) {
 inline std::string ControllerBudgetName(std::string_view cluster) {
   return fmt::format("{}.controllers", cluster);
 }
-// Returns true if `id` belongs to a dedicated controller.
-inline bool IsDedicated(int32_t id) { return id >= api::kFirstControllerId; }
-// Returns the name of the Pod of a broker or a dedicated controller.
-inline std::string NodePodName(std::string_view cluster, int32_t id) {
-  return IsDedicated(id) ? ControllerPodName(cluster, id) : PodName(cluster, id);
+// Returns the name of the headless Service that gives node `id` its DNS name.
+inline std::string SubdomainOf(std::string_view cluster, int32_t id) {
+  return IsDedicated(id) ? ControllerServiceName(cluster) : HeadlessServiceName(cluster);
 }
 // Returns the DNS name of a Pod in its headless Service.
 inline std::string PodHost(std::string_view cluster, std::string_view ns, int32_t id) {
-  return fmt::format("{}.{}.{}.svc", NodePodName(cluster, id),
-                     IsDedicated(id) ? ControllerServiceName(cluster) : HeadlessServiceName(cluster), ns);
+  return fmt::format("{}.{}.{}.svc", PodName(cluster, id), SubdomainOf(cluster, id), ns);
 }
 // Returns the name of the bootstrap Service that all internal listeners share.
 inline std::string BootstrapServiceName(std::string_view cluster) {
@@ -113,6 +115,8 @@ inline std::string ExternalBrokerName(std::string_view cluster, std::string_view
   return fmt::format("{}-{}-{}", cluster, listener, id);
 }
 inline std::string ConfigMapName(std::string_view cluster) { return fmt::format("{}-config", cluster); }
+// Returns the name of the ConfigMap that records which volumes the operator has wiped.
+inline std::string WipeHistoryName(std::string_view cluster) { return fmt::format("{}-healing", cluster); }
 inline std::string ServiceAccountName(std::string_view cluster) { return fmt::format("{}-broker", cluster); }
 inline std::string DisruptionBudgetName(std::string_view cluster) { return std::string(cluster); }
 

@@ -5,14 +5,17 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "operator/resources/names.h"
 
 namespace dohle::resources {
 
-inline std::string_view NodeKind(int32_t id) { return IsDedicated(id) ? "controller" : "broker"; }
 // Returns a text such as "broker 3" or "controller 1000".
-inline std::string NodeText(int32_t id) { return fmt::format("{} {}", NodeKind(id), id); }
+inline std::string NodeText(int32_t id) { return fmt::format("{} {}", ComponentOf(id), id); }
+
+// Returns a text such as "Broker/3" or "Controller/1000", which names the object of a step in status.plan.
+inline std::string NodeObjectText(int32_t id) {
+  return fmt::format("{}/{}", IsDedicated(id) ? "Controller" : "Broker", id);
+}
 
 }  // namespace dohle::resources

@@ -3,25 +3,27 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "operator/resources/broker_config.h"
-#include "operator/resources/controller_pod.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod.h"
 #include "operator/resources/pod_parts.h"
+#include "operator/resources/quorum.h"
 
 namespace dohle::resources {
+namespace {
 
 using k8s::Json;
 
+// This ConfigMap exists for users, and for Pods that an older operator created.
 DesiredObject BuildConfigMap(const ClusterContext& subject) {
   Json body = NewClusterObject(subject, k8s::kConfigMaps, ConfigMapName(subject.name()));
   body["data"][std::string(kPropertiesFile)] = ServerProperties(subject);
   return {k8s::kConfigMaps, std::move(body), ""};
 }
 
+// Pods mount this immutable copy, whose name contains a digest of its content (see pod_parts.h).
 DesiredObject BuildPropertiesMap(const ClusterContext& subject) {
   DesiredObject map = BuildConfigMap(subject);
   map.body["metadata"]["name"] = PropertiesMapName(subject);
@@ -29,21 +31,29 @@ DesiredObject BuildPropertiesMap(const ClusterContext& subject) {
   return map;
 }
 
+// The ServiceAccount has no permissions, and its token is not mounted.
 DesiredObject BuildServiceAccount(const ClusterContext& subject) {
   Json body = NewClusterObject(subject, k8s::kServiceAccounts, ServiceAccountName(subject.name()));
   body["automountServiceAccountToken"] = false;
   return {k8s::kServiceAccounts, std::move(body), ""};
 }
 
-DesiredObject BuildPodDisruptionBudget(const ClusterContext& subject) {
-  Json body = NewClusterObject(subject, k8s::kPodDisruptionBudgets, DisruptionBudgetName(subject.name()));
-  body["spec"] = {{"minAvailable", std::max(0, CountNotRemoved(MembersOf(subject)) - 1)},
+// The budget allows one broker, or a minority of the dedicated controllers, to be unavailable. It always allows
+// one eviction, because a brief outage of a single node is better than blocking a Node drain forever. A Pod that
+// is not ready may always be evicted, because it serves no clients.
+DesiredObject BuildPodDisruptionBudget(const ClusterContext& subject, Role role) {
+  const bool brokers = role == Role::kBroker;
+  const std::string_view component = brokers ? kBrokerComponent : kControllerComponent;
+  const std::string name =
+      brokers ? DisruptionBudgetName(subject.name()) : ControllerBudgetName(subject.name());
+  const int32_t nodes = CountNotRemoved(MembersOf(subject, role));
+  const int32_t spare = brokers ? 1 : std::max(1, (nodes - 1) / 2);
+  Json body = NewClusterObject(subject, k8s::kPodDisruptionBudgets, name, Ownership::kOwned, component);
+  body["spec"] = {{"minAvailable", std::max(0, nodes - spare)},
                   {"unhealthyPodEvictionPolicy", "AlwaysAllow"},
-                  {"selector", {{"matchLabels", SelectorLabels(subject)}}}};
+                  {"selector", {{"matchLabels", SelectorLabels(subject, component)}}}};
   return {k8s::kPodDisruptionBudgets, std::move(body), ""};
 }
-
-namespace {
 
 std::string_view TextOf(Removal removal) {
   switch (removal) {
@@ -59,16 +69,7 @@ std::string_view TextOf(Removal removal) {
   return "";
 }
 
-}  // namespace
-
-Removal ReadRemoval(const k8s::ObjectMeta& claim) {
-  const std::string_view text = claim.Annotation(kRemovalAnnotation);
-  for (const Removal removal : {Removal::kDraining, Removal::kStopping, Removal::kDone}) {
-    if (text == TextOf(removal)) return removal;
-  }
-  return Removal::kNone;
-}
-
+// Returns the annotations that record the quorum and the state of `member` on a claim.
 Json ClaimAnnotations(const ClusterContext& subject, const Member& member) {
   Json annotations = subject.quorum.standalone() ? Json::object() : QuorumAnnotations(subject.quorum);
   if (member.initial_voter) annotations[std::string(kIsInitialVoterAnnotation)] = "true";
@@ -88,8 +89,8 @@ DesiredObject BuildClaim(const ClusterContext& subject, const api::StorageVolume
   const bool owned = subject.spec.storage.deletion_policy == api::DeletionPolicy::kDelete;
   Json body =
       NewClusterObject(subject, k8s::kPersistentVolumeClaims, ClaimName(volume.name, subject.name(), id),
-                       owned ? Ownership::kOwned : Ownership::kOutlivesCluster);
-  body["metadata"]["labels"][std::string(kBrokerIdLabel)] = fmt::format("{}", id);
+                       owned ? Ownership::kOwned : Ownership::kOutlivesCluster, ComponentOf(id));
+  body["metadata"]["labels"][IdLabelOf(id)] = fmt::format("{}", id);
   body["spec"] = {{"accessModes", Json::array({"ReadWriteOnce"})},
                   {"resources", {{"requests", {{"storage", volume.size}}}}}};
   Json annotations = ClaimAnnotations(subject, member);
@@ -98,24 +99,33 @@ DesiredObject BuildClaim(const ClusterContext& subject, const api::StorageVolume
   return {k8s::kPersistentVolumeClaims, std::move(body), ""};
 }
 
+}  // namespace
+
+Removal ReadRemoval(const k8s::ObjectMeta& claim) {
+  const std::string_view text = claim.Annotation(kRemovalAnnotation);
+  for (const Removal removal : {Removal::kDraining, Removal::kStopping, Removal::kDone}) {
+    if (text == TextOf(removal)) return removal;
+  }
+  return Removal::kNone;
+}
+
 std::vector<DesiredObject> BuildObjects(const ClusterContext& subject,
                                         const ServiceAddressesByName& services) {
-  std::vector<DesiredObject> objects;
-  objects.push_back(BuildServiceAccount(subject));
-  objects.push_back(BuildConfigMap(subject));
-  objects.push_back(BuildPropertiesMap(subject));
-  std::vector<DesiredObject> built = BuildServices(subject);
-  objects.insert(objects.end(), std::make_move_iterator(built.begin()), std::make_move_iterator(built.end()));
-  objects.push_back(BuildPodDisruptionBudget(subject));
+  std::vector<DesiredObject> objects = {BuildServiceAccount(subject), BuildConfigMap(subject),
+                                        BuildPropertiesMap(subject)};
+  for (DesiredObject& service : BuildServices(subject)) objects.push_back(std::move(service));
+  objects.push_back(BuildPodDisruptionBudget(subject, Role::kBroker));
+  if (!MembersOf(subject, Role::kController).empty()) {
+    objects.push_back(BuildHeadlessService(subject, Role::kController));
+    objects.push_back(BuildPodDisruptionBudget(subject, Role::kController));
+  }
   // Controllers come first, because the brokers wait for them.
-  std::vector<DesiredObject> controllers = BuildControllers(subject);
-  objects.insert(objects.end(), std::make_move_iterator(controllers.begin()),
-                 std::make_move_iterator(controllers.end()));
-  for (const Member& member : MembersOf(subject)) {
-    for (const api::StorageVolume& volume : subject.spec.storage.volumes) {
-      objects.push_back(BuildClaim(subject, volume, member));
+  for (const Role role : {Role::kController, Role::kBroker}) {
+    for (const Member& member : MembersOf(subject, role)) {
+      for (const api::StorageVolume& volume : VolumesOf(subject.spec, role))
+        objects.push_back(BuildClaim(subject, volume, member));
+      if (member.runs) objects.push_back(BuildPod(subject, member, services));
     }
-    if (member.runs) objects.push_back(BuildPod(subject, member, services));
   }
   return objects;
 }

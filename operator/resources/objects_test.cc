@@ -32,7 +32,6 @@ struct Case {
   ServiceAddressesByName services;
   Quorum quorum = {};
   std::vector<Member> members = {};
-  std::vector<Member> controllers = {};
 };
 
 const std::vector<Case>& Cases() {
@@ -90,10 +89,10 @@ const std::vector<Case>& Cases() {
                    "resources":{"limits":{"memory":"256Mi"}}},"podMetadata":{"labels":{"team":"x"}},
                    "serviceMetadata":{"annotations":{"n":"o"}},"tolerations":[{"operator":"Exists"}]})",
        .quorum = {0, "AAAAAAAAQACAAAAAAAAAAQ", {1000, 1001, 1002}, true, true, true},
-       .members = {{.id = 0}},
-       .controllers = {{.id = 1000, .initial_voter = true},
-                       {.id = 1002},
-                       {.id = 1003, .runs = false, .removal = Removal::kDone}}},
+       .members = {{.id = 0},
+                   {.id = 1000, .initial_voter = true},
+                   {.id = 1002},
+                   {.id = 1003, .runs = false, .removal = Removal::kDone}}},
       // A migration to dedicated controllers, during which the brokers are still voters.
       {.name = "dedicated_without_kubernetes",
        .spec = R"({"dedicatedControllers":{"replicas":1}})",
@@ -114,13 +113,13 @@ struct Built {
     options.addressing = from.addressing;
     quorum = from.quorum;
     members = from.members;
-    controllers = from.controllers;
+
     auto decoded =
         api::DecodeClusterSpec({{"spec", k8s::ReadJson(from.spec)}}, api::UnknownFields::kRejected);
     EXPECT_EQ(api::ToString(decoded.errors), "");
     spec = std::move(decoded.value);
   }
-  ClusterContext subject() const { return {meta, spec, options, quorum, members, controllers}; }
+  ClusterContext subject() const { return {meta, spec, options, quorum, members}; }
   std::string Revision(int32_t id = 0, const ServiceAddressesByName& services = {}) const {
     return BuildPod(subject(), {.id = id}, services)
         .body["metadata"]["annotations"][std::string(kRevisionAnnotation)];
@@ -131,7 +130,6 @@ struct Built {
   Options options;
   Quorum quorum;
   std::vector<Member> members;
-  std::vector<Member> controllers;
 };
 
 std::string AsText(const std::vector<DesiredObject>& objects) {

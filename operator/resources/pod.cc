@@ -2,11 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
+#include "operator/resources/options.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/pod_settings.h"
 
@@ -21,37 +23,57 @@ std::string AnnotationPath(std::string_view annotation) {
   return fmt::format("metadata.annotations['{}']", annotation);
 }
 
-Json Environment(const ClusterContext& subject, int32_t id) {
-  Json variables = Json::array({{{"name", "BROKER_ID"}, {"value", fmt::format("{}", id)}},
+bool HasRack(const ClusterContext& subject, const Member& member) {
+  return member.role() == Role::kBroker && subject.has_racks();
+}
+
+bool HasControllerRole(const ClusterContext& subject, const Member& member) {
+  return member.role() == Role::kController || subject.quorum.IsController(member.id);
+}
+
+std::span<const api::Listener> ClientListeners(const ClusterContext& subject, const Member& member) {
+  if (member.role() == Role::kController) return {};
+  return subject.spec.listeners;
+}
+
+const char* IdVariable(const Member& member) {
+  return member.role() == Role::kBroker ? "BROKER_ID" : "NODE_ID";
+}
+
+Json Environment(const ClusterContext& subject, const Member& member) {
+  Json variables = Json::array({{{"name", IdVariable(member)}, {"value", fmt::format("{}", member.id)}},
                                 FromField("POD_NAME", "metadata.name"),
-                                FromField("POD_IP", "status.podIP"),
-                                FromField("NODE_IP", "status.hostIP")});
-  if (subject.has_racks()) variables.push_back(FromField("BROKER_RACK", AnnotationPath(kRackAnnotation)));
+                                FromField("POD_IP", "status.podIP")});
+  if (member.role() == Role::kBroker) variables.push_back(FromField("NODE_IP", "status.hostIP"));
+  if (HasRack(subject, member))
+    variables.push_back(FromField("BROKER_RACK", AnnotationPath(kRackAnnotation)));
   return variables;
 }
 
 // Returns the arguments of the container, which carry the properties that differ between brokers or contain
 // paths. The kubelet expands the $(...) references.
-Json Arguments(const ClusterContext& subject, const Member& member, const std::string& advertised) {
-  const int32_t id = member.id;
+Json Arguments(const ClusterContext& subject, const Member& member, std::string advertised) {
   const bool own_address = subject.options.addressing == Addressing::kPodIp;
   std::vector<std::string> listeners;
-  for (const api::Listener& listener : subject.spec.listeners) {
+  for (const api::Listener& listener : ClientListeners(subject, member)) {
     listeners.push_back(fmt::format("{}://{}:{}", KafkaListenerName(listener), own_address ? "$(POD_IP)" : "",
                                     listener.port));
   }
-  const bool controller = subject.quorum.IsController(id);
+  const bool controller = HasControllerRole(subject, member);
   if (controller) {
     listeners.push_back(fmt::format("{}://{}:{}", kControllerListenerName, own_address ? "$(POD_IP)" : "",
                                     api::kControllerPort));
+    advertised += fmt::format("{}{}://{}:{}", advertised.empty() ? "" : ",", kControllerListenerName,
+                              PodHost(subject.name(), subject.ns(), member.id), api::kControllerPort);
   }
   Json arguments = Json::array({fmt::format("{}/{}", kConfigMountPath, kPropertiesFile)});
   const auto add = [&](std::string_view key, std::string_view value) {
     arguments.push_back("--override");
     arguments.push_back(fmt::format("{}={}", key, value));
   };
-  add("node.id", "$(BROKER_ID)");
-  if (subject.quorum.dynamic()) {
+  add("node.id", fmt::format("$({})", IdVariable(member)));
+  if (member.role() == Role::kController || subject.quorum.dynamic()) {
+    if (member.role() == Role::kController) add("process.roles", "controller");
     if (!controller) add("process.roles", "broker");
     add("controller.quorum.bootstrap.servers", QuorumBootstrap(subject));
     if (member.initial_voter && controller) add("dohle.initial.controllers", InitialControllers(subject));
@@ -60,23 +82,20 @@ Json Arguments(const ClusterContext& subject, const Member& member, const std::s
     add("controller.quorum.voters", QuorumVoters(subject));
   }
   add("listeners", fmt::format("{}", fmt::join(listeners, ",")));
-  add("advertised.listeners",
-      controller ? fmt::format("{},{}://{}:{}", advertised, kControllerListenerName,
-                               PodHost(subject.name(), subject.ns(), id), api::kControllerPort)
-                 : advertised);
-  add("log.dirs", LogDirs(subject.spec));
-  if (subject.has_racks()) add("broker.rack", "$(BROKER_RACK)");
+  add("advertised.listeners", advertised);
+  add("log.dirs", LogDirs(subject.spec, member.role()));
+  if (HasRack(subject, member)) add("broker.rack", "$(BROKER_RACK)");
   add("metrics.port", fmt::format("{}", api::kMetricsPort));
   if (own_address) add("metrics.host", "$(POD_IP)");
   return arguments;
 }
 
-Json Ports(const api::ClusterSpec& spec, bool controller) {
+Json Ports(const ClusterContext& subject, const Member& member) {
   Json ports = Json::array();
-  for (const api::Listener& listener : spec.listeners) {
+  for (const api::Listener& listener : ClientListeners(subject, member)) {
     ports.push_back({{"name", listener.name}, {"containerPort", listener.port}, {"protocol", "TCP"}});
   }
-  if (controller) {
+  if (HasControllerRole(subject, member)) {
     ports.push_back({{"name", "controller"}, {"containerPort", api::kControllerPort}, {"protocol", "TCP"}});
   }
   ports.push_back({{"name", "metrics"}, {"containerPort", api::kMetricsPort}, {"protocol", "TCP"}});
@@ -86,22 +105,22 @@ Json Ports(const api::ClusterSpec& spec, bool controller) {
 // Returns the volume's name in the Pod. The prefix prevents collisions with the operator's own volumes.
 std::string PodVolumeName(const api::StorageVolume& volume) { return "volume-" + volume.name; }
 
-Json Mounts(const api::ClusterSpec& spec) {
+Json Mounts(const api::ClusterSpec& spec, Role role) {
   Json mounts = Json::array({{{"name", "config"}, {"mountPath", kConfigMountPath}, {"readOnly", true}}});
-  for (const api::StorageVolume& volume : spec.storage.volumes) {
+  for (const api::StorageVolume& volume : VolumesOf(spec, role)) {
     mounts.push_back(
         {{"name", PodVolumeName(volume)}, {"mountPath", fmt::format("{}/{}", kDataMountPath, volume.name)}});
   }
   return mounts;
 }
 
-Json Volumes(const ClusterContext& subject, int32_t id) {
+Json Volumes(const ClusterContext& subject, const Member& member) {
   Json volumes = Json::array({ConfigVolume(subject)});
-  for (const api::StorageVolume& volume : subject.spec.storage.volumes) {
-    const std::string claim = ClaimName(volume.name, subject.name(), id);
+  for (const api::StorageVolume& volume : VolumesOf(subject.spec, member.role())) {
+    const std::string claim = ClaimName(volume.name, subject.name(), member.id);
     volumes.push_back({{"name", PodVolumeName(volume)}, {"persistentVolumeClaim", {{"claimName", claim}}}});
   }
-  if (subject.has_racks()) {
+  if (HasRack(subject, member)) {
     Json item = {{"path", kRackNodeFile}, {"fieldRef", {{"fieldPath", AnnotationPath(kRackNodeAnnotation)}}}};
     volumes.push_back({{"name", "pod"}, {"downwardAPI", {{"items", Json::array({std::move(item)})}}}});
   }
@@ -130,10 +149,10 @@ Json Container(const ClusterContext& subject, const Member& member, const std::s
                     {"imagePullPolicy", spec.image_pull_policy},
                     {"command", Json::array({"/dohle-broker"})},
                     {"args", Arguments(subject, member, advertised)},
-                    {"env", Environment(subject, member.id)},
-                    {"ports", Ports(spec, subject.quorum.IsController(member.id))},
-                    {"resources", ParsedOr(spec.resources, Json::object())},
-                    {"volumeMounts", Mounts(spec)},
+                    {"env", Environment(subject, member)},
+                    {"ports", Ports(subject, member)},
+                    {"resources", ParsedOr(ResourcesOf(spec, member.role()), Json::object())},
+                    {"volumeMounts", Mounts(spec, member.role())},
                     {"securityContext", ContainerSecurity()}};
   AddProbes(spec, container);
   return container;
@@ -145,16 +164,18 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
                        const ServiceAddressesByName& services) {
   const int32_t id = member.id;
   const std::string name = PodName(subject.name(), id);
-  DesiredObject pod{k8s::kPods, NewClusterObject(subject, k8s::kPods, name), ""};
-  const std::string advertised = AdvertisedListeners(subject, id, services, &pod.blocked_by);
-  Json spec = BasePodSpec(subject, name, HeadlessServiceName(subject.name()));
+  DesiredObject pod{k8s::kPods,
+                    NewClusterObject(subject, k8s::kPods, name, Ownership::kOwned, ComponentOf(id)), ""};
+  const std::string advertised =
+      member.role() == Role::kBroker ? AdvertisedListeners(subject, id, services, &pod.blocked_by) : "";
+  Json spec = BasePodSpec(subject, name, SubdomainOf(subject.name(), id));
   spec["containers"] = Json::array({Container(subject, member, advertised)});
-  spec["volumes"] = Volumes(subject, id);
-  if (subject.has_racks()) spec["initContainers"] = Json::array({RackContainer(subject)});
-  AddScheduling(subject, kBrokerComponent, spec);
+  spec["volumes"] = Volumes(subject, member);
+  if (HasRack(subject, member)) spec["initContainers"] = Json::array({RackContainer(subject)});
+  AddScheduling(subject, ComponentOf(id), spec);
 
-  pod.body["metadata"]["labels"][std::string(kBrokerIdLabel)] = fmt::format("{}", id);
-  CompletePod(subject, std::move(spec), BrokerPodSettings(subject, member, services), &pod.body);
+  pod.body["metadata"]["labels"][IdLabelOf(id)] = fmt::format("{}", id);
+  CompletePod(subject, std::move(spec), PodSettings(subject, member, services), &pod.body);
   return pod;
 }
 

@@ -1,4 +1,7 @@
-// Builds the Pod of one broker. The function is pure and may be called on any thread.
+// Builds the Pod of a broker or dedicated controller. The function is pure and may be called on any thread.
+//
+// Dedicated controllers use the brokers' image and the brokers' server.properties, because the controller
+// applies many of the defaults for topics. They have no client listeners and no rack.
 //
 // The Pod meets the "restricted" Pod Security Standard. It runs as a non-root user with a read-only root file
 // system, no capabilities, no API token and the runtime's default seccomp profile.
@@ -14,11 +17,10 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <string_view>
 
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/desired_object.h"
+#include "operator/resources/member.h"
 #include "operator/resources/services.h"
 
 namespace dohle::resources {

@@ -1,5 +1,5 @@
-// The parts that the Pods of brokers and of dedicated controllers have in common. The functions are pure and
-// may be called on any thread.
+// The parts of a Pod that do not depend on its node's role. The functions are pure and may be called on any
+// thread.
 #pragma once
 
 #include <string>

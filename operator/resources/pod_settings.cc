@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "operator/api/config_keys.h"
@@ -14,7 +15,9 @@
 #include "operator/resources/canonical_spec.h"
 #include "operator/resources/live_config.h"
 #include "operator/resources/names.h"
+#include "operator/resources/options.h"
 #include "operator/resources/pod_parts.h"
+#include "operator/resources/quorum.h"
 
 namespace dohle::resources {
 namespace {
@@ -74,8 +77,7 @@ Json QuorumPart(const Quorum& quorum, const Member& member) {
   Json part = {{"kind", quorum.dynamic() ? "dynamic" : "static"}, {"id", quorum.cluster_id}};
   if (!quorum.dynamic()) part["voters"] = quorum.controllers;
   if (member.initial_voter) part["founders"] = IdsText(quorum.initial_voters);
-  if (quorum.dedicated || IsDedicated(member.id))
-    part["roles"] = IsDedicated(member.id) ? kControllerComponent : kBrokerComponent;
+  if (quorum.dedicated || IsDedicated(member.id)) part["roles"] = ComponentOf(member.id);
   return part;
 }
 
@@ -95,7 +97,7 @@ const Json& DefaultRecord() {
     const k8s::ObjectMeta meta;
     const api::ClusterSpec spec;
     const Options options;
-    return new Json(BrokerPodSettings({meta, spec, options}, {}, {}));
+    return new Json(PodSettings({meta, spec, options}, {}, {}));
   }();
   return *kDefaultRecord;
 }
@@ -147,22 +149,22 @@ void CompareConfig(const Json& before, const Json& wanted, std::vector<std::stri
 
 }  // namespace
 
-Json BrokerPodSettings(const ClusterContext& subject, const Member& member,
-                       const ServiceAddressesByName& services) {
+Json PodSettings(const ClusterContext& subject, const Member& member,
+                 const ServiceAddressesByName& services) {
   const api::ClusterSpec& spec = subject.spec;
   Json listeners = Json::array();
   for (const api::Listener& listener : spec.listeners)
     listeners.push_back(ListenerPart(subject, listener, member.id, services));
   Json volumes = Json::array();
   for (const api::StorageVolume& volume : spec.storage.volumes) volumes.push_back(volume.name);
-  Json made = {{"image", spec.image.empty() ? subject.options.broker_image : spec.image},
+  Json made = {{"image", ImageOf(subject)},
                {"imagePullPolicy", spec.image_pull_policy},
                {"imagePullSecrets", ParsedOr(spec.image_pull_secrets, nullptr)},
                {"defaultReplicas", DefaultReplicas(spec)},
                {kConfig, ConfigPart(spec)},
                {"listeners", std::move(listeners)},
                {"volumes", std::move(volumes)},
-               {"resources", ParsedOr(spec.resources, nullptr)},
+               {"resources", ParsedOr(ResourcesOf(spec, member.role()), nullptr)},
                {"livenessProbe", ProbePart(spec.liveness)},
                {"readinessProbe", ProbePart(spec.readiness)},
                {"rack", spec.rack_topology_key.value_or("")},
@@ -172,17 +174,11 @@ Json BrokerPodSettings(const ClusterContext& subject, const Member& member,
   made.update(SchedulingPart(spec));
   if (Json canonical = CanonicalConfigPart(spec); !canonical.empty())
     made[kCanonicalConfig] = std::move(canonical);
-  return made;
-}
-
-Json ControllerPodSettings(const ClusterContext& subject, const Member& member) {
-  Json made = BrokerPodSettings(subject, member, {});
-  const auto controller_spec = subject.spec.dedicated_controllers.value_or(api::DedicatedControllers{});
-  made["resources"] = ParsedOr(controller_spec.resources, nullptr);
-  made["listeners"] =
-      InterBrokerListener(subject.spec).name;  // The controller reaches the brokers through it.
-  made.erase("volumes");
-  made.erase("rack");
+  if (member.role() == Role::kController) {
+    made["listeners"] = InterBrokerListener(spec).name;  // The controller reaches the brokers through it.
+    made.erase("volumes");
+    made.erase("rack");
+  }
   return made;
 }
 

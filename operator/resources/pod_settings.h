@@ -13,6 +13,7 @@
 // change the format of its value. Write a new field within an existing value only if that field is set.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,14 +25,11 @@
 
 namespace dohle::resources {
 
-// Returns the record for a broker's Pod, keyed by the fields of the spec. It contains only digests of the
-// values in `config`, because they may be secret.
-k8s::Json BrokerPodSettings(const ClusterContext& subject, const Member& member,
-                            const ServiceAddressesByName& services);
-
-// Returns the record for the Pod of a dedicated controller. It omits the settings that affect only brokers,
-// such as client listeners, volumes and racks.
-k8s::Json ControllerPodSettings(const ClusterContext& subject, const Member& member);
+// Returns the record for a node's Pod, keyed by the fields of the spec. It contains only digests of the
+// values in `config`, because they may be secret. For a dedicated controller, it omits the settings that
+// affect only brokers, such as client listeners, volumes and racks.
+k8s::Json PodSettings(const ClusterContext& subject, const Member& member,
+                      const ServiceAddressesByName& services);
 
 // Compares `recorded`, the annotation of a Pod, with the record `wanted`. Returns the changes that require a
 // restart as a text such as "image, config num.partitions", or an empty string if there are none. Returns

@@ -32,7 +32,7 @@ Json Made(const std::string& spec, const Options& options = {}, const Quorum& qu
   EXPECT_EQ(api::ToString(decoded.errors), "");
   Member member;
   member.initial_voter = quorum.IsInitialVoter(0);
-  return BrokerPodSettings({meta, decoded.value, options, quorum}, member, services);
+  return PodSettings({meta, decoded.value, options, quorum}, member, services);
 }
 
 std::string Changes(const Json& before, const Json& wanted) {
@@ -108,8 +108,8 @@ Json ControllerMade(const std::string& spec) {
   Member member;
   member.id = 1000;
   member.initial_voter = true;
-  return ControllerPodSettings(
-      {meta, decoded.value, options, {0, "AAAAAAAAQACAAAAAAAAAAQ", {1000}, true, true}}, member);
+  return PodSettings({meta, decoded.value, options, {0, "AAAAAAAAQACAAAAAAAAAAQ", {1000}, true, true}},
+                     member, {});
 }
 
 TEST(MadeOfTest, ControllerRestartsOnlyForItsOwnSettings) {

@@ -8,6 +8,7 @@
 #include "operator/api/fields.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
+#include "operator/resources/options.h"
 #include "operator/resources/pod_parts.h"
 
 namespace dohle::resources {
@@ -29,8 +30,9 @@ Json Port(const Listener& listener) {
       {"name", listener.name}, {"port", listener.port}, {"targetPort", listener.name}, {"protocol", "TCP"}};
 }
 
-DesiredObject Service(const ClusterContext& subject, const std::string& name, Json spec) {
-  Json body = NewClusterObject(subject, k8s::kServices, name);
+DesiredObject Service(const ClusterContext& subject, const std::string& name, Json spec,
+                      std::string_view component = kBrokerComponent) {
+  Json body = NewClusterObject(subject, k8s::kServices, name, Ownership::kOwned, component);
   AddPairs(subject.spec.service_labels, body["metadata"]["labels"]);
   if (!subject.spec.service_annotations.empty()) {
     Json annotations = Json::object();
@@ -40,26 +42,6 @@ DesiredObject Service(const ClusterContext& subject, const std::string& name, Js
   body["spec"] = std::move(spec);
   AddDesiredStateDigest(&body);
   return {k8s::kServices, std::move(body), ""};
-}
-
-DesiredObject HeadlessService(const ClusterContext& subject) {
-  Json ports = Json::array();
-  for (const Listener& listener : subject.spec.listeners) ports.push_back(Port(listener));
-  if (!subject.quorum.standalone()) {
-    ports.push_back({{"name", "controller"},
-                     {"port", api::kControllerPort},
-                     {"targetPort", "controller"},
-                     {"protocol", "TCP"}});
-  }
-  ports.push_back(
-      {{"name", "metrics"}, {"port", api::kMetricsPort}, {"targetPort", "metrics"}, {"protocol", "TCP"}});
-  // Brokers must resolve each other's names before they are ready.
-  return Service(subject, HeadlessServiceName(subject.name()),
-                 {{"type", "ClusterIP"},
-                  {"clusterIP", "None"},
-                  {"publishNotReadyAddresses", true},
-                  {"selector", SelectorLabels(subject)},
-                  {"ports", std::move(ports)}});
 }
 
 DesiredObject BootstrapService(const ClusterContext& subject) {
@@ -86,7 +68,7 @@ void AddExternalServices(const ClusterContext& subject, const Listener& listener
                          {"externalTrafficPolicy", "Cluster"},
                          {"selector", SelectorLabels(subject)},
                          {"ports", Json::array({std::move(port)})}}));
-  for (const Member& member : MembersOf(subject)) {
+  for (const Member& member : MembersOf(subject, Role::kBroker)) {
     const int32_t id = member.id;
     Json selector = SelectorLabels(subject);
     selector[std::string(kBrokerIdLabel)] = fmt::format("{}", id);
@@ -184,9 +166,35 @@ ServiceAddresses ReadServiceAddresses(const Json& service) {
   return facts;
 }
 
+DesiredObject BuildHeadlessService(const ClusterContext& subject, Role role) {
+  const bool brokers = role == Role::kBroker;
+  const std::string_view component = brokers ? kBrokerComponent : kControllerComponent;
+  Json ports = Json::array();
+  if (brokers) {
+    for (const Listener& listener : subject.spec.listeners) ports.push_back(Port(listener));
+  }
+  if (!brokers || !subject.quorum.standalone()) {
+    ports.push_back({{"name", "controller"},
+                     {"port", api::kControllerPort},
+                     {"targetPort", "controller"},
+                     {"protocol", "TCP"}});
+  }
+  ports.push_back(
+      {{"name", "metrics"}, {"port", api::kMetricsPort}, {"targetPort", "metrics"}, {"protocol", "TCP"}});
+  // Nodes must resolve each other's names before they are ready.
+  return Service(subject,
+                 brokers ? HeadlessServiceName(subject.name()) : ControllerServiceName(subject.name()),
+                 {{"type", "ClusterIP"},
+                  {"clusterIP", "None"},
+                  {"publishNotReadyAddresses", true},
+                  {"selector", SelectorLabels(subject, component)},
+                  {"ports", std::move(ports)}},
+                 component);
+}
+
 std::vector<DesiredObject> BuildServices(const ClusterContext& subject) {
   std::vector<DesiredObject> services;
-  services.push_back(HeadlessService(subject));
+  services.push_back(BuildHeadlessService(subject, Role::kBroker));
   DesiredObject bootstrap = BootstrapService(subject);
   if (!bootstrap.body["spec"]["ports"].empty()) services.push_back(std::move(bootstrap));
   for (const Listener& listener : subject.spec.listeners) {

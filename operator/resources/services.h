@@ -21,6 +21,7 @@
 
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/desired_object.h"
+#include "operator/resources/member.h"
 
 namespace dohle::resources {
 
@@ -34,6 +35,11 @@ using ServiceAddressesByName = std::map<std::string, ServiceAddresses>;
 // Reads the assigned addresses from a stored Service. Missing or malformed fields are treated as unassigned.
 ServiceAddresses ReadServiceAddresses(const k8s::Json& service);
 
+// Builds the Service that gives the nodes with `role` their DNS names. Clients do not use that of the dedicated
+// controllers.
+DesiredObject BuildHeadlessService(const ClusterContext& subject, Role role);
+
+// Builds all Services of the brokers.
 std::vector<DesiredObject> BuildServices(const ClusterContext& subject);
 
 // Returns advertised.listeners for the broker `id`. The result may contain $(POD_NAME), $(POD_IP) and

@@ -1,3 +1,12 @@
+# Measures the traffic of a Cluster, and turns the plans of the library below into its steps.
+dohle_library(reconcile_balancer
+  SRCS balance_steps.cc balancer.cc broker_traffic.cc remaining_moves.cc
+  DEPS reconcile_balancing reconcile_membership http)
+
+dohle_test(reconcile_balancer_test
+  SRCS balance_steps_test.cc broker_traffic_test.cc scale_in_test.cc volume_replacement_drain_test.cc
+  DEPS reconcile_balancer env_sim)
+
 # The planner searches large clusters, so it is optimised for speed, unlike the rest of the operator.
 set(DOHLE_PROFILE common)
 

@@ -41,6 +41,9 @@ struct BalanceGoals {
   PendingMoves pending;
   // If true, only replication factors are changed, and all other goals are ignored.
   bool only_factors = false;
+  // If true, the drained brokers will return, and all other goals are ignored. They are drained as far as possible.
+  // A replica stays if all other available brokers already have one, and it may move to a rack that has one.
+  bool temporary_drain = false;
   bool load = true;  // If false, only the hard goals apply: replication factors, drains, racks and disks.
   double tolerance = 0.1;  // The allowed deviation of a broker's load, as a fraction of the mean.
   // A broker that is this close to the mean is balanced, even if that is more than the tolerance. On a small

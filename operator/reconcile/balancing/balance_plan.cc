@@ -4,9 +4,12 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/balancing/hard_goals.h"
 #include "operator/reconcile/balancing/leader_spread.h"
+#include "operator/reconcile/balancing/leadership.h"
 #include "operator/reconcile/balancing/load_bands.h"
 #include "operator/reconcile/balancing/load_goals.h"
 #include "operator/reconcile/balancing/placement.h"
@@ -63,7 +66,7 @@ void BalanceLoad(const BalanceGoals& goals, Placement& placement) {
 
 // Balances the loads if that is possible now. Otherwise returns why it has to wait.
 std::string BalanceLoadOrWait(const Topology& topology, const BalanceGoals& goals, Placement& placement) {
-  if (!goals.load || goals.only_factors || placement.usable().empty()) return "";
+  if (!goals.load || goals.only_factors || goals.temporary_drain || placement.usable().empty()) return "";
   std::string wait_reason = LoadWaitReason(topology, placement);
   if (!wait_reason.empty() || !AllReplicasOnUsableBrokers(placement)) return wait_reason;
   if (!topology.traffic_pending) {
@@ -161,6 +164,26 @@ class Differences {
   const Placement& placement_;
 };
 
+bool HasDuplicate(const Replicas& replicas) {
+  return std::ranges::any_of(replicas, [&](NodeId id) { return std::ranges::count(replicas, id) > 1; });
+}
+
+// Verifies what every goal must preserve, whatever the topology reports.
+void CheckMove(const Topology& topology, const BalanceGoals& goals, const Placement& placement,
+               const BalanceMove& move) {
+  const PartitionInfo& info = topology.partitions[move.partition];
+  DOHLE_CHECK(!move.to.empty());
+  DOHLE_CHECK(!move.cancels || move.bytes == 0);
+  DOHLE_CHECK(!goals.temporary_drain || move.reason == MoveReason::kDrain);
+  DOHLE_CHECK(!HasDuplicate(move.to) || HasDuplicate(move.from));
+  DOHLE_CHECK(move.to.size() == move.from.size() ||
+              goals.replication_factors.contains(topology.topics[info.topic].name));
+  for (const NodeId id : move.to) {
+    if (Has(move.from, id)) continue;
+    DOHLE_CHECK(placement.brokers()[placement.IndexOf(id)].usable && !Has(goals.drained, id));
+  }
+}
+
 }  // namespace
 
 std::string_view Name(MoveReason reason) {
@@ -191,6 +214,8 @@ BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals)
   }
   plan.after = placement.Spreads();
   Differences(topology, placement).FillPlan(plan);
+  if (goals.temporary_drain) plan.elect.clear();
+  for (const BalanceMove& move : plan.moves) CheckMove(topology, goals, placement, move);
   return plan;
 }
 

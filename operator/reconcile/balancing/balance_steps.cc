@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <string>
-#include <string_view>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_summary.h"
@@ -15,34 +15,25 @@
 #include "operator/reconcile/balancing/replication_throttle.h"
 #include "operator/reconcile/common/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/common/plan_id.h"
 #include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/membership/desired_objects.h"
+#include "operator/reconcile/membership/volume_replacement_steps.h"
+#include "operator/reconcile/volumes/volume_replacement.h"
 #include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
 namespace {
-
-// Hashes `text` with FNV-1a. The ID only has to be short enough to type, and it is not a secret.
-std::string Digest(std::string_view text) {
-  uint64_t hash = 14695981039346656037U;
-  for (const char c : text) {
-    hash ^= static_cast<unsigned char>(c);
-    hash *= 1099511628211U;
-  }
-  return fmt::format("{:08x}", static_cast<uint32_t>(hash ^ (hash >> 32)));
-}
 
 std::string PlanId(const ClusterResource& cluster, const Topology& topology, const BalanceGoals& goals) {
   std::string text = fmt::format("{} {} after {}", cluster.meta.uid, cluster.spec.balance.tolerance_percent,
                                  cluster.status.balance.finished);
   for (const BrokerInfo& broker : topology.brokers) {
-    const auto has = [&](const std::vector<NodeId>& ids) {
-      return std::find(ids.begin(), ids.end(), broker.id) != ids.end();
-    };
-    const bool used = (goals.brokers.empty() || has(goals.brokers)) && !has(goals.drained);
+    const bool used =
+        (goals.brokers.empty() || Has(goals.brokers, broker.id)) && !Has(goals.drained, broker.id);
     if (used) text += fmt::format(" {}@{}", broker.id.value(), broker.rack);
   }
-  return Digest(text);
+  return PlanIdOf(text);
 }
 
 int64_t Quantity(const std::string& text) { return api::ParseQuantity(text).value_or(0); }
@@ -55,6 +46,12 @@ ReassignPartitions MovesOf(const BalancePlan& plan, const BalanceWave& wave, boo
       moves.moves.push_back(wave.reassign.moves[i]);
   }
   return moves;
+}
+
+// Returns the first reason why a drain cannot be completed, or null.
+const BalanceBlock* DrainBlock(const BalancePlan& plan) {
+  const auto block = std::ranges::find(plan.blocks, MoveReason::kDrain, &BalanceBlock::reason);
+  return block == plan.blocks.end() ? nullptr : &*block;
 }
 
 class Steps {
@@ -128,14 +125,30 @@ class Steps {
         fmt::format("{} must still move to the remaining brokers", CountText(left, "replica")), std::nullopt);
     wait.description.object = object;
     wait.background = false;
-    const auto block = std::find_if(plan.blocks.begin(), plan.blocks.end(),
-                                    [](const BalanceBlock& b) { return b.reason == MoveReason::kDrain; });
-    if (block != plan.blocks.end()) {
+    if (const BalanceBlock* block = DrainBlock(plan)) {
       wait.description.blocked_by = block->message;
       return;
     }
     wait.description.blocked_by = wave.waiting > 0 ? wave.wait_reason : "the replicas are being copied";
     wait.waiting = wave.waiting == 0 || wave.in_progress > 0 || wave.held;
+  }
+
+  // Drains `broker` before its volumes are replaced, or explains why it cannot stop yet.
+  void DrainTemporarily(const Topology& topology, const BalancePlan& plan, const BalanceWave& wave,
+                        NodeId broker, const std::string& reason) {
+    if (!wave.reassign.moves.empty()) {
+      const std::string text = fmt::format("{}, so the operator moves {} of {} replicas to other brokers",
+                                           reason, wave.reassign.moves.size(), ReplicasOn(topology, broker));
+      steps_.push_back(
+          {{"MoveReplicas", resources::NodeObjectText(broker.value()), text}, KafkaAction(wave.reassign)});
+      return;
+    }
+    const BalanceBlock* block = DrainBlock(plan);
+    const bool stalled = wave.waiting > 0 && wave.in_progress == 0;
+    steps_.push_back(WaitingReplacement(broker.value(), reason,
+                                        block != nullptr ? block->message
+                                        : stalled        ? wave.wait_reason
+                                                         : StopBlocker(topology, broker)));
   }
 
   void RequestApproval(const BalancePlan& plan, const std::string& id) {
@@ -161,16 +174,10 @@ class Steps {
   std::vector<PlannedStep> TakeSteps() { return std::move(steps_); }
 
  private:
-  PlannedStep& Add(std::string action, std::string reason, std::optional<KafkaAction> done) {
-    PlannedStep step;
-    step.kind = PlannedStep::Kind::kKafka;
-    step.resource = k8s::kClusters;
-    step.name = cluster_.meta.name;
-    step.background = true;
-    if (done) step.action = std::make_shared<const KafkaAction>(*std::move(done));
-    step.description.action = std::move(action);
-    step.description.object = fmt::format("Cluster/{}", cluster_.meta.name.name);
-    step.description.reason = std::move(reason);
+  PlannedStep& Add(std::string action, std::string reason, std::optional<KafkaAction> request) {
+    PlannedStep step{.description = {std::move(action), ObjectText(cluster_), std::move(reason)},
+                     .background = true};
+    if (request) step.action = *std::move(request);
     return steps_.emplace_back(std::move(step));
   }
 
@@ -215,6 +222,7 @@ Approved Approve(const ClusterResource& cluster, const Topology& topology, Balan
     approved.unapproved = std::move(approved.plan);
     goals.load = false;
     approved.plan = MakeBalancePlan(topology, goals);
+    DOHLE_CHECK(!MovesForLoad(approved.plan));
   }
   return approved;
 }
@@ -262,8 +270,9 @@ ThrottleState ObserveThrottle(const std::map<std::string, std::string>& defaults
 
 BalanceGoals GoalsOf(const Membership& membership, const Topology& topology) {
   BalanceGoals goals;
-  goals.load = membership.leaving.empty();
-  for (const resources::Member& member : membership.members) {
+  goals.temporary_drain = membership.broker_replacement.node.has_value();
+  goals.load = membership.leaving.empty() && !goals.temporary_drain;
+  for (const resources::Member& member : membership.brokers()) {
     const NodeId id(member.id);
     if (!membership.NeedsDrain(member.id)) {
       goals.brokers.push_back(id);
@@ -271,11 +280,14 @@ BalanceGoals GoalsOf(const Membership& membership, const Topology& topology) {
       goals.drained.push_back(id);
     }
   }
+  // The broker may only stop when no registered broker can take one of its replicas (see StopBlocker()).
+  if (goals.temporary_drain) goals.brokers.clear();
   return goals;
 }
 
 BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topology,
-                         std::optional<BalanceGoals> goals, const ThrottleState& throttle) {
+                         std::optional<BalanceGoals> goals, const ThrottleState& throttle,
+                         const std::string& replacement_reason) {
   const api::Balance& spec = cluster.spec.balance;
   BalanceSteps planned;
   planned.status.finished = cluster.status.balance.finished;
@@ -286,6 +298,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
     approval = Approve(cluster, topology, *goals, &planned.status);
   }
   const BalancePlan& plan = approval.plan;
+  DOHLE_CHECK(spec.mode != api::BalanceMode::kOff || !MovesForLoad(plan));
   MoveLimits limits;
   limits.partitions = spec.max_moves_in_flight;
   BalanceWave wave = NextWave(topology, plan, limits);
@@ -318,7 +331,12 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (goals) {
     for (const NodeId id : goals->drained) left += ReplicasOn(topology, id);
   }
-  if (left > 0) steps.Drain(plan, wave, goals->drained, left);
+  if (goals && goals->temporary_drain) {
+    DOHLE_CHECK(goals->drained.size() == 1);
+    steps.DrainTemporarily(topology, plan, wave, goals->drained.front(), replacement_reason);
+  } else if (left > 0) {
+    steps.Drain(plan, wave, goals->drained, left);
+  }
   steps.ReportBlocks(approval.unapproved ? *approval.unapproved : plan);
   const bool spreads = std::any_of(plan.moves.begin(), plan.moves.end(),
                                    [](const BalanceMove& move) { return move.reason != MoveReason::kDrain; });
@@ -327,6 +345,9 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (plan.moves.empty() && left == 0 && wave.in_progress > 0) steps.AwaitCopies(wave);
   if (approval.unapproved) steps.RequestApproval(*approval.unapproved, planned.status.plan);
   planned.steps = steps.TakeSteps();
+  // The operator never sets a throttle on top of that of another tool.
+  DOHLE_CHECK(!throttle.set_externally || planned.throttle == 0 ||
+              planned.throttle == throttle.operator_rate);
   if (goals && plan.load_wait_reason.empty()) planned.pending = PendingMovesOf(topology, plan);
   planned.remaining = CountRemainingMoves(topology, plan);
   return planned;

@@ -9,6 +9,7 @@
 // Moves are background steps (PlannedStep::background), except for those that drain a broker.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -20,7 +21,7 @@
 #include "operator/reconcile/balancing/remaining_moves.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/membership/membership.h"
-#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/cluster_resource.h"
 
 namespace dohle::reconcile {
@@ -56,15 +57,17 @@ struct BalanceSteps {
   std::optional<PendingMoves> pending;
 };
 
-// Returns the balance goals for `membership`. Brokers that stay hold the replicas. Brokers that leave are
-// drained once they are cordoned or down. Load is balanced only while no broker is being removed.
+// Returns the balance goals for `membership`. Brokers that stay hold the replicas. Brokers that leave or get new
+// volumes are drained once they are cordoned or down. Load is balanced only while no broker needs a drain.
 BalanceGoals GoalsOf(const Membership& membership, const Topology& topology);
 
 // Plans the balancing steps and the throttle. `goals` supplies the brokers and the replication factors, while
 // the mode, the tolerance and the limits come from the spec. If `goals` is nullopt, no move is started and
 // only the throttle is maintained. `topology` must be a complete observation. Without one, the caller must
-// skip this function and keep status.balance unchanged.
+// skip this function and keep status.balance unchanged. For a temporary drain, `replacement_reason` explains
+// why the volumes of the drained broker are replaced.
 BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topology,
-                         std::optional<BalanceGoals> goals, const ThrottleState& throttle = {});
+                         std::optional<BalanceGoals> goals, const ThrottleState& throttle = {},
+                         const std::string& replacement_reason = "");
 
 }  // namespace dohle::reconcile

@@ -50,7 +50,7 @@ TEST_F(BalanceStepsTest, StartsMovesAndShowsTheirEffect) {
             "ReassignPartitions Cluster/quickstart: the plan reassigns 2 partitions and copies 2.0 GiB to "
             "even out replicas; each broker will have 2 replicas (now 0 to 4), 2 leaders (now 0 to 4), 2.0 "
             "GiB of data (now 0 B to 4.0 GiB) and 4.0 MiB/s from producers (now 0 B/s to 8.0 MiB/s)\n");
-  const auto& action = std::get<ReassignPartitions>(*planned.steps[0].action);
+  const auto& action = *planned.steps[0].request<ReassignPartitions>();
   ASSERT_EQ(action.moves.size(), 2U);
   EXPECT_EQ(action.moves[0].topic, "orders");
   EXPECT_EQ(action.moves[0].replicas, Replicas{NodeId(1)});
@@ -58,7 +58,7 @@ TEST_F(BalanceStepsTest, StartsMovesAndShowsTheirEffect) {
 
 TEST_F(BalanceStepsTest, RespectsMaxMovesInFlight) {
   const BalanceSteps planned = Plan(kUneven, R"({"maxMovesInFlight":1})");
-  EXPECT_EQ(std::get<ReassignPartitions>(*planned.steps[0].action).moves.size(), 1U);
+  EXPECT_EQ(planned.steps[0].request<ReassignPartitions>()->moves.size(), 1U);
   const BalanceSteps next = Plan(
       "broker 0\nbroker 1\ntopic orders\norders-0 1,0 adding=1 removing=0 isr=0 leader=0 bytes=1G\n"
       "orders-1..3 over=0 bytes=1G\n",
@@ -93,14 +93,14 @@ TEST_F(BalanceStepsTest, EachPlanNeedsItsOwnApproval) {
       "the plan has not started because it waits for approval; set the annotation dohle.dev/approve to " +
           id);
   EXPECT_NE(unapproved.steps[0].description.reason.find("plan " + id), std::string::npos);
-  EXPECT_EQ(unapproved.steps[0].action, nullptr);
+  EXPECT_EQ(unapproved.steps[0].request<ReassignPartitions>(), nullptr);
   // The ID of another plan does not approve this one, and partition sizes do not affect the ID.
   cluster_.meta.annotations = {{"dohle.dev/approve", "another"}};
   EXPECT_TRUE(Plan(kUneven, kApprove).steps[0].blocked());
   cluster_.meta.annotations = {{"dohle.dev/approve", id}};
   const BalanceSteps gone = Plan("broker 0\nbroker 1\ntopic orders\norders-0..3 over=0 bytes=2G\n", kApprove);
   ASSERT_EQ(gone.steps.size(), 1U);
-  EXPECT_NE(gone.steps[0].action, nullptr);
+  EXPECT_NE(gone.steps[0].request<ReassignPartitions>(), nullptr);
   EXPECT_FALSE(gone.steps[0].blocked());
   // The plan does not count as finished while a broker is down.
   EXPECT_EQ(Plan("broker 0\nbroker 1 fenced\ntopic orders\norders-0..3 over=0,1\n", kApprove).status.plan,
@@ -117,7 +117,7 @@ TEST_F(BalanceStepsTest, RequiredMovesNeedNoApproval) {
   const BalanceSteps planned =
       Plan(std::string(kUneven) + "broker 2\norders-4 2 bytes=1G\ndrain 2\n", R"({"mode":"Approve"})");
   ASSERT_EQ(planned.steps.size(), 2U);
-  EXPECT_EQ(std::get<ReassignPartitions>(*planned.steps[0].action).moves.size(), 1U);
+  EXPECT_EQ(planned.steps[0].request<ReassignPartitions>()->moves.size(), 1U);
   EXPECT_TRUE(planned.steps[1].blocked());
 }
 
@@ -184,7 +184,7 @@ TEST_F(BalanceStepsTest, DrainOnSharedDiskWaitsForFreeSpace) {
 std::string ConfigsText(const BalanceSteps& planned) {
   std::string text = fmt::format("brokers {}\n", planned.throttle);
   for (const PlannedStep& step : planned.steps) {
-    const auto* configs = step.action == nullptr ? nullptr : std::get_if<AlterConfigs>(step.action.get());
+    const auto* configs = step.request<AlterConfigs>();
     if (configs == nullptr) text += step.blocked() ? "wait: " + step.description.blocked_by + "\n" : "move\n";
     if (configs == nullptr) continue;
     for (const auto& change : configs->changes)

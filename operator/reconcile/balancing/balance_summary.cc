@@ -15,12 +15,6 @@
 namespace dohle::reconcile {
 namespace {
 
-// Returns "a", "a and b" or "a, b and c". `items` must not be empty.
-std::string JoinWithAnd(const std::vector<std::string>& items) {
-  if (items.size() == 1) return items.front();
-  return fmt::format("{} and {}", fmt::join(items.begin(), items.end() - 1, ", "), items.back());
-}
-
 std::string_view PurposeOf(MoveReason reason) {
   switch (reason) {
     case MoveReason::kReplicationFactor:

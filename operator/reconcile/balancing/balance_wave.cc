@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "lib/base/check.h"
+#include "operator/reconcile/balancing/balance_goals.h"
 #include "operator/reconcile/balancing/disks.h"
 #include "operator/reconcile/common/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
@@ -74,6 +76,10 @@ class Wave {
       wave_.wait_reason = fmt::format("the operator is copying {} and will start {} afterwards",
                                       CountText(copied_, "partition"), CountText(wave_.waiting, "more move"));
     }
+    DOHLE_CHECK(wave_.started.size() + wave_.waiting == plan.moves.size());
+    // Other tools may have exceeded the limits, but the wave then starts no further copy.
+    DOHLE_CHECK(wave_.copied == 0 || copied_ <= limits_.partitions);
+    DOHLE_CHECK(wave_.copied == 0 || copied_ == 1 || bytes_ <= limits_.bytes);
     return std::move(wave_);
   }
 
@@ -104,6 +110,7 @@ class Wave {
     }
   }
   void Release(const PartitionInfo& partition) {
+    DOHLE_CHECK(copied_ > 0);
     --copied_;
     bytes_ -= BytesOf(partition, partition.adding);
     const int32_t counts = partition.bytes > limits_.small_bytes ? 1 : 0;

@@ -53,7 +53,7 @@ env::Task<void> BrokerTraffic::Measure(k8s::ObjectName name, std::vector<PodStat
     const absl::Duration interval = ResyncInterval(kTrafficSampleInterval, topology->partitions.size());
     cluster->due = clock_.Now() + (first ? kFirstTrafficSampleInterval : interval);
     std::erase_if(pods, [&](const PodState& pod) {
-      const BrokerInfo* broker = FindBroker(*topology, pod.broker);
+      const BrokerInfo* broker = FindBroker(*topology, pod.id);
       return !pod.ready || broker == nullptr || broker->fenced;
     });
     std::erase_if(cluster->readings, [&](const auto& reading) {

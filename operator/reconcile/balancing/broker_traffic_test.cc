@@ -25,7 +25,7 @@ class BrokerTrafficTest : public testing::Test {
   void Measure(absl::Duration pause) {
     std::vector<PodState> pods(2);
     for (size_t i = 0; i < pods.size(); ++i) {
-      pods[i].broker = NodeId(static_cast<int32_t>(i));
+      pods[i].id = NodeId(static_cast<int32_t>(i));
       pods[i].pod_ip = pods[i].uid = std::to_string(i);
       pods[i].ready = true;
     }

@@ -4,6 +4,8 @@
 #include <cmath>
 #include <tuple>
 
+#include "lib/base/check.h"
+
 namespace dohle::reconcile {
 namespace {
 
@@ -29,6 +31,7 @@ int WantedRacks(const Placement& placement, size_t replicas) {
 std::optional<BrokerIndex> FindBroker(const Placement& placement, const LoadBands& bands, uint32_t p,
                                       size_t position, int min_racks, DiskPolicy disk) {
   const PlacedPartition& partition = placement.partition(p);
+  DOHLE_CHECK(position <= partition.assignment.size());
   BrokerList assignment = partition.assignment;
   if (position == assignment.size()) assignment.push_back(0);
   const int wanted = WantedRacks(placement, assignment.size());

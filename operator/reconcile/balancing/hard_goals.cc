@@ -7,7 +7,9 @@
 #include <tuple>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/balancing/destination.h"
+#include "operator/reconcile/balancing/load_bands.h"
 #include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
@@ -24,6 +26,11 @@ class HardGoals {
         bands_(placement, goals, goals.tolerance) {}
 
   void Satisfy() {
+    if (goals_.temporary_drain) {
+      DrainBrokers(true);
+      DrainBrokers(false);
+      return ReportUnplaced();
+    }
     for (uint32_t p = 0; p < placement_.partitions().size(); ++p) SatisfyReplicationFactor(p);
     ReportTooFewBrokers();
     if (goals_.only_factors) return ReportUnplaced();
@@ -70,11 +77,13 @@ class HardGoals {
       assignment.push_back(*to);
       placement_.SetAssignment(p, assignment, MoveReason::kReplicationFactor);
     }
+    DOHLE_CHECK(At(p).assignment.size() == wanted);
   }
 
   // Removes the most dispensable replica. It prefers replicas that are out of sync, and then followers.
   void DropReplica(uint32_t p) {
     const BrokerList& assignment = At(p).assignment;
+    DOHLE_CHECK(assignment.size() > 1);
     const PartitionInfo& partition = topology_.partitions[p];
     size_t dropped = 0;
     std::tuple<bool, bool, bool, int, bool, double> best_rank_to_drop;
@@ -111,17 +120,25 @@ class HardGoals {
     // Place large partitions first, while there is still room for them.
     std::stable_sort(held.begin(), held.end(),
                      [&](uint32_t a, uint32_t b) { return At(a).bytes > At(b).bytes; });
-    const Placement untouched = down ? Placement({}, {}) : placement_;
+    std::optional<Placement> untouched;
+    if (!down && !goals_.temporary_drain) untouched = placement_;
     bool refused = false;
     for (const uint32_t p : held) {
       for (size_t position = 0; position < At(p).assignment.size(); ++position) {
         if (is_drain_source(At(p).assignment[position])) refused |= !Evacuate(p, position);
       }
     }
-    if (!down && refused) placement_ = untouched;
+    if (untouched && refused) placement_ = *std::move(untouched);
+  }
+
+  bool HasFreeBroker(uint32_t p) const {
+    return std::ranges::any_of(placement_.usable(), [&](BrokerIndex b) {
+      return !Broker(b).down && !Broker(b).cordoned && !Contains(At(p).assignment, b);
+    });
   }
 
   bool Evacuate(uint32_t p, size_t position) {
+    if (goals_.temporary_drain && !HasFreeBroker(p)) return true;
     const size_t replicas = At(p).assignment.size();
     if (replicas > Usable()) {
       too_few_for_drain_[replicas].push_back(At(p).topic);
@@ -131,13 +148,14 @@ class HardGoals {
       leaderless_.push_back(p);
       return true;
     }
-    const auto to =
-        FindBroker(placement_, bands_, p, position, RacksToKeep(p, replicas), DiskPolicy::kAllowNearlyFull);
+    const int min_racks = goals_.temporary_drain ? 0 : RacksToKeep(p, replicas);
+    const auto to = FindBroker(placement_, bands_, p, position, min_racks, DiskPolicy::kAllowNearlyFull);
     if (!to) {
       unplaced_[MoveReason::kDrain].push_back(p);
       return false;
     }
     placement_.Move(p, position, *to, MoveReason::kDrain);
+    DOHLE_CHECK(placement_.DistinctRacks(At(p).assignment) >= min_racks);
     return true;
   }
 
@@ -156,6 +174,7 @@ class HardGoals {
         const auto to = FindBroker(placement_, bands_, p, position, racks + 1);
         if (!to) continue;
         placement_.Move(p, position, *to, MoveReason::kRacks);
+        DOHLE_CHECK(placement_.DistinctRacks(At(p).assignment) > racks);
         moved = true;
       }
       if (!moved) return unplaced_[MoveReason::kRacks].push_back(p);

@@ -4,14 +4,16 @@
 
 #include <vector>
 
-#include "operator/reconcile/balancing/load_bands.h"
+#include "operator/reconcile/balancing/balance_goals.h"
+#include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/placement.h"
+#include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
 
 // Makes the changes to `placement` that the hard goals require. Goals that cannot be met are appended to
 // `blocks`. Running brokers are drained completely or not at all, except for partitions without a leader.
-// Brokers that are down are drained as far as possible.
+// Brokers that are down or will return are drained as far as possible.
 void SatisfyHardGoals(const Topology& topology, const BalanceGoals& goals, Placement& placement,
                       std::vector<BalanceBlock>& blocks);
 

@@ -3,7 +3,11 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
+
+#include "lib/base/check.h"
+#include "operator/reconcile/balancing/placement.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -53,6 +57,7 @@ class LeaderSearch {
     const bool possible = std::none_of(placement_.usable().begin(), placement_.usable().end(),
                                        [&](BrokerIndex b) { return Overloaded(b); });
     if (possible) Search(0);
+    DOHLE_CHECK(transfers_.empty());
     return best_.value_or(std::vector<LeaderTransfer>());
   }
 

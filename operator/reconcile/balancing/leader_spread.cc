@@ -10,6 +10,8 @@
 #include "operator/reconcile/balancing/leader_search.h"
 #include "operator/reconcile/balancing/traffic_goal.h"
 
+#include "lib/base/check.h"
+
 namespace dohle::reconcile {
 namespace {
 
@@ -28,6 +30,7 @@ class TopicSpread {
         end_(begin_ + static_cast<uint32_t>(placement_.topics()[topic].partitions)) {}
 
   void Run(Copying copying) {
+    DOHLE_CHECK(counts_ != nullptr);
     for (uint32_t p = begin_; p < end_; ++p) TransferLeader(p, copying);
     const Leadership::Range& range = leadership_.SpreadRange(topic_);
     while (TransferAlongChain(range.max) || TransferAlongChain(range.min)) {

@@ -7,6 +7,8 @@
 
 #include "absl/container/inlined_vector.h"
 #include "lib/base/check.h"
+#include "operator/reconcile/balancing/balance_goals.h"
+#include "operator/reconcile/balancing/balance_plan.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -17,6 +19,7 @@ constexpr std::array<Load, 2> kClientLoads = {Load::kBytesIn, Load::kBytesOut};
 
 Leadership::Leadership(Placement& placement, const LoadBands& bands, const BalanceGoals& goals)
     : placement_(placement), bands_(bands), moves_settled_(goals.moves_settled) {
+  DOHLE_CHECK(!placement.usable().empty());
   const auto brokers = static_cast<double>(placement.usable().size());
   for (size_t i = 0; i < kClientLoads.size(); ++i) {
     mean_[i] = bands.Total(kClientLoads[i]) / brokers;
@@ -142,6 +145,8 @@ void Leadership::Transfer(const LeaderTransfer& transfer, Copying copying, MoveR
   BrokerList assignment = placement_.partition(transfer.partition).assignment;
   assignment[*position] = transfer.to;
   std::swap(assignment[0], assignment[*position]);
+  DOHLE_CHECK(placement_.DistinctRacks(assignment) >=
+              placement_.DistinctRacks(placement_.partition(transfer.partition).assignment));
   placement_.SetAssignment(transfer.partition, assignment, reason);
 }
 

@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "lib/base/check.h"
+#include "operator/reconcile/balancing/balance_plan.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -219,7 +221,10 @@ class ReplicaMoves {
   bool MoveToBest(uint32_t p, size_t position, const Allowed& allowed,
                   const std::vector<BrokerIndex>* among = nullptr) {
     const PlacedPartition& partition = placement_.partition(p);
-    if (Contains(partition.arrived, partition.assignment[position])) return false;
+    DOHLE_CHECK(partition.mobility != Mobility::kPinned);
+    if (position == partition.assignment.size() ||
+        Contains(partition.arrived, partition.assignment[position]))
+      return false;
     const int racks = placement_.DistinctRacks(partition.assignment);
     const MoveSource source = MakeMoveSource(p, partition.assignment[position]);
     std::optional<BrokerIndex> best;
@@ -239,6 +244,7 @@ class ReplicaMoves {
       maximum = value;
     }
     if (best) placement_.Move(p, position, *best, MoveReason::kLoad);
+    DOHLE_CHECK(placement_.DistinctRacks(partition.assignment) >= racks);
     return best.has_value();
   }
 

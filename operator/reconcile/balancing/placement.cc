@@ -162,6 +162,7 @@ void Placement::Count(uint32_t p, int sign) {
     TopicCount& count = counts_[size_t{row} * brokers_.size() + b];
     count.replicas += sign;
     if (position == 0) count.leaders += sign;
+    DOHLE_CHECK(count.leaders >= 0 && count.replicas >= 0);
   }
 }
 
@@ -179,12 +180,14 @@ void Placement::SetAssignment(uint32_t p, const BrokerList& assignment, MoveReas
 
 void Placement::Move(uint32_t p, size_t position, BrokerIndex to, MoveReason reason) {
   BrokerList assignment = partitions_[p].assignment;
+  DOHLE_CHECK(position < assignment.size() && !Contains(assignment, to));
   assignment[position] = to;
   SetAssignment(p, assignment, reason);
 }
 
 void Placement::Prefer(uint32_t p, size_t position, MoveReason reason) {
   BrokerList assignment = partitions_[p].assignment;
+  DOHLE_CHECK(position < assignment.size());
   std::swap(assignment[0], assignment[position]);
   SetAssignment(p, assignment, reason);
 }

@@ -2,7 +2,7 @@
 // The throttle consists of one rate for all brokers and of the set of topics that are being copied.
 //
 // The rate is set as a cluster-wide dynamic default, so that a broker that is down cannot keep a stale value.
-// The operator records which defaults it has set (cluster/live_config_plan.h). It always throttles all
+// The operator records which defaults it has set (config/live_config_plan.h). It always throttles all
 // replicas of a topic with `*`. An explicit list of replicas was set by another tool and is left unchanged.
 #pragma once
 

@@ -1,10 +1,12 @@
 #include "operator/reconcile/cluster/cluster_controller.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <utility>
 
+#include "operator/reconcile/membership/desired_objects.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -88,28 +90,24 @@ env::Task<void> ClusterController::Stop() {
   co_await controller_.Stop();
 }
 
-std::optional<PodState> ClusterController::ReadyBroker(const k8s::ObjectName& name) const {
+std::vector<PodState> ClusterController::ReadyBrokers(const k8s::ObjectName& name) const {
   const auto cluster = clusters_.Get(name);
-  if (cluster == nullptr) return std::nullopt;
-  for (PodState& pod : LiveBrokerPods(*cluster, LiveOf(name))) {
-    if (pod.ready) return std::move(pod);
-  }
-  return std::nullopt;
+  if (cluster == nullptr) return {};
+  std::vector<PodState> pods = LiveBrokerPods(*cluster, LiveOf(name));
+  std::erase_if(pods, [](const PodState& pod) { return !pod.ready; });
+  return pods;
 }
 
 std::vector<std::string> ClusterController::BrokerHosts(const k8s::ObjectName& name) const {
   std::vector<std::string> hosts;
-  const auto cluster = clusters_.Get(name);
-  if (cluster == nullptr) return hosts;
-  for (const PodState& pod : LiveBrokerPods(*cluster, LiveOf(name))) {
-    if (pod.ready) hosts.push_back(pod.pod_ip);
-  }
+  for (const PodState& pod : ReadyBrokers(name)) hosts.push_back(pod.pod_ip);
   return hosts;
 }
 
 std::optional<std::string> ClusterController::BrokerAddress(const k8s::ObjectName& name) const {
-  const std::optional<PodState> pod = ReadyBroker(name);
-  return pod ? std::optional(ProbeAddress(*clusters_.Get(name), *pod)) : std::nullopt;
+  const std::vector<PodState> pods = ReadyBrokers(name);
+  if (pods.empty()) return std::nullopt;
+  return ProbeAddress(*clusters_.Get(name), pods.front());
 }
 
 bool ClusterController::synced() const {

@@ -10,7 +10,16 @@
 #include <string>
 #include <vector>
 
+#include "operator/reconcile/balancing/broker_traffic.h"
+#include "operator/reconcile/balancing/copy_permits.h"
+#include "operator/reconcile/cluster/broker_versions.h"
 #include "operator/reconcile/cluster/cluster_reconciler.h"
+#include "operator/reconcile/common/event_sink.h"
+#include "operator/reconcile/kafka/kafka_control.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 
@@ -64,7 +73,7 @@ class ClusterController {
     std::unique_ptr<OwnedInformer> informer;
   };
   void AddKind(const Dependencies& dependencies, const k8s::Resource& resource);
-  std::optional<PodState> ReadyBroker(const k8s::ObjectName& cluster) const;
+  std::vector<PodState> ReadyBrokers(const k8s::ObjectName& cluster) const;
 
   env::Executor& executor_;
   runtime::Informer<ClusterResource> clusters_;

@@ -1,43 +1,36 @@
-// Reconciles Cluster resources. Each pass observes Kubernetes and Kafka, computes a plan (see
-// cluster_plan.h), publishes it in the status, executes its steps and reports the result. The decisions are
-// made by pure planners, and this class performs the I/O.
+// Reconciles Cluster resources. Each pass observes Kubernetes and Kafka (cluster_observer.h), computes a plan
+// (cluster_planner.h), publishes it in the status, executes its steps (step_executor.h) and reports the result.
 //
 // ClusterReconciler is not thread-safe. It must be used on one executor.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
-#include <string>
-#include <vector>
 
 #include "lib/env/executor.h"
 #include "operator/k8s/client.h"
-#include "operator/reconcile/balancing/balance_history.h"
-#include "operator/reconcile/balancing/balance_steps.h"
 #include "operator/reconcile/balancing/broker_traffic.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/cluster/broker_versions.h"
+#include "operator/reconcile/cluster/cluster_observer.h"
+#include "operator/reconcile/cluster/cluster_planner.h"
 #include "operator/reconcile/cluster/expectations.h"
+#include "operator/reconcile/cluster/step_executor.h"
 #include "operator/reconcile/common/event_sink.h"
-#include "operator/reconcile/config/live_config_plan.h"
-#include "operator/reconcile/healing/healing_tracker.h"
-#include "operator/reconcile/healing/node_states.h"
 #include "operator/reconcile/kafka/kafka_control.h"
-#include "operator/reconcile/membership/desired_objects.h"
-#include "operator/reconcile/membership/voters.h"
-#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/rolling/roll_monitor.h"
-#include "operator/reconcile/status/cluster_status.h"
-#include "operator/reconcile/status/cluster_summary.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/status/cluster_observation.h"
 #include "operator/reconcile/status/status_reporter.h"
+#include "operator/resources/options.h"
 #include "operator/runtime/controller.h"
 #include "operator/runtime/informer.h"
 
 namespace dohle::reconcile {
-
-inline constexpr std::string_view kFieldManager = "dohle-operator";
 
 // The interval at which an idle Cluster is reconciled, which bounds the age of the figures in its status. It
 // grows up to kMaxClusterResync with the number and size of the Clusters (see resync_interval.h).
@@ -87,45 +80,22 @@ class ClusterReconciler {
   // Resync() returns the interval for an idle Cluster, and Poll() the interval while steps are pending.
   absl::Duration Resync(const Topology& topology) const;
   absl::Duration Poll(const ClusterObservation& observation) const;
-  // Observes the Cluster and plans its steps.
-  env::Task<ClusterObservation> Observe(Ref cluster);
-  // Fills in the steps of `observation`, and whether a rolling restart has halted.
-  void Plan(const ClusterResource& cluster, const LiveObjects& live, const NodeStates& nodes,
-            ClusterObservation* observation);
-  void PlanRestarts(const ClusterResource& cluster, const std::string& pause,
-                    ClusterObservation* observation);
-  // Adds the detected failures of nodes and the steps that repair them.
-  void PlanHealing(const ClusterResource& cluster, const LiveObjects& live, const NodeStates& nodes,
-                   ClusterObservation* observation);
-  // Plans the moves of replicas and leaders. Load is only balanced while the set of brokers is stable.
-  BalanceSteps PlanMoves(const ClusterResource& cluster, const ClusterObservation& observation,
-                         const ConfigValues& remembered);
   env::Task<Status> WriteStatus(Ref cluster, api::ClusterStatus status);
-  // Executes the steps that are not blocked, in order, and removes them from `observation`. It stops at the first
-  // failure unless CanContinueAfter() allows it to continue.
-  env::Task<Status> ExecuteSteps(Ref cluster, ClusterObservation* observation);
-  env::Task<Status> Execute(Ref cluster, std::string bootstrap, const PlannedStep& step);
-  env::Task<Status> Delete(Ref cluster, std::string bootstrap, const PlannedStep& step);
-  env::Task<Status> SendKafkaAction(std::string bootstrap, std::shared_ptr<const KafkaAction> action);
-  // Returns true, and postpones `step`, if it failed only because its restart permit was refused.
-  bool PostponeIfPermitRefused(const ClusterResource& cluster, const Status& result, PlannedStep* step);
-  env::Task<Status> CheckNameIsFree(std::string cluster_uid, const PlannedStep& step);
+
+  // What the reconciler keeps for each Cluster between passes.
+  struct State {
+    ClusterPlanner planner;
+    Status step_failure;  // The result of the last attempt to execute steps.
+    int64_t due_steps = 0;
+  };
 
   Dependencies dependencies_;
   Expectations expected_;
-  BrokerVersions versions_;
-  BrokerTraffic traffic_;
-  std::map<k8s::ObjectName, Status> step_failures_;  // The result of the last attempt for each Cluster.
   RollMonitor rolls_;
   StatusReporter reporter_;
-  struct Health {
-    HealingTracker watch;
-    UnreachableVoterTracker unreachable_voters;
-    std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
-    int64_t due_steps = 0;
-  };
-  std::map<k8s::ObjectName, Health> health_;
-  std::map<k8s::ObjectName, BalanceHistory> balance_histories_;
+  ClusterObserver observer_;
+  StepExecutor executor_;
+  std::map<k8s::ObjectName, State> states_;
 };
 
 }  // namespace dohle::reconcile

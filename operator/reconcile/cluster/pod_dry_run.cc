@@ -5,6 +5,7 @@
 
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/k8s/object.h"
+#include "operator/reconcile/plan/planned_step.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -51,14 +52,13 @@ env::Task<Status> DryRunPod(k8s::Client* client, std::shared_ptr<const k8s::Json
 // keep brokers from starting. The same holds for a rejected Pod and for an invalid broker setting.
 bool CanContinueAfter(const PlannedStep& step, const Status& failure) {
   const bool refused = IsRejection(failure) || absl::IsFailedPrecondition(failure);
-  if (step.replacement_pod != nullptr) return IsRejection(failure);
-  if (step.kind == PlannedStep::Kind::kKafka) {
-    const bool settings = step.action != nullptr && std::holds_alternative<AlterConfigs>(*step.action);
-    return settings && kafka::client::KafkaError(failure) == kafka::ErrorCode::kInvalidConfig;
-  }
-  if (step.kind != PlannedStep::Kind::kApply) return false;
-  if (step.resource == k8s::kPods) return IsRejection(failure);
-  return step.resource == k8s::kPodDisruptionBudgets || (refused && step.resource == k8s::kServices);
+  if (step.restart() != nullptr) return step.restart()->replacement != nullptr && IsRejection(failure);
+  if (step.request<AlterConfigs>() != nullptr)
+    return kafka::client::KafkaError(failure) == kafka::ErrorCode::kInvalidConfig;
+  if (step.apply() == nullptr) return false;
+  const k8s::Resource& resource = step.apply()->key.resource;
+  if (resource == k8s::kPods) return IsRejection(failure);
+  return resource == k8s::kPodDisruptionBudgets || (refused && resource == k8s::kServices);
 }
 
 }  // namespace dohle::reconcile

@@ -5,10 +5,12 @@
 #pragma once
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <concepts>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace dohle::reconcile {
 
@@ -24,6 +26,13 @@ inline std::string AsSentence(std::string clause) {
     clause.front() = static_cast<char>(clause.front() - 'a' + 'A');
   if (clause.back() != '.') clause += '.';
   return clause;
+}
+
+// Returns "a", "a and b" or "a, b and c". `items` must not be empty.
+template <typename Item>
+std::string JoinWithAnd(const std::vector<Item>& items) {
+  if (items.size() == 1) return fmt::format("{}", items.front());
+  return fmt::format("{} and {}", fmt::join(items.begin(), items.end() - 1, ", "), items.back());
 }
 
 }  // namespace dohle::reconcile

@@ -7,17 +7,21 @@
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_split.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/config/live_config_plan.h"
 #include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/omitted_fields.h"
 #include "operator/reconcile/volumes/claim.h"
 #include "operator/resources/broker_config.h"
+#include "operator/resources/live_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
+#include "operator/resources/quorum.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -39,10 +43,8 @@ struct ExistingNodes {
 
 ExistingNodes FindExistingNodes(const ClusterResource& cluster, const LiveObjects& live) {
   ExistingNodes nodes;
-  const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
-  if (claims == live.end()) return nodes;
-  for (const auto& [name, object] : claims->second) {
-    const int32_t id = NodeOfClaim(object->meta);
+  for (const auto& [name, object] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
+    const int32_t id = NodeOf(object->meta);
     const resources::Removal removal = resources::ReadRemoval(object->meta);
     const bool drained = removal == resources::Removal::kStopping || removal == resources::Removal::kDone;
     if (id < 0 || drained || object->meta.deleting()) continue;
@@ -79,12 +81,8 @@ void UpdateVolumeSettings(const ClusterResource& cluster, const ExistingVolume& 
 // Returns the properties that the operator last wrote for the user, without the operator's own defaults.
 Json ConfigOfConfigMap(const ClusterResource& cluster, const LiveObjects& live) {
   Json config = RememberedLiveConfig(cluster, live);
-  const auto maps = live.find(k8s::kConfigMaps.plural);
-  if (maps == live.end()) return config;
-  const auto map =
-      maps->second.find({cluster.meta.name.ns, resources::ConfigMapName(cluster.meta.name.name)});
-  if (map == maps->second.end()) return config;
-  const Json* data = k8s::Find(*map->second->body, "data");
+  const OwnedObject* map = FindLive(live, k8s::kConfigMaps, SettingsRecordOf(cluster).name);
+  const Json* data = map == nullptr ? nullptr : k8s::Find(*map->body, "data");
   if (data == nullptr || !data->is_object()) return config;
   api::ClusterSpec large;
   large.brokers = api::kMaxBrokers;

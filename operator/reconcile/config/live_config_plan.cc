@@ -1,11 +1,13 @@
 #include "operator/reconcile/config/live_config_plan.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "operator/api/config_value.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/live_config.h"
@@ -21,11 +23,11 @@ constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
 // Normalizes a value, because brokers return values in their own spelling.
 std::string Canonical(std::string value) {
   std::erase_if(value, [](char c) { return c == ' ' || c == '\t'; });
-  for (char& c : value) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+  absl::AsciiStrToLower(&value);
   return api::CanonicalConfigValue(value);
 }
 
-bool Has(const ConfigValues& values, const std::string& key, const std::string& value) {
+bool HasValue(const ConfigValues& values, const std::string& key, const std::string& value) {
   const auto it = values.find(key);
   return it != values.end() && Canonical(it->second) == Canonical(value);
 }
@@ -66,25 +68,18 @@ Json StaticRetentionOf(const Json& pod) {
 
 // Returns true if a Pod still runs with another log.retention.hours or log.retention.minutes than it should.
 bool StaticRetentionIsOutdated(const LiveObjects& live, const std::vector<DesiredObject>& desired) {
-  const auto pods = live.find(k8s::kPods.plural);
   const auto wanted =
       std::ranges::find_if(desired, [](const auto& object) { return object.resource == k8s::kPods; });
-  if (pods == live.end() || wanted == desired.end()) return false;
+  if (wanted == desired.end()) return false;
   const Json retention = StaticRetentionOf(wanted->body);
-  return std::ranges::any_of(
-      pods->second, [&](const auto& pod) { return StaticRetentionOf(*pod.second->body) != retention; });
+  return std::ranges::any_of(ObjectsOfKind(live, k8s::kPods), [&](const auto& pod) {
+    return StaticRetentionOf(*pod.second->body) != retention;
+  });
 }
 
 PlannedStep Set(const ClusterResource& cluster, std::vector<AlterConfigs::Change> changes) {
-  PlannedStep step;
-  step.kind = PlannedStep::Kind::kKafka;
-  step.resource = k8s::kClusters;
-  step.name = cluster.meta.name;
-  step.description.action = "AlterConfig";
-  step.description.object = "Cluster/" + cluster.meta.name.name;
-  step.description.reason = fmt::format("the configuration changes without a restart: {}", Text(changes));
-  step.action = std::make_shared<const KafkaAction>(AlterConfigs{std::move(changes)});
-  return step;
+  const std::string reason = fmt::format("the configuration changes without a restart: {}", Text(changes));
+  return {{"AlterConfig", ObjectText(cluster), reason}, KafkaAction(AlterConfigs{std::move(changes)})};
 }
 
 }  // namespace
@@ -97,7 +92,7 @@ LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& r
     plan.changes.push_back({AlterConfigs::Kind::kBroker, "", key, std::move(value)});
   };
   for (const auto& [key, value] : desired) {
-    if (observed && !Has(*observed, key, value)) change(key, value);
+    if (observed && !HasValue(*observed, key, value)) change(key, value);
   }
   for (const auto& [key, value] : remembered) {
     if (desired.contains(key)) continue;
@@ -106,27 +101,28 @@ LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& r
       continue;
     }
     const auto fallback_value = fallback.find(key);
-    const bool settled = fallback_value != fallback.end() && Has(*observed, key, fallback_value->second);
+    const bool settled = fallback_value != fallback.end() && HasValue(*observed, key, fallback_value->second);
     // The key has been removed or reset already, or another tool has changed it.
-    if (!Has(*observed, key, value) || settled) continue;
+    if (!HasValue(*observed, key, value) || settled) continue;
     plan.remembered[key] = value;
     change(key, fallback_value == fallback.end() ? std::nullopt : std::optional(fallback_value->second));
   }
   return plan;
 }
 
+ObjectKey SettingsRecordOf(const ClusterResource& cluster) {
+  return {k8s::kConfigMaps, {cluster.meta.name.ns, resources::ConfigMapName(cluster.meta.name.name)}};
+}
+
 ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObjects& live) {
-  const auto maps = live.find(k8s::kConfigMaps.plural);
-  if (maps == live.end()) return {};
-  const auto it = maps->second.find({cluster.meta.name.ns, resources::ConfigMapName(cluster.meta.name.name)});
-  if (it == maps->second.end()) return {};
-  return ReadRemembered(std::string(it->second->meta.Annotation(resources::kLiveConfigAnnotation)));
+  const OwnedObject* map = FindLive(live, k8s::kConfigMaps, SettingsRecordOf(cluster).name);
+  if (map == nullptr) return {};
+  return ReadRemembered(std::string(map->meta.Annotation(resources::kLiveConfigAnnotation)));
 }
 
 std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const LiveObjects& live,
                                          const std::optional<ConfigValues>& observed,
                                          const ConfigValues& more, std::vector<DesiredObject>* desired) {
-  const std::string name = resources::ConfigMapName(cluster.meta.name.name);
   const std::string annotation(resources::kLiveConfigAnnotation);
   const ConfigValues remembered = RememberedLiveConfig(cluster, live);
   ConfigValues desired_config = resources::LiveConfig(cluster.spec);
@@ -141,9 +137,7 @@ std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const L
   std::erase_if(fallback, [](const auto& value) { return value.first != kMinInSyncReplicas; });
   LiveConfigPlan plan = PlanLiveConfig(desired_config, remembered, observed, fallback);
   for (DesiredObject& object : *desired) {
-    const bool is_config_map =
-        object.resource == k8s::kConfigMaps && k8s::FindString(object.body, "metadata.name") == name;
-    if (is_config_map && !(plan.remembered.empty() && remembered.empty()))
+    if (KeyOf(object) == SettingsRecordOf(cluster) && !(plan.remembered.empty() && remembered.empty()))
       object.body["metadata"]["annotations"][annotation] = k8s::WriteJson(Json(plan.remembered));
   }
   const auto throttles = std::stable_partition(plan.changes.begin(), plan.changes.end(), [](const auto& one) {

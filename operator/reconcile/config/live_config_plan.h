@@ -3,13 +3,13 @@
 // ConfigMap, so that it never removes keys that other tools have set. All functions are pure.
 #pragma once
 
-#include <map>
 #include <optional>
-#include <string>
 #include <vector>
 
-#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/kafka/kafka_action.h"
+#include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
 #include "operator/resources/live_config.h"
 
 namespace dohle::reconcile {
@@ -30,7 +30,10 @@ struct LiveConfigPlan {
 LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& remembered,
                               const std::optional<ConfigValues>& observed, const ConfigValues& fallback);
 
-// Returns the record of the operator's settings from the ConfigMap.
+// Returns the ConfigMap that holds the record of the operator's settings.
+ObjectKey SettingsRecordOf(const ClusterResource& cluster);
+
+// Returns the record of the operator's settings from that ConfigMap.
 ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObjects& live);
 
 // Writes the updated record into the ConfigMap in `desired`, and returns the steps that change the dynamic

@@ -53,11 +53,11 @@ TEST(LiveConfigPlanTest, DynamicChangeRestartsNoBroker) {
   EXPECT_EQ(steps[0].description.reason,
             "the configuration changes without a restart: log.retention.ms=1000");
   EXPECT_EQ(
-      reconcile::ToText(PlanCluster("quickstart", "cluster-uid", desired, live)),
+      reconcile::ToText(PlanCluster(TestCluster(), desired, live)),
       "ApplyConfigMap ConfigMap/quickstart-config: metadata.annotations differs from the desired value\n");
   desired = DesiredObjects(before, live, {});
   EXPECT_TRUE(ApplyLiveConfig(before, live, ConfigValues(), {}, &desired).empty());
-  EXPECT_EQ(reconcile::ToText(PlanCluster("quickstart", "cluster-uid", desired, live)), "");
+  EXPECT_EQ(reconcile::ToText(PlanCluster(TestCluster(), desired, live)), "");
 }
 
 TEST(LiveConfigPlanTest, RecordsThrottleUntilItIsRemoved) {
@@ -67,7 +67,7 @@ TEST(LiveConfigPlanTest, RecordsThrottleUntilItIsRemoved) {
   std::vector<DesiredObject> desired = DesiredObjects(cluster, live, {});
   const auto set = ApplyLiveConfig(cluster, live, ConfigValues(), throttle, &desired);
   ASSERT_EQ(set.size(), 1U);
-  EXPECT_EQ(std::get<AlterConfigs>(*set[0].action).changes.size(), 2U);
+  EXPECT_EQ(set[0].request<AlterConfigs>()->changes.size(), 2U);
   EXPECT_TRUE(set[0].background);
   for (const DesiredObject& object : desired) {
     if (object.resource == k8s::kConfigMaps) Store(live, k8s::kConfigMaps, object.body);
@@ -77,7 +77,7 @@ TEST(LiveConfigPlanTest, RecordsThrottleUntilItIsRemoved) {
   EXPECT_TRUE(ApplyLiveConfig(cluster, live, throttle, throttle, &desired).empty());
   const auto reverted = ApplyLiveConfig(cluster, live, throttle, {}, &desired);
   ASSERT_EQ(reverted.size(), 1U);
-  EXPECT_FALSE(std::get<AlterConfigs>(*reverted[0].action).changes[0].value);
+  EXPECT_FALSE(reverted[0].request<AlterConfigs>()->changes[0].value);
   // A different value was set by another tool.
   EXPECT_TRUE(ApplyLiveConfig(cluster, live, ConfigValues{{kLeaderThrottle, "5"}}, {}, &desired).empty());
 }

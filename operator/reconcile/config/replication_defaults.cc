@@ -1,14 +1,14 @@
 #include "operator/reconcile/config/replication_defaults.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/numbers.h"
-#include "operator/reconcile/kafka/canary.h"
+#include "operator/reconcile/state/internal_topics.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_settings.h"
@@ -23,37 +23,11 @@ constexpr int64_t kTopicReactionMs = 5'000;
 // If the replicas of an internal topic cannot be placed, the other steps proceed after this time.
 constexpr int64_t kInternalTopicTimeoutMs = 10 * 60'000;
 
-struct InternalTopic {
-  std::string_view name;
-  std::string_view factor_key;  // The broker property that sets the replication factor, if there is one.
-};
-constexpr InternalTopic kInternalTopics[] = {
-    {"__consumer_offsets", "offsets.topic.replication.factor"},
-    {"__transaction_state", "transaction.state.log.replication.factor"},
-    {"__share_group_state", "share.coordinator.state.topic.replication.factor"},
-    {kCanaryTopic, ""}};
-
-const InternalTopic* FindInternalTopic(std::string_view name) {
-  const auto* found = std::ranges::find(kInternalTopics, name, &InternalTopic::name);
-  return found == std::end(kInternalTopics) ? nullptr : found;
-}
-
-std::optional<int32_t> ConfiguredInteger(const api::ClusterSpec& spec, std::string_view key) {
-  for (const auto& [name, text] : spec.config) {
-    int32_t value = 0;
-    if (name == key && absl::SimpleAtoi(text, &value)) return value;
-  }
-  return std::nullopt;
-}
-
 // Returns the default replication factor with which the broker of `pod` was started.
 std::optional<int32_t> StartedWithReplicas(const ReplicationDefaultsInput& input, const PodState& pod) {
-  const auto pods = input.live.find(k8s::kPods.plural);
-  if (pods == input.live.end()) return std::nullopt;
-  const auto object = pods->second.find({input.cluster.meta.name.ns, pod.name});
-  if (object == pods->second.end()) return std::nullopt;
-  return resources::RecordedDefaultReplicas(
-      object->second->meta.Annotation(resources::kPodSettingsAnnotation));
+  const OwnedObject* object = FindPod(input.cluster, input.live, pod.id.value());
+  if (object == nullptr) return std::nullopt;
+  return resources::RecordedDefaultReplicas(object->meta.Annotation(resources::kPodSettingsAnnotation));
 }
 
 // Returns true while some topic is getting more replicas, or is expected to get them in a moment.
@@ -99,50 +73,16 @@ std::optional<PlannedStep> ChangeMinInSyncReplicas(const ReplicationDefaultsInpu
   if (observed == input.topology->broker_defaults->end() || observed->second != old_value)
     return std::nullopt;
   if (raise ? !CanRaiseMinInSyncReplicas(input) : !shrunk) return std::nullopt;
-  PlannedStep step;
-  step.kind = PlannedStep::Kind::kKafka;
-  step.resource = k8s::kClusters;
-  step.name = input.cluster.meta.name;
-  step.action = std::make_shared<const KafkaAction>(
-      AlterConfigs{{{AlterConfigs::Kind::kBroker, "", kMinInSyncReplicasKey, new_value}}});
-  step.description = {"AlterConfig", "Cluster/" + step.name.name,
-                      fmt::format("{} changes from {} to {}, because the number of brokers is now {}",
-                                  kMinInSyncReplicasKey, old_value, new_value, input.brokers),
-                      ""};
-  return step;
+  const std::string reason = fmt::format("{} changes from {} to {}, because the number of brokers is now {}",
+                                         kMinInSyncReplicasKey, old_value, new_value, input.brokers);
+  const AlterConfigs change{{{AlterConfigs::Kind::kBroker, "", kMinInSyncReplicasKey, new_value}}};
+  return PlannedStep{{"AlterConfig", ObjectText(input.cluster), reason}, KafkaAction(change)};
 }
 
 }  // namespace
 
-bool ReplicationFollowsBrokers(const api::ClusterSpec& spec, std::string_view topic) {
-  const InternalTopic* internal = FindInternalTopic(topic);
-  return internal != nullptr && !ConfiguredInteger(spec, internal->factor_key);
-}
-
-absl::flat_hash_map<std::string, int32_t> InternalReplicationFactors(const api::ClusterSpec& spec,
-                                                                     const Topology& topology,
-                                                                     int32_t brokers) {
-  // An interrupted change leaves partitions with different factors, so every partition is examined.
-  std::map<uint32_t, std::pair<int32_t, int32_t>> lowest_and_highest;
-  for (const PartitionInfo& partition : topology.partitions) {
-    if (FindInternalTopic(topology.topics[partition.topic].name) == nullptr) continue;
-    const auto factor = static_cast<int32_t>(partition.replicas.size() - partition.removing.size());
-    auto& [lowest, highest] = lowest_and_highest.try_emplace(partition.topic, factor, factor).first->second;
-    lowest = std::min(lowest, factor);
-    highest = std::max(highest, factor);
-  }
-  absl::flat_hash_map<std::string, int32_t> factors;
-  for (const auto& [topic, range] : lowest_and_highest) {
-    const std::string& name = topology.topics[topic].name;
-    const int32_t wanted = std::min(brokers, ConfiguredInteger(spec, FindInternalTopic(name)->factor_key)
-                                                 .value_or(resources::DefaultReplicasFor(brokers)));
-    if (range.first < wanted || range.second > brokers)
-      factors[name] = std::min(std::max(wanted, range.second), brokers);
-  }
-  return factors;
-}
-
-void ApplyReplicationDefaults(const ReplicationDefaultsInput& input, std::vector<PlannedStep>* steps) {
+ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& input,
+                                                std::vector<PendingRestart> restarts) {
   const int32_t replicas = resources::DefaultReplicasFor(input.brokers);
   Replicas outdated;
   int32_t old_replicas = replicas;
@@ -151,27 +91,30 @@ void ApplyReplicationDefaults(const ReplicationDefaultsInput& input, std::vector
     if (started_with.value_or(replicas) == replicas) continue;
     // After several quick changes of size, the oldest broker knows the default that is still in force.
     if (outdated.empty()) old_replicas = *started_with;
-    outdated.push_back(pod.broker);
+    outdated.push_back(pod.id);
   }
   // A cluster that is too small for three replicas has as many brokers as its default replication factor. If
   // fewer of them are outdated, the rolling restart has begun and must not be interrupted.
   const bool restart_is_ahead = old_replicas < replicas && std::ssize(outdated) >= old_replicas;
+  ReplicationDefaultSteps steps;
   std::string wait;
   if (restart_is_ahead && ReplicasAreBeingAdded(input)) {
     wait = "the topics get their additional replicas first, so that they stay available during the restart";
   } else if (std::optional<PlannedStep> change = ChangeMinInSyncReplicas(input, old_replicas > replicas)) {
     wait = fmt::format("{} is changed first", kMinInSyncReplicasKey);
-    steps->push_back(*std::move(change));
-  } else {
-    return;
+    steps.change.push_back(*std::move(change));
   }
-  for (PlannedStep& step : *steps) {
-    if (!Has(outdated, step.restarts)) continue;
-    // The step no longer counts as part of a rolling restart, because replicas do not move during one.
-    step.restarts = kNoNode;
-    step.waiting = true;
-    step.description.blocked_by = wait;
+  for (PendingRestart& restart : restarts) {
+    if (wait.empty() || !Has(outdated, restart.action.node)) {
+      steps.due_restarts.push_back(std::move(restart));
+      continue;
+    }
+    steps.delayed_restarts.push_back(
+        {.description = {"RestartBroker", ObjectText(restart.action.pod.key), restart.reason, wait},
+         .action = restart.action.pod,
+         .waiting = true});
   }
+  return steps;
 }
 
 }  // namespace dohle::reconcile

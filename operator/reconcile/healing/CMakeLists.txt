@@ -1,8 +1,8 @@
-# Pure logic that detects broker failures and plans their repair.
+# Detects failures of nodes and plans their repair.
 dohle_library(reconcile_healing
-  SRCS heal_plan.cc heal_safety.cc healing_tracker.cc
-  DEPS base operator_api)
+  SRCS heal_plan.cc heal_safety.cc heal_steps.cc healing_tracker.cc node_states.cc wipe_history.cc
+  DEPS reconcile_membership)
 
 dohle_test(reconcile_healing_test
-  SRCS heal_plan_test.cc healing_tracker_test.cc
+  SRCS heal_plan_test.cc heal_steps_test.cc healing_tracker_test.cc
   DEPS reconcile_healing)

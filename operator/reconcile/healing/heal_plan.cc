@@ -1,13 +1,17 @@
 #include "operator/reconcile/healing/heal_plan.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
 #include "operator/reconcile/healing/heal_safety.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
@@ -16,7 +20,7 @@ namespace {
 constexpr std::string_view kReportOnly =
     "spec.healing.mode is Report; set it to Auto, or perform the repair manually";
 
-std::string NodeName(const HealBroker& node) { return resources::NodeText(node.id.value()); }
+std::string NodeName(const HealNode& node) { return resources::NodeText(node.id.value()); }
 
 // Describes a problem whose repair cannot start, for the Degraded condition.
 std::string Blocked(const std::string& problem, const std::string& blocker) {
@@ -28,7 +32,7 @@ class Planner {
   explicit Planner(const HealingInput& input) : input_(input) {}
 
   HealPlan Plan() {
-    for (const HealBroker& broker : input_.brokers) {
+    for (const HealNode& broker : input_.brokers) {
       if (DiskFailure failure = FindDiskFailure(broker); broker.wanted && !failure.claims.empty())
         ReplaceVolumes(broker, std::move(failure));
       if (broker.wanted) ReportKeptVolumes(broker);
@@ -43,17 +47,13 @@ class Planner {
 
  private:
   const BrokerInfo* FindBrokerInfo(NodeId id) const {
-    if (input_.topology == nullptr) return nullptr;
-    const auto& brokers = input_.topology->brokers;
-    const auto it = std::find_if(brokers.begin(), brokers.end(),
-                                 [&](const BrokerInfo& broker) { return broker.id == id; });
-    return it == brokers.end() ? nullptr : &*it;
+    return input_.topology == nullptr ? nullptr : FindBroker(*input_.topology, id);
   }
   bool Fenced(NodeId id) const {
     const BrokerInfo* info = FindBrokerInfo(id);
     return info != nullptr && info->fenced;
   }
-  HealStep& Add(HealStep::Kind kind, const HealBroker& broker, std::string reason) {
+  HealStep& Add(HealStep::Kind kind, const HealNode& broker, std::string reason) {
     HealStep& step = plan_.steps.emplace_back();
     step.kind = kind;
     step.broker = broker.id;
@@ -72,19 +72,19 @@ class Planner {
                                                                      : AsSentence(step.reason)});
   }
 
-  static bool IsStuck(const HealBroker& broker) { return broker.deleting && broker.overdue_ms >= kStuckMs; }
-  bool IsHung(const HealBroker& broker) const {
+  static bool IsStuck(const HealNode& broker) { return broker.deleting && broker.overdue_ms >= kStuckMs; }
+  bool IsHung(const HealNode& broker) const {
     return broker.wanted && broker.running && broker.started && !broker.deleting && !broker.crash_looping &&
            Fenced(broker.id) && broker.fenced_ms >= kHungMs;
   }
 
   // Returns true if the broker is restarting and is expected to become ready without intervention.
-  static bool IsRestarting(const HealBroker& broker) {
+  static bool IsRestarting(const HealNode& broker) {
     if (!broker.wanted || broker.crash_looping || broker.stuck_pending || IsStuck(broker)) return false;
     return broker.pod.empty() || broker.deleting || !broker.started;
   }
 
-  void Restart(const HealBroker& broker) {
+  void Restart(const HealNode& broker) {
     std::string reason =
         fmt::format("the quorum has not heard from {} for {}, although its Pod {} is running",
                     NodeName(broker), RoughDuration(broker.fenced_ms), broker.pod);
@@ -93,7 +93,7 @@ class Planner {
     HealStep& step = Add(HealStep::Kind::kRestartPod, broker, std::move(reason));
     if (input_.mode == api::HealingMode::kReport) Block(step, std::string(kReportOnly), false);
     Block(step, RestartBlocker(*input_.topology, broker.id), true);
-    for (const HealBroker& other : input_.brokers) {
+    for (const HealNode& other : input_.brokers) {
       if (other.id != broker.id && IsRestarting(other))
         Block(step, NodeName(other) + " is being started", true);
     }
@@ -110,7 +110,7 @@ class Planner {
     ReportProblem("BrokerHung", step);
   }
 
-  void ForceDeletePod(const HealBroker& broker) {
+  void ForceDeletePod(const HealNode& broker) {
     HealStep& step = Add(
         HealStep::Kind::kForceDeletePod, broker,
         fmt::format("Pod {} should have terminated {} ago", broker.pod, RoughDuration(broker.overdue_ms)));
@@ -137,14 +137,14 @@ class Planner {
   static bool IsReplacement(const HealStep& step) {
     return step.kind == HealStep::Kind::kDeleteClaim || step.kind == HealStep::Kind::kReplacePod;
   }
-  static bool IsBeingReplaced(const HealBroker& broker) {
+  static bool IsBeingReplaced(const HealNode& broker) {
     return std::any_of(broker.claims.begin(), broker.claims.end(),
                        [](const HealClaim& claim) { return claim.deleting; });
   }
 
   // Returns why the broker's claims cannot be replaced now, or "" if they can. Sets `*waiting` to true if the
   // obstacle is temporary.
-  std::string ReplacementBlocker(const HealBroker& broker, const DiskFailure& failure, bool* waiting) const {
+  std::string ReplacementBlocker(const HealNode& broker, const DiskFailure& failure, bool* waiting) const {
     *waiting = false;
     if (input_.mode == api::HealingMode::kReport) return std::string(kReportOnly);
     *waiting = true;
@@ -158,7 +158,7 @@ class Planner {
     if (broker.unusable_ms < input_.replace_after_ms)
       return fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)",
                          input_.replace_after_ms / 1000);
-    for (const HealBroker& other : input_.brokers) {
+    for (const HealNode& other : input_.brokers) {
       if (other.id == broker.id) continue;
       if (IsBeingReplaced(other)) return fmt::format("the disk of {} is being replaced", NodeName(other));
       if (IsRestarting(other)) return NodeName(other) + " is being started";
@@ -170,7 +170,7 @@ class Planner {
   }
 
   // Reports the problems for which a volume is never wiped, because the disk itself works.
-  void ReportKeptVolumes(const HealBroker& broker) {
+  void ReportKeptVolumes(const HealNode& broker) {
     if (broker.damaged && !IsBeingReplaced(broker)) {
       plan_.node_problems.push_back(
           {"DataDamaged",
@@ -193,7 +193,7 @@ class Planner {
   }
 
   // Reports and returns true if a claim was replaced for the same cause last time.
-  bool RefuseRepeatedWipe(const HealBroker& broker, const DiskFailure& failure) {
+  bool RefuseRepeatedWipe(const HealNode& broker, const DiskFailure& failure) {
     const auto repeated = std::ranges::find_if(failure.claims, [&](const HealClaim* claim) {
       return !claim->deleting && claim->replaced_for == failure.cause;
     });
@@ -210,7 +210,7 @@ class Planner {
     return true;
   }
 
-  void ReplaceVolumes(const HealBroker& broker, DiskFailure failure) {
+  void ReplaceVolumes(const HealNode& broker, DiskFailure failure) {
     if (RefuseRepeatedWipe(broker, failure)) return;
     bool waiting = false;
     const std::string blocker = ReplacementBlocker(broker, failure, &waiting);
@@ -238,7 +238,7 @@ class Planner {
     plan_.node_problems.push_back({std::move(failure.problem), std::move(message)});
   }
 
-  static std::string ForceDeleteBlocker(const HealBroker& broker) {
+  static std::string ForceDeleteBlocker(const HealNode& broker) {
     switch (broker.node_state) {
       case NodeState::kGone:
       case NodeState::kOutOfService:
@@ -269,7 +269,7 @@ class Planner {
 
 }  // namespace
 
-DiskFailure FindDiskFailure(const HealBroker& broker) {
+DiskFailure FindDiskFailure(const HealNode& broker) {
   DiskFailure failure;
   const auto gone = [](const HealClaim& claim) {
     return claim.node_state == NodeState::kGone || claim.node_state == NodeState::kOutOfService;
@@ -307,6 +307,29 @@ DiskFailure FindDiskFailure(const HealBroker& broker) {
   return failure;
 }
 
-HealPlan PlanHealing(const HealingInput& input) { return Planner(input).Plan(); }
+HealPlan PlanHealing(const HealingInput& input) {
+  HealPlan plan = Planner(input).Plan();
+  std::set<NodeId> restarted, wiped;
+  for (const HealStep& step : plan.steps) {
+    DOHLE_CHECK(step.blocked() || !step.waiting);
+    if (step.blocked()) continue;
+    // The operator repairs nothing without the user's consent, or without knowing the state of the cluster.
+    DOHLE_CHECK(input.mode != api::HealingMode::kReport);
+    DOHLE_CHECK(input.topology != nullptr);
+    // A claim is deleted only by its UID, and only for a cause that the wipe history can record.
+    if (step.kind == HealStep::Kind::kDeleteClaim) DOHLE_CHECK(!step.uid.empty() && !step.cause.empty());
+    if (step.kind == HealStep::Kind::kForceDeletePod) DOHLE_CHECK(!IsServing(*input.topology, step.broker));
+    if (step.kind == HealStep::Kind::kRestartPod) {
+      DOHLE_CHECK(RestartBlocker(*input.topology, step.broker).empty());
+      restarted.insert(step.broker);
+    }
+    if (!step.cause.empty()) wiped.insert(step.broker);
+  }
+  // One node at a time is restarted, and one node at a time loses its data.
+  DOHLE_CHECK(restarted.size() <= 1);
+  DOHLE_CHECK(wiped.size() <= 1);
+  DOHLE_CHECK(plan.steps.empty() || !plan.node_problems.empty());
+  return plan;
+}
 
 }  // namespace dohle::reconcile

@@ -91,12 +91,12 @@ struct DiskFailure {
   std::string problem;      // The CamelCase reason of the condition.
   std::string description;  // A description of the observed failure.
   std::string cause;        // The problem, followed by the name of the Node for NodeLost. It has no spaces.
-  // Pointers into HealBroker::claims.
+  // Pointers into HealNode::claims.
   std::vector<const HealClaim*> claims;
   bool all_claims = false;  // True if all claims of the broker are replaced.
 };
 // Returns the claims of `broker` that need to be replaced. The list is empty if its disks are healthy.
 // `broker` must outlive the result.
-DiskFailure FindDiskFailure(const HealBroker& broker);
+DiskFailure FindDiskFailure(const HealNode& broker);
 
 }  // namespace dohle::reconcile

@@ -1,22 +1,17 @@
 #include "operator/reconcile/healing/heal_safety.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdint>
-#include <vector>
 
 #include "operator/reconcile/common/message_text.h"
-#include "operator/reconcile/rolling/wave.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 
 namespace {
-
-bool IsServing(const Topology& topology, NodeId id) {
-  return std::any_of(topology.brokers.begin(), topology.brokers.end(),
-                     [&](const BrokerInfo& broker) { return broker.id == id && !broker.fenced; });
-}
 
 // Returns why `partition` cannot afford to lose its replica on `broker`, or "" if it can.
 std::string PartitionBlocker(const Topology& topology, const PartitionInfo& partition, NodeId broker) {
@@ -39,37 +34,17 @@ std::string PartitionBlocker(const Topology& topology, const PartitionInfo& part
 std::string WipeBlocker(const Topology& topology, NodeId broker, WipeScope scope) {
   const bool broker_serving = IsServing(topology, broker);
   for (const PartitionInfo& partition : topology.partitions) {
-    const auto has = [broker](const Replicas& replicas) {
-      return std::find(replicas.begin(), replicas.end(), broker) != replicas.end();
-    };
-    if (!has(partition.replicas)) continue;
+    if (!Has(partition.replicas, broker)) continue;
     const bool elsewhere = scope == WipeScope::kDirectory && broker_serving && partition.leader != kNoNode &&
-                           has(partition.in_sync);
+                           Has(partition.in_sync, broker);
     if (elsewhere) continue;
     if (std::string blocker = PartitionBlocker(topology, partition, broker); !blocker.empty()) return blocker;
   }
   if (scope == WipeScope::kDirectory) return "";
-  const auto& voters = topology.quorum.voters;
-  const auto voter =
-      std::find_if(voters.begin(), voters.end(), [&](const QuorumVoter& one) { return one.id == broker; });
-  if (voter != voters.end() && voter->directory.is_zero())
+  const QuorumVoter* voter = FindVoter(topology, broker);
+  if (voter != nullptr && voter->directory.is_zero())
     return "the node is a voter in a static quorum, and an empty disk would make it forget its votes";
   return RestartBlocker(topology, broker);
-}
-
-std::string RestartBlocker(const Topology& topology, NodeId broker) {
-  const std::vector<QuorumVoter>& voters = topology.quorum.voters;
-  const bool votes =
-      std::any_of(voters.begin(), voters.end(), [&](const QuorumVoter& voter) { return voter.id == broker; });
-  if (!votes) return "";
-  const auto caught_up_voters = std::count_if(voters.begin(), voters.end(), [&](const QuorumVoter& voter) {
-    const bool caught_up = CaughtUpWithin(voter, kVoterLagLimitMs);
-    return voter.id != broker && caught_up;
-  });
-  const size_t majority = voters.size() / 2 + 1;
-  if (static_cast<size_t>(caught_up_voters) >= majority) return "";
-  return fmt::format("the quorum needs {} of its {}, but would have {} caught up without this node", majority,
-                     CountText(voters.size(), "voter"), caught_up_voters);
 }
 
 }  // namespace dohle::reconcile

@@ -7,12 +7,6 @@
 
 namespace dohle::reconcile {
 
-// Returns why the fenced `broker` cannot be restarted now, or "" if it can. A restart never harms its
-// partitions, because they either have another leader already or have no other in-sync replica. However, if
-// the broker is a voter, the other caught-up voters must form a majority, because the quorum may still depend
-// on its vote.
-std::string RestartBlocker(const Topology& topology, NodeId broker);
-
 // The data that a replacement discards.
 enum class WipeScope {
   kDirectory,  // One log directory, which is already offline.

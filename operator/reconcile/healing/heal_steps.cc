@@ -6,8 +6,9 @@
 #include <iterator>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/rolling/roll_steps.h"
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -28,22 +29,19 @@ const char* ActionOf(const HealStep& step) {
 }
 
 PlannedStep ToStep(const HealStep& heal, const ClusterResource& cluster, int64_t now_ms) {
-  PlannedStep step;
-  step.kind = PlannedStep::Kind::kDelete;
-  step.resource = heal.kind == HealStep::Kind::kDeleteClaim ? k8s::kPersistentVolumeClaims : k8s::kPods;
-  step.name = {cluster.meta.name.ns, heal.object};
-  step.uid = heal.uid;
-  if (heal.kind == HealStep::Kind::kForceDeletePod) {
-    step.grace_s = 0;
-  } else if (heal.broker_serving) {
-    step.restarts = heal.broker;
-    step.action = RestartPermit(heal.broker, cluster.spec, now_ms);
-  } else if (heal.kind != HealStep::Kind::kDeleteClaim) {
-    step.grace_s = kHungGraceSeconds;
+  const bool claim = heal.kind == HealStep::Kind::kDeleteClaim;
+  DeleteObject deletion{
+      {claim ? k8s::kPersistentVolumeClaims : k8s::kPods, {cluster.meta.name.ns, heal.object}}, heal.uid};
+  PlannedStep step{.description = {ActionOf(heal), ObjectText(deletion.key), heal.reason, heal.blocked_by},
+                   .waiting = heal.waiting};
+  if (heal.broker_serving) {
+    DOHLE_CHECK(heal.kind == HealStep::Kind::kReplacePod);
+    step.action = RestartNode{
+        .node = heal.broker, .pod = deletion, .permit = RestartPermit(heal.broker, cluster.spec, now_ms)};
+    return step;
   }
-  step.description = {ActionOf(heal), fmt::format("{}/{}", step.resource.kind, heal.object), heal.reason,
-                      heal.blocked_by};
-  step.waiting = heal.waiting;
+  if (!claim) deletion.grace_s = heal.kind == HealStep::Kind::kForceDeletePod ? 0 : kHungGraceSeconds;
+  step.action = deletion;
   return step;
 }
 
@@ -68,18 +66,17 @@ void ReadOfflineState(const BrokerInfo& info, const std::string& volume, HealCla
   }
 }
 
-// Returns the claims of `broker` in the order of the spec. `info` is null if the broker is not registered.
-std::vector<HealClaim> ClaimsOf(const ClusterResource& cluster, NodeId broker, const LiveObjects& live,
+// Returns the claims of node `id` in the order of the spec. `info` is null unless it is a registered broker.
+std::vector<HealClaim> ClaimsOf(const ClusterResource& cluster, NodeId id, const LiveObjects& live,
                                 const NodeStates& nodes, const BrokerInfo* info) {
   std::vector<HealClaim> claims;
-  const auto existing = live.find(k8s::kPersistentVolumeClaims.plural);
-  for (const api::StorageVolume& volume : cluster.spec.storage.volumes) {
+
+  for (const api::StorageVolume& volume : resources::VolumesOf(cluster.spec, resources::RoleOf(id.value()))) {
     HealClaim& claim = claims.emplace_back();
-    claim.name = resources::ClaimName(volume.name, cluster.meta.name.name, broker.value());
-    if (existing == live.end()) continue;
-    const auto found = existing->second.find({cluster.meta.name.ns, claim.name});
-    if (found == existing->second.end()) continue;
-    const OwnedObject& object = *found->second;
+    claim.name = resources::ClaimName(volume.name, cluster.meta.name.name, id.value());
+    const OwnedObject* found = FindClaim(cluster, live, volume.name, id.value());
+    if (found == nullptr) continue;
+    const OwnedObject& object = *found;
     claim.uid = object.meta.uid;
     claim.deleting = object.meta.deleting();
     claim.lost = k8s::FindString(*object.body, "status.phase") == "Lost";
@@ -100,9 +97,9 @@ HealingInput BuildHealingInput(const ClusterResource& cluster, const Membership&
   input.mode = cluster.spec.healing.mode;
   input.replace_after_ms = cluster.spec.healing.replace_after_seconds * int64_t{1000};
   for (const PodState& pod : pods) {
-    HealBroker& broker = input.brokers.emplace_back();
-    const resources::Member* member = membership.Find(pod.broker.value());
-    broker.id = pod.broker;
+    HealNode& broker = input.brokers.emplace_back();
+    const resources::Member* member = membership.Find(pod.id.value());
+    broker.id = pod.id;
     broker.pod = pod.name;
     broker.pod_uid = pod.uid;
     broker.wanted = member != nullptr && member->runs;
@@ -118,23 +115,16 @@ HealingInput BuildHealingInput(const ClusterResource& cluster, const Membership&
     broker.damaged = !pod.started && pod.exit_code == kDamagedDataExitCode;
     broker.disk_failed = !pod.started && pod.exit_code == kDiskFailureExitCode;
     broker.volume_affinity_conflict = pod.volume_affinity_conflict;
-    const BrokerInfo* info = topology == nullptr ? nullptr : FindBroker(*topology, pod.broker);
-    broker.claims = ClaimsOf(cluster, pod.broker, live, nodes, info);
+    const BrokerInfo* info = topology == nullptr ? nullptr : FindBroker(*topology, pod.id);
+    broker.claims = ClaimsOf(cluster, pod.id, live, nodes, info);
   }
   return input;
 }
 
-void AddHealing(const HealPlan& plan, const ClusterResource& cluster, int64_t now_ms,
-                std::vector<PlannedStep>* steps) {
-  std::vector<PlannedStep> healing;
-  for (const HealStep& heal : plan.steps) {
-    const bool already_deleted = std::any_of(steps->begin(), steps->end(), [&](const PlannedStep& step) {
-      return step.kind == PlannedStep::Kind::kDelete && step.uid == heal.uid && !step.blocked();
-    });
-    if (!already_deleted) healing.push_back(ToStep(heal, cluster, now_ms));
-  }
-  steps->insert(steps->begin(), std::make_move_iterator(healing.begin()),
-                std::make_move_iterator(healing.end()));
+PlannedSteps HealingSteps(const HealPlan& plan, const ClusterResource& cluster, int64_t now_ms) {
+  PlannedSteps steps;
+  for (const HealStep& heal : plan.steps) steps.push_back(ToStep(heal, cluster, now_ms));
+  return steps;
 }
 
 }  // namespace dohle::reconcile

@@ -16,9 +16,9 @@ class ClusterHealingTest : public ::testing::Test {
  protected:
   ClusterHealingTest() : live_(ConvergedObjects(cluster_)), topology_({0, 1, 2}) {}
 
-  HealBroker Observe(size_t broker) {
+  HealNode Observe(size_t broker) {
     const Membership membership = ComputeMembership(cluster_, live_, &*topology_);
-    return BuildHealingInput(cluster_, membership, BrokerPods(cluster_, membership, live_), live_, nodes_,
+    return BuildHealingInput(cluster_, membership, NodePods(cluster_, membership, live_), live_, nodes_,
                              &*topology_, kNowMs)
         .brokers.at(broker);
   }
@@ -37,7 +37,7 @@ class ClusterHealingTest : public ::testing::Test {
 };
 
 TEST_F(ClusterHealingTest, ReportsHealthyCluster) {
-  const HealBroker broker = Observe(1);
+  const HealNode broker = Observe(1);
   EXPECT_EQ(broker.pod, "quickstart-broker-1");
   EXPECT_TRUE(broker.wanted && broker.running && broker.started);
   EXPECT_FALSE(broker.deleting || broker.crash_looping || broker.damaged || broker.stuck_pending);
@@ -124,7 +124,7 @@ TEST_F(ClusterHealingTest, DetectsLostVolumeAndLostNode) {
   }
 }
 
-TEST_F(ClusterHealingTest, InsertsHealingStepsFirstWithoutDuplicates) {
+TEST_F(ClusterHealingTest, TurnsRepairsIntoDeletions) {
   HealPlan plan;
   HealStep& step = plan.steps.emplace_back();
   step.kind = HealStep::Kind::kReplacePod;
@@ -138,18 +138,15 @@ TEST_F(ClusterHealingTest, InsertsHealingStepsFirstWithoutDuplicates) {
   plan.steps.push_back(plan.steps.front());
   plan.steps.back().broker_serving = true;
   plan.steps.back().uid = "u3";
-  std::vector<PlannedStep> steps(1);
-  steps.front().kind = PlannedStep::Kind::kDelete;
-  steps.front().uid = "u1";
-  steps.front().description.action = "RestartBroker";
-  AddHealing(plan, cluster_, kNowMs, &steps);
+  const PlannedSteps steps = HealingSteps(plan, cluster_, kNowMs);
   ASSERT_EQ(steps.size(), 3U);
-  EXPECT_EQ(steps[0].grace_s, 0) << "the Pod is deleted by force";
-  EXPECT_EQ(steps[0].description.object, "Pod/quickstart-broker-1");
-  EXPECT_EQ(steps[1].restarts, NodeId(1)) << "a serving broker needs a restart permit";
-  EXPECT_NE(steps[1].action, nullptr);
-  EXPECT_EQ(steps[1].grace_s, std::nullopt);
-  EXPECT_EQ(steps[2].description.action, "RestartBroker");
+  EXPECT_EQ(steps[0].deletion()->grace_s, kHungGraceSeconds);
+  EXPECT_EQ(steps[1].deletion()->grace_s, 0) << "the Pod is deleted by force";
+  EXPECT_EQ(steps[1].description.object, "Pod/quickstart-broker-1");
+  ASSERT_NE(steps[2].restart(), nullptr);
+  EXPECT_EQ(steps[2].restart()->node, NodeId(1));
+  EXPECT_TRUE(steps[2].restart()->permit) << "a serving broker needs a restart permit";
+  EXPECT_EQ(steps[2].deletion()->grace_s, std::nullopt);
 }
 
 TEST(ReadNodeStateTest, DerivesStateFromConditionsAndTaints) {

@@ -28,7 +28,7 @@ struct HealClaim {
   NodeState node_state = NodeState::kUnknown;
 };
 
-struct HealBroker {
+struct HealNode {
   NodeId id = kNoNode;
   std::string pod, pod_uid;  // Both are "" if the broker has no Pod.
   bool wanted = true;        // True if the broker should be running.
@@ -60,7 +60,7 @@ struct HealBroker {
 };
 
 struct HealingInput {
-  std::vector<HealBroker> brokers;     // The Cluster's brokers, sorted by ID.
+  std::vector<HealNode> brokers;       // The brokers and the dedicated controllers, sorted by ID.
   const Topology* topology = nullptr;  // Null if the Kafka cluster could not be observed.
   api::HealingMode mode = api::HealingMode::kAuto;
   int64_t replace_after_ms = 0;  // The time for which claims must be unusable before they are replaced.

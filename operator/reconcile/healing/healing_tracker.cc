@@ -1,6 +1,9 @@
 #include "operator/reconcile/healing/healing_tracker.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "operator/reconcile/healing/healing_input.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -15,7 +18,7 @@ bool IsFenced(const HealingInput& input, NodeId id) {
 
 void HealingTracker::Observe(int64_t now_ms, HealingInput* input) {
   std::map<NodeId, Broker> now;
-  for (HealBroker& observed : input->brokers) {
+  for (HealNode& observed : input->brokers) {
     Broker broker = brokers_[observed.id];
     const bool same_pod = broker.pod_uid == observed.pod_uid;
     if (broker.restarting && (!same_pod || observed.deleting)) {

@@ -10,14 +10,14 @@ class HealingTrackerTest : public ::testing::Test {
   HealingTrackerTest() {
     topology_.brokers.push_back({.id = NodeId(0), .fenced = true});
     input_.topology = &topology_;
-    HealBroker& broker = input_.brokers.emplace_back();
+    HealNode& broker = input_.brokers.emplace_back();
     broker.id = NodeId(0);
     broker.pod = "demo-broker-0";
     broker.pod_uid = "a";
     broker.running = broker.started = true;
     topology_.quorum.leader = NodeId(1);
   }
-  HealBroker& broker() { return input_.brokers.front(); }
+  HealNode& broker() { return input_.brokers.front(); }
   // Advances the clock, runs the planner, and returns how many seconds the broker has been fenced.
   int64_t After(int64_t seconds) {
     now_ms_ += seconds * 1000;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "operator/reconcile/healing/heal_plan.h"
+#include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/names.h"
 
@@ -54,17 +55,13 @@ FetchList ObjectsToFetch(const LiveObjects& live, int64_t now_ms) {
   FetchList to_fetch;
   // The IDs of the brokers and controllers whose Pods cannot be scheduled because of their volumes.
   std::set<std::string_view> unschedulable;
-  if (const auto pods = live.find(k8s::kPods.plural); pods != live.end()) {
-    for (const auto& [name, pod] : pods->second) {
-      const std::string node = k8s::FindString(*pod->body, "spec.nodeName");
-      const bool stuck = now_ms - pod->meta.deletion_time_ms.value_or(now_ms) >= kStuckMs;
-      if (stuck && !node.empty()) to_fetch.nodes.insert(node);
-      if (ReadPodState(*pod).volume_affinity_conflict) unschedulable.insert(NodeLabel(pod->meta));
-    }
+  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
+    const std::string node = k8s::FindString(*pod->body, "spec.nodeName");
+    const bool stuck = now_ms - pod->meta.deletion_time_ms.value_or(now_ms) >= kStuckMs;
+    if (stuck && !node.empty()) to_fetch.nodes.insert(node);
+    if (ReadPodState(*pod).volume_affinity_conflict) unschedulable.insert(NodeLabel(pod->meta));
   }
-  const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
-  if (claims == live.end()) return to_fetch;
-  for (const auto& [name, claim] : claims->second) {
+  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
     const std::string_view node = claim->meta.Annotation(kSelectedNodeAnnotation);
     std::string volume = k8s::FindString(*claim->body, "spec.volumeName");
     if (node.empty() || volume.empty() || !unschedulable.contains(NodeLabel(claim->meta))) continue;

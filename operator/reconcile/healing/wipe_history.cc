@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "operator/resources/cluster_context.h"
+#include "operator/resources/names.h"
+#include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -12,11 +14,9 @@ namespace {
 using k8s::Json;
 
 const OwnedObject* FindWipeHistory(const ClusterResource& cluster, const LiveObjects& live) {
-  const auto maps = live.find(k8s::kConfigMaps.plural);
-  if (maps == live.end()) return nullptr;
-  const auto found = maps->second.find({cluster.meta.name.ns, WipeHistoryName(cluster)});
-  if (found == maps->second.end() || !found->second->meta.ControlledBy(cluster.meta.uid)) return nullptr;
-  return found->second.get();
+  const OwnedObject* map = FindLive(
+      live, k8s::kConfigMaps, {cluster.meta.name.ns, resources::WipeHistoryName(cluster.meta.name.name)});
+  return map != nullptr && map->meta.ControlledBy(cluster.meta.uid) ? map : nullptr;
 }
 
 Json WipeEntries(const OwnedObject* history) {
@@ -26,12 +26,10 @@ Json WipeEntries(const OwnedObject* history) {
 
 }  // namespace
 
-std::string WipeHistoryName(const ClusterResource& cluster) { return cluster.meta.name.name + "-healing"; }
-
 void ReadWipeHistory(const ClusterResource& cluster, const LiveObjects& live, HealingInput* input) {
-  input->wipe_history = WipeHistoryName(cluster);
+  input->wipe_history = resources::WipeHistoryName(cluster.meta.name.name);
   const Json entries = WipeEntries(FindWipeHistory(cluster, live));
-  for (HealBroker& broker : input->brokers) {
+  for (HealNode& broker : input->brokers) {
     for (HealClaim& claim : broker.claims) {
       const auto found = entries.find(claim.name);
       if (found == entries.end() || !found->is_string()) continue;
@@ -44,8 +42,7 @@ void ReadWipeHistory(const ClusterResource& cluster, const LiveObjects& live, He
   }
 }
 
-void RecordWipes(const ClusterResource& cluster, const LiveObjects& live, HealPlan* plan,
-                 std::vector<PlannedStep>* steps) {
+PlannedSteps RecordWipes(const ClusterResource& cluster, const LiveObjects& live, HealPlan* plan) {
   const OwnedObject* history = FindWipeHistory(cluster, live);
   const Json stored = WipeEntries(history);
   Json entries = stored;
@@ -53,24 +50,21 @@ void RecordWipes(const ClusterResource& cluster, const LiveObjects& live, HealPl
     if (step.kind == HealStep::Kind::kDeleteClaim && !step.blocked())
       entries[step.object] = step.cause + " " + step.uid;
   }
-  if (entries == stored) return;
+  if (entries == stored) return {};
   for (HealStep& step : plan->steps) {
     if (step.cause.empty() || step.blocked()) continue;
     step.blocked_by = "the operator must record the replacement first";
     step.waiting = true;
   }
   const resources::Options any_options;  // The metadata does not depend on the options.
-  PlannedStep record;
-  record.resource = k8s::kConfigMaps;
-  record.name = {cluster.meta.name.ns, WipeHistoryName(cluster)};
-  record.creates = history == nullptr;
-  Json body = resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, k8s::kConfigMaps,
-                                          record.name.name);
+  const ObjectKey key{k8s::kConfigMaps,
+                      {cluster.meta.name.ns, resources::WipeHistoryName(cluster.meta.name.name)}};
+  Json body =
+      resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, key.resource, key.name.name);
   body["data"] = std::move(entries);
-  record.body = std::make_shared<const Json>(std::move(body));
-  record.description = {"ApplyConfigMap", "ConfigMap/" + record.name.name,
-                        "the operator records that a volume is about to be replaced", ""};
-  steps->insert(steps->begin(), std::move(record));
+  return {PlannedStep{
+      {"ApplyConfigMap", ObjectText(key), "the operator records that a volume is about to be replaced"},
+      ApplyObject{key, std::make_shared<const Json>(std::move(body)), /*creates=*/history == nullptr}}};
 }
 
 }  // namespace dohle::reconcile

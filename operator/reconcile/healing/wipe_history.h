@@ -6,24 +6,19 @@
 // are pure and may be called on any thread.
 #pragma once
 
-#include <string>
-#include <vector>
-
 #include "operator/reconcile/healing/heal_plan.h"
-#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/healing/healing_input.h"
+#include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
 
 namespace dohle::reconcile {
-
-// Returns the name of the ConfigMap that holds the history of `cluster`.
-std::string WipeHistoryName(const ClusterResource& cluster);
 
 // Sets `wipe_history` of `input`, and `replaced_for` of all its claims.
 void ReadWipeHistory(const ClusterResource& cluster, const LiveObjects& live, HealingInput* input);
 
 // Ensures that a wipe is recorded before it happens. If `plan` is about to delete a claim that the history in
-// `live` does not list yet, adds a step that updates the history to `steps`, and makes the replacement wait.
-void RecordWipes(const ClusterResource& cluster, const LiveObjects& live, HealPlan* plan,
-                 std::vector<PlannedStep>* steps);
+// `live` does not list yet, returns a step that updates the history, and makes the replacement wait.
+PlannedSteps RecordWipes(const ClusterResource& cluster, const LiveObjects& live, HealPlan* plan);
 
 }  // namespace dohle::reconcile

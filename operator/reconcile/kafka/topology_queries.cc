@@ -1,6 +1,10 @@
 #include "operator/reconcile/kafka/topology_queries.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+
+#include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
 
@@ -15,9 +19,28 @@ bool RejectsNewReplicas(const Topology& topology, NodeId id) {
   return broker == nullptr || broker->cordoned || broker->fenced;
 }
 
-bool IsVoter(const Topology& topology, NodeId id) {
-  const auto& voters = topology.quorum.voters;
-  return std::any_of(voters.begin(), voters.end(), [&](const QuorumVoter& voter) { return voter.id == id; });
+bool IsServing(const Topology& topology, NodeId id) {
+  const BrokerInfo* broker = FindBroker(topology, id);
+  return broker != nullptr && !broker->fenced;
+}
+
+const QuorumVoter* FindVoter(const Topology& topology, NodeId id) {
+  const auto voter = std::ranges::find(topology.quorum.voters, id, &QuorumVoter::id);
+  return voter == topology.quorum.voters.end() ? nullptr : &*voter;
+}
+
+size_t OtherVotersCaughtUp(const Topology& topology, NodeId id, int64_t limit_ms) {
+  return static_cast<size_t>(std::ranges::count_if(topology.quorum.voters, [&](const QuorumVoter& voter) {
+    return voter.id != id && CaughtUpWithin(voter, limit_ms);
+  }));
+}
+
+std::string RestartBlocker(const Topology& topology, NodeId id) {
+  const size_t voters = topology.quorum.voters.size(), majority = voters / 2 + 1;
+  const size_t caught_up = OtherVotersCaughtUp(topology, id, kVoterLagLimitMs);
+  if (!IsVoter(topology, id) || caught_up >= majority) return "";
+  return fmt::format("the quorum needs {} of its {}, but would have {} caught up without this node", majority,
+                     CountText(voters, "voter"), caught_up);
 }
 
 int64_t ReplicasOn(const Topology& topology, NodeId id) {

@@ -1,12 +1,12 @@
-#include "operator/reconcile/membership/controller_membership.h"
+// Tests the membership of dedicated controllers, together with the steps that follow from it.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/kafka/testing/test_topology.h"
-#include "operator/reconcile/membership/controller_volume_replacement.h"
 #include "operator/reconcile/membership/membership_steps.h"
 #include "operator/reconcile/membership/testing/test_objects.h"
+#include "operator/reconcile/membership/volume_replacement_steps.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
 
@@ -27,7 +27,7 @@ std::string Controllers(const ClusterResource& cluster, const LiveObjects& live,
                         TestTopology* topology = nullptr) {
   const Membership membership = ComputeMembership(cluster, live, topology == nullptr ? nullptr : &**topology);
   std::string text;
-  for (const resources::Member& member : membership.controllers) {
+  for (const resources::Member& member : membership.controllers()) {
     text += fmt::format("{}{}{}{} ", member.id, member.initial_voter ? "*" : "",
                         member.removal == Removal::kDone ? "!" : "", member.runs ? "" : "-");
   }
@@ -52,9 +52,18 @@ void Mark(LiveObjects& live, const std::string& claim, std::string_view key, con
   Store(live, k8s::kPersistentVolumeClaims, body);
 }
 
+// Returns the result of ConvergedObjects() with the size annotations on its claims.
+LiveObjects SizedConvergedObjects(const ClusterResource& cluster) {
+  LiveObjects live = ConvergedObjects(cluster);
+  for (const DesiredObject& object : SizedObjects(cluster, ComputeMembership(cluster, live, nullptr), live)) {
+    if (object.resource == k8s::kPersistentVolumeClaims) Store(live, object.resource, object.body);
+  }
+  return live;
+}
+
 // Returns the objects of a Cluster whose quorum has formed.
 LiveObjects ObjectsOfFormedQuorum(const ClusterResource& cluster) {
-  LiveObjects live = ConvergedObjects(cluster);
+  LiveObjects live = SizedConvergedObjects(cluster);
   const OwnedObjects claims = live["persistentvolumeclaims"];
   for (const auto& [name, claim] : claims) Mark(live, name.name, resources::kFormedAnnotation, "true");
   return live;
@@ -62,16 +71,15 @@ LiveObjects ObjectsOfFormedQuorum(const ClusterResource& cluster) {
 
 std::string Steps(const ClusterResource& cluster, const LiveObjects& live, TestTopology& topology) {
   const Membership membership = ComputeMembership(cluster, live, &*topology);
-  std::vector<PodState> pods = BrokerPods(cluster, membership, live);
-  for (PodState& pod : ControllerPods(cluster, membership, live)) pods.push_back(std::move(pod));
-  std::vector<PlannedStep> steps =
-      PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster, membership, live, {}), live);
-  ExplainControllers(cluster, membership, &*topology, 1'000'000, &steps);
-  std::erase_if(steps, [](const PlannedStep& step) { return step.resource == k8s::kPodDisruptionBudgets; });
+  const std::vector<PodState> pods = NodePods(cluster, membership, live);
+  PlannedSteps steps =
+      PlanMembers(cluster, membership, SizedObjects(cluster, membership, live), live, &*topology);
+  std::erase_if(
+      steps, [](const PlannedStep& step) { return step.object()->resource == k8s::kPodDisruptionBudgets; });
   return ToText(steps) +
          ToText(PlanScale(cluster, membership, pods, &*topology, resources::Addressing::kDns)) +
-         ToText(PlanControllerClaimRemoval(cluster, membership, live)) +
-         ToText(ControllerVolumeReplacementSteps(cluster, membership, live, &*topology)) +
+         ToText(PlanClaimRemoval(cluster, membership, live)) +
+         ToText(VolumeReplacementSteps(cluster, membership, live, &*topology)) +
          ToText(RefusedControllers(cluster, membership));
 }
 
@@ -79,11 +87,11 @@ TEST(ControllerMembershipTest, ControllersOfNewClusterAreInitialVoters) {
   EXPECT_EQ(Controllers(MakeCluster(3), {}), "1000* 1001* 1002* brokers only");
   EXPECT_EQ(Controllers(MakeCluster(0), {}), "both");
   const Membership membership = ComputeMembership(MakeCluster(3), {}, nullptr);
-  for (const resources::Member& broker : membership.members) EXPECT_FALSE(broker.initial_voter);
+  for (const resources::Member& broker : membership.brokers()) EXPECT_FALSE(broker.initial_voter);
   EXPECT_EQ(WantedVoters(MakeCluster(3), membership), 3);
   // The bootstrap finishes with the original voters, even if the spec has changed since.
   LiveObjects live;
-  live["persistentvolumeclaims"] = ConvergedObjects(MakeCluster(3))["persistentvolumeclaims"];
+  live["persistentvolumeclaims"] = SizedConvergedObjects(MakeCluster(3))["persistentvolumeclaims"];
   live["persistentvolumeclaims"].erase({"ns", "data-quickstart-controller-1001"});
   EXPECT_EQ(Controllers(MakeCluster(1), live), "1000* 1001* 1002* brokers only");
   EXPECT_EQ(Controllers(MakeCluster(0), live), "1000* 1001* 1002* both");
@@ -93,20 +101,20 @@ TEST(ControllerMembershipTest, ControllersOfNewClusterAreInitialVoters) {
 }
 
 TEST(ControllerMembershipTest, PlansNothingWhenClusterMatchesSpec) {
-  const LiveObjects live = ConvergedObjects(MakeCluster(3));
+  const LiveObjects live = SizedConvergedObjects(MakeCluster(3));
   TestTopology topology = TopologyWithVoters({1000, 1001, 1002});
   EXPECT_EQ(Steps(MakeCluster(3), live, topology), "");
-  const std::vector<PodState> pods =
-      ControllerPods(MakeCluster(3), ComputeMembership(MakeCluster(3), live, nullptr), live);
-  ASSERT_EQ(pods.size(), 3U);
-  EXPECT_TRUE(pods[1].broker == NodeId(1001) && pods[1].controller && pods[1].ready);
-  for (const PodState& pod : BrokerPods(MakeCluster(3), live)) EXPECT_FALSE(pod.controller);
-  for (const PodState& pod : BrokerPods(MakeCluster(0), ConvergedObjects(MakeCluster(0))))
+  const std::vector<PodState> pods = NodePods(MakeCluster(3), live);
+  const std::span<const PodState> controllers = WithRole(pods, Role::kController);
+  ASSERT_EQ(controllers.size(), 3U);
+  EXPECT_TRUE(controllers[1].id == NodeId(1001) && controllers[1].controller && controllers[1].ready);
+  for (const PodState& pod : WithRole(pods, Role::kBroker)) EXPECT_FALSE(pod.controller);
+  for (const PodState& pod : NodePods(MakeCluster(0), SizedConvergedObjects(MakeCluster(0))))
     EXPECT_TRUE(pod.controller);
 }
 
 TEST(ControllerMembershipTest, AddsVotersOnceCaughtUp) {
-  LiveObjects live = ConvergedObjects(MakeCluster(5));
+  LiveObjects live = SizedConvergedObjects(MakeCluster(5));
   TestTopology topology = TopologyWithVoters({1000, 1001, 1002});
   topology->quorum.observers.push_back({NodeId(1003), TestTopology::DirectoryOf(1003), 10, 60'000});
   topology->quorum.observers.push_back({NodeId(1004), TestTopology::DirectoryOf(1004), 10, 0});
@@ -149,7 +157,7 @@ TEST(ControllerMembershipTest, RemovesVoteThenPodThenClaim) {
 }
 
 TEST(ControllerMembershipTest, BrokersKeepControllerRoleWhileAnyIsVoter) {
-  LiveObjects live = ConvergedObjects(MakeCluster(0));
+  LiveObjects live = SizedConvergedObjects(MakeCluster(0));
   TestTopology topology({0, 1, 2});
   EXPECT_EQ(Controllers(MakeCluster(3), live, &topology), "1000 1001 1002 both");
   EXPECT_EQ(Controllers(MakeCluster(3), live), "1000 1001 1002 both")
@@ -177,11 +185,12 @@ TEST(ControllerMembershipTest, BrokersBecomeVotersAfterRestartWithControllerRole
   EXPECT_EQ(k8s::FindString(DesiredObjects(MakeCluster(0), membership, live, {}).back().body, "kind"), "Pod");
   // The brokers still run without a controller port.
   const auto scale = [&] {
-    return ToText(PlanScale(MakeCluster(0), membership, BrokerPods(MakeCluster(0), membership, live),
+    return ToText(PlanScale(MakeCluster(0), membership, NodePods(MakeCluster(0), membership, live),
                             &*topology, resources::Addressing::kDns));
   };
   EXPECT_EQ(scale(), "");
-  Store(live, k8s::kPods, *ConvergedObjects(MakeCluster(0))["pods"].at({"ns", "quickstart-broker-1"})->body);
+  Store(live, k8s::kPods,
+        *SizedConvergedObjects(MakeCluster(0))["pods"].at({"ns", "quickstart-broker-1"})->body);
   EXPECT_EQ(scale(), "AddVoter Broker/1: the quorum has 0 of the 3 voters that it needs\n");
 }
 
@@ -209,7 +218,7 @@ TEST(ControllerMembershipTest, RefusesDedicatedControllersForStaticQuorum) {
 TEST(ControllerMembershipTest, GrowsClaimButDoesNotReplaceOnlyVolume) {
   const ClusterResource before = TestCluster(
       R"({"dedicatedControllers":{"replicas":1,"storage":{"size":"2Gi","storageClassName":"a"}}})");
-  const LiveObjects live = ConvergedObjects(before);
+  const LiveObjects live = SizedConvergedObjects(before);
   TestTopology topology({0, 1000}, {1000});
   topology->brokers.pop_back();
   const auto steps = [&](const char* storage) {
@@ -289,7 +298,7 @@ TEST(ControllerMembershipTest, FencingPreservesMajority) {
 }
 
 TEST(ControllerMembershipTest, HibernatesControllersAfterBrokers) {
-  LiveObjects live = ConvergedObjects(MakeCluster(3));
+  LiveObjects live = SizedConvergedObjects(MakeCluster(3));
   TestTopology topology = TopologyWithVoters({1000, 1001, 1002});
   const ClusterResource hibernated = MakeCluster(3, R"(,"hibernated":true)");
   EXPECT_EQ(Controllers(hibernated, live, &topology), "1000* 1001* 1002* brokers only");

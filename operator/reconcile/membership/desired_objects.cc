@@ -1,6 +1,7 @@
 #include "operator/reconcile/membership/desired_objects.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -8,24 +9,16 @@
 #include <string>
 #include <utility>
 
-#include "operator/reconcile/healing/wipe_history.h"
-#include "operator/reconcile/membership/controller_membership.h"
-#include "operator/reconcile/membership/controller_volume_replacement.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
 #include "operator/resources/pod_parts.h"
+#include "operator/resources/services.h"
 
 namespace dohle::reconcile {
 namespace {
-
-const OwnedObjects& ObjectsOfKind(const LiveObjects& live, const k8s::Resource& resource) {
-  static const OwnedObjects* const kNone = new OwnedObjects;
-  const auto it = live.find(resource.plural);
-  return it == live.end() ? *kNone : it->second;
-}
 
 resources::ServiceAddressesByName Services(const LiveObjects& live) {
   resources::ServiceAddressesByName facts;
@@ -39,7 +32,7 @@ resources::ServiceAddressesByName Services(const LiveObjects& live) {
 // volumes is kept for as long as the Cluster exists.
 void KeepConfigsInUse(const ClusterResource& cluster, const LiveObjects& live,
                       std::vector<resources::DesiredObject>* desired) {
-  std::set<std::string> names = {WipeHistoryName(cluster)};
+  std::set<std::string> names = {resources::WipeHistoryName(cluster.meta.name.name)};
   for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods))
     names.insert(resources::PropertiesMapOf(*pod->body));
   for (const resources::DesiredObject& object : *desired) {
@@ -58,15 +51,18 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
                                                      const Membership& membership, const LiveObjects& live,
                                                      const resources::Options& options) {
   api::ClusterSpec spec = cluster.spec;
-  spec.brokers = static_cast<int32_t>(membership.members.size());
-  spec.image = BrokerImage(cluster, BrokerPods(cluster, membership, live), options);
+  spec.brokers = static_cast<int32_t>(membership.brokers().size());
+  const std::vector<PodState> pods = NodePods(cluster, membership, live);
+  spec.image = BrokerImage(cluster, WithRole(pods, Role::kBroker), options);
   std::vector<resources::Member> members = membership.members;
-  if (cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete)
-    std::erase_if(members, [](const auto& member) { return member.removal == resources::Removal::kDone; });
+  if (cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete) {
+    std::erase_if(members, [](const resources::Member& member) {
+      return member.role() == Role::kBroker && member.removal == resources::Removal::kDone;
+    });
+  }
   std::vector<resources::DesiredObject> desired = resources::BuildObjects(
-      {cluster.meta, spec, options, membership.quorum, std::move(members), membership.controllers},
-      Services(live));
-  SizeControllerClaims(cluster, live, &desired);
+      {cluster.meta, spec, options, membership.quorum, std::move(members)}, Services(live));
+
   KeepConfigsInUse(cluster, live, &desired);
   return desired;
 }
@@ -86,31 +82,26 @@ void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
   }
 }
 
-std::vector<PodState> BrokerPods(const ClusterResource& cluster, const Membership& membership,
-                                 const LiveObjects& live) {
+std::vector<PodState> NodePods(const ClusterResource& cluster, const Membership& membership,
+                               const LiveObjects& live) {
   std::vector<PodState> pods;
-  const OwnedObjects& existing = ObjectsOfKind(live, k8s::kPods);
   for (const resources::Member& member : membership.members) {
-    PodState pod;
-    const auto it =
-        existing.find({cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, member.id)});
-    if (it != existing.end()) pod = ReadPodState(*it->second);
-    pod.broker = NodeId(member.id);
-    if (member.runs || !pod.name.empty()) pods.push_back(std::move(pod));
+    const OwnedObject* object = FindPod(cluster, live, member.id);
+    if (object == nullptr && !member.runs) continue;
+    pods.push_back(object == nullptr ? PodState() : ReadPodState(*object));
+    pods.back().id = NodeId(member.id);
   }
   return pods;
 }
 
 std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live) {
-  std::vector<PodState> pods = BrokerPods(cluster, ComputeMembership(cluster, live, nullptr), live);
-  std::erase_if(pods, [](const PodState& pod) { return pod.name.empty(); });
+  std::vector<PodState> pods = LivePods(cluster, live);
+  std::erase_if(pods, [](const PodState& pod) { return pod.role() != Role::kBroker; });
   return pods;
 }
 
 std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects& live) {
-  const Membership membership = ComputeMembership(cluster, live, nullptr);
-  std::vector<PodState> pods = BrokerPods(cluster, membership, live);
-  for (PodState& pod : ControllerPods(cluster, membership, live)) pods.push_back(std::move(pod));
+  std::vector<PodState> pods = NodePods(cluster, ComputeMembership(cluster, live, nullptr), live);
   std::erase_if(pods, [](const PodState& pod) { return pod.name.empty(); });
   return pods;
 }

@@ -7,9 +7,10 @@
 
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/membership/membership.h"
-#include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/desired_object.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
@@ -25,10 +26,10 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
 void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
                    std::vector<resources::DesiredObject>* desired);
 
-// Returns one entry for each broker that has a Pod or should have one (see membership.h), sorted by ID. The
-// name is empty if the Pod does not exist.
-std::vector<PodState> BrokerPods(const ClusterResource& cluster, const Membership& membership,
-                                 const LiveObjects& live);
+// Returns one entry for each member that has a Pod or should have one, sorted by ID. The name is empty if the
+// Pod does not exist.
+std::vector<PodState> NodePods(const ClusterResource& cluster, const Membership& membership,
+                               const LiveObjects& live);
 // Returns the existing broker Pods, sorted by ID.
 std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live);
 // Returns the existing Pods of brokers and dedicated controllers.

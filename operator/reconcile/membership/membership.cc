@@ -3,18 +3,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
+#include <utility>
 
-#include "operator/reconcile/common/message_text.h"
-#include "operator/reconcile/config/replication_defaults.h"
+#include "lib/base/check.h"
 #include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/membership/controller_membership.h"
-#include "operator/reconcile/membership/controller_volume_replacement.h"
+#include "operator/reconcile/membership/stopped_nodes.h"
 #include "operator/reconcile/membership/volume_replacement_steps.h"
 #include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/internal_topics.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/names.h"
-#include "operator/resources/objects.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -50,7 +50,8 @@ void AddMissingMembers(const ClusterResource& cluster, const ClaimState& data, c
     // A broker whose claims were lost must return with its old ID, because replicas are assigned to that ID.
     // This holds even if it is about to be removed.
     for (const BrokerInfo& broker : topology->brokers) {
-      if (ReplicasOn(*topology, broker.id) > 0) add(broker.id.value(), false);
+      if (!resources::IsDedicated(broker.id.value()) && ReplicasOn(*topology, broker.id) > 0)
+        add(broker.id.value(), false);
     }
   }
   for (int32_t id = 0; members->size() < desired_brokers; ++id) add(id, false);
@@ -126,92 +127,17 @@ Removal NextRemoval(const Member& member, bool leaves, bool has_pod, const Topol
   return member.removal;
 }
 
-bool AllReadyExcept(int32_t id, const ClusterResource& cluster, const LiveObjects& live,
-                    const std::map<int32_t, Member>& members) {
-  const auto pods = live.find(k8s::kPods.plural);
-  return std::all_of(members.begin(), members.end(), [&](const auto& entry) {
-    if (entry.first == id) return true;
-    const k8s::ObjectName name{cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, entry.first)};
-    return pods != live.end() && pods->second.contains(name) && ReadPodState(*pods->second.at(name)).ready;
+bool AllBrokersReadyExcept(int32_t id, const ClusterResource& cluster, const LiveObjects& live,
+                           const Membership& membership) {
+  return std::ranges::all_of(membership.brokers(), [&](const Member& member) {
+    const OwnedObject* pod = FindPod(cluster, live, member.id);
+    return member.id == id || (pod != nullptr && ReadPodState(*pod).ready);
   });
 }
 
-void ChooseVolumeReplacement(const ClusterResource& cluster, const LiveObjects& live,
-                             const std::map<int32_t, Member>& members, const Topology* topology,
-                             Membership* membership) {
-  std::string hold;
-  if (cluster.spec.hibernated) hold = "spec.hibernated is set";
-  if (!cluster.meta.Annotation(resources::kFenceAnnotation).empty())
-    hold = fmt::format("the annotation {} is set", resources::kFenceAnnotation);
-  if (!membership->leaving.empty())
-    hold = fmt::format("the removal of broker {} must finish first", fmt::join(membership->leaving, ", "));
-  std::vector<Member> all;
-  for (const auto& [id, member] : members) all.push_back(member);
-  membership->volume_replacements = PlanBrokerVolumeReplacements(cluster, live, all, topology, hold);
-}
-
-// Stops the observers first, then the voters, and the active controller last, so that the quorum stays
-// available for as many controlled shutdowns as possible. Without a topology, all brokers stop at once.
-void Hibernate(const ClusterResource& cluster, const LiveObjects& live, const Topology* topology,
-               Membership* membership) {
-  std::vector<int32_t> followers, voters;
-  for (Member& member : membership->members) {
-    if (!HasPod(cluster, live, member.id)) {
-      member.runs = false;
-    } else if (topology == nullptr || !IsVoter(*topology, NodeId(member.id))) {
-      followers.push_back(member.id);
-    } else {
-      voters.push_back(member.id);
-    }
-  }
-  const auto stop = [&](int32_t id) {
-    for (Member& member : membership->members) member.runs = member.runs && member.id != id;
-  };
-  if (!followers.empty()) {
-    for (const int32_t id : followers) stop(id);
-    return;
-  }
-  const int32_t leader = topology == nullptr ? -1 : topology->quorum.leader.value();
-  for (const int32_t id : voters) {
-    if (voters.size() > 1 && id == leader) continue;
-    stop(id);
-    // Stop one voter at a time while the remaining ones still form a majority.
-    if (topology != nullptr && voters.size() > topology->quorum.voters.size() / 2 + 1) return;
-  }
-}
-
-// The controllers stop after all brokers, whose controlled shutdown needs the active controller. They then
-// stop at once, because no broker is left to report the state of the quorum.
-void HibernateControllers(const ClusterResource& cluster, const LiveObjects& live, Membership* membership) {
-  const auto& brokers = membership->members;
-  const bool all_gone = std::none_of(brokers.begin(), brokers.end(),
-                                     [&](const Member& member) { return HasPod(cluster, live, member.id); });
-  for (Member& member : membership->controllers)
-    member.runs = member.runs && !all_gone && HasPod(cluster, live, member.id);
-}
-
-void Fence(const ClusterResource& cluster, const LiveObjects& live, Membership* membership) {
-  const std::string_view fence = cluster.meta.Annotation(resources::kFenceAnnotation);
-  if (fence.empty()) return;
-  const std::vector<int32_t> ids = resources::ParseIds(fence);
-  for (Member& member : membership->members) {
-    if (fence != "*" && std::find(ids.begin(), ids.end(), member.id) == ids.end()) continue;
-    membership->fenced.push_back(member.id);
-    member.runs = false;
-  }
-  FenceControllers(cluster, live, ids, membership);
-}
-
-// The controller whose volume is being replaced stops as soon as it is no longer a voter.
-void ChooseControllerVolumeReplacement(const ClusterResource& cluster, const LiveObjects& live,
-                                       const Topology* topology, Membership* membership) {
-  membership->controller_volume_replacements =
-      PlanControllerVolumeReplacements(cluster, live, topology, *membership);
-  for (Member& member : membership->controllers) {
-    if (membership->controller_volume_replacements.broker == member.id &&
-        !IsVoter(*topology, NodeId(member.id)))
-      member.runs = false;
-  }
+// Returns false if a Pod that was created now would wait for a claim that is being deleted.
+bool CanRun(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
+  return HasPod(cluster, live, id) || !HasTerminatingClaim(cluster, live, id);
 }
 
 Membership NewClusterMembership(const ClusterResource& cluster) {
@@ -225,10 +151,7 @@ Membership NewClusterMembership(const ClusterResource& cluster) {
     membership.quorum = resources::NewQuorum(cluster.meta.uid, voters);
   }
   for (int32_t id = 0; id < cluster.spec.brokers; ++id) {
-    Member member;
-    member.id = id;
-    member.initial_voter = membership.quorum.IsInitialVoter(id);
-    membership.members.push_back(member);
+    membership.members.push_back({.id = id, .initial_voter = membership.quorum.IsInitialVoter(id)});
   }
   return membership;
 }
@@ -245,6 +168,127 @@ Membership StandaloneMembership(const ClusterResource& cluster, const ClaimState
   return membership;
 }
 
+// Returns the brokers of a Cluster whose claims record a quorum.
+Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects& live, const ClaimState& data,
+                              const Topology* topology) {
+  Membership membership;
+  Quorum& quorum = membership.quorum = *data.quorum;
+  quorum.formed = quorum.dynamic() && (quorum.formed || !cluster.status.cluster_id.empty());
+  std::map<int32_t, Member> members = data.brokers;
+  std::erase_if(members, [](const auto& entry) { return entry.second.removal == Removal::kDone; });
+  AddMissingMembers(cluster, data, quorum, topology, &members);
+  for (const auto& [id, member] : members) membership.members.push_back(member);
+
+  membership.leaving = SurplusBrokers(cluster, members);
+  DOHLE_CHECK(std::ssize(members) - std::ssize(membership.leaving) == cluster.spec.brokers);
+  if (!membership.leaving.empty())
+    membership.refusal = ScaleInRefusal(cluster.spec, membership.leaving, quorum, members.size(), topology);
+  // A stopping broker that is empty can be removed despite the refusal. A broker that is stopping for a
+  // volume replacement may still hold replicas.
+  if (!membership.refusal.empty()) {
+    std::erase_if(membership.leaving, [&](int32_t id) {
+      const bool holds = topology != nullptr && !IsRemovable(*topology, NodeId(id));
+      return members.at(id).removal != Removal::kStopping || holds;
+    });
+  }
+  membership.broker_replacement = ChooseVolumeReplacement(cluster, live, membership, Role::kBroker, topology);
+  DOHLE_CHECK(membership.leaving.empty() || !membership.broker_replacement.node);
+
+  for (Member& member : membership.members) {
+    const bool has_pod = HasPod(cluster, live, member.id);
+    const bool replacing = membership.IsReplacingVolumes(member.id);
+    member.removal = replacing ? NextReplacementState(
+                                     member, has_pod,
+                                     AllBrokersReadyExcept(member.id, cluster, live, membership), topology)
+                               : NextRemoval(member, membership.IsLeaving(member.id), has_pod, topology);
+    const bool stops = member.removal == Removal::kStopping || member.removal == Removal::kDone;
+    // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a vote.
+    DOHLE_CHECK(!stops || membership.NeedsDrain(member.id));
+    DOHLE_CHECK(!stops || replacing || topology == nullptr || IsRemovable(*topology, NodeId(member.id)));
+    member.runs = !stops && CanRun(cluster, live, member.id);
+  }
+  return membership;
+}
+
+std::string DedicatedControllersRefusal(const Quorum& quorum) {
+  if (quorum.standalone()) {
+    return "an older operator created this cluster with a single broker that must remain its own controller; "
+           "remove spec.dedicatedControllers, or create a new Cluster";
+  }
+  return quorum.dynamic() ? ""
+                          : "an older operator created this cluster with a static quorum, whose voters "
+                            "cannot change; remove spec.dedicatedControllers, or create a new Cluster";
+}
+
+// A controller is assumed to be a voter while the quorum is unknown.
+bool MayVote(const Topology* topology, int32_t id) {
+  return topology == nullptr || topology->quorum.voters.empty() || IsVoter(*topology, NodeId(id));
+}
+
+// Returns true if the brokers should run without the controller role, which requires that none is a voter.
+bool CanDropControllerRole(const Quorum& before, bool wanted, const Topology* topology) {
+  if (!wanted) return false;
+  if (topology == nullptr || topology->quorum.voters.empty()) return before.dedicated;
+  const auto& voters = topology->quorum.voters;
+  return std::all_of(voters.begin(), voters.end(),
+                     [](const QuorumVoter& voter) { return resources::IsDedicated(voter.id.value()); });
+}
+
+// Returns the state of a controller that exists but is no longer desired, or nullopt once it has been
+// removed.
+std::optional<Member> DepartingController(Member member, const Topology* topology) {
+  if (member.removal == Removal::kDone) return std::nullopt;
+  if (MayVote(topology, member.id)) {
+    member.removal = Removal::kNone;
+  } else {
+    member.removal = Removal::kDone;
+    member.runs = false;
+  }
+  return member;
+}
+
+// Appends the dedicated controllers to `membership`, and decides whether its brokers have the controller role.
+void AddControllers(const ClusterResource& cluster, const LiveObjects& live, const ClaimState& claim_state,
+                    const Topology* topology, Membership* membership) {
+  Quorum& quorum = membership->quorum;
+  const auto& specified = cluster.spec.dedicated_controllers;
+  if (specified) membership->controllers_refusal = DedicatedControllersRefusal(quorum);
+  if (!quorum.dynamic()) return;
+  membership->wanted_controllers = specified ? specified->replicas : 0;
+  quorum.dedicated = CanDropControllerRole(quorum, specified.has_value(), topology);
+
+  std::map<int32_t, Member> controllers;
+  const auto want = [&](int32_t id) {
+    Member& member = controllers[id];
+    if (const auto kept = claim_state.controllers.find(id); kept != claim_state.controllers.end())
+      member = kept->second;
+    member.id = id;
+    member.initial_voter = member.initial_voter || (!quorum.formed && quorum.IsInitialVoter(id));
+    member.removal = Removal::kNone;
+    member.runs = CanRun(cluster, live, id);
+  };
+  for (int32_t i = 0; i < membership->wanted_controllers; ++i) want(api::kFirstControllerId + i);
+  // The initial voters can only elect a leader together, so they all start even if the spec has changed
+  // since.
+  for (const int32_t id : quorum.initial_voters) {
+    if (!quorum.formed && resources::IsDedicated(id)) want(id);
+  }
+  for (const auto& [id, member] : claim_state.controllers) {
+    if (controllers.contains(id)) continue;
+    if (const auto leaving = DepartingController(member, topology)) controllers[id] = *leaving;
+  }
+  for (const auto& [id, member] : controllers) membership->members.push_back(member);
+
+  membership->controller_replacement =
+      ChooseVolumeReplacement(cluster, live, *membership, Role::kController, topology);
+  for (Member& member : WithRole(membership->members, Role::kController)) {
+    if (!membership->IsReplacingVolumes(member.id)) continue;
+    // The controller stops as soon as it is no longer a voter.
+    DOHLE_CHECK(topology != nullptr);
+    if (!IsVoter(*topology, NodeId(member.id))) member.runs = false;
+  }
+}
+
 }  // namespace
 
 const Member* Membership::Find(int32_t id) const {
@@ -252,80 +296,37 @@ const Member* Membership::Find(int32_t id) const {
   return it == members.end() ? nullptr : &*it;
 }
 
-bool Membership::NeedsDrain(int32_t id) const {
-  return IsReplacingVolumes(id) || std::find(leaving.begin(), leaving.end(), id) != leaving.end();
-}
-
 Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& live,
                              const Topology* topology) {
-  ClaimState data = ReadClaims(cluster, live);
-  Membership membership;
-  if (!data.quorum && data.brokers.empty()) {
-    membership = NewClusterMembership(cluster);
-  } else if (!data.quorum) {
-    membership = StandaloneMembership(cluster, data);
-  } else {
-    membership.quorum = *std::move(data.quorum);
-    membership.quorum.formed =
-        membership.quorum.dynamic() && (membership.quorum.formed || !cluster.status.cluster_id.empty());
-    std::map<int32_t, Member> members = data.brokers;
-    std::erase_if(members, [](const auto& entry) { return entry.second.removal == Removal::kDone; });
-    AddMissingMembers(cluster, data, membership.quorum, topology, &members);
-    membership.leaving = SurplusBrokers(cluster, members);
-    if (!membership.leaving.empty())
-      membership.refusal =
-          ScaleInRefusal(cluster.spec, membership.leaving, membership.quorum, members.size(), topology);
-    // A stopping broker that is empty can be removed despite the refusal. A broker that is stopping for a
-    // volume replacement may still hold replicas.
-    if (!membership.refusal.empty()) {
-      std::erase_if(membership.leaving, [&](int32_t id) {
-        const bool holds = topology != nullptr && !IsRemovable(*topology, NodeId(id));
-        return members.at(id).removal != Removal::kStopping || holds;
-      });
-    }
-    ChooseVolumeReplacement(cluster, live, members, topology, &membership);
-    for (auto& [id, member] : members) {
-      const bool has_pod = HasPod(cluster, live, id);
-      member.removal =
-          membership.IsReplacingVolumes(id)
-              ? NextReplacementState(member, has_pod, AllReadyExcept(id, cluster, live, members), topology)
-              : NextRemoval(member, membership.NeedsDrain(id), has_pod, topology);
-      member.runs = member.removal != Removal::kStopping && member.removal != Removal::kDone;
-      if (!has_pod && HasTerminatingClaim(cluster, live, id)) member.runs = false;
-      membership.members.push_back(member);
-    }
-  }
-  ComputeControllers(cluster, live, data, topology, &membership);
-  ChooseControllerVolumeReplacement(cluster, live, topology, &membership);
-  Fence(cluster, live, &membership);
-  if (cluster.spec.hibernated) {
-    Hibernate(cluster, live, topology, &membership);
-    HibernateControllers(cluster, live, &membership);
+  const ClaimState data = ReadClaims(cluster, live);
+  Membership membership = data.quorum            ? ExistingMembership(cluster, live, data, topology)
+                          : data.brokers.empty() ? NewClusterMembership(cluster)
+                                                 : StandaloneMembership(cluster, data);
+  AddControllers(cluster, live, data, topology, &membership);
+  DOHLE_CHECK(std::ranges::adjacent_find(membership.members, std::greater_equal(), &Member::id) ==
+              membership.members.end());
+
+  Fencing fencing = ChooseFencedNodes(cluster, live, membership.members);
+  membership.fenced = std::move(fencing.nodes);
+  membership.fence_refusal = std::move(fencing.refusal);
+  const std::vector<int32_t> hibernated = ChooseHibernatedNodes(cluster, live, membership.members, topology);
+  for (Member& member : membership.members) {
+    if (std::ranges::count(membership.fenced, member.id) + std::ranges::count(hibernated, member.id) > 0)
+      member.runs = false;
   }
   return membership;
 }
 
-bool Membership::IsDesiredController(int32_t id) const {
-  return resources::IsDedicated(id) && id < api::kFirstControllerId + wanted_controllers;
+bool Membership::IsLeaving(int32_t id) const {
+  if (resources::IsDedicated(id)) return id >= api::kFirstControllerId + wanted_controllers;
+  return std::ranges::count(leaving, id) > 0;
 }
 
 int32_t WantedVoters(const ClusterResource& cluster, const Membership& membership) {
   if (membership.wanted_controllers > 0)
-    return membership.wanted_controllers - (membership.controller_volume_replacements.broker ? 1 : 0);
-  const auto brokers = static_cast<int32_t>(membership.members.size() - membership.leaving.size());
+    return membership.wanted_controllers - (membership.controller_replacement.node ? 1 : 0);
+  const auto brokers = static_cast<int32_t>(membership.brokers().size() - membership.leaving.size());
   return std::min(brokers, cluster.spec.controllers.value_or(resources::DefaultVoterCount(brokers)));
-}
-
-PlannedStep RefusedScaling(const ClusterResource& cluster, const Membership& membership) {
-  PlannedStep step;
-  step.resource = k8s::kClusters;
-  step.name = cluster.meta.name;
-  step.description.action = "Scale";
-  step.description.object = "Cluster/" + cluster.meta.name.name;
-  step.description.reason = fmt::format("spec.brokers is {}, and the cluster has {}", cluster.spec.brokers,
-                                        CountText(membership.members.size(), "broker"));
-  step.description.blocked_by = membership.refusal;
-  return step;
 }
 
 }  // namespace dohle::reconcile

@@ -1,6 +1,5 @@
-// Computes the membership of a Cluster: which brokers it has, which of them should run, and which quorum they
+// Computes the membership of a Cluster: which nodes it has, which of them should run, and which quorum they
 // form. The result follows the spec as far as the existing data and its use allow. All functions are pure.
-// Dedicated controllers are covered by controller_membership.h.
 //
 // A broker exists if a claim carries its ID, unless the claim is marked as removed. New brokers get the
 // lowest free IDs. When scaling in, the brokers in the Cluster's annotation dohle.dev/remove-brokers are
@@ -14,48 +13,61 @@
 // - stopping -> done: Its Pod is gone, and it has been unregistered.
 // - stopping -> draining: The removal was cancelled, or the broker has received a replica after all.
 // - draining -> none: The removal was cancelled, and the broker accepts replicas again.
+//
+// Dedicated controllers are numbered consecutively from kFirstControllerId, and those with the highest IDs are
+// removed first. They hold no replicas, so they go from none to done as soon as they are no longer voters (see
+// voters.h).
+//
+// A running Cluster can switch to dedicated controllers. The controllers start, catch up and become voters,
+// and the brokers leave the quorum. Once no broker is a voter, the claims record the new mode, which triggers
+// a rolling restart of the brokers without the controller role. The switch back works in the opposite order.
+// The brokers first restart with the controller role, and each can then become a voter.
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "operator/reconcile/kafka/topology.h"
-#include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/volumes/volume_replacement.h"
 #include "operator/resources/member.h"
 #include "operator/resources/quorum.h"
 
 namespace dohle::reconcile {
 
+using resources::Role;
+
 struct Membership {
-  // The brokers, sorted by ID, without those removed in earlier passes.
+  // The brokers and the dedicated controllers, sorted by ID, without those removed in earlier passes.
   std::vector<resources::Member> members;
-  std::vector<int32_t> leaving;  // The members that are being removed.
+  std::vector<int32_t> leaving;  // The brokers that are being removed.
   std::vector<int32_t> fenced;   // The members that the fence annotation stops.
   resources::Quorum quorum;
-  // The dedicated controllers, sorted by ID, including those that are being removed.
-  std::vector<resources::Member> controllers;
-  int32_t wanted_controllers = 0;           // The desired number of them, or 0 if the brokers vote.
-  std::string controllers_refusal;          // The reason why dedicated controllers are refused, or "".
-  std::vector<int32_t> fenced_controllers;  // The controllers that the fence annotation stops.
-  std::string fence_refusal;  // The reason why not all controllers in that annotation are stopped, or "".
-  VolumeReplacementPlan
-      controller_volume_replacements;  // The volume replacements of controllers (controller_volume_replacement.h).
-  VolumeReplacementPlan
-      volume_replacements;  // The volume replacements of brokers (volume_replacement_steps.h).
-  std::string refusal;      // The reason why the number of brokers cannot follow the spec, or "" if it can.
+  int32_t wanted_controllers = 0;  // The desired number of dedicated controllers, or 0 if the brokers vote.
+  // One node of each role at a time can get new volumes (see volume_replacement_steps.h).
+  VolumeReplacementPlan broker_replacement, controller_replacement;
 
-  // Returns the broker `id`, or null if it is not a member.
+  // These explain which requests the operator refuses. Each is "" if the request is followed.
+  std::string refusal;              // The number of brokers cannot follow the spec.
+  std::string controllers_refusal;  // The Cluster cannot have dedicated controllers.
+  std::string fence_refusal;        // Not all controllers in the fence annotation can be stopped.
+
+  std::span<const resources::Member> brokers() const { return WithRole(members, Role::kBroker); }
+  std::span<const resources::Member> controllers() const { return WithRole(members, Role::kController); }
+  const VolumeReplacementPlan& replacement(Role role) const {
+    return role == Role::kBroker ? broker_replacement : controller_replacement;
+  }
+
+  // Returns the node `id`, or null if it is not a member.
   const resources::Member* Find(int32_t id) const;
-  // Returns true if the broker must be drained, either for its removal or to replace its volumes.
-  bool NeedsDrain(int32_t id) const;
-  // Returns true if `id` is one of the desired dedicated controllers.
-  bool IsDesiredController(int32_t id) const;
-  // Returns true if the volumes of broker `id` are being replaced.
-  bool IsReplacingVolumes(int32_t id) const { return volume_replacements.broker == id; }
+  // Returns true if the member `id` is being removed.
+  bool IsLeaving(int32_t id) const;
+  bool IsReplacingVolumes(int32_t id) const { return replacement(resources::RoleOf(id)).node == id; }
+  // Returns true if the member must give up its replicas and its vote, for its removal or to replace its volumes.
+  bool NeedsDrain(int32_t id) const { return IsLeaving(id) || IsReplacingVolumes(id); }
 };
 
 // Returns the membership of `cluster`. `topology` is null if the cluster could not be observed. In that case
@@ -66,8 +78,5 @@ Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& 
 // Returns the number of voters that the metadata quorum should have. Brokers that are being removed and a
 // controller whose volume is being replaced do not count.
 int32_t WantedVoters(const ClusterResource& cluster, const Membership& membership);
-
-// Returns the blocked step that reports Membership::refusal in status.plan.
-PlannedStep RefusedScaling(const ClusterResource& cluster, const Membership& membership);
 
 }  // namespace dohle::reconcile

@@ -7,10 +7,14 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/voters.h"
+#include "operator/reconcile/state/claim_state.h"
 #include "operator/resources/broker_config.h"
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -22,8 +26,8 @@ constexpr std::string_view kCordonKey = "cordoned.log.dirs";
 
 class ScalePlanner {
  public:
-  ScalePlanner(const ClusterResource& cluster, const Membership& membership,
-               const std::vector<PodState>& pods, const Topology& topology, resources::Addressing addressing)
+  ScalePlanner(const ClusterResource& cluster, const Membership& membership, std::span<const PodState> pods,
+               const Topology& topology, resources::Addressing addressing)
       : cluster_(cluster),
         membership_(membership),
         pods_(pods),
@@ -31,25 +35,16 @@ class ScalePlanner {
         addressing_(addressing) {}
 
   std::vector<PlannedStep> Plan() {
-    for (const Member& member : membership_.members) Cordon(member);
+    for (const Member& member : membership_.brokers()) Cordon(member);
     if (membership_.quorum.dynamic()) ChangeVoters();
-    for (const Member& member : membership_.members) Forget(member);
+    for (const Member& member : membership_.brokers()) Unregister(member);
     return std::move(steps_);
   }
 
  private:
-  PlannedStep& Add(std::string action, std::string object, std::string reason, KafkaAction kafka) {
-    PlannedStep step;
-    step.kind = PlannedStep::Kind::kKafka;
-    step.resource = k8s::kClusters;
-    step.name = cluster_.meta.name;
-    step.action = std::make_shared<const KafkaAction>(std::move(kafka));
-    step.description = {std::move(action), std::move(object), std::move(reason), ""};
-    steps_.push_back(std::move(step));
-    return steps_.back();
-  }
-  static std::string NodeName(NodeId id) {
-    return fmt::format("{}/{}", resources::IsDedicated(id.value()) ? "Controller" : "Broker", id.value());
+  PlannedStep& Add(std::string action, NodeId node, std::string reason, KafkaAction request) {
+    return steps_.emplace_back(PlannedStep{
+        {std::move(action), resources::NodeObjectText(node.value()), std::move(reason)}, std::move(request)});
   }
   static AlterConfigs SetCordon(NodeId id, std::optional<std::string> value) {
     return {{{AlterConfigs::Kind::kBroker, fmt::format("{}", id.value()), std::string(kCordonKey),
@@ -62,35 +57,27 @@ class ScalePlanner {
     if (broker == nullptr || broker->fenced) return;
     if (membership_.NeedsDrain(member.id)) {
       if (!broker->cordoned && member.removal == Removal::kDraining)
-        Add("Cordon", NodeName(id),
+        Add("Cordon", id,
             membership_.IsReplacingVolumes(member.id)
                 ? "the broker gets no new replicas while its volumes are replaced"
                 : "the broker is being removed, so it gets no new replicas",
             SetCordon(id, "*"));
     } else if (broker->cordoned) {
-      Add("Uncordon", NodeName(id), "the broker stays in the cluster and accepts new replicas again",
+      Add("Uncordon", id, "the broker stays in the cluster and accepts new replicas again",
           SetCordon(id, std::nullopt));
     }
   }
 
   const PodState* PodOf(NodeId id) const {
-    const auto pod =
-        std::find_if(pods_.begin(), pods_.end(), [&](const PodState& p) { return p.broker == id; });
+    const auto pod = std::find_if(pods_.begin(), pods_.end(), [&](const PodState& p) { return p.id == id; });
     return pod == pods_.end() ? nullptr : &*pod;
   }
   // Returns the nodes that may be voters, with their racks. These are the dedicated controllers if the spec
   // has any, and otherwise the brokers that stay and have the controller role.
   std::map<NodeId, std::string> Candidates() const {
     std::map<NodeId, std::string> candidates;
-    if (membership_.wanted_controllers > 0) {
-      for (const Member& member : membership_.controllers) {
-        if (membership_.IsDesiredController(member.id) &&
-            membership_.controller_volume_replacements.broker != member.id)
-          candidates[NodeId(member.id)] = "";
-      }
-      return candidates;
-    }
-    for (const Member& member : membership_.members) {
+    const Role role = membership_.wanted_controllers > 0 ? Role::kController : Role::kBroker;
+    for (const Member& member : WithRole(membership_.members, role)) {
       if (membership_.NeedsDrain(member.id)) continue;
       const PodState* pod = PodOf(NodeId(member.id));
       if (pod != nullptr && !pod->controller) continue;
@@ -114,17 +101,16 @@ class ScalePlanner {
         return;
       case VoterChange::Kind::kAdd:
         if (HostOf(change.id).empty()) return;
-        Add("AddVoter", NodeName(change.id), change.reason,
+        Add("AddVoter", change.id, change.reason,
             AddVoter{change.id, change.directory, HostOf(change.id), api::kControllerPort,
                      std::string(resources::kControllerListenerName)});
         return;
       case VoterChange::Kind::kRemove:
-        Add("RemoveVoter", NodeName(change.id), change.reason, RemoveVoter{change.id, change.directory});
+        Add("RemoveVoter", change.id, change.reason, RemoveVoter{change.id, change.directory});
         return;
       case VoterChange::Kind::kWait: {
-        PlannedStep& wait =
-            Add("ChangeVoters", NodeName(change.id), "the voters of the metadata quorum have to change",
-                RemoveVoter{change.id, change.directory});
+        PlannedStep& wait = Add("ChangeVoters", change.id, "the voters of the metadata quorum have to change",
+                                RemoveVoter{change.id, change.directory});
         wait.description.blocked_by = change.reason;
         wait.waiting = true;
         return;
@@ -134,44 +120,30 @@ class ScalePlanner {
 
   // Unregisters a removed broker. Its cordon stays, because only a running broker accepts changes to its own
   // configuration. If the ID is used again, Cordon() removes the setting.
-  void Forget(const Member& member) {
+  void Unregister(const Member& member) {
     const NodeId id(member.id);
     const BrokerInfo* broker = FindBroker(topology_, id);
     if (member.removal != Removal::kStopping || broker == nullptr ||
         membership_.IsReplacingVolumes(member.id))
       return;
-    const bool has_pod = std::any_of(pods_.begin(), pods_.end(), [&](const PodState& pod) {
-      return pod.broker == NodeId(member.id) && !pod.name.empty();
-    });
+    const bool has_pod = PodOf(id) != nullptr && !PodOf(id)->name.empty();
     if (has_pod || !broker->fenced || !IsRemovable(topology_, id)) return;
-    Add("Unregister", NodeName(id), "the broker has been drained and stopped", UnregisterBroker{id});
+    Add("Unregister", id, "the broker has been drained and stopped", UnregisterBroker{id});
   }
 
   const ClusterResource& cluster_;
   const Membership& membership_;
-  const std::vector<PodState>& pods_;
+  const std::span<const PodState> pods_;
   const Topology& topology_;
   const resources::Addressing addressing_;
   std::vector<PlannedStep> steps_;
 };
 
-const Member* MemberOfPod(const ClusterResource& cluster, const Membership& membership,
-                          const std::string& pod) {
-  const auto it = std::find_if(
-      membership.members.begin(), membership.members.end(),
-      [&](const Member& member) { return resources::PodName(cluster.meta.name.name, member.id) == pod; });
-  return it == membership.members.end() ? nullptr : &*it;
-}
-
-const Member* MemberOfClaim(const Membership& membership, const PlannedStep& claim) {
-  if (claim.body == nullptr) return nullptr;
-  const k8s::Json* labels = k8s::Find(*claim.body, "metadata.labels");
-  const std::vector<int32_t> ids =
-      resources::ParseIds(labels == nullptr ? "" : labels->value(std::string(resources::kBrokerIdLabel), ""));
-  return ids.empty() ? nullptr : membership.Find(ids.front());
-}
-
 std::string RemovalReason(const Member& member, const Membership& membership) {
+  if (member.role() == Role::kController) {
+    return membership.IsLeaving(member.id) ? "the claim's controller has left the quorum and is being removed"
+                                           : "the claim's controller stays in the cluster";
+  }
   if (membership.IsReplacingVolumes(member.id)) {
     return member.removal == Removal::kStopping
                ? "no partition depends on the broker, so it is stopped to replace its volumes"
@@ -191,78 +163,129 @@ std::string RemovalReason(const Member& member, const Membership& membership) {
   return "";
 }
 
+PlannedStep StopStep(const ClusterResource& cluster, const Membership& membership, const Member& member,
+                     const k8s::ObjectMeta& pod, const Topology* topology, int64_t now_ms) {
+  const NodeId id(member.id);
+  const bool broker = member.role() == Role::kBroker;
+  PlannedStep step = DeleteStep(k8s::kPods, pod, broker ? "StopBroker" : "StopController", "");
+  std::string& reason = step.description.reason;
+  bool needs_permit = false;
+  if (std::ranges::count(membership.fenced, member.id) > 0 && (broker || !cluster.spec.hibernated)) {
+    reason = fmt::format("the annotation {} lists this node", resources::kFenceAnnotation);
+    if (!broker) {
+      // The controller is still a voter, so the others must form a majority. The active controller makes the final
+      // check.
+      needs_permit = true;
+      step.description.blocked_by = topology == nullptr
+                                        ? "no broker answers, so the operator cannot check the quorum"
+                                        : RestartBlocker(*topology, id);
+      step.waiting = step.blocked();
+    }
+  } else if (cluster.spec.hibernated) {
+    reason = "spec.hibernated is set";
+  } else if (membership.IsReplacingVolumes(member.id)) {
+    reason =
+        membership.replacement(member.role()).reason +
+        (broker ? ", and no partition depends on the broker" : ", and the controller has left the quorum");
+    // The broker may still hold replicas or be a voter.
+    needs_permit = broker && topology != nullptr && IsServing(*topology, id);
+  } else {
+    reason = broker ? "the broker has been drained and is being removed"
+                    : "the controller has left the quorum and is being removed";
+  }
+  if (needs_permit)
+    step.action =
+        RestartNode{.node = id, .pod = *step.deletion(), .permit = RestartPermit(id, cluster.spec, now_ms)};
+  return step;
+}
+
+// Returns the nodes whose removal is complete. For a broker, that is known only in the pass that completes it. A
+// controller records it on its claim first, and is no longer a member afterwards.
+std::vector<int32_t> RemovedNodes(const ClusterResource& cluster, const Membership& membership,
+                                  const LiveObjects& live) {
+  std::vector<int32_t> removed;
+  for (const Member& member : membership.brokers()) {
+    if (member.removal == Removal::kDone) removed.push_back(member.id);
+  }
+  for (const auto& [id, member] : ReadClaims(cluster, live).controllers) {
+    if (member.removal == Removal::kDone && membership.IsLeaving(id) && !HasPod(cluster, live, id))
+      removed.push_back(id);
+  }
+  return removed;
+}
+
 }  // namespace
 
 std::vector<PlannedStep> PlanScale(const ClusterResource& cluster, const Membership& membership,
-                                   const std::vector<PodState>& pods, const Topology* topology,
+                                   std::span<const PodState> pods, const Topology* topology,
                                    resources::Addressing addressing) {
   if (topology == nullptr || cluster.spec.hibernated || membership.quorum.standalone()) return {};
   return ScalePlanner(cluster, membership, pods, *topology, addressing).Plan();
 }
 
-std::vector<PlannedStep> PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
-                                          const LiveObjects& live) {
-  std::vector<PlannedStep> steps;
-  const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
-  if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete || claims == live.end())
-    return steps;
+PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
+                       const Topology* topology, int64_t now_ms) {
+  PlannedSteps steps;
   for (const Member& member : membership.members) {
-    if (member.removal != Removal::kDone) continue;
-    for (const api::StorageVolume& volume : cluster.spec.storage.volumes) {
-      const k8s::ObjectName name{cluster.meta.name.ns,
-                                 resources::ClaimName(volume.name, cluster.meta.name.name, member.id)};
-      const auto claim = claims->second.find(name);
-      if (claim == claims->second.end() || claim->second->meta.deleting()) continue;
-      PlannedStep step;
-      step.kind = PlannedStep::Kind::kDelete;
-      step.resource = k8s::kPersistentVolumeClaims;
-      step.name = name;
-      step.uid = claim->second->meta.uid;
-      step.description = {"DeleteClaim", "PersistentVolumeClaim/" + name.name,
-                          "its broker has been removed, and spec.storage.scaleDownPolicy is Delete", ""};
-      steps.push_back(std::move(step));
+    const OwnedObject* pod = member.runs ? nullptr : FindPod(cluster, live, member.id);
+    if (pod == nullptr || pod->meta.deleting() || !pod->meta.ControlledBy(cluster.meta.uid)) continue;
+    steps.push_back(StopStep(cluster, membership, member, pod->meta, topology, now_ms));
+  }
+  return steps;
+}
+
+PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
+                              const LiveObjects& live) {
+  if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete) return {};
+  PlannedSteps steps;
+  for (const int32_t id : RemovedNodes(cluster, membership, live)) {
+    const char* reason = resources::IsDedicated(id)
+                             ? "the claim's controller has left the quorum and has been removed"
+                             : "its broker has been removed, and spec.storage.scaleDownPolicy is Delete";
+    for (const api::StorageVolume& volume : resources::VolumesOf(cluster.spec, resources::RoleOf(id))) {
+      const OwnedObject* claim = FindClaim(cluster, live, volume.name, id);
+      if (claim != nullptr && !claim->meta.deleting())
+        steps.push_back(DeleteStep(k8s::kPersistentVolumeClaims, claim->meta, "DeleteClaim", reason));
     }
   }
   return steps;
 }
 
-void ExplainStoppingBrokers(const ClusterResource& cluster, const Membership& membership,
-                            std::vector<PlannedStep>* steps) {
-  for (PlannedStep& step : *steps) {
-    if (step.resource == k8s::kPersistentVolumeClaims &&
-        step.description.reason.find(resources::kRemovalAnnotation) != std::string::npos) {
-      if (const Member* member = MemberOfClaim(membership, step))
-        step.description.reason = RemovalReason(*member, membership);
-    }
-    if (step.kind != PlannedStep::Kind::kDelete || !(step.resource == k8s::kPods)) continue;
-    const Member* member = MemberOfPod(cluster, membership, step.name.name);
-    if (member == nullptr || member->runs) continue;
-    step.description.action = "StopBroker";
-    const auto& fenced = membership.fenced;
-    if (std::find(fenced.begin(), fenced.end(), member->id) != fenced.end()) {
-      step.description.reason = fmt::format("the annotation {} lists this node", resources::kFenceAnnotation);
-    } else if (cluster.spec.hibernated) {
-      step.description.reason = "spec.hibernated is set";
-    } else if (membership.IsReplacingVolumes(member->id)) {
-      step.description.reason =
-          membership.volume_replacements.reason + ", and no partition depends on the broker";
-    } else {
-      step.description.reason = "the broker has been drained and is being removed";
-    }
-  }
+std::map<int32_t, std::string> RemovalReasons(const Membership& membership) {
+  std::map<int32_t, std::string> reasons;
+  for (const Member& member : membership.members) reasons[member.id] = RemovalReason(member, membership);
+  return reasons;
+}
+
+PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& membership) {
+  if (membership.refusal.empty()) return {};
+  const std::string reason = fmt::format("spec.brokers is {}, and the cluster has {}", cluster.spec.brokers,
+                                         CountText(membership.brokers().size(), "broker"));
+  return {PlannedStep{.description = {"Scale", ObjectText(cluster), reason, membership.refusal}}};
+}
+
+PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership) {
+  PlannedSteps steps;
+  const auto refuse = [&](const char* action, std::string reason, const std::string& blocker) {
+    if (!blocker.empty())
+      steps.push_back({.description = {action, ObjectText(cluster), std::move(reason), blocker}});
+  };
+  refuse("DedicateControllers", "spec.dedicatedControllers is set", membership.controllers_refusal);
+  refuse("Fence", fmt::format("the annotation {} lists controllers", resources::kFenceAnnotation),
+         membership.fence_refusal);
+  return steps;
 }
 
 std::string ScalingRestartBlocker(const Membership& membership, const std::vector<PlannedStep>& scale_steps) {
   if (!membership.leaving.empty())
     return fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", "));
-  if (membership.volume_replacements.broker)
-    return fmt::format("the volumes of broker {} are being replaced", *membership.volume_replacements.broker);
-  if (membership.controller_volume_replacements.broker)
+  if (membership.broker_replacement.node)
+    return fmt::format("the volumes of broker {} are being replaced", *membership.broker_replacement.node);
+  if (membership.controller_replacement.node)
     return fmt::format("the volume of controller {} is being replaced",
-                       *membership.controller_volume_replacements.broker);
+                       *membership.controller_replacement.node);
   for (const PlannedStep& step : scale_steps) {
-    if (step.action == nullptr) continue;
-    if (std::holds_alternative<AddVoter>(*step.action) || std::holds_alternative<RemoveVoter>(*step.action))
+    if (step.request<AddVoter>() != nullptr || step.request<RemoveVoter>() != nullptr)
       return "the quorum's voters are changing";
   }
   return "";

@@ -1,37 +1,50 @@
-// Plans the Kafka requests that change the membership of a Cluster: cordoning the brokers that are being
-// removed, changing the voters of the quorum, and unregistering stopped brokers. balance_steps.h drains the
-// brokers. All functions are pure.
+// Plans the steps that make a Cluster follow its membership: cordoning the brokers that are drained, changing the
+// voters of the quorum, stopping and unregistering nodes, and deleting their claims. balancing/balance_steps.h
+// drains the brokers. In all functions, `topology` is null if the cluster could not be observed. The functions
+// are pure.
 #pragma once
 
+#include <cstdint>
+#include <map>
+#include <span>
 #include <string>
-#include <vector>
 
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/membership/membership.h"
-#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 
-// Returns the Kafka requests, in order. `pods` has the Pods of the brokers and dedicated controllers in
-// `membership`. The result is empty if `topology` is null, if the Cluster is hibernated, or if it is a
-// standalone broker of an older operator. The voters of a static quorum are never changed.
-std::vector<PlannedStep> PlanScale(const ClusterResource& cluster, const Membership& membership,
-                                   const std::vector<PodState>& pods, const Topology* topology,
-                                   resources::Addressing addressing);
+// Returns the Kafka requests, in order. `pods` is the result of NodePods(). The result is empty without a
+// topology, if the Cluster is hibernated, or if it is a standalone broker of an older operator. The voters of a
+// static quorum are never changed.
+PlannedSteps PlanScale(const ClusterResource& cluster, const Membership& membership,
+                       std::span<const PodState> pods, const Topology* topology,
+                       resources::Addressing addressing);
 
-// Returns the steps that delete the claims of removed brokers, if spec.storage.scaleDownPolicy is Delete.
-std::vector<PlannedStep> PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
-                                          const LiveObjects& live);
+// Returns the steps that delete the Pods of the members that should not run. A node that the cluster may still
+// depend on needs a restart permit. `now_ms` is the wall-clock time.
+PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
+                       const Topology* topology, int64_t now_ms);
 
-// Rewrites the generic steps for the Pods and claims of stopping brokers, so that they state the real reason,
-// such as a removal, fencing or hibernation.
-void ExplainStoppingBrokers(const ClusterResource& cluster, const Membership& membership,
-                            std::vector<PlannedStep>* steps);
+// Returns the steps that delete the claims of removed nodes, if spec.storage.scaleDownPolicy is Delete.
+PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
+                              const LiveObjects& live);
 
-// Returns why no ready broker may restart because of a membership change, or "" if none is in progress.
-std::string ScalingRestartBlocker(const Membership& membership, const std::vector<PlannedStep>& scale_steps);
+// Explains the removal state of each member, by ID, for the steps that record that state on its claims.
+std::map<int32_t, std::string> RemovalReasons(const Membership& membership);
+
+// Return a blocked step for each request about the number of brokers, or about dedicated controllers, that the
+// operator refuses.
+PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& membership);
+PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership);
+
+// Returns why no ready node may restart because of a membership change, or "" if none is in progress.
+// `scale_steps` must contain the result of PlanScale().
+std::string ScalingRestartBlocker(const Membership& membership, const PlannedSteps& scale_steps);
 
 }  // namespace dohle::reconcile

@@ -170,7 +170,7 @@ TEST(MembershipTest, RefusesScaleInBelowReplicationFactor) {
   topology.Topic("t", {{0, 1, 2}});
   const Membership membership = ComputeMembership(MakeCluster(2), live, &*topology);
   EXPECT_EQ(Members(membership), "0* 1* 2* 3");
-  EXPECT_EQ(ToText({RefusedScaling(MakeCluster(2), membership)}),
+  EXPECT_EQ(ToText(RefusedScaling(MakeCluster(2), membership)),
             "Scale Cluster/quickstart: spec.brokers is 2, and the cluster has 4 brokers | blocked: topic t "
             "has 3 replicas, more than the 2 brokers that would be left; lower the topic's replication "
             "factor, or set spec.brokers back to 4\n");
@@ -274,7 +274,7 @@ TEST(MembershipTest, RefusesToRemoveStaticVoters) {
   EXPECT_EQ(ComputeMembership(MakeCluster(2), live, &*topology).refusal,
             "broker 2 is one of the 3 voters of a static quorum, which an older operator created; set "
             "spec.brokers to at least 3, and do not list a voter in the annotation dohle.dev/remove-brokers");
-  EXPECT_EQ(ToText(PlanCluster("quickstart", "cluster-uid", DesiredObjects(five, live, {}), live)), "");
+  EXPECT_EQ(ToText(PlanCluster(TestCluster(), DesiredObjects(five, live, {}), live)), "");
 }
 
 TEST(MembershipTest, StandaloneClusterCannotGrow) {
@@ -288,7 +288,7 @@ TEST(MembershipTest, StandaloneClusterCannotGrow) {
   EXPECT_EQ(membership.refusal,
             "an older operator created this cluster with a single broker, and no other broker can join it; "
             "set spec.brokers to 1, or create a new Cluster");
-  EXPECT_EQ(ToText(PlanCluster("quickstart", "cluster-uid", DesiredObjects(one, live, {}), live)), "");
+  EXPECT_EQ(ToText(PlanCluster(TestCluster(), DesiredObjects(one, live, {}), live)), "");
 }
 
 TEST(MembershipTest, CountsVotersAmongRemainingBrokers) {

@@ -1,10 +1,13 @@
 #include "operator/reconcile/membership/node_racks.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/state/live_objects.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -83,16 +86,13 @@ env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const Clu
 }
 
 void AddRacks(const RackFindings& findings, const LiveObjects& live, std::vector<DesiredObject>* desired) {
-  const auto pods = live.find(k8s::kPods.plural);
-  if (pods == live.end()) return;
   for (DesiredObject& object : *desired) {
     if (object.resource != k8s::kPods) continue;
     Json& metadata = object.body["metadata"];
-    const std::string name = k8s::FindString(object.body, "metadata.name");
-    const auto finding = findings.find(name);
-    const auto pod = pods->second.find({k8s::FindString(object.body, "metadata.namespace"), name});
-    if (finding == findings.end() || pod == pods->second.end()) continue;
-    if (pod->second->meta.uid != finding->second.pod_uid) continue;
+    const ObjectKey key = KeyOf(object);
+    const auto finding = findings.find(key.name.name);
+    const OwnedObject* pod = FindLive(live, k8s::kPods, key.name);
+    if (finding == findings.end() || pod == nullptr || pod->meta.uid != finding->second.pod_uid) continue;
     Json& annotations = metadata["annotations"];
     annotations[std::string(resources::kRackNodeAnnotation)] = finding->second.node;
     annotations[std::string(resources::kRackAnnotation)] = finding->second.rack;

@@ -1,16 +1,17 @@
 #include "operator/reconcile/membership/volume_replacement_steps.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
-#include <algorithm>
-#include <optional>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/membership/drain.h"
-#include "operator/reconcile/rolling/roll_steps.h"
-#include "operator/reconcile/status/cluster_status.h"
+#include "operator/reconcile/volumes/claim.h"
+#include "operator/reconcile/volumes/volume_size.h"
+#include "operator/reconcile/volumes/volume_steps.h"
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -18,123 +19,98 @@ namespace {
 using resources::Member;
 using resources::Removal;
 
-constexpr std::string_view kBroker = "Broker";
-
-PlannedStep Wait(const ClusterResource& cluster, int32_t broker, std::string reason, std::string blocked_by) {
-  PlannedStep step =
-      VolumeReplacementStep(cluster, kBroker, broker, std::move(reason), std::move(blocked_by));
-  step.waiting = true;
-  return step;
+// Returns why no replacement for `role` may start or continue, or "".
+std::string HoldReason(const ClusterResource& cluster, const Membership& membership, Role role,
+                       const Topology* topology) {
+  const std::string hibernated = cluster.spec.hibernated ? "spec.hibernated is set" : "";
+  const std::string fenced = cluster.meta.Annotation(resources::kFenceAnnotation).empty()
+                                 ? ""
+                                 : fmt::format("the annotation {} is set", resources::kFenceAnnotation);
+  if (role == Role::kBroker) {
+    if (membership.leaving.empty()) return fenced.empty() ? hibernated : fenced;
+    return fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", "));
+  }
+  if (!hibernated.empty() || !fenced.empty()) return hibernated.empty() ? fenced : hibernated;
+  const bool quorum_known = topology != nullptr && !topology->quorum.voters.empty();
+  return quorum_known ? "" : "no broker answers, so the operator cannot check the quorum";
 }
 
-std::vector<PlannedStep> DrainSteps(const ClusterResource& cluster,
-                                    const VolumeReplacementPlan& volume_replacements,
-                                    const Topology& topology) {
-  const int32_t id = *volume_replacements.broker;
-  const std::vector<NodeId> leaving = {NodeId(id)};
-  if (!RejectsNewReplicas(topology, NodeId(id)))
-    return {Wait(cluster, id, volume_replacements.reason,
-                 "the broker must be cordoned first, so that it gets no new replicas")};
-  std::vector<ReassignPartitions::Move> moves = MovesOnto(topology, leaving);
-  Drain drain = MovesOff(topology, leaving);
-  for (auto& move : drain.moves) moves.push_back(std::move(move));
-  if (moves.empty() && !drain.no_room_for.empty()) {
-    return {Wait(
-        cluster, id, volume_replacements.reason,
-        fmt::format("no other broker has room for partition {}; enlarge their volumes", drain.no_room_for))};
+// Returns why the claims of `member` cannot be deleted yet, or "" if they can.
+std::string ClaimDeletionBlocker(const Member& member, bool has_pod, const Topology* topology) {
+  if (topology == nullptr) return "no broker answers, so the operator cannot check where the replicas are";
+  if (member.runs) {
+    return member.role() == Role::kBroker
+               ? "the broker must be cordoned first, so that it gets no new replicas"
+               : "the controller must leave the quorum first";
   }
-  if (moves.empty())
-    return {Wait(cluster, id, volume_replacements.reason, StopBlocker(topology, NodeId(id)))};
-  PlannedStep step = VolumeReplacementStep(
-      cluster, kBroker, id,
-      fmt::format("{}, so the operator moves {} of {} replicas to other brokers", volume_replacements.reason,
-                  moves.size(), ReplicasOn(topology, NodeId(id))),
-      "");
-  step.description.action = "MoveReplicas";
-  step.action = std::make_shared<const KafkaAction>(ReassignPartitions{std::move(moves)});
-  return {std::move(step)};
+  if (has_pod) return fmt::format("the {} must stop first", resources::ComponentOf(member.id));
+  return DeletionBlocker(*topology, NodeId(member.id));
 }
 
 // Deletes the outdated claims. If the first one is outdated, all are deleted, because it holds the metadata
 // log, and a broker does not format a new metadata directory next to old log directories.
-std::vector<PlannedStep> DeleteClaims(const ClusterResource& cluster, int32_t id, const LiveObjects& live,
-                                      const std::string& reason) {
-  std::vector<PlannedStep> steps;
+PlannedSteps DeleteClaims(const ClusterResource& cluster, const Member& member, const LiveObjects& live,
+                          const std::string& reason) {
+  DOHLE_CHECK(!member.runs && !HasPod(cluster, live, member.id));
+  const char* safety = member.role() == Role::kBroker ? "no partition depends on the old volume"
+                                                      : "the controller has left the quorum";
+  const std::vector<api::StorageVolume> volumes = resources::VolumesOf(cluster.spec, member.role());
+  PlannedSteps steps;
   bool all = false;
-  const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
-  if (claims == live.end()) return steps;
-  for (const api::StorageVolume& volume : cluster.spec.storage.volumes) {
-    const k8s::ObjectName name{cluster.meta.name.ns,
-                               resources::ClaimName(volume.name, cluster.meta.name.name, id)};
-    const auto found = claims->second.find(name);
-    if (found == claims->second.end()) continue;
-    const OwnedObject& object = *found->second;
-    const Claim claim = ReadClaim(object.meta, *object.body);
-    const auto& grow = volume.auto_grow ? volume.auto_grow : cluster.spec.storage.auto_grow;
-    const bool needs_replacement =
-        !ReplacementReason(volume, claim, DesiredVolumeSize(volume, grow, claim, {})).empty();
-    all = all || (needs_replacement && &volume == &cluster.spec.storage.volumes.front());
-    if (object.meta.deleting() || (!needs_replacement && !all)) continue;
-    PlannedStep& step = steps.emplace_back();
-    step.kind = PlannedStep::Kind::kDelete;
-    step.resource = k8s::kPersistentVolumeClaims;
-    step.name = name;
-    step.uid = object.meta.uid;
-    step.description = {"DeleteClaim", "PersistentVolumeClaim/" + name.name,
-                        fmt::format("{}, and no partition depends on the old volume", reason), ""};
+  for (const api::StorageVolume& volume : volumes) {
+    const OwnedObject* object = FindClaim(cluster, live, volume.name, member.id);
+    if (object == nullptr) continue;
+    const Claim claim = ReadClaim(object->meta, *object->body);
+    const bool outdated =
+        !ReplacementReason(volume, claim, DesiredVolumeSize(volume, volume.auto_grow, claim, {})).empty();
+    all = all || (outdated && &volume == &volumes.front());
+    if (object->meta.deleting() || (!outdated && !all)) continue;
+    steps.push_back(DeleteStep(k8s::kPersistentVolumeClaims, object->meta, "DeleteClaim",
+                               fmt::format("{}, and {}", reason, safety)));
   }
   return steps;
 }
 
+PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Member& member,
+                                     const std::string& reason, const LiveObjects& live,
+                                     const Topology* topology) {
+  // The balance planner drains the broker and reports its progress.
+  if (topology != nullptr && member.role() == Role::kBroker && member.runs &&
+      RejectsNewReplicas(*topology, NodeId(member.id)))
+    return {};
+  std::string blocker = ClaimDeletionBlocker(member, HasPod(cluster, live, member.id), topology);
+  if (blocker.empty()) return DeleteClaims(cluster, member, live, reason);
+  return {WaitingReplacement(member.id, reason, std::move(blocker))};
+}
+
 }  // namespace
 
-PlannedStep VolumeReplacementStep(const ClusterResource& cluster, std::string_view kind, int32_t id,
-                                  std::string reason, std::string blocked_by) {
-  PlannedStep step;
-  step.kind = PlannedStep::Kind::kKafka;
-  step.resource = k8s::kClusters;
-  step.name = cluster.meta.name;
-  step.description = {"RenewVolumes", fmt::format("{}/{}", kind, id), std::move(reason),
-                      std::move(blocked_by)};
-  return step;
-}
-
-void AddWaitingReplacements(const ClusterResource& cluster, std::string_view kind,
-                            const VolumeReplacementPlan& volume_replacements,
-                            std::vector<PlannedStep>* steps) {
-  for (const VolumeReplacementPlan::Waiting& waiting : volume_replacements.waiting) {
-    PlannedStep& step = steps->emplace_back(
-        VolumeReplacementStep(cluster, kind, waiting.broker, waiting.reason, waiting.blocked_by));
-    step.waiting = waiting.transient;
-    step.background = step.long_wait = !waiting.transient;
-    step.degraded_reason = kReasonBlocked;
-  }
-}
-
-VolumeReplacementPlan PlanBrokerVolumeReplacements(const ClusterResource& cluster, const LiveObjects& live,
-                                                   const std::vector<Member>& members,
-                                                   const Topology* topology, const std::string& hold) {
+VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, const LiveObjects& live,
+                                              const Membership& membership, Role role,
+                                              const Topology* topology) {
   std::vector<VolumeReplacement> cases;
   std::vector<int32_t> ids;
-  const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
-  for (const Member& member : members) {
+  std::optional<int32_t> departing;
+  for (const Member& member : WithRole(membership.members, role)) {
+    if (role == Role::kController && membership.IsLeaving(member.id)) {
+      departing = departing.value_or(member.id);
+      continue;
+    }
     ids.push_back(member.id);
-    VolumeReplacement replacement{.broker = member.id, .reason = "", .new_bytes = 0, .in_progress = false};
-    replacement.in_progress = member.removal == Removal::kDraining || member.removal == Removal::kStopping;
-    for (const api::StorageVolume& volume : cluster.spec.storage.volumes) {
-      if (claims == live.end()) break;
-      const auto found = claims->second.find(
-          {cluster.meta.name.ns, resources::ClaimName(volume.name, cluster.meta.name.name, member.id)});
-      if (found == claims->second.end() || found->second->meta.deleting()) continue;
-      const Claim claim = ReadClaim(found->second->meta, *found->second->body);
-      const auto& grow = volume.auto_grow ? volume.auto_grow : cluster.spec.storage.auto_grow;
-      replacement.new_bytes += NewSize(volume, grow, claim.grown);
-      std::string why = ReplacementReason(volume, claim, DesiredVolumeSize(volume, grow, claim, {}));
-      if (replacement.reason.empty()) replacement.reason = std::move(why);
+    VolumeReplacement replacement{.node = member.id, .new_bytes = 0};
+    // The only controller never gives up its volume, even while it is not a voter.
+    replacement.in_progress =
+        role == Role::kBroker ? member.removal == Removal::kDraining || member.removal == Removal::kStopping
+                              : membership.wanted_controllers > 1 && topology != nullptr &&
+                                    !IsVoter(*topology, NodeId(member.id));
+    for (const VolumeState& state : FindVolumes(cluster, {&member, 1}, live, nullptr, 0)) {
+      replacement.new_bytes += NewSize(state.volume, state.volume.auto_grow, state.claim.grown);
+      if (replacement.reason.empty()) replacement.reason = state.replacement_reason;
     }
     if (!replacement.reason.empty()) cases.push_back(std::move(replacement));
   }
-  return PlanVolumeReplacements(cases, ids, topology, hold);
+  return PlanVolumeReplacements(std::move(cases), ids, topology,
+                                HoldReason(cluster, membership, role, topology), departing);
 }
 
 Removal NextReplacementState(const Member& member, bool has_pod, bool others_ready,
@@ -152,47 +128,33 @@ Removal NextReplacementState(const Member& member, bool has_pod, bool others_rea
   return draining && StopBlocker(*topology, id).empty() ? Removal::kStopping : Removal::kDraining;
 }
 
-std::vector<PlannedStep> VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
-                                                const LiveObjects& live, const Topology* topology) {
-  const VolumeReplacementPlan& volume_replacements = membership.volume_replacements;
-  std::vector<PlannedStep> steps;
-  if (volume_replacements.broker) {
-    const int32_t id = *volume_replacements.broker;
-    const Member* member = membership.Find(id);
-    const auto pods = live.find(k8s::kPods.plural);
-    const bool has_pod =
-        pods != live.end() &&
-        pods->second.contains({cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, id)});
-    if (topology == nullptr) {
-      steps.push_back(Wait(cluster, id, volume_replacements.reason,
-                           "no broker answers, so the operator cannot check where the replicas are"));
-    } else if (member != nullptr && member->runs) {
-      steps = DrainSteps(cluster, volume_replacements, *topology);
-    } else if (has_pod) {
-      steps.push_back(Wait(cluster, id, volume_replacements.reason, "the broker must stop first"));
-    } else if (std::string why = DeletionBlocker(*topology, NodeId(id)); !why.empty()) {
-      steps.push_back(Wait(cluster, id, volume_replacements.reason, std::move(why)));
-    } else {
-      steps = DeleteClaims(cluster, id, live, volume_replacements.reason);
+PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
+                                    const LiveObjects& live, const Topology* topology) {
+  PlannedSteps steps;
+  for (const Role role : {Role::kBroker, Role::kController}) {
+    const VolumeReplacementPlan& plan = membership.replacement(role);
+    if (plan.node) {
+      const Member* member = membership.Find(*plan.node);
+      DOHLE_CHECK(member != nullptr);
+      steps = Concatenate(std::move(steps),
+                          CurrentReplacementSteps(cluster, *member, plan.reason, live, topology));
+    }
+    for (const VolumeReplacementPlan::Waiting& waiting : plan.waiting) {
+      PlannedStep& step =
+          steps.emplace_back(WaitingReplacement(waiting.node, waiting.reason, waiting.blocked_by));
+      DOHLE_CHECK(step.blocked());
+      step.waiting = waiting.transient;
+      step.background = step.long_wait = !waiting.transient;
+      step.degraded_reason = kReasonBlocked;
     }
   }
-  AddWaitingReplacements(cluster, kBroker, volume_replacements, &steps);
   return steps;
 }
 
-void RequirePermitForStop(const ClusterResource& cluster, const Membership& membership,
-                          const Topology* topology, int64_t now_ms, std::vector<PlannedStep>* steps) {
-  if (!membership.volume_replacements.broker || topology == nullptr) return;
-  const NodeId id(*membership.volume_replacements.broker);
-  const BrokerInfo* broker = FindBroker(*topology, id);
-  const std::string pod = resources::PodName(cluster.meta.name.name, id.value());
-  for (PlannedStep& step : *steps) {
-    if (step.kind != PlannedStep::Kind::kDelete || step.resource != k8s::kPods || step.name.name != pod)
-      continue;
-    if (broker == nullptr || broker->fenced) continue;
-    step.restarts = id;
-    step.action = RestartPermit(id, cluster.spec, now_ms);
-  }
+PlannedStep WaitingReplacement(int32_t node, std::string reason, std::string blocked_by) {
+  return {.description = {"RenewVolumes", resources::NodeObjectText(node), std::move(reason),
+                          std::move(blocked_by)},
+          .waiting = true};
 }
 
 }  // namespace dohle::reconcile

@@ -1,57 +1,48 @@
-// Turns the volume replacements of brokers (reconcile/volumes/volume_replacement.h) into the steps of a Cluster. All
-// functions are pure.
+// Connects the volume replacements of volumes/volume_replacement.h to the membership and the steps of a Cluster.
+// In all functions, `topology` is null if the cluster could not be observed. The functions are pure.
 //
-// The progress is stored in the claims' removal annotation, as for a broker that is being removed (see
-// membership.h). However, the broker stays a member and comes back. The transitions are:
+// The progress of a broker is stored in its claims' removal annotation, as for a broker that is being removed
+// (see membership.h). However, the broker stays a member and comes back. The transitions are:
 // - none -> draining: The replacement starts. The broker is cordoned, and its replicas move away.
 // - draining -> stopping: Nothing depends on the broker. Its Pod is deleted, and then its claims.
 // - stopping -> none: The claims are recreated without the annotation. The broker starts and is uncordoned.
 //
+// A dedicated controller stores no progress. Its replacement is in progress while it has an outdated claim and
+// is not a voter.
+//
 // If the change to the spec is reverted, the replacement is cancelled in the same way as a removal.
 #pragma once
 
+#include <cstdint>
 #include <string>
-#include <string_view>
-#include <vector>
 
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/membership/membership.h"
-#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/cluster_resource.h"
-#include "operator/reconcile/volumes/volume_steps.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/volumes/volume_replacement.h"
 #include "operator/resources/member.h"
 
 namespace dohle::reconcile {
 
-// Returns the plan for the volume replacements of `members`. A non-empty `hold` is a reason why no
-// replacement may start or continue.
-VolumeReplacementPlan PlanBrokerVolumeReplacements(const ClusterResource& cluster, const LiveObjects& live,
-                                                   const std::vector<resources::Member>& members,
-                                                   const Topology* topology, const std::string& hold);
+// Returns the plan for the volume replacements of the members with `role`. `membership` must already list these
+// members and those that are leaving.
+VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, const LiveObjects& live,
+                                              const Membership& membership, Role role,
+                                              const Topology* topology);
 
 // Returns the next removal state of the broker whose volumes are being replaced. `has_pod` is true if it has
 // a Pod, and `others_ready` is true if the Pods of all other brokers are ready.
 resources::Removal NextReplacementState(const resources::Member& member, bool has_pod, bool others_ready,
                                         const Topology* topology);
 
-// Returns the steps for the current replacement and for the waiting ones. The cordon is planned by
-// scale_steps.h. `topology` is null if the cluster could not be observed.
-std::vector<PlannedStep> VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
-                                                const LiveObjects& live, const Topology* topology);
+// Returns the steps for the current replacements and for the waiting ones. membership_steps.h cordons the node,
+// removes its vote and stops it, and balancing/balance_steps.h drains it.
+PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
+                                    const LiveObjects& live, const Topology* topology);
 
-// Returns the step that describes the volume replacement of one node in status.plan. `kind` is "Broker" or
-// "Controller".
-PlannedStep VolumeReplacementStep(const ClusterResource& cluster, std::string_view kind, int32_t id,
-                                  std::string reason, std::string blocked_by);
-
-// Appends a blocked step for each replacement in `volume_replacements` that has to wait.
-void AddWaitingReplacements(const ClusterResource& cluster, std::string_view kind,
-                            const VolumeReplacementPlan& volume_replacements,
-                            std::vector<PlannedStep>* steps);
-
-// Makes the step that stops the broker for its volume replacement request a restart permit, because the
-// broker may still hold replicas or be a voter. `now_ms` is the wall-clock time.
-void RequirePermitForStop(const ClusterResource& cluster, const Membership& membership,
-                          const Topology* topology, int64_t now_ms, std::vector<PlannedStep>* steps);
+// Returns the step that shows in status.plan that the replacement of the volumes of `node` is waiting.
+PlannedStep WaitingReplacement(int32_t node, std::string reason, std::string blocked_by);
 
 }  // namespace dohle::reconcile

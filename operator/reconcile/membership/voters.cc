@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <optional>
 #include <tuple>
 #include <utility>
+
+#include "lib/base/check.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -170,7 +172,13 @@ VoterChange NextVoterChange(const QuorumInfo& quorum, const std::map<NodeId, std
   const bool fixed = std::any_of(quorum.voters.begin(), quorum.voters.end(),
                                  [](const QuorumVoter& voter) { return voter.directory.is_zero(); });
   if (quorum.leader == kNoNode || quorum.voters.empty() || fixed) return {};
-  return Chooser(quorum, candidates, wanted).Choose();
+  VoterChange change = Chooser(quorum, candidates, wanted).Choose();
+  const bool votes = std::ranges::count(quorum.voters, change.id, &QuorumVoter::id) > 0;
+  if (change.kind == Kind::kAdd)
+    DOHLE_CHECK(!votes && candidates.contains(change.id) && !change.directory.is_zero());
+  if (change.kind == Kind::kRemove) DOHLE_CHECK(votes && quorum.voters.size() > 1);
+  DOHLE_CHECK(change.reason.empty() == (change.kind == Kind::kNone));
+  return change;
 }
 
 }  // namespace dohle::reconcile

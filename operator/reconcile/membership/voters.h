@@ -13,15 +13,11 @@
 #include <map>
 #include <string>
 #include <utility>
-#include <variant>
-#include <vector>
 
 #include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
 
-// A node counts as caught up if it had the entire metadata log within this time.
-inline constexpr int64_t kCaughtUpMs = 10'000;
 // A voter that has been unreachable for this long is replaced.
 inline constexpr int64_t kLostVoterMs = 120'000;
 

@@ -7,6 +7,7 @@
 
 #include "lib/env/posix/testing/test_seed.h"
 #include "operator/reconcile/kafka/testing/test_topology.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 namespace {

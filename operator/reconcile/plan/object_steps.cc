@@ -1,13 +1,12 @@
 #include "operator/reconcile/plan/object_steps.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/plan/drift.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/names.h"
@@ -16,125 +15,16 @@
 namespace dohle::reconcile {
 namespace {
 
-using k8s::FindString;
 using k8s::Json;
-using Kind = PlannedStep::Kind;
 
 // The kinds that are deleted when they are no longer desired. Claims hold data and follow the deletion policy
 // instead.
 constexpr std::array<const k8s::Resource*, 4> kPruned = {&k8s::kPods, &k8s::kServices, &k8s::kConfigMaps,
                                                          &k8s::kPodDisruptionBudgets};
 
-class Planner {
- public:
-  Planner(const std::string& cluster_name, const std::string& cluster_uid, const LiveObjects& live)
-      : cluster_name_(cluster_name), cluster_uid_(cluster_uid), live_(live) {}
-
-  void PlanObject(const DesiredObject& desired);
-  // Must be called after all calls of PlanObject().
-  void Prune();
-  std::vector<PlannedStep> TakeSteps() { return std::move(steps_); }
-
- private:
-  PlannedStep& Add(Kind kind, const k8s::Resource& resource, const k8s::ObjectName& name,
-                   std::string reason) {
-    PlannedStep step;
-    step.kind = kind;
-    step.resource = resource;
-    step.name = name;
-    step.description.action =
-        std::string(kind == Kind::kApply ? "Apply" : "Delete") + std::string(resource.kind);
-    step.description.object = std::string(resource.kind) + "/" + name.name;
-    step.description.reason = std::move(reason);
-    steps_.push_back(std::move(step));
-    return steps_.back();
-  }
-  PlannedStep& Apply(const DesiredObject& desired, const k8s::ObjectName& name, std::string reason) {
-    PlannedStep& step = Add(Kind::kApply, desired.resource, name, std::move(reason));
-    step.body = std::make_shared<const Json>(desired.body);
-    step.description.blocked_by = desired.blocked_by;
-    step.waiting = !desired.blocked_by.empty();
-    return step;
-  }
-  void Delete(const k8s::Resource& resource, const OwnedObject& object, const char* action,
-              std::string reason) {
-    PlannedStep& step = Add(Kind::kDelete, resource, object.meta.name, std::move(reason));
-    step.uid = object.meta.uid;
-    step.description.action = action;
-  }
-  bool IsOwned(const k8s::Resource& resource, const k8s::ObjectMeta& meta) const {
-    if (meta.ControlledBy(cluster_uid_)) return true;
-    return resource == k8s::kPersistentVolumeClaims &&
-           meta.Label(resources::kClusterLabel) == cluster_name_ &&
-           meta.Label(resources::kManagedByLabel) == resources::kManagedBy;
-  }
-  const OwnedObject* FindLive(const k8s::Resource& resource, const k8s::ObjectName& name) const {
-    const auto objects = live_.find(resource.plural);
-    if (objects == live_.end()) return nullptr;
-    const auto it = objects->second.find(name);
-    return it == objects->second.end() ? nullptr : it->second.get();
-  }
-  void Change(const DesiredObject& desired, const OwnedObject& object);
-  void ChangePod(const DesiredObject& desired, const OwnedObject& pod);
-
-  const std::string& cluster_name_;
-  const std::string& cluster_uid_;
-  const LiveObjects& live_;
-  std::set<std::pair<std::string_view, k8s::ObjectName>> wanted_;
-  std::vector<PlannedStep> steps_;
-};
-
 std::string AnnotationOf(const Json& object, std::string_view name) {
   const Json* annotations = k8s::Find(object, "metadata.annotations");
   return annotations == nullptr ? "" : annotations->value(std::string(name), "");
-}
-
-void Planner::PlanObject(const DesiredObject& desired) {
-  const k8s::ObjectName name{FindString(desired.body, "metadata.namespace"),
-                             FindString(desired.body, "metadata.name")};
-  wanted_.insert({desired.resource.plural, name});
-  const OwnedObject* object = FindLive(desired.resource, name);
-  if (object == nullptr) {
-    Apply(desired, name, "the object does not exist yet").creates = true;
-    return;
-  }
-  if (!IsOwned(desired.resource, object->meta)) {
-    Apply(desired, name, "the Cluster needs the object").description.blocked_by = fmt::format(
-        "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
-        desired.resource.kind);
-    return;
-  }
-  if (object->meta.deleting()) {
-    PlannedStep& again = Apply(desired, name, "the object must be recreated");
-    again.description.blocked_by = "the old object is still being deleted";
-    again.waiting = true;
-    return;
-  }
-  if (desired.resource == k8s::kPods) {
-    ChangePod(desired, *object);
-  } else {
-    Change(desired, *object);
-  }
-}
-
-void Planner::Change(const DesiredObject& desired, const OwnedObject& object) {
-  auto path = FirstDifference(desired.body, *object.body);
-  // Extra fields are normally ignored. The exception is the owner reference of a claim that must outlive the
-  // Cluster.
-  const std::string owners = "metadata.ownerReferences";
-  if (!path && object.meta.ControlledBy(cluster_uid_) && k8s::Find(desired.body, owners) == nullptr)
-    path = owners;
-  if (!path) return;
-  const bool config = desired.resource == k8s::kConfigMaps && path->starts_with("data.");
-  PlannedStep& step = Apply(desired, object.meta.name,
-                            config ? "the brokers' configuration has changed"
-                                   : fmt::format("{} differs from the desired value", *path));
-  // Readiness does not wait for the PodDisruptionBudget, which follows the state of the replicas, or for the
-  // metadata of claims and Pods.
-  const bool metadata_only =
-      (desired.resource == k8s::kPersistentVolumeClaims || desired.resource == k8s::kPods) &&
-      path->starts_with("metadata.");
-  step.background = metadata_only || desired.resource == k8s::kPodDisruptionBudgets;
 }
 
 // Returns the changes of the spec that require a restart of `pod`, or "" if there are none.
@@ -167,47 +57,133 @@ DesiredObject WithRunningSpec(const DesiredObject& desired, const OwnedObject& p
   return kept;
 }
 
-void Planner::ChangePod(const DesiredObject& desired, const OwnedObject& pod) {
-  const PodState& state = ReadPodState(pod);
-  if (state.phase == "Failed" || state.phase == "Succeeded") {
-    Delete(desired.resource, pod, "ReplacePod",
-           fmt::format("the Pod has terminated in phase {}", state.phase));
-    return;
+class ObjectPlanner {
+ public:
+  ObjectPlanner(const ClusterResource& cluster, const LiveObjects& live,
+                const std::map<int32_t, std::string>& removal_reasons)
+      : cluster_(cluster), live_(live), removal_reasons_(removal_reasons) {}
+
+  ObjectSteps Plan(const std::vector<DesiredObject>& desired) {
+    for (const DesiredObject& object : desired) PlanObject(object);
+    DOHLE_CHECK(steps_.updates.size() + steps_.restarts.size() <= desired.size());
+    Prune();
+    return std::move(steps_);
   }
-  if (const std::string changes = RestartReason(desired.body, pod); !changes.empty()) {
-    if (!desired.blocked_by.empty()) {
-      // Keep the old Pod, because its replacement could not be created yet.
-      Apply(desired, pod.meta.name, changes).description.action = "RestartBroker";
+
+ private:
+  PlannedStep& Apply(const DesiredObject& desired, std::string reason) {
+    return steps_.updates.emplace_back(ApplyStep(desired, std::move(reason)));
+  }
+
+  bool IsOwned(const k8s::Resource& resource, const k8s::ObjectMeta& meta) const {
+    if (meta.ControlledBy(cluster_.meta.uid)) return true;
+    return resource == k8s::kPersistentVolumeClaims &&
+           meta.Label(resources::kClusterLabel) == cluster_.meta.name.name &&
+           meta.Label(resources::kManagedByLabel) == resources::kManagedBy;
+  }
+
+  void PlanObject(const DesiredObject& desired) {
+    const ObjectKey key = KeyOf(desired);
+    wanted_.insert({key.resource.plural, key.name});
+    const OwnedObject* object = FindLive(live_, key.resource, key.name);
+    if (object == nullptr) {
+      std::get<ApplyObject>(Apply(desired, "the object does not exist yet").action).creates = true;
+    } else if (!IsOwned(desired.resource, object->meta)) {
+      Apply(desired, "the Cluster needs the object").description.blocked_by = fmt::format(
+          "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
+          desired.resource.kind);
+    } else if (object->meta.deleting()) {
+      PlannedStep& again = Apply(desired, "the object must be recreated");
+      again.description.blocked_by = "the old object is still being deleted";
+      again.waiting = true;
+    } else if (desired.resource == k8s::kPods) {
+      ChangePod(desired, *object);
+    } else {
+      Change(desired, *object);
+    }
+  }
+
+  // Explains an update whose first difference is at `path`.
+  std::string UpdateReason(const k8s::Resource& resource, const OwnedObject& object,
+                           const std::string& path) const {
+    if (resource == k8s::kConfigMaps && path.starts_with("data."))
+      return "the brokers' configuration has changed";
+    if (resource == k8s::kPersistentVolumeClaims && path.ends_with(resources::kRemovalAnnotation)) {
+      const auto reason = removal_reasons_.find(NodeOf(object.meta));
+      if (reason != removal_reasons_.end()) return reason->second;
+    }
+    return fmt::format("{} differs from the desired value", path);
+  }
+
+  void Change(const DesiredObject& desired, const OwnedObject& object) {
+    auto path = FirstDifference(desired.body, *object.body);
+    // Extra fields are normally ignored. The exception is the owner reference of a claim that must outlive the
+    // Cluster.
+    const std::string owners = "metadata.ownerReferences";
+    if (!path && object.meta.ControlledBy(cluster_.meta.uid) && k8s::Find(desired.body, owners) == nullptr)
+      path = owners;
+    if (!path) return;
+    PlannedStep& step = Apply(desired, UpdateReason(desired.resource, object, *path));
+    // Readiness does not wait for the PodDisruptionBudget, which follows the state of the replicas, or for the
+    // metadata of claims and Pods.
+    const bool metadata_only =
+        (desired.resource == k8s::kPersistentVolumeClaims || desired.resource == k8s::kPods) &&
+        path->starts_with("metadata.");
+    step.background = metadata_only || desired.resource == k8s::kPodDisruptionBudgets;
+  }
+
+  void ChangePod(const DesiredObject& desired, const OwnedObject& pod) {
+    const std::string& phase = ReadPodState(pod).phase;
+    if (phase == "Failed" || phase == "Succeeded") {
+      steps_.updates.push_back(DeleteStep(k8s::kPods, pod.meta, "ReplacePod",
+                                          fmt::format("the Pod has terminated in phase {}", phase)));
       return;
     }
-    Delete(desired.resource, pod, "RestartBroker", changes);
-    steps_.back().restarts = state.broker;
-    steps_.back().replacement_pod = std::make_shared<const Json>(desired.body);
-    return;
-  }
-  Change(WithRunningSpec(desired, pod), pod);
-}
-
-void Planner::Prune() {
-  for (const k8s::Resource* resource : kPruned) {
-    const auto objects = live_.find(resource->plural);
-    if (objects == live_.end()) continue;
-    for (const auto& [name, object] : objects->second) {
-      if (wanted_.contains({resource->plural, name}) || object->meta.deleting()) continue;
-      if (!object->meta.ControlledBy(cluster_uid_)) continue;
-      Delete(*resource, *object, "Prune", "the Cluster no longer needs the object");
+    std::string changes = RestartReason(desired.body, pod);
+    if (changes.empty()) {
+      Change(WithRunningSpec(desired, pod), pod);
+    } else if (!desired.blocked_by.empty()) {
+      // Keep the old Pod, because its replacement could not be created yet.
+      Apply(desired, std::move(changes)).description.action = "RestartBroker";
+    } else {
+      RestartNode restart{.node = NodeId(NodeOf(desired)),
+                          .pod = {KeyOf(desired), pod.meta.uid},
+                          .replacement = std::make_shared<const Json>(desired.body)};
+      steps_.restarts.push_back({std::move(restart), std::move(changes)});
     }
   }
-}
+
+  void Prune() {
+    for (const k8s::Resource* resource : kPruned) {
+      for (const auto& [name, object] : ObjectsOfKind(live_, *resource)) {
+        if (wanted_.contains({resource->plural, name}) || object->meta.deleting()) continue;
+        if (!object->meta.ControlledBy(cluster_.meta.uid)) continue;
+        steps_.prunes.push_back(
+            DeleteStep(*resource, object->meta, "Prune", "the Cluster no longer needs the object"));
+      }
+    }
+  }
+
+  const ClusterResource& cluster_;
+  const LiveObjects& live_;
+  const std::map<int32_t, std::string>& removal_reasons_;
+  std::set<std::pair<std::string_view, k8s::ObjectName>> wanted_;
+  ObjectSteps steps_;
+};
 
 }  // namespace
 
-std::vector<PlannedStep> PlanCluster(const std::string& cluster_name, const std::string& cluster_uid,
-                                     const std::vector<DesiredObject>& desired, const LiveObjects& live) {
-  Planner planner(cluster_name, cluster_uid, live);
-  for (const DesiredObject& object : desired) planner.PlanObject(object);
-  planner.Prune();
-  return planner.TakeSteps();
+ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
+                        const LiveObjects& live, const std::map<int32_t, std::string>& removal_reasons) {
+  return ObjectPlanner(cluster, live, removal_reasons).Plan(desired);
+}
+
+PlannedStep ApplyStep(const DesiredObject& desired, std::string reason) {
+  const ObjectKey key = KeyOf(desired);
+  return {.description = {fmt::format("Apply{}", key.resource.kind), ObjectText(key), std::move(reason),
+                          desired.blocked_by},
+          .action = ApplyObject{key, std::make_shared<const Json>(desired.body)},
+          .waiting = !desired.blocked_by.empty()};
 }
 
 }  // namespace dohle::reconcile

@@ -1,8 +1,9 @@
-# Pure logic that chooses the brokers to restart next in a rolling restart.
+# Chooses the nodes to restart next in a rolling restart, and monitors the health of the cluster .
 dohle_library(reconcile_rolling
-  SRCS roll_plan.cc roll_health.cc wave.cc
-  DEPS base)
+  SRCS roll_health.cc roll_monitor.cc roll_plan.cc roll_steps.cc wave.cc
+  DEPS reconcile_membership)
 
 dohle_test(reconcile_rolling_test
-  SRCS roll_plan_test.cc roll_health_test.cc wave_test.cc roll_property_test.cc
+  SRCS controller_roll_test.cc roll_health_test.cc roll_plan_test.cc roll_property_test.cc roll_steps_test.cc
+       wave_test.cc
   DEPS reconcile_rolling)

@@ -1,12 +1,13 @@
-#include "operator/reconcile/rolling/controller_roll.h"
+// Tests the rolling restart of dedicated controllers.
 
 #include <gtest/gtest.h>
 
 #include <map>
 
 #include "operator/reconcile/kafka/testing/test_topology.h"
-#include "operator/reconcile/membership/controller_membership.h"
 #include "operator/reconcile/membership/testing/test_objects.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/rolling/roll_steps.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -24,29 +25,30 @@ class ControllerRollTest : public testing::Test {
   // Returns "restarting now | waiting | why they wait | why brokers wait | why the restart has halted".
   std::string Plan(const Topology* topology, const std::string& hold = "", const std::string& pause = "") {
     const Membership membership = ComputeMembership(cluster_, live_, topology);
-    std::vector<PlannedStep> steps =
-        PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster_, membership, live_, {}), live_);
-    std::vector<PodState> pods = ControllerPods(cluster_, membership, live_);
+    const ObjectSteps objects = PlanObjects(cluster_, DesiredObjects(cluster_, membership, live_, {}), live_);
+    std::vector<PodState> pods = NodePods(cluster_, membership, live_);
     for (PodState& pod : pods) {
-      if (const auto pod_override = pod_states_.find(pod.broker.value()); pod_override != pod_states_.end()) {
+      if (const auto pod_override = pod_states_.find(pod.id.value()); pod_override != pod_states_.end()) {
         pod.ready = false;
         pod.problem_message = pod_override->second;
       }
     }
-    const ControllerRoll roll =
-        PlanControllerRoll({cluster_.spec, membership, pods, topology, [](NodeId) { return false; }, hold,
-                            pause, 600'000, 1'000'000},
-                           &steps);
+    // An outdated broker shows whether the brokers have to wait for the controllers.
+    std::vector<PendingRestart> pending = objects.restarts;
+    pending.push_back({{.node = NodeId(0), .pod = {{k8s::kPods, {"ns", "quickstart-broker-0"}}}}, "test"});
+    const RestartSteps roll = PlanRestarts(
+        {cluster_, membership, pods, topology, [](NodeId) { return false; }, hold, pause, 1'000'000},
+        pending);
     std::string now, later, why;
-    for (const PlannedStep& step : steps) {
-      if (step.restarts == kNoNode) continue;
+    for (const PlannedStep& step : std::span(roll.restarts).first(roll.restarts.size() - 1)) {
       EXPECT_EQ(step.description.action, "RestartController");
-      (step.blocked() ? later : now) += fmt::format("{} ", step.restarts.value());
+      (step.blocked() ? later : now) += fmt::format("{} ", step.restart()->node.value());
       if (step.blocked()) why = step.description.blocked_by;
       EXPECT_EQ(step.blocked(), step.waiting);
-      permits_ += step.action != nullptr ? 1 : 0;
+      permits_ += step.restart()->permit ? 1 : 0;
     }
-    return fmt::format("{}| {}| {} | {} | {}", now, later, why, roll.pause, roll.halted);
+    return fmt::format("{}| {}| {} | {} | {}", now, later, why, roll.restarts.back().description.blocked_by,
+                       roll.halted);
   }
   void RemovePod(int32_t id) { live_["pods"].erase({"ns", fmt::format("quickstart-controller-{}", id)}); }
 
@@ -74,9 +76,10 @@ TEST_F(ControllerRollTest, RestartsOneAtATimeWithActiveControllerLast) {
 TEST_F(ControllerRollTest, RequiresCaughtUpMajority) {
   topology_.SetLag(1002, 60'000);
   EXPECT_EQ(Plan(&*topology_).substr(0, 53), "| 1000 1001 1002 | the quorum needs 2 of its 3 voters");
-  EXPECT_EQ(Plan(nullptr),
-            "| 1000 1001 1002 | no broker answers, so the operator cannot check the quorum | the controllers "
-            "are restarted first | ");
+  EXPECT_EQ(
+      Plan(nullptr),
+      "| 1000 1001 1002 | no broker answers, so the operator cannot check the quorum | no broker answers, "
+      "so the operator cannot check whether the replicas are in sync | ");
 }
 
 TEST_F(ControllerRollTest, RestartsSoleVoter) {
@@ -106,9 +109,8 @@ TEST_F(ControllerRollTest, ReportsWhyRollIsHalted) {
   EXPECT_TRUE(Plan(&*topology_).ends_with("| it can't be started"));
   pod_states_.clear();
   EXPECT_EQ(Plan(&*topology_, "clients notice"),
-            "| 1000 1001 1002 | clients notice | the controllers are restarted first | clients notice");
-  EXPECT_EQ(Plan(&*topology_, "", "voters change"),
-            "| 1000 1001 1002 | voters change | the controllers are restarted first | ");
+            "| 1000 1001 1002 | clients notice | clients notice | clients notice");
+  EXPECT_EQ(Plan(&*topology_, "", "voters change"), "| 1000 1001 1002 | voters change | voters change | ");
 }
 
 TEST_F(ControllerRollTest, DoesNotRestartControllerBeingRemoved) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/reconcile/rolling/roll_plan.h"
+
 namespace dohle::reconcile {
 namespace {
 
@@ -33,17 +35,15 @@ env::Task<void> RollMonitor::RunCanaryIfDue(std::shared_ptr<const ClusterResourc
   roll.probe_result = std::move(probe_result);
 }
 
-std::string RollMonitor::HoldReason(const ClusterObservation& observation,
-                                    const std::vector<RollBroker>& brokers) {
-  Roll& roll = rolls_[observation.cluster->meta.name];
-  RollHealth health;
-  health.now_ms = NowMs();
-  health.in_progress = std::any_of(observation.steps.begin(), observation.steps.end(),
-                                   [](const PlannedStep& step) { return step.restarts != kNoNode; });
-  health.all_ready = std::all_of(brokers.begin(), brokers.end(), [](const auto& b) { return b.ready; });
-  if (observation.observe_status.ok()) {
-    health.leaderless = observation.summary.offline_partitions;
-    health.under_replicated = CountUnderReplicated(observation.topology);
+std::string RollMonitor::HoldReason(const k8s::ObjectName& cluster, bool in_progress,
+                                    std::span<const PodState> brokers, const Topology* topology) {
+  Roll& roll = rolls_[cluster];
+  RollHealth health{.now_ms = NowMs(),
+                    .in_progress = in_progress,
+                    .all_ready = std::ranges::all_of(brokers, &PodState::ready)};
+  if (topology != nullptr) {
+    health.leaderless = std::ranges::count(topology->partitions, kNoNode, &PartitionInfo::leader);
+    health.under_replicated = CountUnderReplicated(*topology);
   }
   if (health.in_progress && !roll.in_progress) roll.max_round_trip = absl::ZeroDuration();
   roll.in_progress = health.in_progress;

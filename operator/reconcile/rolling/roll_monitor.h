@@ -7,16 +7,18 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
-#include <vector>
 
 #include "absl/time/time.h"
 #include "lib/env/clock.h"
 #include "lib/env/task.h"
+#include "operator/reconcile/kafka/canary.h"
 #include "operator/reconcile/kafka/kafka_control.h"
+#include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/rolling/roll_health.h"
-#include "operator/reconcile/rolling/roll_plan.h"
-#include "operator/reconcile/status/cluster_status.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/pod_state.h"
 
 namespace dohle::reconcile {
 
@@ -27,8 +29,10 @@ class RollMonitor {
 
   // Runs a canary probe if the Cluster is in a rolling restart, the canary is enabled, and a probe is due.
   env::Task<void> RunCanaryIfDue(std::shared_ptr<const ClusterResource> cluster, std::string bootstrap);
-  // Records an observation. Returns why no further broker may restart, or "" if the Cluster is healthy.
-  std::string HoldReason(const ClusterObservation& observation, const std::vector<RollBroker>& brokers);
+  // Records an observation. Returns why no further node may restart, or "" if the Cluster is healthy.
+  // `in_progress` is true if some node needs a restart. `topology` is null if the cluster could not be observed.
+  std::string HoldReason(const k8s::ObjectName& cluster, bool in_progress, std::span<const PodState> brokers,
+                         const Topology* topology);
 
   // Returns true if the Cluster was in a rolling restart at the last call of HoldReason().
   bool IsRolling(const k8s::ObjectName& cluster) const;

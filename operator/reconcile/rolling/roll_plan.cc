@@ -1,16 +1,20 @@
 #include "operator/reconcile/rolling/roll_plan.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
-#include <optional>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/rolling/wave.h"
+#include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -23,49 +27,51 @@ bool IsUnderReplicated(const PartitionInfo& partition) {
                      [&](NodeId id) { return !Has(partition.in_sync, id) && !Has(partition.adding, id); });
 }
 
-class Planner {
+class RollPlanner {
  public:
-  Planner(const std::vector<RollBroker>& brokers, const Topology* topology, const RollLimits& limits,
-          int64_t now_ms)
-      : brokers_(brokers), topology_(topology), limits_(limits), now_ms_(now_ms) {
+  RollPlanner(const std::vector<RollNode>& nodes, const Topology* topology, const RollLimits& limits,
+              int64_t now_ms)
+      : nodes_(nodes),
+        controllers_(!nodes.empty() && resources::IsDedicated(nodes.front().id.value())),
+        topology_(topology),
+        limits_(limits),
+        now_ms_(now_ms) {
     if (topology == nullptr) return;
     for (const BrokerInfo& info : topology->brokers) {
       if (!info.fenced) unfenced_.insert(info.id);
     }
   }
 
-  RollPlan Plan(const std::string& hold) {
-    const bool any = std::any_of(brokers_.begin(), brokers_.end(), [](const auto& b) { return b.restart; });
-    if (!any) {
-      if (WaitReason().empty()) PlanPreferredElections(/*all=*/false);
+  RollPlan Plan(const std::string& hold, const std::string& pause) {
+    if (std::ranges::none_of(nodes_, &RollNode::restart)) {
+      if (!controllers_ && WaitReason().empty()) PlanPreferredElections(/*all=*/false);
       return std::move(plan_);
     }
-    if (brokers_.size() == 1 && !brokers_.front().changing && !brokers_.front().deleting) {
-      SetWave({brokers_.front().id}, false, "this is the only broker");
+    if (!controllers_ && nodes_.size() == 1 && !nodes_.front().changing && !nodes_.front().deleting) {
+      SetWave({nodes_.front().id}, false, "this is the only broker");
       return std::move(plan_);
     }
-    SelectDownBrokers();
+    SelectDownNodes();
     plan_.wait_reason = WaitReason();
     plan_.halted = HaltReason();
     if (!plan_.wave.empty()) {
+      if (controllers_) plan_.wait_reason = "the controllers that are not ready restart first";
       if (plan_.wait_reason.empty()) plan_.wait_reason = "the brokers that serve no clients restart first";
       return std::move(plan_);
     }
-    if (!hold.empty()) {
-      if (plan_.wait_reason.empty()) plan_.wait_reason = hold;
-      if (plan_.halted.empty()) plan_.halted = hold;
-    }
+    if (plan_.halted.empty()) plan_.halted = hold;
+    if (plan_.wait_reason.empty()) plan_.wait_reason = hold.empty() ? pause : hold;
     if (!plan_.wait_reason.empty()) {
-      SelectUnreadyBroker();
+      if (!controllers_) SelectUnreadyBroker();
       return std::move(plan_);
     }
-    PlanPreferredElections(/*all=*/true);
-    if (!plan_.preferred_elections.empty()) {
-      plan_.wait_reason = fmt::format("the preferred replica must first take over the leadership of {}",
-                                      CountText(plan_.preferred_elections.size(), "partition"));
-      return std::move(plan_);
+    DOHLE_CHECK(topology_ != nullptr && std::ranges::all_of(nodes_, &RollNode::ready));
+    if (controllers_) {
+      SelectController();
+    } else {
+      SelectBrokers();
     }
-    SelectWave();
+    DOHLE_CHECK(!plan_.wait_reason.empty() && (plan_.wave.empty() || plan_.needs_permit));
     return std::move(plan_);
   }
 
@@ -73,66 +79,68 @@ class Planner {
   void SetWave(std::vector<NodeId> wave, bool needs_permit, std::string reason) {
     plan_.wave = std::move(wave);
     plan_.needs_permit = needs_permit;
-    plan_.wave_reason = std::move(reason);
+    if (!controllers_) plan_.wave_reason = std::move(reason);
   }
-  int64_t Age(const RollBroker& broker) const { return broker.since_ms > 0 ? now_ms_ - broker.since_ms : 0; }
-  // Returns true if the broker is known not to serve any client.
-  bool IsDown(const RollBroker& broker) const {
-    return topology_ != nullptr && !broker.ready && !unfenced_.contains(broker.id);
+  int64_t Age(const RollNode& node) const { return node.since_ms > 0 ? now_ms_ - node.since_ms : 0; }
+  static bool IsChanging(const RollNode& node) { return node.deleting || node.changing || !node.pod; }
+
+  bool IsCaughtUpVoter(NodeId id) const {
+    const QuorumVoter* voter = FindVoter(*topology_, id);
+    return voter != nullptr && CaughtUpWithin(*voter, kVoterLagLimitMs);
   }
 
-  // Selects the outdated brokers that are already down. Restarting them costs no availability, and the new
+  // Returns true if the topology shows that a broker serves clients, or that a controller serves the quorum.
+  bool IsKnownToServe(NodeId id) const {
+    return topology_ != nullptr && (controllers_ ? IsCaughtUpVoter(id) : unfenced_.contains(id));
+  }
+
+  // Selects the outdated nodes that are already down. Restarting them costs no availability, and the new
   // configuration may be what repairs them.
-  void SelectDownBrokers() {
-    std::vector<NodeId> dead;
-    bool any_ready = false;
-    for (const RollBroker& broker : brokers_) {
-      any_ready |= broker.ready;
-      if (!broker.restart || broker.deleting || broker.changing || !broker.pod || broker.ready) continue;
-      if (topology_ == nullptr || IsDown(broker)) dead.push_back(broker.id);
+  void SelectDownNodes() {
+    std::vector<NodeId> down;
+    for (const RollNode& node : nodes_) {
+      if (node.restart && !node.ready && !IsChanging(node) && !IsKnownToServe(node.id))
+        down.push_back(node.id);
     }
-    if (dead.empty()) return;
+    if (down.empty()) return;
     if (topology_ != nullptr) {
-      Wave wave = NextWave(*topology_, dead, dead.size());
-      SetWave(std::move(wave.brokers), false, "the broker serves no clients");
-      return;
+      if (!controllers_) down = NextWave(*topology_, down, down.size()).brokers;
+      return SetWave(std::move(down), false, "the broker serves no clients");
     }
-    // Without a topology, it is unknown whether these brokers serve. Restart all of them if no broker is
-    // ready, and otherwise one at a time.
-    const bool any_restarting = std::any_of(brokers_.begin(), brokers_.end(), [](const RollBroker& b) {
-      return b.deleting || b.changing || !b.pod;
-    });
-    if (any_ready && any_restarting) return;
-    if (any_ready) dead.resize(1);
-    SetWave(std::move(dead), false, "the Pod is not ready");
+    // Without a topology, it is unknown whether these nodes serve. Restart all of them if no node is ready, and
+    // otherwise one at a time.
+    if (std::ranges::any_of(nodes_, &RollNode::ready)) {
+      if (std::ranges::any_of(nodes_, IsChanging)) return;
+      down.resize(1);
+    }
+    SetWave(std::move(down), false, "the Pod is not ready");
   }
 
   // Selects an outdated broker whose Pod has been unready for a while. Its old configuration may be the
   // cause, and waiting for it would then block the rolling restart forever.
   void SelectUnreadyBroker() {
-    if (topology_ == nullptr) return;
-    for (const RollBroker& broker : brokers_) {
-      if (broker.deleting || broker.changing || !broker.pod) return;
-    }
-    for (const RollBroker& broker : brokers_) {
-      if (!broker.restart || broker.ready || Age(broker) < kSettleMs) continue;
-      return SetWave({broker.id}, true, "the Pod is not ready, which the new configuration may fix");
+    if (topology_ == nullptr || std::ranges::any_of(nodes_, IsChanging)) return;
+    for (const RollNode& node : nodes_) {
+      if (!node.restart || node.ready || Age(node) < kSettleMs) continue;
+      return SetWave({node.id}, true, "the Pod is not ready, which the new configuration may fix");
     }
   }
 
   std::string WaitReason() const {
-    for (const RollBroker& broker : brokers_) {
-      const int32_t id = broker.id.value();
-      if (broker.deleting) return fmt::format("broker {} is being restarted", id);
-      if (broker.changing) return fmt::format("the Pod of broker {} is changing", id);
-      if (!broker.pod) return fmt::format("broker {} has no Pod yet", id);
-      if (!broker.ready) return fmt::format("broker {} is not ready", id);
+    for (const RollNode& node : nodes_) {
+      const std::string name = resources::NodeText(node.id.value());
+      if (node.deleting) return fmt::format("{} is being restarted", name);
+      if (node.changing) return fmt::format("the Pod of {} is changing", name);
+      if (!node.pod) return fmt::format("{} has no Pod yet", name);
+      if (!node.ready) return fmt::format("{} is not ready", name);
     }
+    if (controllers_)
+      return topology_ == nullptr ? "no broker answers, so the operator cannot check the quorum" : "";
     if (topology_ == nullptr)
       return "no broker answers, so the operator cannot check whether the replicas are in sync";
-    for (const RollBroker& broker : brokers_) {
-      if (!unfenced_.contains(broker.id))
-        return fmt::format("broker {} is not registered or is fenced", broker.id.value());
+    for (const RollNode& node : nodes_) {
+      if (!unfenced_.contains(node.id))
+        return fmt::format("broker {} is not registered or is fenced", node.id.value());
     }
     return PartitionWaitReason();
   }
@@ -159,12 +167,12 @@ class Planner {
   }
 
   std::string HaltReason() const {
-    for (const RollBroker& broker : brokers_) {
-      if (broker.ready) continue;
-      if (!broker.problem.empty()) return broker.problem;
-      if (Age(broker) > limits_.ready_timeout_ms)
-        return fmt::format("broker {} has not been ready for {}", broker.id.value(),
-                           RoughDuration(Age(broker)));
+    for (const RollNode& node : nodes_) {
+      if (node.ready) continue;
+      if (!node.problem.empty()) return node.problem;
+      if (Age(node) > limits_.ready_timeout_ms)
+        return fmt::format("{} has not been ready for {}", resources::NodeText(node.id.value()),
+                           RoughDuration(Age(node)));
     }
     return "";
   }
@@ -173,9 +181,8 @@ class Planner {
   // The latter avoids undoing leadership changes that are unrelated to the rolling restart.
   void PlanPreferredElections(bool all) {
     absl::flat_hash_set<NodeId> due;
-    for (const RollBroker& broker : brokers_) {
-      if (all || (broker.since_ms > 0 && Age(broker) < limits_.leader_restore_window_ms))
-        due.insert(broker.id);
+    for (const RollNode& node : nodes_) {
+      if (all || (node.since_ms > 0 && Age(node) < limits_.leader_restore_window_ms)) due.insert(node.id);
     }
     for (const PartitionInfo& partition : topology_->partitions) {
       if (partition.replicas.empty() || partition.reassigned()) continue;
@@ -188,13 +195,15 @@ class Planner {
 
   // The active controller goes into the last wave, because each failover briefly leaves the cluster without a
   // controller.
-  void SelectWave() {
-    std::vector<NodeId> candidates;
-    for (const RollBroker& broker : brokers_) {
-      if (broker.restart) candidates.push_back(broker.id);
+  void SelectBrokers() {
+    PlanPreferredElections(/*all=*/true);
+    if (!plan_.preferred_elections.empty()) {
+      plan_.wait_reason = fmt::format("the preferred replica must first take over the leadership of {}",
+                                      CountText(plan_.preferred_elections.size(), "partition"));
+      return;
     }
     const NodeId controller = topology_->quorum.leader;
-    Wave wave = NextWave(*topology_, candidates, static_cast<size_t>(std::max(1, limits_.max_unavailable)),
+    Wave wave = NextWave(*topology_, Outdated(), static_cast<size_t>(std::max(1, limits_.max_unavailable)),
                          controller);
     if (wave.brokers.empty()) {
       plan_.wait_reason = wave.reason;
@@ -212,7 +221,39 @@ class Planner {
                                     plan_.wave.size() == 1 ? "broker" : "brokers", ids, wave.waves_after);
   }
 
-  const std::vector<RollBroker>& brokers_;
+  std::vector<NodeId> Outdated() const {
+    std::vector<NodeId> ids;
+    for (const RollNode& node : nodes_) {
+      if (node.restart) ids.push_back(node.id);
+    }
+    return ids;
+  }
+
+  // Returns why the quorum cannot spare the controller `id`, or "". A quorum of one or two voters never can, so
+  // its voters restart as soon as the others are caught up.
+  std::string QuorumBlocker(NodeId id) const {
+    const std::vector<QuorumVoter>& voters = topology_->quorum.voters;
+    if (voters.size() > 2) return RestartBlocker(*topology_, id);
+    for (const QuorumVoter& voter : voters) {
+      if (voter.id != id && !IsCaughtUpVoter(voter.id))
+        return fmt::format("voter {} has not caught up with the quorum leader", voter.id.value());
+    }
+    return "";
+  }
+
+  void SelectController() {
+    const std::vector<NodeId> outdated = Outdated();
+    const NodeId next =
+        outdated.size() > 1 && outdated[0] == topology_->quorum.leader ? outdated[1] : outdated[0];
+    plan_.wait_reason = QuorumBlocker(next);
+    if (!plan_.wait_reason.empty()) return;
+    SetWave({next}, true, "");
+    plan_.wait_reason = fmt::format("controller {} must restart first (remaining controllers: {})",
+                                    next.value(), outdated.size() - 1);
+  }
+
+  const std::vector<RollNode>& nodes_;
+  const bool controllers_;  // True if the nodes are dedicated controllers.
   const Topology* const topology_;
   const RollLimits& limits_;
   const int64_t now_ms_;
@@ -222,9 +263,17 @@ class Planner {
 
 }  // namespace
 
-RollPlan PlanRoll(const std::vector<RollBroker>& brokers, const Topology* topology, const RollLimits& limits,
-                  int64_t now_ms, const std::string& hold) {
-  return Planner(brokers, topology, limits, now_ms).Plan(hold);
+RollPlan PlanRoll(const std::vector<RollNode>& nodes, const Topology* topology, const RollLimits& limits,
+                  int64_t now_ms, const std::string& hold, const std::string& pause) {
+  RollPlan plan = RollPlanner(nodes, topology, limits, now_ms).Plan(hold, pause);
+  for (const NodeId id : plan.wave) {
+    const auto node = std::ranges::find(nodes, id, &RollNode::id);
+    DOHLE_CHECK(node != nodes.end() && node->restart);
+    // Only a cluster's sole broker restarts while it is ready without asking the active controller.
+    DOHLE_CHECK(!node->ready || plan.needs_permit || nodes.size() == 1);
+  }
+  DOHLE_CHECK(plan.wave.empty() || plan.preferred_elections.empty());
+  return plan;
 }
 
 int64_t CountUnderReplicated(const Topology& topology) {

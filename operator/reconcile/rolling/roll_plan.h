@@ -1,12 +1,12 @@
-// Plans the next step of a rolling restart: which brokers restart now, and why the others wait. A "wave" is a
-// set of brokers that restart at the same time.
+// Plans the next step of a rolling restart: which nodes restart now, and why the others wait. A "wave" is a
+// set of nodes that restart at the same time. A wave of brokers is as large as the partitions and the quorum
+// allow (see wave.h). Dedicated controllers restart one at a time.
 //
 // The functions are pure and derive all progress from the observed state, so a restarted operator continues
 // where the previous one stopped.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,34 +15,34 @@
 
 namespace dohle::reconcile {
 
-struct RollBroker {
+struct RollNode {
   NodeId id = kNoNode;
-  bool pod = true;        // True if the broker has a Pod.
+  bool pod = true;        // True if the node has a Pod.
   bool ready = false;     // True if the Pod is ready and is not being deleted.
   bool deleting = false;  // True if the Pod is being deleted.
   int64_t since_ms = 0;   // The wall-clock time at which `ready` last changed, or 0 if unknown.
   bool restart = false;   // True if the Pod differs from the desired state and needs a restart.
   bool changing = false;  // True if the operator has changed the Pod but has not observed the change yet.
-  // The reason why the broker will not become ready without help, or "" if no reason is known.
+  // The reason why the node will not become ready without help, or "" if no reason is known.
   std::string problem;
 };
 
 struct RollLimits {
   // The maximum number of brokers in one wave.
   int32_t max_unavailable = 1;
-  // The rolling restart is reported as halted if a broker is not ready for this long.
+  // The rolling restart is reported as halted if a node is not ready for this long.
   int64_t ready_timeout_ms = 600'000;
   // After the last wave, leadership is returned to the brokers that became ready within this time.
   int64_t leader_restore_window_ms = 600'000;
 };
 
 struct RollPlan {
-  std::vector<NodeId> wave;  // The brokers to restart now, in this order.
-  // True if the brokers of the wave are serving clients. Each of them then needs a restart permit from the
-  // active controller.
+  std::vector<NodeId> wave;  // The nodes to restart now, in this order.
+  // True if clients or the quorum depend on the nodes of the wave. Each of them then needs a restart permit from
+  // the active controller.
   bool needs_permit = false;
-  std::string wave_reason;  // The reason why these brokers were chosen.
-  std::string wait_reason;  // The reason why the remaining brokers may not restart yet.
+  std::string wave_reason;  // The reason why these brokers were chosen, or "" for controllers.
+  std::string wait_reason;  // The reason why the remaining nodes may not restart yet.
   // The partitions (topic and index) whose preferred leader must be elected before the next wave starts. Such
   // elections also follow the last wave.
   std::vector<std::pair<std::string, int32_t>> preferred_elections;
@@ -50,15 +50,15 @@ struct RollPlan {
   std::string halted;
 };
 
-// Returns the next step. Brokers that are already down restart first, and the active controller restarts
-// last.
+// Returns the next step. Nodes that are already down restart first, and the active controller restarts last.
 //
-// `brokers` lists the desired brokers, sorted by ID. `topology` must have been observed before `brokers`, and
-// it is null if the cluster could not be observed. `now_ms` is the wall-clock time. A non-empty `hold` (see
-// roll_health.h) is a reason not to restart ready brokers, regardless of the topology. The broker of a
-// single-broker cluster is restarted without any of these checks.
-RollPlan PlanRoll(const std::vector<RollBroker>& brokers, const Topology* topology, const RollLimits& limits,
-                  int64_t now_ms, const std::string& hold = "");
+// `nodes` lists the desired nodes of one role, sorted by ID. `topology` must have been observed before `nodes`,
+// and it is null if the cluster could not be observed. `now_ms` is the wall-clock time. `hold` and `pause` are
+// reasons not to restart ready nodes regardless of the topology, or "". `hold` is a problem (see roll_health.h)
+// and is reported as a halt. `pause` is another operation that has precedence. The broker of a single-broker
+// cluster is restarted without any of these checks.
+RollPlan PlanRoll(const std::vector<RollNode>& nodes, const Topology* topology, const RollLimits& limits,
+                  int64_t now_ms, const std::string& hold = "", const std::string& pause = "");
 
 // Returns the number of under-replicated partitions. Replicas that a reassignment is adding are ignored.
 int64_t CountUnderReplicated(const Topology& topology);

@@ -18,13 +18,13 @@ class RollPlanTest : public ::testing::Test {
   std::string Plan(const std::string& hold = "") const {
     return ToText(PlanRoll(brokers_, &topology_, limits_, kNowMs, hold));
   }
-  RollBroker& broker(size_t id) { return brokers_[id]; }
+  RollNode& broker(size_t id) { return brokers_[id]; }
   void Restarted(std::initializer_list<size_t> ids) {
     for (const size_t id : ids) brokers_[id].restart = false;
   }
 
   Topology topology_;
-  std::vector<RollBroker> brokers_;
+  std::vector<RollNode> brokers_;
   RollLimits limits_;
 };
 
@@ -60,7 +60,7 @@ TEST(RollOfRacksTest, RestartsControllerWithItsRack) {
     }
   }
   AddTopic(topology, "t", 2, all);
-  std::vector<RollBroker> brokers = TestBrokers(9);
+  std::vector<RollNode> brokers = TestBrokers(9);
   RollLimits limits;
   limits.max_unavailable = 3;
   const auto next = [&] {
@@ -151,7 +151,7 @@ TEST_F(RollPlanTest, RestartsOnlyUnreadyBrokersWithoutTopology) {
   EXPECT_EQ(ToText(PlanRoll(brokers_, nullptr, limits_, kNowMs)),
             "restart 2 (no permit): the Pod is not ready\n"
             "others: broker 2 is not ready\n");
-  for (RollBroker& broker : brokers_) broker.ready = false;
+  for (RollNode& broker : brokers_) broker.ready = false;
   EXPECT_EQ(ToText(PlanRoll(brokers_, nullptr, limits_, kNowMs)),
             "restart 0 1 2 3 4 5 (no permit): the Pod is not ready\n"
             "others: broker 0 is not ready\n");

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <array>
 #include <random>
 
 #include "lib/env/posix/testing/test_seed.h"
@@ -25,8 +24,8 @@ class RolledCluster {
 
   int Chance(int below) { return static_cast<int>(random_() % static_cast<uint64_t>(below)); }
   const Topology& topology() const { return topology_; }
-  std::vector<RollBroker>& brokers() { return brokers_; }
-  const std::vector<RollBroker>& brokers() const { return brokers_; }
+  std::vector<RollNode>& brokers() { return brokers_; }
+  const std::vector<RollNode>& brokers() const { return brokers_; }
   bool done() const {
     return std::none_of(brokers_.begin(), brokers_.end(),
                         [](const auto& b) { return b.restart || !b.ready; });
@@ -47,7 +46,7 @@ class RolledCluster {
   // Advances time. Stopped brokers return at random, and their replicas rejoin the ISR later.
   void Step() {
     for (size_t i = 0; i < brokers_.size(); ++i) {
-      RollBroker& broker = brokers_[i];
+      RollNode& broker = brokers_[i];
       if (broker.ready || Chance(2) == 0) continue;
       broker.deleting = false;
       broker.ready = true;
@@ -74,7 +73,7 @@ class RolledCluster {
 
  private:
   void Stop(NodeId id, bool restart_done) {
-    RollBroker& broker = brokers_[static_cast<size_t>(id.value())];
+    RollNode& broker = brokers_[static_cast<size_t>(id.value())];
     broker.ready = false;
     broker.deleting = true;
     if (restart_done) broker.restart = false;
@@ -114,7 +113,7 @@ class RolledCluster {
   }
 
   Topology topology_;
-  std::vector<RollBroker> brokers_;
+  std::vector<RollNode> brokers_;
   std::vector<NodeId> last_;  // For each partition with an empty ISR, its last in-sync replica.
   std::mt19937_64 random_;
 };

@@ -1,128 +1,96 @@
 #include "operator/reconcile/rolling/roll_steps.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
-#include "operator/resources/names.h"
 
 namespace dohle::reconcile {
 namespace {
 
-// This key exists only in Dohle. The active controller grants or refuses the change.
-constexpr const char* kRestartPermit = "dohle.restart.permit.until.ms";
-// The duration of a permit in addition to the termination grace period.
-constexpr int64_t kPermitMs = 60'000;
-constexpr int64_t kMaxPermitDurationMs = 15 * 60'000;  // The controller grants no longer permits.
-
-template <typename Action>
-bool HasAction(const PlannedStep& step) {
-  return step.action != nullptr && std::holds_alternative<Action>(*step.action);
-}
-
 PlannedStep Election(const RollPlan& roll, const ClusterResource& cluster) {
-  PlannedStep step;
-  step.kind = PlannedStep::Kind::kKafka;
-  step.resource = k8s::kClusters;
-  step.name = cluster.meta.name;
-  step.action = std::make_shared<const KafkaAction>(ElectPreferredLeaders{roll.preferred_elections});
-  step.description.action = "ElectLeaders";
-  step.description.object = "Cluster/" + cluster.meta.name.name;
-  step.description.reason =
+  const auto& [topic, partition] = roll.preferred_elections.front();
+  const std::string reason =
       fmt::format("the preferred replica takes over the leadership of {}, such as {}-{}",
-                  CountText(roll.preferred_elections.size(), "partition"),
-                  roll.preferred_elections.front().first, roll.preferred_elections.front().second);
-  return step;
+                  CountText(roll.preferred_elections.size(), "partition"), topic, partition);
+  return {{"ElectLeaders", ObjectText(cluster), reason},
+          KafkaAction(ElectPreferredLeaders{roll.preferred_elections})};
 }
 
-// Sorts the steps of `wave` into the wave's order. All other steps keep their positions.
-void Order(const std::vector<NodeId>& wave, std::vector<PlannedStep>* steps) {
-  const auto wave_position = [&](const PlannedStep& step) {
-    return std::find(wave.begin(), wave.end(), step.restarts) - wave.begin();
-  };
-  std::vector<PlannedStep> wave_steps;
-  for (PlannedStep& step : *steps) {
-    if (step.restarts != kNoNode && wave_position(step) < std::ssize(wave)) wave_steps.push_back(step);
-  }
-  std::stable_sort(wave_steps.begin(), wave_steps.end(), [&](const PlannedStep& a, const PlannedStep& b) {
-    return wave_position(a) < wave_position(b);
+RestartSteps PlanRestartsOfRole(const RestartInput& input, Role role, std::vector<PendingRestart> pending,
+                                const std::string& pause) {
+  std::erase_if(pending, [&](const PendingRestart& restart) {
+    const int32_t id = restart.action.node.value();
+    return resources::RoleOf(id) != role || (role == Role::kController && input.membership.IsLeaving(id));
   });
-  auto next = wave_steps.begin();
-  for (PlannedStep& step : *steps) {
-    if (step.restarts != kNoNode && wave_position(step) < std::ssize(wave)) step = std::move(*next++);
-  }
+  const std::vector<RollNode> nodes = RollNodes(WithRole(input.pods, role), pending, input.changing);
+  const api::ClusterSpec& spec = input.cluster.spec;
+  const RollLimits limits{
+      .max_unavailable = MaxUnavailable(spec.roll.max_unavailable, static_cast<int32_t>(nodes.size())),
+      .ready_timeout_ms = spec.roll.ready_timeout_seconds * int64_t{1000}};
+  const RollPlan roll = PlanRoll(nodes, input.topology, limits, input.now_ms, input.hold, pause);
+  DOHLE_CHECK(role == Role::kBroker || !roll.needs_permit || roll.wave.size() == 1);
+  return StepsOfRoll(roll, pending, input.cluster, input.now_ms);
 }
 
 }  // namespace
 
-std::shared_ptr<const KafkaAction> RestartPermit(NodeId broker, const api::ClusterSpec& spec,
-                                                 int64_t now_ms) {
-  const int64_t length_ms = std::min(kPermitMs + spec.termination_grace_period_seconds * int64_t{1000},
-                                     kMaxPermitDurationMs - kPermitMs);
-  AlterConfigs::Change change;
-  change.kind = AlterConfigs::Kind::kBroker;
-  change.name = fmt::format("{}", broker.value());
-  change.key = kRestartPermit;
-  change.value = fmt::format("{}", now_ms + length_ms);
-  change.forward_to_controller = resources::IsDedicated(broker.value());
-  AlterConfigs action;
-  action.changes.push_back(std::move(change));
-  return std::make_shared<const KafkaAction>(std::move(action));
+RestartSteps PlanRestarts(const RestartInput& input, const std::vector<PendingRestart>& pending) {
+  RestartSteps controllers = PlanRestartsOfRole(input, Role::kController, pending, input.pause);
+  DOHLE_CHECK(controllers.elections.empty());
+  const bool controllers_first = input.pause.empty() && !controllers.restarts.empty();
+  RestartSteps steps = PlanRestartsOfRole(
+      input, Role::kBroker, pending, controllers_first ? "the controllers are restarted first" : input.pause);
+  steps.restarts = Concatenate(std::move(controllers.restarts), std::move(steps.restarts));
+  if (steps.halted.empty()) steps.halted = controllers.halted;
+  return steps;
 }
 
-std::vector<RollBroker> RollBrokers(const std::vector<PodState>& pods, const std::vector<PlannedStep>& steps,
-                                    const std::function<bool(const std::string& pod)>& changing,
-                                    const std::string& cluster_name) {
-  std::vector<RollBroker> brokers;
+std::vector<RollNode> RollNodes(std::span<const PodState> pods, const std::vector<PendingRestart>& pending,
+                                const std::function<bool(NodeId)>& changing) {
+  std::vector<RollNode> nodes;
   for (const PodState& pod : pods) {
-    RollBroker& broker = brokers.emplace_back();
-    broker.id = pod.broker;
-    broker.pod = !pod.name.empty();
-    broker.ready = pod.ready;
-    broker.deleting = pod.deleting;
-    broker.since_ms = pod.ready_since_ms;
-    broker.problem = pod.problem_message;
-    broker.changing = changing(resources::PodName(cluster_name, broker.id.value()));
-    broker.restart = std::any_of(steps.begin(), steps.end(),
-                                 [&](const PlannedStep& step) { return step.restarts == broker.id; });
+    const bool outdated = std::ranges::any_of(
+        pending, [&](const PendingRestart& restart) { return restart.action.node == pod.id; });
+    nodes.push_back({.id = pod.id,
+                     .pod = !pod.name.empty(),
+                     .ready = pod.ready,
+                     .deleting = pod.deleting,
+                     .since_ms = pod.ready_since_ms,
+                     .restart = outdated,
+                     .changing = changing(pod.id),
+                     .problem = pod.problem_message});
   }
-  return brokers;
+  return nodes;
 }
 
-RollLimits LimitsOf(const api::ClusterSpec& spec, int32_t brokers) {
-  RollLimits limits;
-  limits.max_unavailable = MaxUnavailable(spec.roll.max_unavailable, brokers);
-  limits.ready_timeout_ms = spec.roll.ready_timeout_seconds * int64_t{1000};
-  return limits;
-}
-
-void ApplyRoll(const RollPlan& roll, const ClusterResource& cluster, int64_t now_ms,
-               std::vector<PlannedStep>* steps) {
-  Order(roll.wave, steps);
-  for (PlannedStep& step : *steps) {
-    if (step.restarts == kNoNode || resources::IsDedicated(step.restarts.value())) continue;
-    if (std::find(roll.wave.begin(), roll.wave.end(), step.restarts) != roll.wave.end()) {
-      step.description.reason += "; " + roll.wave_reason;
-      if (roll.needs_permit) step.action = RestartPermit(step.restarts, cluster.spec, now_ms);
-    } else {
+RestartSteps StepsOfRoll(const RollPlan& roll, const std::vector<PendingRestart>& pending,
+                         const ClusterResource& cluster, int64_t now_ms) {
+  std::vector<PendingRestart> wave;
+  for (const NodeId id : roll.wave) {
+    std::ranges::copy_if(pending, std::back_inserter(wave),
+                         [&](const PendingRestart& restart) { return restart.action.node == id; });
+  }
+  RestartSteps steps{.halted = roll.halted};
+  if (!roll.preferred_elections.empty()) steps.elections.push_back(Election(roll, cluster));
+  auto next = wave.begin();
+  for (const PendingRestart& restart : pending) {
+    if (!Has(roll.wave, restart.action.node)) {
+      PlannedStep& step = steps.restarts.emplace_back(RestartStep(restart));
       step.waiting = true;
       step.description.blocked_by = roll.wait_reason;
+      continue;
     }
+    if (!roll.wave_reason.empty()) next->reason += "; " + roll.wave_reason;
+    if (roll.needs_permit) next->action.permit = RestartPermit(next->action.node, cluster.spec, now_ms);
+    steps.restarts.push_back(RestartStep(std::move(*next++)));
   }
-  if (!roll.preferred_elections.empty()) steps->insert(steps->begin(), Election(roll, cluster));
-}
-
-void DropMovesDuringRoll(const std::vector<PlannedStep>& steps, bool leaving,
-                         std::vector<PlannedStep>* moves) {
-  const bool restarts = std::any_of(steps.begin(), steps.end(),
-                                    [](const PlannedStep& step) { return step.restarts != kNoNode; });
-  const bool elects = std::any_of(steps.begin(), steps.end(), HasAction<ElectPreferredLeaders>);
-  std::erase_if(*moves, [&](const PlannedStep& step) {
-    if (HasAction<ElectPreferredLeaders>(step)) return elects || (restarts && !leaving);
-    return HasAction<ReassignPartitions>(step) && restarts && !leaving;
-  });
+  DOHLE_CHECK(next == wave.end());
+  return steps;
 }
 
 }  // namespace dohle::reconcile

@@ -1,43 +1,51 @@
-// Pure functions that connect the rolling restart planner (rolling/roll_plan.h) to the plan of a Cluster.
-// They decide which of the pending restarts run now.
+// Decides which of the pending restarts of a Cluster run now, with the planner in roll_plan.h. The dedicated
+// controllers restart before the brokers, so that a change that prevents a node from starting is detected before
+// it affects clients. All functions are pure.
 #pragma once
 
 #include <cstdint>
 #include <functional>
-#include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
-#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/rolling/roll_plan.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/pod_state.h"
 
 namespace dohle::reconcile {
 
-// Builds the input of PlanRoll(). `pods` must be sorted by broker ID. `changing` returns true if the operator
-// has changed a Pod and has not observed the change yet.
-std::vector<RollBroker> RollBrokers(const std::vector<PodState>& pods, const std::vector<PlannedStep>& steps,
-                                    const std::function<bool(const std::string& pod)>& changing,
-                                    const std::string& cluster_name);
+// The references must outlive the call of PlanRestarts().
+struct RestartInput {
+  const ClusterResource& cluster;
+  const Membership& membership;
+  std::span<const PodState> pods;      // The result of NodePods().
+  const Topology* topology = nullptr;  // Null if the cluster could not be observed.
+  // Returns true if the operator has changed the node's Pod and has not observed the change yet.
+  std::function<bool(NodeId)> changing;
+  std::string hold, pause;  // See PlanRoll().
+  int64_t now_ms = 0;       // The wall-clock time.
+};
 
-RollLimits LimitsOf(const api::ClusterSpec& spec, int32_t brokers);
+struct RestartSteps {
+  PlannedSteps elections;  // The preferred leader elections that precede the next wave, if any.
+  PlannedSteps restarts;
+  std::string halted;  // A problem that must be resolved before the rolling restart can continue, or "".
+};
 
-// Applies `roll` to the restart steps. The steps of the current wave are put into its order and get their
-// restart permits, and all other restarts wait. Preferred leader elections are inserted at the front.
-// Dedicated controllers are skipped, because controller_roll.h handles them. `now_ms` is the wall-clock time.
-void ApplyRoll(const RollPlan& roll, const ClusterResource& cluster, int64_t now_ms,
-               std::vector<PlannedStep>* steps);
+// Returns a step for each of the `pending` restarts, except for those of controllers that are being removed.
+RestartSteps PlanRestarts(const RestartInput& input, const std::vector<PendingRestart>& pending);
 
-// Removes the steps from `moves` that conflict with the rolling restart in `steps`, to which ApplyRoll() must
-// have been applied. Replicas do not move during a rolling restart, unless brokers are being removed
-// (`leaving`). Leaders are not elected twice.
-void DropMovesDuringRoll(const std::vector<PlannedStep>& steps, bool leaving,
-                         std::vector<PlannedStep>* moves);
+// Builds the input of PlanRoll() for `pods`. `changing` is RestartInput::changing.
+std::vector<RollNode> RollNodes(std::span<const PodState> pods, const std::vector<PendingRestart>& pending,
+                                const std::function<bool(NodeId)>& changing);
 
-// Returns the request for a restart permit, with which the active controller confirms that a broker or
-// dedicated controller may stop (see dohle.restart.permit.until.ms). `now_ms` is the wall-clock
-// time.
-std::shared_ptr<const KafkaAction> RestartPermit(NodeId broker, const api::ClusterSpec& spec, int64_t now_ms);
+// Returns the steps that carry out `roll`. The restarts of its wave are in the order of the wave and have their
+// permits. All other `pending` restarts keep their positions and wait. `now_ms` is the wall-clock time.
+RestartSteps StepsOfRoll(const RollPlan& roll, const std::vector<PendingRestart>& pending,
+                         const ClusterResource& cluster, int64_t now_ms);
 
 }  // namespace dohle::reconcile

@@ -15,27 +15,24 @@ class ClusterRollTest : public testing::Test {
  protected:
   ClusterRollTest() : live_(ConvergedObjects(TestCluster(kThree))) {}
 
-  std::vector<PlannedStep> Steps() const {
-    return PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster_, live_, {}), live_);
+  std::vector<PendingRestart> Pending() const {
+    return PlanObjects(cluster_, DesiredObjects(cluster_, live_, {}), live_).restarts;
   }
-  std::vector<RollBroker> Brokers() const {
-    return RollBrokers(
-        BrokerPods(cluster_, live_), Steps(), [](const std::string&) { return false; }, "quickstart");
+
+  std::vector<RollNode> Brokers() const {
+    return RollNodes(NodePods(cluster_, live_), Pending(), [](NodeId) { return false; });
   }
+
   std::string Applied(const RollPlan& roll) const {
-    std::vector<PlannedStep> steps = Steps();
-    ApplyRoll(roll, cluster_, 1'000'000, &steps);
+    const RestartSteps steps = StepsOfRoll(roll, Pending(), cluster_, 1'000'000);
     std::string text;
-    for (const PlannedStep& step : steps) {
-      if (step.restarts == kNoNode && step.action == nullptr) continue;
+    for (const PlannedStep& step : Concatenate(steps.elections, steps.restarts)) {
       text +=
           fmt::format("{} {}: {}", step.description.action, step.description.object, step.description.reason);
       if (step.blocked()) text += " | " + step.description.blocked_by;
-      if (step.action != nullptr) {
-        if (const auto* alter = std::get_if<AlterConfigs>(step.action.get())) {
-          const AlterConfigs::Change& change = alter->changes.at(0);
-          text += fmt::format(" | {} of broker {}: {}", change.key, change.name, change.value.value_or("-"));
-        }
+      if (step.restart() != nullptr && step.restart()->permit) {
+        const AlterConfigs::Change& change = step.restart()->permit->changes.at(0);
+        text += fmt::format(" | {} of broker {}: {}", change.key, change.name, change.value.value_or("-"));
       }
       text += "\n";
     }
@@ -47,13 +44,13 @@ class ClusterRollTest : public testing::Test {
 };
 
 TEST_F(ClusterRollTest, MarksBrokersThatNeedRestart) {
-  const std::vector<RollBroker> brokers = Brokers();
+  const std::vector<RollNode> brokers = Brokers();
   ASSERT_EQ(brokers.size(), 3u);
-  for (const RollBroker& broker : brokers) {
+  for (const RollNode& broker : brokers) {
     EXPECT_TRUE(broker.restart && broker.ready && broker.pod && !broker.deleting) << broker.id.value();
   }
   cluster_ = TestCluster(kThree);
-  for (const RollBroker& broker : Brokers()) EXPECT_FALSE(broker.restart) << broker.id.value();
+  for (const RollNode& broker : Brokers()) EXPECT_FALSE(broker.restart) << broker.id.value();
 }
 
 TEST_F(ClusterRollTest, WaveGetsPermitsAndOtherRestartsWait) {
@@ -76,14 +73,10 @@ TEST_F(ClusterRollTest, WaveGetsPermitsAndOtherRestartsWait) {
 TEST_F(ClusterRollTest, OrdersStepsLikeWave) {
   RollPlan roll;
   roll.wave = {NodeId(1), NodeId(2), NodeId(0)};
-  std::vector<PlannedStep> steps = Steps();
-  ApplyRoll(roll, cluster_, 1'000'000, &steps);
+  const RestartSteps steps = StepsOfRoll(roll, Pending(), cluster_, 1'000'000);
   std::vector<NodeId> order;
-  for (const PlannedStep& step : steps) {
-    if (step.restarts != kNoNode) order.push_back(step.restarts);
-  }
+  for (const PlannedStep& step : steps.restarts) order.push_back(step.restart()->node);
   EXPECT_EQ(order, roll.wave);
-  EXPECT_EQ(steps.size(), Steps().size());
 }
 
 TEST_F(ClusterRollTest, NonServingBrokerNeedsNoPermit) {
@@ -106,38 +99,6 @@ TEST_F(ClusterRollTest, ElectsLeadersBeforeOtherSteps) {
       Applied(roll).starts_with("ElectLeaders Cluster/quickstart: the preferred replica takes over the "
                                 "leadership of 2 partitions, such as t-3\n"))
       << Applied(roll);
-}
-
-PlannedStep StepWithAction(KafkaAction action) {
-  PlannedStep step;
-  step.action = std::make_shared<const KafkaAction>(std::move(action));
-  return step;
-}
-
-TEST_F(ClusterRollTest, ElectsLeadersOnlyOnce) {
-  // No broker needs a restart. All have just started, as after hibernation.
-  cluster_ = TestCluster(kThree);
-  std::vector<PlannedStep> moves = {StepWithAction(ElectPreferredLeaders{{{"t", 3}}}),
-                                    StepWithAction(ReassignPartitions{})};
-  std::vector<PlannedStep> steps = Steps();
-  DropMovesDuringRoll(steps, /*leaving=*/false, &moves);
-  EXPECT_EQ(moves.size(), 2U) << "the rolling restart does not elect leaders";
-  RollPlan roll;
-  roll.preferred_elections = {{"t", 3}};
-  ApplyRoll(roll, cluster_, 1'000'000, &steps);
-  DropMovesDuringRoll(steps, /*leaving=*/false, &moves);
-  ASSERT_EQ(moves.size(), 1U);
-  EXPECT_TRUE(std::holds_alternative<ReassignPartitions>(*moves[0].action));
-}
-
-TEST_F(ClusterRollTest, SuspendsMovesDuringRestartsUnlessDraining) {
-  std::vector<PlannedStep> moves = {StepWithAction(ElectPreferredLeaders{{{"t", 3}}}),
-                                    StepWithAction(ReassignPartitions{}), StepWithAction(AlterConfigs{})};
-  DropMovesDuringRoll(Steps(), /*leaving=*/true, &moves);
-  EXPECT_EQ(moves.size(), 3U);
-  DropMovesDuringRoll(Steps(), /*leaving=*/false, &moves);
-  ASSERT_EQ(moves.size(), 1U);
-  EXPECT_TRUE(std::holds_alternative<AlterConfigs>(*moves[0].action));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "operator/reconcile/rolling/wave.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -10,7 +11,10 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -19,9 +23,8 @@ constexpr int kRefinements = 6;
 
 using Waves = std::vector<std::vector<size_t>>;
 
-bool IsServing(const Topology& topology, NodeId id) {
-  return std::any_of(topology.brokers.begin(), topology.brokers.end(),
-                     [&](const BrokerInfo& broker) { return broker.id == id && !broker.fenced; });
+bool IsCurrent(const QuorumInfo& quorum, const QuorumVoter& voter) {
+  return voter.id == quorum.leader || (voter.log_end_offset >= 0 && CaughtUpWithin(voter, kVoterLagLimitMs));
 }
 
 // Tracks which brokers may be down together. A broker is identified by its index in `candidates`.
@@ -84,16 +87,12 @@ class Conflicts {
  private:
   void AddVoters(const Topology& topology) {
     const QuorumInfo& quorum = topology.quorum;
-    const auto is_current = [&](const QuorumVoter& voter) {
-      return voter.id == quorum.leader ||
-             (voter.log_end_offset >= 0 && CaughtUpWithin(voter, kVoterLagLimitMs));
-    };
-    const auto caught_up =
-        static_cast<size_t>(std::count_if(quorum.voters.begin(), quorum.voters.end(), is_current));
+    const auto caught_up = static_cast<size_t>(std::ranges::count_if(
+        quorum.voters, [&](const QuorumVoter& voter) { return IsCurrent(quorum, voter); }));
     const size_t majority = quorum.voters.size() / 2 + 1;
     std::string behind;
     for (const QuorumVoter& voter : quorum.voters) {
-      const bool current = is_current(voter);
+      const bool current = IsCurrent(quorum, voter);
       if (!current && behind.empty())
         behind = fmt::format("voter {} has not caught up with the quorum leader", voter.id.value());
       // The quorum does not need a lagging voter, unless it can only reach a majority with lagging voters.
@@ -122,7 +121,8 @@ class Conflicts {
     const auto spare = static_cast<int64_t>(partition.in_sync.size()) - min_isr;
     absl::InlinedVector<size_t, 4> members;
     for (const NodeId id : partition.in_sync) {
-      if (const auto it = indexes_.find(id); it != indexes_.end()) members.push_back(it->second);
+      const auto it = indexes_.find(id);
+      if (it != indexes_.end() && std::ranges::count(members, it->second) == 0) members.push_back(it->second);
     }
     if (static_cast<int64_t>(members.size()) <= spare) return;
     if (spare <= 0) {
@@ -173,6 +173,7 @@ Waves Fill(Conflicts& conflicts, std::vector<size_t> order, size_t width) {
     for (const size_t broker : order) {
       (wave.size() < width && conflicts.Add(broker) ? wave : rest).push_back(broker);
     }
+    DOHLE_CHECK(!wave.empty() && wave.size() <= width);
     waves.push_back(std::move(wave));
     order = std::move(rest);
   }
@@ -276,9 +277,36 @@ Waves OrderWaves(Conflicts& conflicts, Waves waves, size_t width, std::optional<
   return waves;
 }
 
+// The next two functions verify the promises of NextWave() independently of the search. A broker that a list
+// names twice counts once.
+bool KeepsMinInSyncReplicas(const Topology& topology, const std::vector<NodeId>& wave) {
+  const absl::flat_hash_set<NodeId> stopped(wave.begin(), wave.end());
+  return std::ranges::all_of(topology.partitions, [&](const PartitionInfo& partition) {
+    Replicas down;
+    for (const NodeId id : partition.in_sync) {
+      if (stopped.contains(id) && !Has(down, id)) down.push_back(id);
+    }
+    const int32_t min_isr = std::max(1, topology.topics[partition.topic].min_in_sync_replicas);
+    return down.empty() || std::ssize(partition.in_sync) - std::ssize(down) >= min_isr;
+  });
+}
+
+bool KeepsMajority(const QuorumInfo& quorum, const std::vector<NodeId>& wave) {
+  size_t current = 0;
+  Replicas down;
+  for (const QuorumVoter& voter : quorum.voters) {
+    if (!IsCurrent(quorum, voter)) continue;
+    ++current;
+    if (Has(wave, voter.id) && !Has(down, voter.id)) down.push_back(voter.id);
+  }
+  const bool unavoidable = quorum.voters.size() <= 2 && current == quorum.voters.size() && wave.size() == 1;
+  return down.empty() || unavoidable || current - down.size() > quorum.voters.size() / 2;
+}
+
 }  // namespace
 
 Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, size_t width, NodeId last) {
+  DOHLE_CHECK(width >= 1);
   Wave result;
   Conflicts conflicts(topology, candidates);
   const std::vector<std::string> racks = RacksOf(topology, candidates);
@@ -305,6 +333,10 @@ Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, s
             [&](NodeId a, NodeId b) { return a == last || b == last ? b == last && a != last : a < b; });
   result.reason = ReasonOf(conflicts, wave, racks, width);
   result.waves_after = best.size() - 1;
+  DOHLE_CHECK(!result.brokers.empty() && result.brokers.size() <= width);
+  DOHLE_CHECK(!Has(result.brokers, last) || result.waves_after == 0);
+  DOHLE_CHECK(result.brokers.size() == 1 || KeepsMinInSyncReplicas(topology, result.brokers));
+  DOHLE_CHECK(KeepsMajority(topology.quorum, result.brokers));
   return result;
 }
 

@@ -13,9 +13,6 @@
 
 namespace dohle::reconcile {
 
-// A voter counts as caught up if it had the entire metadata log within this time.
-inline constexpr int64_t kVoterLagLimitMs = 5'000;
-
 struct Wave {
   // The brokers in ascending order, except that the `last` broker is at the end. The list is empty if no
   // broker may restart now.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "operator/reconcile/config/replication_defaults.h"
+#include "operator/reconcile/state/internal_topics.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/resources/names.h"
 

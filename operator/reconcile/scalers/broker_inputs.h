@@ -6,8 +6,8 @@
 
 #include "operator/reconcile/autoscaling/broker_decider.h"
 #include "operator/reconcile/kafka/topology.h"
-#include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
 
 namespace dohle::reconcile::autoscaling {
 

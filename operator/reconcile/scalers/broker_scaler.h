@@ -25,8 +25,8 @@
 #include "operator/reconcile/autoscaling/broker_page.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
-#include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
 #include "operator/runtime/informer.h"
 
 namespace dohle::reconcile::autoscaling {

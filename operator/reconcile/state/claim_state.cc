@@ -1,10 +1,9 @@
 #include "operator/reconcile/state/claim_state.h"
 
 #include <algorithm>
-#include <string>
-#include <string_view>
 #include <utility>
 
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
 
@@ -25,31 +24,14 @@ void Merge(Quorum recorded, std::optional<Quorum>* quorum) {
   (*quorum)->dedicated_recorded = (*quorum)->dedicated_recorded || recorded.dedicated_recorded;
 }
 
-const OwnedObject* FindPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
-  const auto pods = live.find(k8s::kPods.plural);
-  if (pods == live.end()) return nullptr;
-  const auto pod =
-      pods->second.find({cluster.meta.name.ns, resources::NodePodName(cluster.meta.name.name, id)});
-  return pod == pods->second.end() ? nullptr : pod->second.get();
-}
-
 }  // namespace
-
-int32_t NodeOfClaim(const k8s::ObjectMeta& claim) {
-  const std::string_view broker = claim.Label(resources::kBrokerIdLabel);
-  const std::vector<int32_t> ids =
-      resources::ParseIds(broker.empty() ? claim.Label(resources::kControllerIdLabel) : broker);
-  return ids.size() == 1 && resources::IsDedicated(ids.front()) == broker.empty() ? ids.front() : -1;
-}
 
 ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live) {
   ClaimState claim_state;
-  const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
-  if (claims == live.end()) return claim_state;
-  for (const auto& [name, claim] : claims->second) {
+  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
     const bool owned = claim->meta.Label(resources::kManagedByLabel) == resources::kManagedBy &&
                        claim->meta.Label(resources::kClusterLabel) == cluster.meta.name.name;
-    const int32_t id = NodeOfClaim(claim->meta);
+    const int32_t id = NodeOf(claim->meta);
     if (!owned || id < 0) continue;
     // Kubernetes keeps a deleted claim while a Pod uses it, so its annotations stay valid until the Pod goes
     // too.
@@ -73,31 +55,19 @@ ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live) {
 
 void DropStaleObservers(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
                         QuorumInfo* quorum) {
-  const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
-  if (claims == live.end() || cluster.spec.storage.volumes.empty()) return;
-  const std::string& cluster_name = cluster.meta.name.name;
   std::erase_if(quorum->observers, [&](const QuorumVoter& observer) {
     const int32_t id = observer.id.value();
-    const std::string name =
-        resources::IsDedicated(id)
-            ? resources::ControllerClaimName(cluster_name, id)
-            : resources::ClaimName(cluster.spec.storage.volumes.front().name, cluster_name, id);
-    const auto claim = claims->second.find({cluster.meta.name.ns, name});
-    return claim != claims->second.end() && observer.ms_since_caught_up >= 0 &&
-           now_ms - observer.ms_since_caught_up < claim->second->meta.creation_time_ms;
+    const std::vector<api::StorageVolume> volumes = resources::VolumesOf(cluster.spec, resources::RoleOf(id));
+    const OwnedObject* claim = volumes.empty() ? nullptr : FindClaim(cluster, live, volumes.front().name, id);
+    return claim != nullptr && observer.ms_since_caught_up >= 0 &&
+           now_ms - observer.ms_since_caught_up < claim->meta.creation_time_ms;
   });
 }
 
-bool HasPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
-  return FindPod(cluster, live, id) != nullptr;
-}
-
 bool HasTerminatingClaim(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
-  const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
-  if (claims == live.end()) return false;
-  return std::any_of(claims->second.begin(), claims->second.end(), [&](const auto& claim) {
+  return std::ranges::any_of(ObjectsOfKind(live, k8s::kPersistentVolumeClaims), [&](const auto& claim) {
     const k8s::ObjectMeta& meta = claim.second->meta;
-    return meta.deleting() && NodeOfClaim(meta) == id &&
+    return meta.deleting() && NodeOf(meta) == id &&
            meta.Label(resources::kClusterLabel) == cluster.meta.name.name;
   });
 }

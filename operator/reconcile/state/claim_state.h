@@ -7,8 +7,8 @@
 #include <optional>
 
 #include "operator/reconcile/kafka/topology.h"
-#include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
 #include "operator/resources/member.h"
 #include "operator/resources/quorum.h"
 
@@ -32,10 +32,6 @@ ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live);
 void DropStaleObservers(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
                         QuorumInfo* quorum);
 
-// Returns the ID of the broker or dedicated controller that owns `claim`, or -1 if its labels name none.
-int32_t NodeOfClaim(const k8s::ObjectMeta& claim);
-// Returns true if node `id` has a Pod, even one that is being deleted.
-bool HasPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id);
 // Returns true if a claim of node `id` is being deleted. A Pod that was created now would wait for that
 // claim.
 bool HasTerminatingClaim(const ClusterResource& cluster, const LiveObjects& live, int32_t id);

@@ -1,16 +1,22 @@
-// The cached form of a Kubernetes object that has the operator's label. There are few such objects, so the
-// informers keep them whole. An OwnedObject is not thread-safe, because ReadPodState() caches its result in
-// it.
+// The cached form of the Kubernetes objects that have the operator's label, and pure functions that look them
+// up. There are few such objects, so the informers keep them whole. An OwnedObject is not thread-safe, because
+// ReadPodState() caches its result in it.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <memory>
+#include <string_view>
 
 #include "lib/base/status.h"
 #include "operator/k8s/json.h"
 #include "operator/k8s/object.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/resources/desired_object.h"
 
 namespace dohle::reconcile {
+
+using resources::DesiredObject;
 
 struct PodState;
 
@@ -26,5 +32,28 @@ StatusOr<OwnedObject> ReadOwnedObject(const k8s::Json& object);
 
 // The objects of one kind, by name.
 using OwnedObjects = std::map<k8s::ObjectName, std::shared_ptr<const OwnedObject>>;
+
+// The existing objects that carry the Cluster's label, keyed by Resource::plural. The Cluster does not
+// necessarily own all of them.
+using LiveObjects = std::map<std::string_view, OwnedObjects>;
+
+// The results of the next four functions point into `live`. An object that is being deleted is found too.
+const OwnedObjects& ObjectsOfKind(const LiveObjects& live, const k8s::Resource& resource);
+// Returns the object, or null if it does not exist.
+const OwnedObject* FindLive(const LiveObjects& live, const k8s::Resource& resource,
+                            const k8s::ObjectName& name);
+// Returns the Pod of node `id`, or null if it has none.
+const OwnedObject* FindPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id);
+// Returns the claim of node `id` for the volume named `volume`, or null if it has none.
+const OwnedObject* FindClaim(const ClusterResource& cluster, const LiveObjects& live, std::string_view volume,
+                             int32_t id);
+
+inline bool HasPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
+  return FindPod(cluster, live, id) != nullptr;
+}
+
+// Return the ID of the node that a Pod or claim belongs to, or -1 if its labels name none.
+int32_t NodeOf(const k8s::ObjectMeta& meta);
+int32_t NodeOf(const DesiredObject& object);
 
 }  // namespace dohle::reconcile

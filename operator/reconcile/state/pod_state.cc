@@ -1,6 +1,7 @@
 #include "operator/reconcile/state/pod_state.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
@@ -11,7 +12,6 @@
 #include "operator/api/time_text.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/resources/names.h"
-#include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -53,8 +53,8 @@ void ReadContainer(const Json& container, PodState& state) {
   if (waiting == "CrashLoopBackOff") {
     const int64_t code = FindInt(container, "lastState.terminated.exitCode", 0);
     const std::string reason = FindString(container, "lastState.terminated.reason");
-    const bool dedicated = resources::IsDedicated(state.broker.value());
-    const std::string_view kind = resources::NodeKind(state.broker.value());
+    const bool dedicated = resources::IsDedicated(state.id.value());
+    const std::string_view kind = resources::ComponentOf(state.id.value());
     state.crash_looping = true;
     state.problem_reason = reason == "OOMKilled" ? "OutOfMemory" : "BrokerCrashLooping";
     state.problem_message =
@@ -92,7 +92,7 @@ PodState Read(const OwnedObject& pod) {
   std::string_view id = pod.meta.Label(resources::kBrokerIdLabel);
   if (id.empty()) id = pod.meta.Label(resources::kControllerIdLabel);
   if (int32_t number = -1; std::from_chars(id.data(), id.data() + id.size(), number).ec == std::errc())
-    state.broker = NodeId(number);
+    state.id = NodeId(number);
   state.name = pod.meta.name.name;
   state.uid = pod.meta.uid;
   state.node = FindString(body, "spec.nodeName");

@@ -6,11 +6,12 @@
 
 #include "lib/base/ids.h"
 #include "operator/reconcile/state/live_objects.h"
+#include "operator/resources/member.h"
 
 namespace dohle::reconcile {
 
 struct PodState {
-  NodeId broker = kNoNode;  // The ID of the broker or dedicated controller, from the Pod's label.
+  NodeId id = kNoNode;  // The ID of the broker or dedicated controller, from the Pod's label.
   std::string name, uid, node, pod_ip, host_ip;
   std::string image;       // The image that the operator requested for the broker container.
   std::string phase;       // Pending, Running, Succeeded, Failed or Unknown.
@@ -29,6 +30,8 @@ struct PodState {
   // The reason why the Pod will not become ready without help, as a CamelCase reason and a message. Both are
   // "" if no problem is known.
   std::string problem_reason, problem_message;
+
+  resources::Role role() const { return resources::RoleOf(id.value()); }
 };
 
 // Parses the state of `pod`. It never fails, and missing fields stay empty. The result is valid for as long

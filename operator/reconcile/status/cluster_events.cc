@@ -1,10 +1,12 @@
 #include "operator/reconcile/status/cluster_events.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/status/cluster_status.h"
 
 namespace dohle::reconcile {
@@ -55,7 +57,8 @@ bool ClusterEventFilter::IsWorthAnEvent(const PlannedStep& step) const {
   const bool routine = std::ranges::any_of(
       kRoutineActions, [&](std::string_view prefix) { return action.starts_with(prefix); });
   // Elections and writes of ConfigMaps only ever follow another change, which has its own event.
-  const bool bookkeeping = step.background || action == "ElectLeaders" || step.resource == k8s::kConfigMaps;
+  const bool config_map = step.object() != nullptr && step.object()->resource == k8s::kConfigMaps;
+  const bool bookkeeping = step.background || action == "ElectLeaders" || config_map;
   return !routine || (stages_.empty() && !bookkeeping);
 }
 

@@ -1,19 +1,27 @@
 #include "operator/reconcile/status/cluster_status.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
 #include "operator/api/condition.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/state/omitted_fields.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/reconcile/status/cluster_summary.h"
 #include "operator/reconcile/status/config_warnings.h"
 #include "operator/reconcile/status/fault_tolerance.h"
+#include "operator/reconcile/status/operation.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
+#include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -36,32 +44,26 @@ const PlannedStep* FirstBlocked(const ClusterObservation& s) {
 }
 
 const PodState* FirstPodWithProblem(const ClusterObservation& s) {
-  for (const std::vector<PodState>* pods : {&s.controllers, &s.pods}) {
-    const auto it = std::find_if(pods->begin(), pods->end(),
-                                 [](const PodState& pod) { return !pod.problem_reason.empty(); });
-    if (it != pods->end()) return &*it;
+  for (const std::span<const PodState> pods : {s.controllers(), s.brokers()}) {
+    const auto it =
+        std::ranges::find_if(pods, [](const PodState& pod) { return !pod.problem_reason.empty(); });
+    if (it != pods.end()) return &*it;
   }
   return nullptr;
 }
 
-int32_t CountReady(const std::vector<PodState>& pods) {
-  return static_cast<int32_t>(
-      std::count_if(pods.begin(), pods.end(), [](const PodState& pod) { return pod.ready; }));
+int32_t CountReady(std::span<const PodState> pods) {
+  return static_cast<int32_t>(std::ranges::count_if(pods, &PodState::ready));
 }
-int32_t ReadyPods(const ClusterObservation& s) { return CountReady(s.pods); }
+int32_t ReadyPods(const ClusterObservation& s) { return CountReady(s.brokers()); }
 
-bool AllReady(const ClusterObservation& s) {
-  const auto all = [](const std::vector<PodState>& pods) {
-    return static_cast<size_t>(CountReady(pods)) == pods.size();
-  };
-  return all(s.pods) && all(s.controllers);
-}
+bool AllReady(const ClusterObservation& s) { return std::ranges::all_of(s.pods, &PodState::ready); }
 
 // Returns text such as "3 of 3 brokers" or "3 of 3 brokers and 2 of 3 controllers".
 std::string ReadyCountText(const ClusterObservation& s) {
-  std::string text = fmt::format("{} of {} brokers", ReadyPods(s), s.pods.size());
-  if (!s.controllers.empty())
-    text += fmt::format(" and {} of {} controllers", CountReady(s.controllers), s.controllers.size());
+  std::string text = fmt::format("{} of {} brokers", ReadyPods(s), s.brokers().size());
+  if (!s.controllers().empty())
+    text += fmt::format(" and {} of {} controllers", CountReady(s.controllers()), s.controllers().size());
   return text;
 }
 
@@ -78,8 +80,8 @@ bool OnlyRestartedBrokersLag(const ClusterObservation& s, int64_t now_ms) {
   if (!s.observe_status.ok() || s.summary.under_replicated_partitions == 0 || s.cluster->spec.paused)
     return false;
   absl::flat_hash_set<NodeId> recently_started;
-  for (const PodState& pod : s.pods) {
-    if (!pod.name.empty() && now_ms - pod.started_ms < kMaxCatchUpMs) recently_started.insert(pod.broker);
+  for (const PodState& pod : s.brokers()) {
+    if (!pod.name.empty() && now_ms - pod.started_ms < kMaxCatchUpMs) recently_started.insert(pod.id);
   }
   const auto follows = [&](const PartitionInfo& partition) {
     return std::all_of(partition.replicas.begin(), partition.replicas.end(), [&](NodeId id) {
@@ -91,8 +93,8 @@ bool OnlyRestartedBrokersLag(const ClusterObservation& s, int64_t now_ms) {
 
 // Returns true if no broker is running and none should be.
 bool Stopped(const ClusterObservation& s) {
-  const bool controllers = s.cluster->spec.hibernated && !s.controllers.empty();
-  return s.pods.empty() && !controllers && s.cluster->errors.empty();
+  const bool controllers = s.cluster->spec.hibernated && !s.controllers().empty();
+  return s.brokers().empty() && !controllers && s.cluster->errors.empty();
 }
 
 ConditionValue StoppedCondition(const ClusterObservation& s) {
@@ -163,7 +165,7 @@ std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_u
                                                step->description.object, step->description.blocked_by)),
                         !s.observe_status.ok() || s.operation.has_value() || catches_up});
   }
-  if (AllReady(s) && !s.pods.empty() && !s.observe_status.ok()) problems.push_back(Unreachable(s));
+  if (AllReady(s) && !s.brokers().empty() && !s.observe_status.ok()) problems.push_back(Unreachable(s));
   // Partitions go offline while a cluster starts or hibernates, and that is expected.
   const bool partitions_count =
       s.observe_status.ok() && !s.cluster->spec.hibernated && !(s.starting && !AllReady(s));
@@ -197,7 +199,7 @@ ConditionValue Progressing(const ClusterObservation& s, const std::vector<Condit
   if (s.operation) return {true, s.operation->reason, ProgressMessage(*s.operation)};
   for (const PlannedStep& step : s.steps) {
     if (step.blocked() && (!step.waiting || step.background)) continue;
-    if (step.kind == PlannedStep::Kind::kApply && !step.blocked())
+    if (step.apply() != nullptr && !step.blocked())
       return {true, kReasonPending, fmt::format("The operator is updating {}.", step.description.object)};
     return {true, kReasonPending,
             fmt::format("The next step is {} on {} ({}). See status.plan for all steps.",
@@ -206,10 +208,10 @@ ConditionValue Progressing(const ClusterObservation& s, const std::vector<Condit
   if (!AllReady(s)) return {true, kReasonWaiting, ReadyCountText(s) + " are ready."};
   if (Stopped(s)) return StoppedCondition(s);
   // Balancing starts only when the controller has unfenced every broker.
-  if (s.observe_status.ok() && s.summary.brokers.size() < s.pods.size()) {
-    return {
-        true, kReasonWaiting,
-        fmt::format("{} of {} brokers have joined the cluster.", s.summary.brokers.size(), s.pods.size())};
+  if (s.observe_status.ok() && s.summary.brokers.size() < s.brokers().size()) {
+    return {true, kReasonWaiting,
+            fmt::format("{} of {} brokers have joined the cluster.", s.summary.brokers.size(),
+                        s.brokers().size())};
   }
   if (catches_up) {
     return {true, kReasonCatchingUp,
@@ -281,14 +283,14 @@ std::string PhaseOf(const ClusterObservation& s, const ConditionValue& ready,
 
 std::vector<api::BrokerStatus> BrokersOf(const ClusterObservation& s) {
   std::vector<api::BrokerStatus> brokers;
-  for (const PodState& pod : s.pods) {
+  for (const PodState& pod : s.brokers()) {
     if (pod.name.empty()) continue;
     api::BrokerStatus broker;
-    broker.id = pod.broker.value();
+    broker.id = pod.id.value();
     broker.pod = pod.name;
     broker.node = pod.node;
     broker.ready = pod.ready;
-    if (const auto reported = s.versions.find(pod.broker); reported != s.versions.end())
+    if (const auto reported = s.versions.find(pod.id); reported != s.versions.end())
       broker.version = reported->second;
     for (const BrokerSummary& summary : s.summary.brokers) {
       if (summary.id != broker.id || !s.observe_status.ok()) continue;
@@ -303,18 +305,18 @@ std::vector<api::BrokerStatus> BrokersOf(const ClusterObservation& s) {
 
 std::vector<api::ControllerStatus> ControllersOf(const ClusterObservation& s) {
   std::vector<api::ControllerStatus> controllers;
-  for (const PodState& pod : s.controllers) {
+  for (const PodState& pod : s.controllers()) {
     if (pod.name.empty()) continue;
     api::ControllerStatus& controller = controllers.emplace_back();
-    controller.id = pod.broker.value();
+    controller.id = pod.id.value();
     controller.pod = pod.name;
     controller.node = pod.node;
     controller.ready = pod.ready;
-    if (const auto reported = s.versions.find(pod.broker); reported != s.versions.end())
+    if (const auto reported = s.versions.find(pod.id); reported != s.versions.end())
       controller.version = reported->second;
     if (!s.observe_status.ok()) continue;
-    controller.votes = IsVoter(s.topology, pod.broker);
-    controller.active = s.topology.quorum.leader == pod.broker;
+    controller.votes = IsVoter(s.topology, pod.id);
+    controller.active = s.topology.quorum.leader == pod.id;
   }
   return controllers;
 }
@@ -370,7 +372,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   set("Progressing", progressing);
   set("Degraded", degraded);
   status.replicas = static_cast<int32_t>(
-      std::count_if(s.pods.begin(), s.pods.end(), [](const PodState& pod) { return !pod.name.empty(); }));
+      std::ranges::count_if(s.brokers(), [](const PodState& pod) { return !pod.name.empty(); }));
   status.ready_replicas = ReadyPods(s);
   // The selector matches only brokers, because a HorizontalPodAutoscaler scales by their load.
   const resources::Options any_options;  // The labels do not depend on the options.

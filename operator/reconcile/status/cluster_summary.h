@@ -11,7 +11,6 @@ namespace dohle::reconcile {
 
 struct BrokerSummary {
   int32_t id = 0;
-  std::string version;  // The broker's version, or "" if unknown.
   int64_t leaders = 0, replicas = 0, bytes = 0;
 };
 

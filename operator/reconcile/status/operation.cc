@@ -3,13 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "operator/reconcile/common/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/status/cluster_status.h"
-#include "operator/resources/member.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/reconcile/status/cluster_observation.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -24,8 +26,7 @@ constexpr int64_t kSignificantBytes = 1 << 20;
 
 // Returns "broker 3", "brokers 3 and 4" or "brokers 3, 4 and 5". `ids` must not be empty.
 std::string NamedNodes(std::string_view noun, const std::vector<int32_t>& ids) {
-  if (ids.size() == 1) return fmt::format("{} {}", noun, ids.front());
-  return fmt::format("{}s {} and {}", noun, fmt::join(ids.begin(), ids.end() - 1, ", "), ids.back());
+  return fmt::format("{}{} {}", noun, ids.size() == 1 ? "" : "s", JoinWithAnd(ids));
 }
 
 std::string EstimateText(int64_t ms) {
@@ -48,11 +49,11 @@ std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
     if (replicas == 0) return Operation{"DrainingBrokers", "Stopping and unregistering " + brokers};
     return Operation{"DrainingBrokers", "Draining " + brokers, replicas, "replica", s.moves.bytes};
   }
-  if (const std::optional<int32_t> id = s.membership.volume_replacements.broker) {
+  if (const std::optional<int32_t> id = s.membership.broker_replacement.node) {
     return Operation{"ReplacingVolumes", fmt::format("Replacing the volumes of broker {}", *id),
                      s.moves.replicas, "replica", s.moves.bytes};
   }
-  if (const std::optional<int32_t> id = s.membership.controller_volume_replacements.broker)
+  if (const std::optional<int32_t> id = s.membership.controller_replacement.node)
     return Operation{"ReplacingVolumes", fmt::format("Replacing the volume of controller {}", *id)};
   return std::nullopt;
 }
@@ -60,9 +61,9 @@ std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
 // A broker that is not ready is new if the cluster has never registered it.
 std::optional<Operation> StartOperation(const ClusterObservation& s) {
   std::vector<int32_t> ids;
-  for (const PodState& pod : s.pods) {
-    const bool is_new = s.observe_status.ok() && FindBroker(s.topology, pod.broker) == nullptr;
-    if (!pod.ready && (s.starting || is_new)) ids.push_back(pod.broker.value());
+  for (const PodState& pod : s.brokers()) {
+    const bool is_new = s.observe_status.ok() && FindBroker(s.topology, pod.id) == nullptr;
+    if (!pod.ready && (s.starting || is_new)) ids.push_back(pod.id.value());
   }
   if (ids.empty()) return std::nullopt;
   return Operation{"StartingBrokers", "Starting " + NamedNodes("broker", ids)};
@@ -72,9 +73,10 @@ std::optional<Operation> RestartOperation(const ClusterObservation& s) {
   std::vector<int32_t> brokers, controllers;
   std::string cause;
   for (const PlannedStep& step : s.steps) {
-    if (step.restarts == kNoNode) continue;
+    if (step.restart() == nullptr) continue;
     if (cause.empty()) cause = fmt::format("{}: {}", step.description.object, step.description.reason);
-    (resources::IsDedicated(step.restarts.value()) ? controllers : brokers).push_back(step.restarts.value());
+    const int32_t id = step.restart()->node.value();
+    (resources::IsDedicated(id) ? controllers : brokers).push_back(id);
   }
   if (brokers.empty() && controllers.empty()) return std::nullopt;
   std::ranges::sort(brokers);
@@ -102,7 +104,7 @@ std::optional<Operation> CurrentOperation(const ClusterObservation& observed) {
   const ClusterResource& cluster = *observed.cluster;
   if (cluster.spec.paused || !cluster.errors.empty()) return std::nullopt;
   if (cluster.spec.hibernated) {
-    const int64_t nodes = std::ssize(observed.pods) + std::ssize(observed.controllers);
+    const int64_t nodes = std::ssize(observed.pods);
     if (nodes == 0) return std::nullopt;
     return Operation{"Hibernating", "Stopping the cluster", nodes, "Pod"};
   }

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/kafka/testing/test_topology.h"
+#include "operator/reconcile/status/cluster_summary.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -16,7 +17,7 @@ class StatusReporterTest : public ::testing::Test, public EventSink, public env:
     topology_.Topic("orders", {{0, 3, 4}, {1, 2, 3}});
     observed_.cluster = &cluster_;
     for (int32_t id = 0; id < 5; ++id)
-      observed_.pods.push_back({.broker = NodeId(id), .name = "pod", .ready = true});
+      observed_.pods.push_back({.id = NodeId(id), .name = "pod", .ready = true});
   }
 
   env::MonotonicTime Now() const override { return env::MonotonicTime() + absl::Milliseconds(now_ms_); }

@@ -15,13 +15,4 @@ std::string ImageToRun(const ImageSources& sources, const std::vector<RunningBro
   return first_ready == brokers.end() ? sources.operator_default : first_ready->image;
 }
 
-std::string ProvenImage(const std::vector<RunningBroker>& brokers) {
-  if (brokers.empty()) return "";
-  const std::string& image = brokers.front().image;
-  const bool all = std::all_of(brokers.begin(), brokers.end(), [&](const RunningBroker& broker) {
-    return broker.ready && broker.image == image;
-  });
-  return all ? image : "";
-}
-
 }  // namespace dohle::reconcile

@@ -5,6 +5,7 @@
 // with which all brokers were ready. A user can therefore roll back a broken image by removing spec.image.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -29,8 +30,5 @@ struct ImageSources {
 // is spec.image, the operator's default if the Cluster follows it, the proven image, the image of any ready
 // broker, and finally the operator's default.
 std::string ImageToRun(const ImageSources& sources, const std::vector<RunningBroker>& brokers);
-
-// Returns the common image if all brokers are ready and run the same one. Otherwise returns "".
-std::string ProvenImage(const std::vector<RunningBroker>& brokers);
 
 }  // namespace dohle::reconcile

@@ -27,13 +27,5 @@ TEST(BrokerImageTest, KeepsImageOfReadyBrokerIfNoneIsRecorded) {
   EXPECT_EQ(ImageToRun({"", false, "", "operators"}, {Broker("", false), Broker("running")}), "running");
 }
 
-TEST(BrokerImageTest, ImageIsProvenOnceAllBrokersRunIt) {
-  EXPECT_EQ(ProvenImage({}), "");
-  EXPECT_EQ(ProvenImage({Broker("a"), Broker("a")}), "a");
-  EXPECT_EQ(ProvenImage({Broker("a"), Broker("b")}), "");
-  EXPECT_EQ(ProvenImage({Broker("a"), Broker("a", false)}), "");
-  EXPECT_EQ(ProvenImage({Broker("a"), Broker("", false)}), "");
-}
-
 }  // namespace
 }  // namespace dohle::reconcile

@@ -7,8 +7,10 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/api/time_text.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/common/plan_id.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -62,13 +64,10 @@ FeatureLevels LevelsToRaise(const Features& features) {
   return levels;
 }
 
-// Hashes the plan with FNV-1a. The ID only has to be short enough to type, and it is not a secret.
 std::string PlanId(const api::UpgradeStatus& status, const FeatureLevels& levels) {
   std::string text = VersionName(status);
   for (const auto& [name, level] : levels) text += fmt::format(" {}={}", name, level);
-  uint64_t hash = 14695981039346656037U;
-  for (const char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 1099511628211U;
-  return fmt::format("{:08x}", static_cast<uint32_t>(hash ^ (hash >> 32)));
+  return PlanIdOf(text);
 }
 
 std::string Reason(const UpgradeInput& input, const UpgradePlan& plan) {
@@ -141,9 +140,16 @@ UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& bef
     status.levels_of = VersionName(status);
     return plan;
   }
+  for (const auto& [name, level] : plan.raise) {
+    // A level never falls, and it never exceeds what the brokers support.
+    DOHLE_CHECK(input.features.at(name).level < level && level <= input.features.at(name).max);
+  }
   status.plan = PlanId(status, plan.raise);
   plan.reason = Reason(input, plan);
   plan.blocked_by = UpgradeBlocker(input, plan);
+  // Raising a level cannot be undone, so it needs a healthy cluster, and in the manual mode an approval.
+  const bool allowed = input.spec.features != api::FeatureMode::kManual || input.approved == status.plan;
+  DOHLE_CHECK(!plan.blocked_by.empty() || (allowed && !input.restarting && input.healthy_since_ms >= 0));
   return plan;
 }
 

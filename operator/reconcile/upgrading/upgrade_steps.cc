@@ -13,13 +13,13 @@
 namespace dohle::reconcile {
 namespace {
 
-std::vector<RunningBroker> Running(const std::vector<PodState>& pods,
+std::vector<RunningBroker> Running(std::span<const PodState> pods,
                                    const std::map<NodeId, std::string>& versions = {}) {
   std::vector<RunningBroker> brokers;
   for (const PodState& pod : pods) {
-    const auto reported = versions.find(pod.broker);
+    const auto reported = versions.find(pod.id);
     brokers.push_back(
-        {pod.broker.value(), pod.image, reported == versions.end() ? "" : reported->second, pod.ready});
+        {pod.id.value(), pod.image, reported == versions.end() ? "" : reported->second, pod.ready});
   }
   return brokers;
 }
@@ -30,27 +30,23 @@ int64_t HealthySinceMs(const api::ClusterStatus& status) {
   return degraded == nullptr || degraded->status != "False" ? -1 : degraded->last_transition_time_ms;
 }
 
-PlannedStep Step(const ClusterResource& cluster, std::string action, std::string reason) {
-  PlannedStep step;
-  step.kind = PlannedStep::Kind::kKafka;
-  step.resource = k8s::kClusters;
-  step.name = cluster.meta.name;
-  step.description.action = std::move(action);
-  step.description.object = "Cluster/" + cluster.meta.name.name;
-  step.description.reason = std::move(reason);
-  return step;
+std::string RequestedImage(const ClusterResource& cluster, const std::vector<RunningBroker>& nodes,
+                           const resources::Options& options) {
+  const bool follow_operator = cluster.spec.upgrade.default_image == api::DefaultImage::kFollow;
+  return ImageToRun({cluster.spec.image, follow_operator, cluster.status.upgrade.image, options.broker_image},
+                    nodes);
 }
 
 // metadata.version is raised first, because other features depend on it.
-std::vector<PlannedStep> Raise(const ClusterResource& cluster, const UpgradePlan& plan) {
-  std::vector<PlannedStep> steps;
+PlannedSteps Raise(const UpgradePlan& plan) {
+  PlannedSteps steps;
+  const bool blocked = !plan.blocked_by.empty();
   for (const auto& [feature, level] : plan.raise) {
-    PlannedStep step = Step(cluster, "RaiseFeatureLevel", plan.reason);
-    step.action = std::make_shared<const KafkaAction>(UpdateFeature{feature, level});
-    step.description.object = "Feature/" + feature;
-    step.description.blocked_by = plan.blocked_by;
-    step.background = true;
-    step.waiting = step.long_wait = step.blocked();
+    PlannedStep step{.description = {"RaiseFeatureLevel", "Feature/" + feature, plan.reason, plan.blocked_by},
+                     .action = KafkaAction(UpdateFeature{feature, level}),
+                     .waiting = blocked,
+                     .background = true,
+                     .long_wait = blocked};
     steps.insert(feature == kMetadataVersion ? steps.begin() : steps.end(), std::move(step));
   }
   return steps;
@@ -58,44 +54,34 @@ std::vector<PlannedStep> Raise(const ClusterResource& cluster, const UpgradePlan
 
 }  // namespace
 
-std::string BrokerImage(const ClusterResource& cluster, const std::vector<PodState>& pods,
+std::string BrokerImage(const ClusterResource& cluster, std::span<const PodState> pods,
                         const resources::Options& options) {
-  const bool follow_operator = cluster.spec.upgrade.default_image == api::DefaultImage::kFollow;
-  const api::UpgradeStatus& status = cluster.status.upgrade;
-  std::string image =
-      ImageToRun({cluster.spec.image, follow_operator, status.image, options.broker_image}, Running(pods));
-  return ImageIncompatibility(image, status).empty() ? image : status.image;
+  const std::string image = RequestedImage(cluster, Running(pods), options);
+  return ImageIncompatibility(image, cluster.status.upgrade).empty() ? image : cluster.status.upgrade.image;
 }
 
-std::vector<PlannedStep> PlanUpgradeSteps(const ClusterResource& cluster, const resources::Options& options,
-                                          int64_t now_ms, ClusterObservation* observation) {
-  const api::UpgradeStatus& before = cluster.status.upgrade;
-  UpgradeInput input;
-  input.now_ms = now_ms;
-  input.brokers = Running(observation->pods, observation->versions);
-  for (RunningBroker& controller : Running(observation->controllers, observation->versions))
-    input.brokers.push_back(std::move(controller));
-  input.restarting = std::any_of(observation->steps.begin(), observation->steps.end(),
-                                 [](const PlannedStep& step) { return step.restarts != kNoNode; });
-  input.healthy_since_ms = HealthySinceMs(cluster.status);
-  input.features = observation->features;
-  input.spec = cluster.spec.upgrade;
-  input.approved = cluster.meta.Annotation(resources::kApproveAnnotation);
-  UpgradePlan plan = PlanUpgrade(input, before);
-  observation->upgrade = std::move(plan.status);
-  const bool kept = cluster.spec.image.empty() && !observation->upgrade.image.empty() &&
-                    observation->upgrade.image != options.broker_image;
-  observation->upgrade.available = kept ? options.broker_image : "";
-  std::vector<PlannedStep> steps = Raise(cluster, plan);
-  const bool follow_operator = cluster.spec.upgrade.default_image == api::DefaultImage::kFollow;
-  const std::string wanted =
-      ImageToRun({cluster.spec.image, follow_operator, before.image, options.broker_image}, input.brokers);
-  if (std::string blocker = ImageIncompatibility(wanted, before); !blocker.empty()) {
-    PlannedStep& refused =
-        steps.emplace_back(Step(cluster, "ChangeImage", fmt::format("the requested image is {}", wanted)));
-    refused.description.blocked_by = std::move(blocker);
+UpgradeSteps PlanUpgradeSteps(const ClusterResource& cluster, const resources::Options& options,
+                              const UpgradeObservation& observed) {
+  const UpgradeInput input{.now_ms = observed.now_ms,
+                           .brokers = Running(observed.pods, observed.versions),
+                           .restarting = observed.restarting,
+                           .healthy_since_ms = HealthySinceMs(cluster.status),
+                           .features = observed.features,
+                           .spec = cluster.spec.upgrade,
+                           .approved = std::string(cluster.meta.Annotation(resources::kApproveAnnotation))};
+  const UpgradePlan plan = PlanUpgrade(input, cluster.status.upgrade);
+  UpgradeSteps planned{Raise(plan), plan.status};
+  const bool kept =
+      cluster.spec.image.empty() && !plan.status.image.empty() && plan.status.image != options.broker_image;
+  planned.status.available = kept ? options.broker_image : "";
+
+  const std::string wanted = RequestedImage(cluster, input.brokers, options);
+  if (std::string blocker = ImageIncompatibility(wanted, cluster.status.upgrade); !blocker.empty()) {
+    planned.steps.push_back(
+        {.description = {"ChangeImage", ObjectText(cluster), fmt::format("the requested image is {}", wanted),
+                         std::move(blocker)}});
   }
-  return steps;
+  return planned;
 }
 
 }  // namespace dohle::reconcile

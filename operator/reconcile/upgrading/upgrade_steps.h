@@ -1,27 +1,41 @@
-// Pure functions that connect the upgrade planner (upgrading/) to a Cluster. They choose the brokers' image,
+// Pure functions that connect upgrade_plan.h and broker_image.h to a Cluster. They choose the brokers' image,
 // plan the changes of feature levels, and compute status.upgrade.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <span>
 #include <string>
-#include <vector>
 
+#include "operator/reconcile/kafka/features.h"
+#include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/pod_state.h"
-#include "operator/reconcile/status/cluster_status.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 
-// Returns the image for new Pods. `pods` is the result of BrokerPods(). If the requested image is known not
+// Returns the image for new Pods. `pods` are the brokers' Pods. If the requested image is known not
 // to support the finalized feature levels, the result is the image in the status instead.
-std::string BrokerImage(const ClusterResource& cluster, const std::vector<PodState>& pods,
+std::string BrokerImage(const ClusterResource& cluster, std::span<const PodState> pods,
                         const resources::Options& options);
 
-// Returns the steps that raise feature levels, and a blocked step if the requested image is refused.
-// `observation->steps` must already contain the restarts. Sets `observation->upgrade` to the new status.upgrade. `now_ms`
-// is the wall-clock time.
-std::vector<PlannedStep> PlanUpgradeSteps(const ClusterResource& cluster, const resources::Options& options,
-                                          int64_t now_ms, ClusterObservation* observation);
+// The observed state that an upgrade depends on. The references must outlive the call.
+struct UpgradeObservation {
+  std::span<const PodState> pods;                 // The Pods of all nodes.
+  const std::map<NodeId, std::string>& versions;  // The version that each node reports.
+  const Features& features;                       // Empty if unknown.
+  bool restarting = false;                        // True if some node still needs a restart.
+  int64_t now_ms = 0;                             // The wall-clock time.
+};
+
+struct UpgradeSteps {
+  // These steps raise feature levels. A blocked step follows if the requested image is refused.
+  PlannedSteps steps;
+  api::UpgradeStatus status;  // The new value of status.upgrade.
+};
+
+UpgradeSteps PlanUpgradeSteps(const ClusterResource& cluster, const resources::Options& options,
+                              const UpgradeObservation& observed);
 
 }  // namespace dohle::reconcile

@@ -1,13 +1,17 @@
 #include "operator/reconcile/volumes/volume_replacement.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/common/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/resources/names.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -15,15 +19,8 @@ namespace {
 // The highest acceptable disk usage. The balancer, which refills the broker after the replacement, has the
 // same limit (balancing/balance_goals.h).
 constexpr double kMaxDiskUsage = 0.85;
-constexpr int64_t kCaughtUpWithinMs = 10'000;
 
-const BrokerInfo* Find(const Topology& topology, NodeId id) {
-  const auto it = std::find_if(topology.brokers.begin(), topology.brokers.end(),
-                               [&](const BrokerInfo& broker) { return broker.id == id; });
-  return it == topology.brokers.end() ? nullptr : &*it;
-}
-
-bool CaughtUp(const QuorumVoter& voter) { return CaughtUpWithin(voter, kCaughtUpWithinMs); }
+bool CaughtUp(const QuorumVoter& voter) { return CaughtUpWithin(voter, kCaughtUpMs); }
 
 // Returns true if another broker could take over the replica that broker `id` has of `partition`.
 bool HasOtherDestination(const Topology& topology, const PartitionInfo& partition, NodeId id) {
@@ -56,35 +53,26 @@ std::string PartitionBlocker(const Topology& topology, const PartitionInfo& part
 
 // Returns true if another broker could replace broker `id` as a voter.
 bool HasSubstitute(const Topology& topology, NodeId id) {
-  const QuorumInfo& quorum = topology.quorum;
-  return std::any_of(quorum.observers.begin(), quorum.observers.end(), [&](const QuorumVoter& observer) {
-    const BrokerInfo* broker = Find(topology, observer.id);
-    const bool votes = std::any_of(quorum.voters.begin(), quorum.voters.end(),
-                                   [&](const QuorumVoter& voter) { return voter.id == observer.id; });
-    return observer.id != id && !votes && broker != nullptr && !broker->fenced;
+  return std::ranges::any_of(topology.quorum.observers, [&](const QuorumVoter& observer) {
+    return observer.id != id && !IsVoter(topology, observer.id) && IsServing(topology, observer.id);
   });
 }
 
 std::string QuorumBlocker(const Topology& topology, NodeId id) {
   const std::vector<QuorumVoter>& voters = topology.quorum.voters;
-  const bool votes =
-      std::any_of(voters.begin(), voters.end(), [&](const QuorumVoter& voter) { return voter.id == id; });
-  if (!votes) return "";
+  if (!IsVoter(topology, id)) return "";
   if (HasSubstitute(topology, id)) return "another broker must first replace this one as a voter";
-  const auto others =
-      static_cast<size_t>(std::count_if(voters.begin(), voters.end(), [&](const QuorumVoter& voter) {
-        return voter.id != id && CaughtUp(voter);
-      }));
+  const size_t others = OtherVotersCaughtUp(topology, id, kCaughtUpMs);
   if (others >= voters.size() / 2 + 1) return "";
   return fmt::format(
       "the quorum would lose its majority without this broker, with only {} of {} voters caught up", others,
       voters.size());
 }
 
-// Returns a temporary reason not to start a replacement, or "" if there is none.
-std::string TemporaryBlocker(const Topology& topology, const std::vector<int32_t>& members) {
+// Returns a temporary reason not to start replacing a broker's volumes, or "" if there is none.
+std::string BrokerStartBlocker(const Topology& topology, const std::vector<int32_t>& members) {
   for (const int32_t id : members) {
-    const BrokerInfo* broker = Find(topology, NodeId(id));
+    const BrokerInfo* broker = FindBroker(topology, NodeId(id));
     if (broker == nullptr || broker->fenced) return fmt::format("broker {} is not serving", id);
     if (broker->cordoned) return fmt::format("broker {} is still cordoned", id);
   }
@@ -121,9 +109,9 @@ bool IsStaticVoter(const Topology& topology, NodeId id) {
                      [&](const QuorumVoter& voter) { return voter.id == id && voter.directory.is_zero(); });
 }
 
-// Returns an obstacle that the user must remove before the replacement can start, or "" if there is none.
-std::string PermanentBlocker(const Topology& topology, const VolumeReplacement& replacement, size_t members) {
-  const NodeId id(replacement.broker);
+// Returns why a broker cannot do without its volumes in this cluster, or "" if it can.
+std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& replacement, size_t members) {
+  const NodeId id(replacement.node);
   if (members < 2)
     return "there is no other broker to hold the replicas during the replacement; add a broker, or revert "
            "the storage change";
@@ -158,17 +146,29 @@ std::string PermanentBlocker(const Topology& topology, const VolumeReplacement& 
   return "";
 }
 
-// Sorts the cases so that a replacement in progress comes first and the active controller comes last.
-std::vector<const VolumeReplacement*> InOrder(const std::vector<VolumeReplacement>& cases,
-                                              const Topology* topology) {
-  std::vector<const VolumeReplacement*> order;
-  for (const VolumeReplacement& replacement : cases) order.push_back(&replacement);
-  const int32_t controller = topology == nullptr ? -1 : topology->quorum.leader.value();
-  std::stable_sort(order.begin(), order.end(), [&](const VolumeReplacement* a, const VolumeReplacement* b) {
-    return std::make_pair(!a->in_progress, a->broker == controller) <
-           std::make_pair(!b->in_progress, b->broker == controller);
-  });
-  return order;
+// Returns an obstacle that the user must remove before the replacement can start, or "" if none is known.
+std::string PermanentBlocker(const Topology* topology, const VolumeReplacement& replacement, size_t members) {
+  if (!resources::IsDedicated(replacement.node))
+    return topology == nullptr ? "" : BrokerObstacle(*topology, replacement, members);
+  if (members > 1) return "";
+  return "the controller holds the only copy of the metadata; set spec.dedicatedControllers.replicas to 3, "
+         "or "
+         "revert the storage change";
+}
+
+// Returns a temporary reason not to start replacing a controller's volume, or "" if there is none.
+std::string ControllerStartBlocker(const Topology& topology, const std::vector<int32_t>& members,
+                                   std::optional<int32_t> departing) {
+  for (const QuorumVoter& voter : topology.quorum.voters) {
+    if (!resources::IsDedicated(voter.id.value()))
+      return "the quorum has not moved to the dedicated controllers yet";
+  }
+  for (const int32_t id : members) {
+    const QuorumVoter* voter = FindVoter(topology, NodeId(id));
+    if (voter == nullptr) return fmt::format("controller {} has not joined the quorum yet", id);
+    if (!CaughtUp(*voter)) return fmt::format("controller {} has not caught up with the quorum leader", id);
+  }
+  return departing ? fmt::format("controller {} must be removed first", *departing) : "";
 }
 
 }  // namespace
@@ -184,40 +184,45 @@ std::string ReplacementReason(const api::StorageVolume& volume, const Claim& cla
                      api::FormatQuantity(claim.requested));
 }
 
-VolumeReplacementPlan PlanVolumeReplacements(const std::vector<VolumeReplacement>& cases,
+VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> cases,
                                              const std::vector<int32_t>& members, const Topology* topology,
-                                             const std::string& hold) {
+                                             const std::string& hold, std::optional<int32_t> departing) {
+  const int32_t leader = topology == nullptr ? -1 : topology->quorum.leader.value();
+  std::ranges::stable_sort(cases, {}, [&](const VolumeReplacement& one) {
+    return std::pair(!one.in_progress, one.node == leader);
+  });
   VolumeReplacementPlan plan;
   std::string wait = hold;
-  for (const VolumeReplacement* replacement : InOrder(cases, topology)) {
-    if (wait.empty() && replacement->in_progress) {
-      plan.broker = replacement->broker;
-      plan.reason = replacement->reason;
-    } else {
-      std::string permanent_blocker =
-          topology == nullptr ? "" : PermanentBlocker(*topology, *replacement, members.size());
-      if (wait.empty() && topology == nullptr)
-        wait = "no broker answers, so the operator cannot check where the replicas are";
-      if (wait.empty() && permanent_blocker.empty()) wait = TemporaryBlocker(*topology, members);
-      if (wait.empty() && permanent_blocker.empty()) {
-        plan.broker = replacement->broker;
-        plan.reason = replacement->reason;
-      } else {
-        const bool transient = permanent_blocker.empty();
-        plan.waiting.push_back({replacement->broker, replacement->reason,
-                                transient ? wait : std::move(permanent_blocker), transient});
-      }
+  for (const VolumeReplacement& one : cases) {
+    const bool dedicated = resources::IsDedicated(one.node);
+    DOHLE_CHECK(!one.reason.empty() && dedicated == resources::IsDedicated(cases.front().node));
+    const bool continues = wait.empty() && one.in_progress;
+    if (std::string obstacle = continues ? "" : PermanentBlocker(topology, one, members.size());
+        !obstacle.empty()) {
+      plan.waiting.push_back({one.node, one.reason, std::move(obstacle), /*transient=*/false});
+      continue;
     }
-    if (plan.broker && wait.empty())
-      wait = fmt::format("the volumes of broker {} are replaced first", *plan.broker);
+    if (wait.empty() && !continues) {
+      wait = topology == nullptr ? "no broker answers, so the operator cannot check where the replicas are"
+             : dedicated         ? ControllerStartBlocker(*topology, members, departing)
+                                 : BrokerStartBlocker(*topology, members);
+    }
+    if (!wait.empty()) {
+      plan.waiting.push_back({one.node, one.reason, wait, /*transient=*/true});
+      continue;
+    }
+    DOHLE_CHECK(!plan.node && hold.empty() && (topology != nullptr || one.in_progress));
+    plan.node = one.node;
+    plan.reason = one.reason;
+    wait = dedicated ? fmt::format("the volume of controller {} is replaced first", one.node)
+                     : fmt::format("the volumes of broker {} are replaced first", one.node);
   }
+  DOHLE_CHECK(plan.waiting.size() + (plan.node ? 1 : 0) == cases.size());
   return plan;
 }
 
 std::string StopBlocker(const Topology& topology, NodeId id) {
-  const BrokerInfo* broker = Find(topology, id);
-  if (broker != nullptr && !broker->cordoned && !broker->fenced)
-    return "the broker has not been cordoned yet";
+  if (!RejectsNewReplicas(topology, id)) return "the broker has not been cordoned yet";
   int64_t left = 0, moving = 0;
   for (const PartitionInfo& partition : topology.partitions) {
     if (!Has(partition.replicas, id)) continue;
@@ -234,8 +239,7 @@ std::string StopBlocker(const Topology& topology, NodeId id) {
 }
 
 std::string DeletionBlocker(const Topology& topology, NodeId id) {
-  const BrokerInfo* broker = Find(topology, id);
-  if (broker != nullptr && !broker->fenced) return "the controller has not fenced the broker yet";
+  if (IsServing(topology, id)) return "the controller has not fenced the broker yet";
   for (const PartitionInfo& partition : topology.partitions) {
     if (!Has(partition.replicas, id)) continue;
     if (Has(partition.in_sync, id) || OthersInSync(partition, id) == 0)

@@ -6,6 +6,9 @@
 // copies it again after the replacement. This is safe as long as other replicas are in sync. That is checked
 // before the broker stops, and again before its volumes are deleted.
 //
+// A dedicated controller holds no replicas. It is removed as a voter instead, and it returns with the same ID.
+// The next replacement starts when it has caught up and is a voter again.
+//
 // The functions are pure and derive all progress from the observed state. A replacement therefore continues
 // after a restart of the operator, and it is cancelled when the change to the spec is reverted.
 #pragma once
@@ -26,41 +29,43 @@ namespace dohle::reconcile {
 // DesiredVolumeSize() for that claim.
 std::string ReplacementReason(const api::StorageVolume& volume, const Claim& claim, const VolumeSize& size);
 
-// A broker whose volumes need to be replaced.
+// A node whose volumes need to be replaced.
 struct VolumeReplacement {
-  int32_t broker = 0;
-  std::string reason;        // The result of ReplacementReason() for the broker's volumes.
+  int32_t node = 0;
+  std::string reason;        // The result of ReplacementReason() for the node's volumes.
   int64_t new_bytes = -1;    // The total size of the new volumes, or -1 if unknown.
-  bool in_progress = false;  // True if the broker is already being drained or has been stopped.
+  bool in_progress = false;  // True if the node is being drained, has left the quorum or has stopped.
 };
 
 struct VolumeReplacementPlan {
-  std::optional<int32_t> broker;  // The broker whose volumes are replaced now, if any.
+  std::optional<int32_t> node;  // The node whose volumes are replaced now, if any.
   std::string reason;
-  // A broker whose replacement cannot proceed yet.
+  // A node whose replacement cannot proceed yet.
   struct Waiting {
-    int32_t broker = 0;
+    int32_t node = 0;
     std::string reason, blocked_by;
     bool transient = false;  // True if the obstacle is temporary, and false if the user has to act.
   };
   std::vector<Waiting> waiting;
 };
 
-// Chooses the broker whose volumes are replaced now. A replacement in progress comes first, and the active
+// Chooses the node whose volumes are replaced now. A replacement in progress comes first, and the active
 // controller comes last.
 //
-// `members` lists all brokers that the cluster should have. `topology` is null if the cluster could not be
-// observed, and no replacement starts in that case. A non-empty `hold` is a reason why no replacement may
-// start or continue.
-VolumeReplacementPlan PlanVolumeReplacements(const std::vector<VolumeReplacement>& cases,
+// `members` lists the nodes of one role that the cluster should have, and `cases` those of them that need new
+// volumes. `topology` is null if the cluster could not be observed, and no replacement starts in that case. A
+// non-empty `hold` is a reason why no replacement may start or continue. `departing` is a dedicated controller
+// that is being removed, and no replacement starts before that has finished.
+VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> cases,
                                              const std::vector<int32_t>& members, const Topology* topology,
-                                             const std::string& hold);
+                                             const std::string& hold,
+                                             std::optional<int32_t> departing = std::nullopt);
 
 // Returns why broker `id` may not be stopped for the replacement yet, or "" if it may. The broker must be
 // cordoned, all movable replicas must have moved, and neither the remaining partitions nor the quorum may
 // depend on it.
 std::string StopBlocker(const Topology& topology, NodeId id);
-// Returns why the volumes of the stopped broker `id` may not be deleted yet, or "" if neither a partition nor
+// Returns why the volumes of the stopped node `id` may not be deleted yet, or "" if neither a partition nor
 // the quorum needs them.
 std::string DeletionBlocker(const Topology& topology, NodeId id);
 // Returns true if some partition of broker `id` has no in-sync replica on another broker. The broker must

@@ -1,6 +1,7 @@
 #include "operator/reconcile/volumes/volume_replacement.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/kafka/testing/test_topology.h"
@@ -20,10 +21,10 @@ std::string Plan(const std::vector<VolumeReplacement>& cases, const Topology* to
                  const std::vector<int32_t>& members = kThree, const std::string& hold = "") {
   const VolumeReplacementPlan plan = PlanVolumeReplacements(cases, members, topology, hold);
   std::string text;
-  if (plan.broker) text += fmt::format("{}: {}\n", *plan.broker, plan.reason);
+  if (plan.node) text += fmt::format("{}: {}\n", *plan.node, plan.reason);
   for (const auto& waiting : plan.waiting) {
-    text += fmt::format("{}: {} | {}{}\n", waiting.broker, waiting.reason, waiting.blocked_by,
-                        waiting.transient ? "" : " (for good)");
+    text += fmt::format("{}: {} | {}{}\n", waiting.node, waiting.reason, waiting.blocked_by,
+                        waiting.transient ? "" : " (permanent)");
   }
   return text;
 }
@@ -92,7 +93,7 @@ TEST(VolumeReplacementTest, ReportsPermanentObstaclesWithRemedy) {
   TestTopology alone({0});
   EXPECT_EQ(Plan({Case(0)}, &*alone, {0}),
             "0: class | there is no other broker to hold the replicas during the replacement; add a broker, "
-            "or revert the storage change (for good)\n");
+            "or revert the storage change (permanent)\n");
   TestTopology strict({0, 1, 2});
   strict.Topic("t", {{0, 1, 2}});
   EXPECT_EQ(Plan({Case(1)}, &*strict), "1: class\n") << "the replicas are copied back to the same broker";
@@ -100,23 +101,23 @@ TEST(VolumeReplacementTest, ReportsPermanentObstaclesWithRemedy) {
   EXPECT_EQ(Plan({Case(1)}, &*strict),
             "1: class | partition t-0 would have 2 in-sync replicas while the broker is down, fewer than its "
             "min.insync.replicas of 3, and no other broker can take its replica; add a broker, or revert the "
-            "storage change (for good)\n");
+            "storage change (permanent)\n");
   TestTopology large({0, 1, 2});
   large.Topic("t", {{1, 2}});
   large->partitions[0].bytes = 900;
   EXPECT_EQ(Plan({Case(1)}, &*large),
             "1: class | the broker holds 900 B, more than 85 % of the new size of 1000; request a larger "
-            "size, or reduce the retention of topics (for good)\n");
+            "size, or reduce the retention of topics (permanent)\n");
   large->partitions[0].bytes = 800;
   for (const int32_t id : kThree) large.Broker(id).disk_bytes = 1000, large.Broker(id).disk_free_bytes = 500;
   EXPECT_EQ(Plan({Case(1)}, &*large),
             "1: class | 800 B must move to the other brokers, which have room for only 700 B; enlarge their "
-            "volumes, or add a broker (for good)\n");
+            "volumes, or add a broker (permanent)\n");
   TestTopology fixed({0, 1, 2});
   for (QuorumVoter& voter : fixed->quorum.voters) voter.directory = {};
   EXPECT_EQ(Plan({Case(1)}, &*fixed),
             "1: class | the broker is a voter in a static quorum, which an older operator created, and "
-            "cannot lose its disk; revert the storage change (for good)\n");
+            "cannot lose its disk; revert the storage change (permanent)\n");
 }
 
 TEST(VolumeReplacementTest, StopsBrokerOnlyWhenNothingDependsOnIt) {

@@ -1,9 +1,11 @@
 #include "operator/reconcile/volumes/volume_size.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 
+#include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/resources/names.h"
 
@@ -55,6 +57,7 @@ void GrowIfFull(const api::AutoGrow& grow, const Claim& claim, const VolumeUsage
   const int64_t next = NextSize(size->bytes, grow, usage, max_bytes);
   size->reason = fmt::format("{}, so it grows from {} to {} (the limit is {})", full,
                              api::FormatQuantity(size->bytes), api::FormatQuantity(next), grow.max_size);
+  DOHLE_CHECK(next <= max_bytes);
   size->bytes = size->grown = next;
 }
 
@@ -108,6 +111,8 @@ VolumeSize DesiredVolumeSize(const api::StorageVolume& volume, const std::option
                               api::FormatQuantity(claim.requested), api::FormatQuantity(wanted));
   }
   if (grow) GrowIfFull(*grow, claim, usage, &size);
+  // A volume that has reached its limit does not grow because it is full.
+  DOHLE_CHECK(size.limit.empty() || size.bytes == claim.requested);
   return size;
 }
 

@@ -19,6 +19,7 @@
 #pragma once
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -72,7 +73,7 @@ class HealingInputText {
   void ReadBroker(std::istringstream& in) {
     int32_t id = 0;
     in >> id;
-    HealBroker broker;
+    HealNode broker;
     BrokerInfo info;
     broker.id = info.id = NodeId(id);
     broker.pod = fmt::format("demo-broker-{}", id);
@@ -101,7 +102,7 @@ class HealingInputText {
     int32_t broker = 0;
     in >> broker;
     const auto found = std::find_if(input_.brokers.begin(), input_.brokers.end(),
-                                    [&](const HealBroker& one) { return one.id == NodeId(broker); });
+                                    [&](const HealNode& one) { return one.id == NodeId(broker); });
     DOHLE_CHECK(found != input_.brokers.end());
     std::vector<HealClaim>& claims = found->claims;
     claims.clear();
@@ -120,7 +121,7 @@ class HealingInputText {
       if (word.find("off") != std::string::npos) claim.node_state = NodeState::kOutOfService;
     }
   }
-  static void Set(const std::string& key, const std::string& value, HealBroker& broker) {
+  static void Set(const std::string& key, const std::string& value, HealNode& broker) {
     static const std::map<std::string, NodeState> kNodes = {{"gone", NodeState::kGone},
                                                             {"notready", NodeState::kNotReady},
                                                             {"off", NodeState::kOutOfService},

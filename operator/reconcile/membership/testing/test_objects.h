@@ -10,7 +10,12 @@
 #include <vector>
 
 #include "operator/reconcile/membership/desired_objects.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/membership/membership_steps.h"
+#include "operator/reconcile/plan/step_order.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/volumes/volume_steps.h"
+#include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 
@@ -39,8 +44,44 @@ inline std::vector<DesiredObject> DesiredObjects(const ClusterResource& cluster,
                                                  const resources::Options& options) {
   return DesiredObjects(cluster, ComputeMembership(cluster, live, nullptr), live, options);
 }
-inline std::vector<PodState> BrokerPods(const ClusterResource& cluster, const LiveObjects& live) {
-  return BrokerPods(cluster, ComputeMembership(cluster, live, nullptr), live);
+inline std::vector<PodState> NodePods(const ClusterResource& cluster, const LiveObjects& live) {
+  return NodePods(cluster, ComputeMembership(cluster, live, nullptr), live);
+}
+
+// Returns the result of PlanObjects() as input for OrderSteps(), without a rolling restart that delays restarts.
+inline ConcernSteps ConcernsOf(const ObjectSteps& objects) {
+  ConcernSteps steps{.updates = objects.updates, .prunes = objects.prunes};
+  for (const PendingRestart& restart : objects.restarts) steps.restarts.push_back(RestartStep(restart));
+  return steps;
+}
+
+inline PlannedSteps InOrder(ConcernSteps steps, const std::vector<DesiredObject>& desired) {
+  OrderContext context;
+  for (const DesiredObject& object : desired) context.creation_order.push_back(KeyOf(object));
+  return OrderSteps(std::move(steps), context);
+}
+
+// Returns the steps that turn `live` into `desired`.
+inline PlannedSteps PlanCluster(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
+                                const LiveObjects& live) {
+  return InOrder(ConcernsOf(PlanObjects(cluster, desired, live)), desired);
+}
+
+// Like PlanCluster(), but with the stops and the explanations that follow from `membership`.
+inline PlannedSteps PlanMembers(const ClusterResource& cluster, const Membership& membership,
+                                const std::vector<DesiredObject>& desired, const LiveObjects& live,
+                                const Topology* topology) {
+  ConcernSteps steps = ConcernsOf(PlanObjects(cluster, desired, live, RemovalReasons(membership)));
+  steps.stops = PlanStops(cluster, membership, live, topology, 1'000'000);
+  return InOrder(std::move(steps), desired);
+}
+
+// Returns the desired objects with the sizes of their claims.
+inline std::vector<DesiredObject> SizedObjects(const ClusterResource& cluster, const Membership& membership,
+                                               const LiveObjects& live) {
+  std::vector<DesiredObject> desired = DesiredObjects(cluster, membership, live, {});
+  SizeClaims(cluster, FindVolumes(cluster, membership.members, live, nullptr, 0), &desired);
+  return desired;
 }
 
 // Returns the objects that a healthy API server would hold after all steps of `cluster` have been taken.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <string>
 #include <utility>
@@ -57,10 +58,10 @@ inline void AddTopic(Topology& topology, std::string name, int min_isr,
 }
 
 // Returns brokers that are all ready and all need a restart.
-inline std::vector<RollBroker> TestBrokers(int brokers) {
-  std::vector<RollBroker> all;
+inline std::vector<RollNode> TestBrokers(int brokers) {
+  std::vector<RollNode> all;
   for (int id = 0; id < brokers; ++id) {
-    RollBroker broker;
+    RollNode broker;
     broker.id = NodeId(id);
     broker.ready = broker.restart = true;
     all.push_back(std::move(broker));

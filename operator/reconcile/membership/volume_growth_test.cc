@@ -1,10 +1,8 @@
-#include "operator/reconcile/volumes/volume_steps.h"
-
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/kafka/testing/test_topology.h"
 #include "operator/reconcile/membership/testing/test_objects.h"
-#include "operator/reconcile/status/cluster_status.h"
+#include "operator/reconcile/volumes/volume_steps.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -20,26 +18,29 @@ class VolumeStepsTest : public testing::Test {
   std::string Plan(const std::string& storage, const Topology* topology = nullptr) {
     const ClusterResource cluster = TestCluster(R"({"storage":)" + storage + "}");
     const Membership membership = ComputeMembership(cluster, live_, nullptr);
-    const VolumeStates volume_states = FindVolumes(cluster, membership, live_, topology, kNowMs);
+    const VolumeStates volume_states = FindVolumes(cluster, membership.members, live_, topology, kNowMs);
     std::vector<DesiredObject> desired = DesiredObjects(cluster, live_, {});
-    SizeClaims(cluster.spec.storage, volume_states, &desired);
-    steps_ = PlanCluster(cluster.meta.name.name, cluster.meta.uid, desired, live_);
-    std::vector<PlannedStep> growth = ExtractGrowthSteps(cluster, volume_states, &steps_);
-    PlanRemounts(cluster, volume_states, live_, &steps_);
-    for (PlannedStep& step : growth) steps_.push_back(std::move(step));
+    SizeClaims(cluster, volume_states, &desired);
+    const ObjectSteps objects = PlanObjects(cluster, desired, live_);
+    ConcernSteps steps = ConcernsOf(objects);
+    for (const PendingRestart& remount : PlanRemounts(cluster, volume_states, live_, objects))
+      steps.restarts.push_back(RestartStep(remount));
+    steps.growth = PlanGrowth(volume_states, desired);
+    steps_ = InOrder(std::move(steps), desired);
     return ToText(steps_);
   }
   // Applies the steps of the last plan.
   void ExecuteSteps(const Json& claim_status = Json::object()) {
     for (const PlannedStep& step : steps_) {
-      if (step.body == nullptr) continue;
+      if (step.apply() == nullptr) continue;
+      const k8s::Resource& resource = step.apply()->key.resource;
       Json more = Json::object();
-      if (step.resource == k8s::kPersistentVolumeClaims) more["status"] = claim_status;
-      if (step.resource == k8s::kPods) {
+      if (resource == k8s::kPersistentVolumeClaims) more["status"] = claim_status;
+      if (resource == k8s::kPods) {
         more["metadata"]["creationTimestamp"] = "2026-01-01T00:00:00Z";
         more["status"] = {{"phase", "Running"}};
       }
-      Store(live_, step.resource, *step.body, more);
+      Store(live_, resource, *step.apply()->body, more);
     }
   }
   static Json Has(const std::string& size) { return {{"phase", "Bound"}, {"capacity", {{"storage", size}}}}; }
@@ -83,8 +84,8 @@ TEST_F(VolumeStepsTest, RestartsBrokerForPendingFileSystemResize) {
             "remounted\n"
             "GrowVolume PersistentVolumeClaim/data-quickstart-0: the volume grows from 10Gi to 20Gi | "
             "blocked: the file system grows only when it is remounted, so the broker must restart\n");
-  EXPECT_EQ(steps_.at(0).restarts, NodeId(0));
-  EXPECT_EQ(steps_.at(0).uid, "uid-of-quickstart-broker-0");
+  EXPECT_EQ(steps_.at(0).restart()->node, NodeId(0));
+  EXPECT_EQ(steps_.at(0).deletion()->uid, "uid-of-quickstart-broker-0");
 }
 
 TEST_F(VolumeStepsTest, GrowsAFullVolumeUpToItsLimit) {
@@ -120,10 +121,10 @@ TEST_F(VolumeStepsTest, AddsRemedyToRejectedGrowth) {
   ExecuteSteps(Has("10Gi"));
   Plan(k20);
   const Status refused = MakeStatus(StatusCode::kPermissionDenied, "forbidden");
-  EXPECT_EQ(Message(ExplainRejection(steps_.at(0), refused)),
+  EXPECT_EQ(Message(ExplainRejection(*steps_.at(0).apply(), refused)),
             "forbidden. A volume can grow only if its StorageClass has allowVolumeExpansion: true. Set that "
             "field, or revert the size in the spec.");
-  EXPECT_EQ(Message(ExplainRejection(PlannedStep{}, refused)), "forbidden");
+  EXPECT_EQ(Message(ExplainRejection(ApplyObject{}, refused)), "forbidden");
 }
 
 }  // namespace

@@ -1,19 +1,15 @@
-#include "operator/reconcile/membership/volume_replacement_steps.h"
-
 #include <gtest/gtest.h>
 
+#include "operator/reconcile/balancing/balancer.h"
 #include "operator/reconcile/kafka/testing/test_topology.h"
-#include "operator/reconcile/membership/drain.h"
 #include "operator/reconcile/membership/membership_steps.h"
 #include "operator/reconcile/membership/testing/test_objects.h"
-#include "operator/reconcile/status/cluster_status.h"
+#include "operator/reconcile/membership/volume_replacement_steps.h"
 
 namespace dohle::reconcile {
 namespace {
 
 using k8s::Json;
-
-constexpr int64_t kNow = 1'767'226'200'000;
 
 std::string Spec(const std::string& storage_class, const std::string& size = "10Gi") {
   return R"({"brokers":3,"storage":{"volumes":[{"name":"data","size":")" + size +
@@ -32,24 +28,32 @@ class VolumeReplacementStepsTest : public testing::Test {
   std::string RunPass(const std::string& spec) {
     const ClusterResource cluster = TestCluster(spec);
     const Membership membership = ComputeMembership(cluster, live_, &*topology_);
-    const VolumeStates volume_states = FindVolumes(cluster, membership, live_, &*topology_, kNow);
-    std::vector<DesiredObject> desired = DesiredObjects(cluster, membership, live_, {});
-    SizeClaims(cluster.spec.storage, volume_states, &desired);
-    std::vector<PlannedStep> steps = PlanCluster(cluster.meta.name.name, cluster.meta.uid, desired, live_);
-    ExplainStoppingBrokers(cluster, membership, &steps);
-    RequirePermitForStop(cluster, membership, &*topology_, kNow, &steps);
-    for (PlannedStep& step : PlanScale(cluster, membership, BrokerPods(cluster, membership, live_),
-                                       &*topology_, resources::Addressing::kDns))
-      steps.push_back(std::move(step));
-    for (PlannedStep& step : VolumeReplacementSteps(cluster, membership, live_, &*topology_))
-      steps.push_back(std::move(step));
+    const std::vector<PodState> pods = NodePods(cluster, membership, live_);
+    PlannedSteps steps =
+        PlanMembers(cluster, membership, SizedObjects(cluster, membership, live_), live_, &*topology_);
+    steps = Concatenate(std::move(steps),
+                        PlanScale(cluster, membership, pods, &*topology_, resources::Addressing::kDns));
+    moves_ = balancer_.Plan({cluster, membership, pods, &*topology_}).steps;
+    steps = Concatenate(Concatenate(std::move(steps), moves_),
+                        VolumeReplacementSteps(cluster, membership, live_, &*topology_));
     for (const PlannedStep& step : steps) {
-      if (step.blocked() || step.waiting) continue;
-      if (step.body != nullptr) Store(live_, step.resource, *step.body);
-      if (step.kind == PlannedStep::Kind::kDelete) live_[step.resource.plural].erase(step.name);
+      if (!step.runnable() || step.object() == nullptr) continue;
+      if (step.apply() != nullptr) Store(live_, step.object()->resource, *step.apply()->body);
+      if (step.deletion() != nullptr) live_[step.object()->resource.plural].erase(step.object()->name);
     }
     return ToText(steps);
   }
+
+  // Starts the replacement of broker 1, and returns the balancer's steps once the broker is cordoned.
+  std::string Drain(const std::string& balance) {
+    RunPass(Spec("fast"));
+    topology_.Cordon(1);
+    RunPass(Spec("fast").insert(1, R"("balance":)" + balance + ","));
+    return ToText(moves_);
+  }
+
+  Balancer balancer_;
+  PlannedSteps moves_;
 
   LiveObjects live_;
   TestTopology topology_;
@@ -121,23 +125,48 @@ TEST_F(VolumeReplacementStepsTest, RestartsStoppedBrokerIfClusterIsUnreachableAn
 }
 
 TEST_F(VolumeReplacementStepsTest, DoesNotMoveReplicaThatFitsOnNoDisk) {
-  TestTopology topology({0, 1, 2, 3});
-  topology.Topic("t", {{1}, {1}});
-  for (BrokerInfo& broker : topology->brokers) {
+  topology_.Topic("t", {{1}, {1}});
+  RunPass(Spec("fast"));
+  for (BrokerInfo& broker : topology_->brokers) {
     broker.disk_bytes = 1000;
     broker.disk_free_bytes = 900;
   }
-  for (PartitionInfo& partition : topology->partitions) partition.bytes = 800;
+  for (PartitionInfo& partition : topology_->partitions) partition.bytes = 800;
   // This broker would otherwise be chosen, because it has the fewest replicas and the lowest ID.
-  topology.Broker(0).disk_free_bytes = 160;
-  const Drain drain = MovesOff(*topology, {NodeId(1)});
-  ASSERT_EQ(drain.moves.size(), 2U);
-  EXPECT_EQ(drain.moves[0].replicas, Replicas{NodeId(2)});
-  EXPECT_EQ(drain.moves[1].replicas, Replicas{NodeId(3)});
-  EXPECT_EQ(drain.no_room_for, "");
-  topology.Broker(3).disk_free_bytes = 160;
-  EXPECT_EQ(MovesOff(*topology, {NodeId(1)}).moves.size(), 1U);
-  EXPECT_EQ(MovesOff(*topology, {NodeId(1)}).no_room_for, "t-1");
+  topology_.Broker(0).disk_free_bytes = 160;
+  Drain(R"({"throttle":"Off"})");
+  ASSERT_EQ(moves_.at(0).request<ReassignPartitions>()->moves.size(), 1U);
+  EXPECT_EQ(moves_.at(0).request<ReassignPartitions>()->moves[0].replicas, Replicas{NodeId(2)});
+
+  topology_.Broker(2).disk_free_bytes = 100;
+  EXPECT_EQ(Drain(R"({"throttle":"Off"})"),
+            "RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: no "
+            "available "
+            "broker has room for a replica of partition t-0 and 1 other partition; add a broker or enlarge "
+            "the volumes\n");
+}
+
+TEST_F(VolumeReplacementStepsTest, DrainRespectsThrottleAndLimitsWhileBalancingIsOff) {
+  topology_.Topic("t", {{1}, {1}, {1}});
+  for (PartitionInfo& partition : topology_->partitions) partition.bytes = 800;
+  EXPECT_TRUE(
+      Drain(R"({"mode":"Off"})").ends_with("| blocked: the replication throttle must be set first\n"));
+  EXPECT_TRUE(Drain(R"({"mode":"Off","throttle":"Off","maxMovesInFlight":2})")
+                  .ends_with("so the operator moves 2 of 3 replicas to other brokers\n"));
+}
+
+TEST_F(VolumeReplacementStepsTest, DrainPrefersAnotherRackButDoesNotInsist) {
+  topology_ = TestTopology({0, 1, 2, 3});
+  topology_.Topic("t", {{1, 0}});
+  for (const int32_t id : {0, 2}) topology_.Broker(id).rack = "a";
+  for (const int32_t id : {1, 3}) topology_.Broker(id).rack = "b";
+  Drain("{}");
+  EXPECT_EQ(moves_.at(0).request<ReassignPartitions>()->moves.at(0).replicas,
+            (Replicas{NodeId(3), NodeId(0)}));
+  topology_.Fence(3);
+  Drain("{}");
+  EXPECT_EQ(moves_.at(0).request<ReassignPartitions>()->moves.at(0).replicas,
+            (Replicas{NodeId(2), NodeId(0)}));
 }
 
 TEST_F(VolumeReplacementStepsTest, CanBeCancelledHalfway) {

@@ -1,4 +1,4 @@
-#include "operator/reconcile/config/replication_defaults.h"
+#include "operator/reconcile/state/internal_topics.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

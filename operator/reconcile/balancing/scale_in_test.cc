@@ -1,10 +1,9 @@
-#include "operator/reconcile/membership/membership_steps.h"
-
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/balancing/balance_steps.h"
 #include "operator/reconcile/kafka/testing/test_topology.h"
+#include "operator/reconcile/membership/membership_steps.h"
 #include "operator/reconcile/membership/testing/test_objects.h"
 #include "operator/resources/names.h"
 
@@ -31,7 +30,7 @@ class ScaleStepsTest : public testing::Test {
   }
   std::string Plan(const ClusterResource& cluster) {
     const Membership membership = ComputeMembership(cluster, live_, &*topology_);
-    std::string text = ToText(PlanScale(cluster, membership, BrokerPods(cluster, membership, live_),
+    std::string text = ToText(PlanScale(cluster, membership, NodePods(cluster, membership, live_),
                                         &*topology_, resources::Addressing::kDns));
     if (!membership.leaving.empty() && !cluster.spec.hibernated)
       text += ToText(PlanBalance(cluster, *topology_, GoalsOf(membership, *topology_)).steps);
@@ -99,10 +98,10 @@ TEST_F(ScaleStepsTest, AddsVoterWithAddressOfItsPod) {
   live_ = ConvergedObjects(MakeCluster(3));
   const ClusterResource cluster = MakeCluster(3);
   const Membership membership = ComputeMembership(cluster, live_, &*topology_);
-  const std::vector<PodState> pods = BrokerPods(cluster, membership, live_);
+  const std::vector<PodState> pods = NodePods(cluster, membership, live_);
   const auto added = [&](resources::Addressing addressing) {
     const auto steps = PlanScale(cluster, membership, pods, &*topology_, addressing);
-    const auto& voter = std::get<AddVoter>(*steps.at(0).action);
+    const auto& voter = *steps.at(0).request<AddVoter>();
     return fmt::format("{} {}:{} {}", voter.id.value(), voter.host, voter.port, voter.listener);
   };
   EXPECT_EQ(added(resources::Addressing::kDns),
@@ -115,9 +114,8 @@ TEST_F(ScaleStepsTest, ExplainsWhyBrokerIsStopped) {
     cluster.meta.annotations = annotations;
     const Membership membership = ComputeMembership(cluster, live_, &*topology_);
     auto steps =
-        PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster, membership, live_, {}), live_);
-    ExplainStoppingBrokers(cluster, membership, &steps);
-    std::erase_if(steps, [](const PlannedStep& step) { return step.kind != PlannedStep::Kind::kDelete; });
+        PlanMembers(cluster, membership, DesiredObjects(cluster, membership, live_, {}), live_, &*topology_);
+    std::erase_if(steps, [](const PlannedStep& step) { return step.deletion() == nullptr; });
     return ToText(steps);
   };
   EXPECT_EQ(stops(MakeCluster(4), {{std::string(resources::kFenceAnnotation), "2"}}),
@@ -138,8 +136,7 @@ TEST_F(ScaleStepsTest, DeletesClaimsAccordingToPolicy) {
   const auto removed = [&](const ClusterResource& cluster) {
     const Membership membership = ComputeMembership(cluster, live_, &*topology_);
     auto steps =
-        PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster, membership, live_, {}), live_);
-    ExplainStoppingBrokers(cluster, membership, &steps);
+        PlanMembers(cluster, membership, DesiredObjects(cluster, membership, live_, {}), live_, &*topology_);
     return ToText(PlanClaimRemoval(cluster, membership, live_)) + ToText(steps);
   };
   const std::string budget =

@@ -1,0 +1,78 @@
+#include "operator/reconcile/balancing/balancer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/check.h"
+#include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/state/internal_topics.h"
+
+namespace dohle::reconcile {
+namespace {
+
+ThrottleState ThrottleStateOf(const BalancerInput& input) {
+  const Topology& topology = *input.topology;
+  ThrottleState throttle;
+  if (topology.broker_defaults) throttle = ObserveThrottle(*topology.broker_defaults, input.remembered);
+  throttle.requested_topics = input.requested_topics;
+  throttle.busiest_broker = MaxBrokerTraffic(topology);
+  throttle.copied_produce_rate = MaxCopiedProduceRate(topology);
+  return throttle;
+}
+
+// Returns true if all brokers run and are ready, and none is about to leave, restart or get new volumes.
+bool IsStable(const BalancerInput& input) {
+  const Membership& membership = input.membership;
+  return membership.leaving.empty() && !membership.broker_replacement.node && !input.rolling &&
+         std::ranges::all_of(membership.brokers(), &resources::Member::runs) &&
+         std::ranges::all_of(input.brokers, &PodState::ready);
+}
+
+}  // namespace
+
+BalanceSteps Balancer::Plan(const BalancerInput& input) {
+  const ClusterResource& cluster = input.cluster;
+  const Membership& membership = input.membership;
+  const bool stable = IsStable(input);
+  BalanceSteps planned{.status = cluster.status.balance};
+  if (input.topology != nullptr && !cluster.spec.hibernated && !membership.quorum.standalone()) {
+    const ThrottleState throttle = ThrottleStateOf(input);
+    BalanceGoals goals = GoalsOf(membership, *input.topology);
+    const bool drains = !goals.drained.empty();
+    if (goals.temporary_drain && drains && membership.Find(goals.drained.front().value())->runs) {
+      // The history is left out, because the replicas have to move again when the broker is back.
+      planned = PlanBalance(cluster, *input.topology, std::move(goals), throttle,
+                            membership.broker_replacement.reason);
+    } else if (!goals.temporary_drain && (drains || stable) && membership.brokers().size() > 1) {
+      planned = PlanWithHistory(input, std::move(goals), throttle);
+    } else {
+      planned = PlanBalance(cluster, *input.topology, std::nullopt, throttle);
+    }
+  }
+  if (!stable) planned.status = cluster.status.balance;
+  // No throttle will be set in these cases, so topics must not wait for one.
+  if (cluster.spec.paused || membership.quorum.standalone()) planned.permitted = input.requested_topics;
+  DOHLE_CHECK(std::ranges::includes(input.requested_topics, planned.permitted));
+  return planned;
+}
+
+BalanceSteps Balancer::PlanWithHistory(const BalancerInput& input, BalanceGoals goals,
+                                       const ThrottleState& throttle) {
+  const Topology& topology = *input.topology;
+  const auto staying =
+      static_cast<int32_t>(input.membership.brokers().size() - input.membership.leaving.size());
+  goals.replication_factors = InternalReplicationFactors(input.cluster.spec, topology, staying);
+  history_.Observe(topology, goals, input.now_ms);
+  goals.moved = history_.moved();
+  goals.moves_settled = history_.settled();
+  goals.pending = history_.pending();
+  BalanceSteps planned = PlanBalance(input.cluster, topology, std::move(goals), throttle);
+  if (planned.pending) history_.set_pending(*std::move(planned.pending));
+  for (const PlannedStep& step : planned.steps) {
+    if (const auto* moves = step.request<ReassignPartitions>()) history_.RecordStarted(topology, *moves);
+  }
+  return planned;
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,93 @@
+#include "operator/reconcile/cluster/cluster_observer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/env/within.h"
+#include "operator/reconcile/membership/desired_objects.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/membership/node_racks.h"
+#include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/status/cluster_summary.h"
+
+namespace dohle::reconcile {
+namespace {
+
+constexpr absl::Duration kObserveTimeoutWithMissingBrokers = absl::Seconds(3);
+
+}  // namespace
+
+ClusterObserver::ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version,
+                                 TrafficFetcher fetch_traffic)
+    : dependencies_(std::move(dependencies)),
+      versions_(std::move(fetch_version)),
+      traffic_(std::move(fetch_traffic), dependencies_.clock) {}
+
+env::Task<ObservedCluster> ClusterObserver::Observe(std::shared_ptr<const ClusterResource> cluster) {
+  const k8s::ObjectName& name = cluster->meta.name;
+  ObservedCluster observed;
+  ClusterObservation& observation = observed.observation;
+  observation.cluster = cluster.get();
+  const std::vector<PodState> pods = LiveBrokerPods(*cluster, dependencies_.live(name));
+  co_await ObserveKafka(cluster, pods, &observation);
+  const std::vector<PodState> with_version = LivePods(*cluster, dependencies_.live(name));
+  const std::vector<std::string> versions = co_await versions_.Get(name, with_version);
+  for (size_t i = 0; i < with_version.size(); ++i) observation.versions[with_version[i].id] = versions[i];
+  if (observation.observe_status.ok()) co_await traffic_.Measure(name, pods, &observation.topology);
+  if (dependencies_.options.addressing == resources::Addressing::kDns) {
+    const LiveObjects before = dependencies_.live(name);
+    observation.racks = co_await FindRacks(&dependencies_.client, cluster, before);
+  }
+  const LiveObjects for_nodes = dependencies_.live(name);
+  observed.nodes =
+      co_await FindNodeStates(&dependencies_.client, for_nodes, dependencies_.clock.WallTimeMs());
+
+  // Read the objects after all requests, so that the plan is based on the latest state.
+  observed.live = dependencies_.live(name);
+  DropStaleObservers(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.topology.quorum);
+  observation.membership = ComputeMembership(*cluster, observed.live, observation.observed_topology());
+  observation.pods = NodePods(*cluster, observation.membership, observed.live);
+  observation.listeners = ListenerAddresses(*cluster, observed.live, dependencies_.options);
+  observation.upgrade = cluster->status.upgrade;
+  co_return observed;
+}
+
+env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResource> cluster,
+                                              std::vector<PodState> pods, ClusterObservation* observation) {
+  observation->observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
+  std::vector<std::string> addresses;
+  for (const PodState& pod : pods) {
+    if (pod.ready) addresses.push_back(ProbeAddress(*cluster, pod));
+  }
+  // A missing broker may be the only controller, in which case the others do not respond. Use a short
+  // timeout, so that the missing Pod is recreated soon.
+  const bool all_brokers_ready = std::ssize(addresses) >= cluster->spec.brokers;
+  const absl::Duration timeout =
+      all_brokers_ready ? absl::InfiniteDuration() : kObserveTimeoutWithMissingBrokers;
+  History& history = histories_[cluster->meta.name];
+  std::stable_partition(addresses.begin(), addresses.end(),
+                        [&](const std::string& address) { return address == history.last_responder; });
+  for (const std::string& address : addresses) {
+    // Run the canary first, so that the observed state of the replicas is as fresh as possible.
+    co_await dependencies_.rolls.RunCanaryIfDue(cluster, address);
+    env::Task<StatusOr<Topology>> observe_task = dependencies_.kafka.Observe(address);
+    StatusOr<Topology> topology = co_await env::Within(timeout, std::move(observe_task));
+    observation->observe_status = topology.status();
+    if (!topology.ok()) continue;
+    observation->topology = *std::move(topology);
+    history.unreachable_voters.Observe(dependencies_.clock.Now().nanoseconds() / 1'000'000,
+                                       &observation->topology.quorum);
+    observation->summary = Summarize(observation->topology);
+    observation->bootstrap = history.last_responder = address;
+    observation->features = co_await dependencies_.kafka.DescribeFeatures(address);
+    break;
+  }
+}
+
+void ClusterObserver::Forget(const k8s::ObjectName& cluster) {
+  versions_.Forget(cluster);
+  traffic_.Forget(cluster);
+  histories_.erase(cluster);
+}
+
+}  // namespace dohle::reconcile

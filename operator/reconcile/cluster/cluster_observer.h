@@ -1,0 +1,69 @@
+// Collects everything that one reconcile pass needs to know about a Cluster, from Kubernetes and from Kafka.
+//
+// ClusterObserver is not thread-safe. It must be used on one executor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/balancing/broker_traffic.h"
+#include "operator/reconcile/cluster/broker_versions.h"
+#include "operator/reconcile/healing/node_states.h"
+#include "operator/reconcile/kafka/kafka_control.h"
+#include "operator/reconcile/membership/voters.h"
+#include "operator/reconcile/rolling/roll_monitor.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/reconcile/status/cluster_observation.h"
+#include "operator/resources/options.h"
+
+namespace dohle::reconcile {
+
+// The state of a Cluster before anything is planned.
+struct ObservedCluster {
+  ClusterObservation observation;  // The fields that the planner and the status reporter set are still empty.
+  LiveObjects live;                // The objects that `observation` is based on.
+  NodeStates nodes;
+};
+
+class ClusterObserver {
+ public:
+  // The referenced objects must outlive the observer. `live` returns the objects with a Cluster's label.
+  struct Dependencies {
+    k8s::Client& client;
+    KafkaControl& kafka;
+    const env::Clock& clock;
+    RollMonitor& rolls;
+    std::function<LiveObjects(const k8s::ObjectName& cluster)> live;
+    resources::Options options;
+  };
+  ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version, TrafficFetcher fetch_traffic);
+
+  // Observes `cluster`, which must outlive the result. It never fails, because a Kafka cluster that does not
+  // answer is a valid observation. Calls for one Cluster must not overlap.
+  env::Task<ObservedCluster> Observe(std::shared_ptr<const ClusterResource> cluster);
+
+  // Discards the history of a Cluster that no longer exists.
+  void Forget(const k8s::ObjectName& cluster);
+
+ private:
+  struct History {
+    UnreachableVoterTracker unreachable_voters;
+    std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
+  };
+
+  // Asks the ready brokers among `pods` in turn, until one of them describes the Kafka cluster.
+  env::Task<void> ObserveKafka(std::shared_ptr<const ClusterResource> cluster, std::vector<PodState> pods,
+                               ClusterObservation* observation);
+
+  const Dependencies dependencies_;
+  BrokerVersions versions_;
+  BrokerTraffic traffic_;
+  std::map<k8s::ObjectName, History> histories_;
+};
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,172 @@
+#include "operator/reconcile/cluster/cluster_planner.h"
+
+#include <utility>
+
+#include "lib/base/check.h"
+#include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/config/live_config_plan.h"
+#include "operator/reconcile/config/replication_defaults.h"
+#include "operator/reconcile/healing/heal_steps.h"
+#include "operator/reconcile/healing/healing_input.h"
+#include "operator/reconcile/healing/wipe_history.h"
+#include "operator/reconcile/membership/desired_objects.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/membership/membership_steps.h"
+#include "operator/reconcile/membership/node_racks.h"
+#include "operator/reconcile/membership/volume_replacement_steps.h"
+#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/plan/step_order.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/upgrading/upgrade_steps.h"
+#include "operator/reconcile/volumes/volume_steps.h"
+#include "operator/resources/names.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// The objects that the Cluster should have, and the steps that change its dynamic configuration. They belong
+// together, because one of the objects records those settings.
+struct DesiredState {
+  std::vector<DesiredObject> objects;
+  std::vector<ObjectKey> creation_order;
+  PlannedSteps settings;
+};
+
+// `throttle` is the desired replication throttle in bytes per second, or 0 for none.
+DesiredState BuildDesiredState(const ObservedCluster& observed, const VolumeStates& volumes, int64_t throttle,
+                               const resources::Options& options) {
+  const ClusterObservation& observation = observed.observation;
+  const ClusterResource& cluster = *observation.cluster;
+  DesiredState desired{DesiredObjects(cluster, observation.membership, observed.live, options)};
+  AddRacks(observation.racks, observed.live, &desired.objects);
+  SizeClaims(cluster, volumes, &desired.objects);
+  if (observation.observe_status.ok()) HoldEvictions(cluster, observation.topology, &desired.objects);
+  desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,
+                                     ThrottleConfigs(throttle), &desired.objects);
+  for (const DesiredObject& object : desired.objects) desired.creation_order.push_back(KeyOf(object));
+  return desired;
+}
+
+std::vector<PendingRestart> AllRestarts(std::vector<PendingRestart> outdated,
+                                        const std::vector<PendingRestart>& remounts) {
+  outdated.insert(outdated.end(), remounts.begin(), remounts.end());
+  return outdated;
+}
+
+}  // namespace
+
+void ClusterPlanner::Plan(ObservedCluster* observed) {
+  ClusterObservation& observation = observed->observation;
+  const ClusterResource& cluster = *observation.cluster;
+  const Membership& membership = observation.membership;
+  const LiveObjects& live = observed->live;
+  const Topology* topology = observation.observed_topology();
+  const resources::Options& options = dependencies_.options;
+  const int64_t now_ms = dependencies_.clock.WallTimeMs();
+  DOHLE_CHECK(cluster.errors.empty());
+
+  // Decide which nodes join, vote and stop, and where the replicas go.
+  const PlannedSteps scaling = PlanScale(cluster, membership, observation.pods, topology, options.addressing);
+  const PlannedSteps stops = PlanStops(cluster, membership, live, topology, now_ms);
+  const BalanceSteps moves = PlanMoves(*observed);
+
+  // Compare the desired objects with the existing ones.
+  const VolumeStates volumes = FindVolumes(cluster, membership.members, live, topology, now_ms);
+  const DesiredState desired = BuildDesiredState(*observed, volumes, moves.throttle, options);
+  const ObjectSteps objects = PlanObjects(cluster, desired.objects, live, RemovalReasons(membership));
+
+  // Decide which of the nodes that need a restart get it now.
+  const ReplicationDefaultSteps defaults = PlanReplicationDefaults(
+      {cluster, live, observation.brokers(), topology, static_cast<int32_t>(membership.brokers().size()),
+       !RequestedCopies(cluster).empty(), now_ms},
+      AllRestarts(objects.restarts, PlanRemounts(cluster, volumes, live, objects)));
+  const RestartSteps roll = PlanRollingRestart(observation, defaults.due_restarts, scaling);
+
+  // Repair failed nodes, and raise the feature levels once no restart is left.
+  const Repairs repairs = PlanRepairs(*observed);
+  const bool restarting = HasRestart(roll.restarts) || HasRestart(stops) || HasRestart(repairs.steps);
+  const UpgradeSteps upgrade = PlanUpgradeSteps(
+      cluster, options, {observation.pods, observation.versions, observation.features, restarting, now_ms});
+
+  observation.steps =
+      OrderSteps({.refused_scaling = RefusedScaling(cluster, membership),
+                  .healing = repairs.steps,
+                  .elections = roll.elections,
+                  .updates = objects.updates,
+                  .restarts = Concatenate(roll.restarts, defaults.delayed_restarts),
+                  .stops = stops,
+                  .prunes = objects.prunes,
+                  .replication_defaults = defaults.change,
+                  .settings = desired.settings,
+                  .scaling = Concatenate(scaling, PlanClaimRemoval(cluster, membership, live)),
+                  .moves = moves.steps,
+                  .volume_replacements = VolumeReplacementSteps(cluster, membership, live, topology),
+                  .upgrade = upgrade.steps,
+                  .growth = PlanGrowth(volumes, desired.objects),
+                  .refused_controllers = RefusedControllers(cluster, membership)},
+                 {.creation_order = desired.creation_order,
+                  .settings_record = SettingsRecordOf(cluster),
+                  .draining = !membership.leaving.empty() || membership.broker_replacement.node.has_value(),
+                  .write_pending = [this](const ObjectKey& key) {
+                    return dependencies_.expected.Pending(key.resource, key.name);
+                  }});
+  observation.balance = moves.status;
+  observation.throttle_bytes_per_second = moves.throttle;
+  observation.moves = moves.remaining;
+  observation.roll_halted = roll.halted;
+  observation.node_problems = repairs.problems;
+  observation.upgrade = upgrade.status;
+}
+
+BalanceSteps ClusterPlanner::PlanMoves(const ObservedCluster& observed) {
+  const ClusterObservation& observation = observed.observation;
+  const ClusterResource& cluster = *observation.cluster;
+  BalanceSteps moves =
+      balancer_.Plan({cluster, observation.membership, observation.brokers(), observation.observed_topology(),
+                      RememberedLiveConfig(cluster, observed.live), RequestedCopies(cluster),
+                      dependencies_.rolls.IsRolling(cluster.meta.name), MonotonicMs()});
+  if (dependencies_.copies != nullptr)
+    dependencies_.copies->Permit(ToString(cluster.meta.name), moves.permitted);
+  return moves;
+}
+
+RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observation,
+                                                const std::vector<PendingRestart>& pending,
+                                                const PlannedSteps& scaling) {
+  const k8s::ObjectName& name = observation.cluster->meta.name;
+  const Topology* topology = observation.observed_topology();
+  const auto changing = [&](NodeId id) {
+    return dependencies_.expected.Pending(k8s::kPods, {name.ns, resources::PodName(name.name, id.value())});
+  };
+  return PlanRestarts(
+      {.cluster = *observation.cluster,
+       .membership = observation.membership,
+       .pods = observation.pods,
+       .topology = topology,
+       .changing = changing,
+       .hold = dependencies_.rolls.HoldReason(name, !pending.empty(), observation.brokers(), topology),
+       .pause = ScalingRestartBlocker(observation.membership, scaling),
+       .now_ms = dependencies_.clock.WallTimeMs()},
+      pending);
+}
+
+ClusterPlanner::Repairs ClusterPlanner::PlanRepairs(const ObservedCluster& observed) {
+  const ClusterObservation& observation = observed.observation;
+  const ClusterResource& cluster = *observation.cluster;
+  const int64_t now_ms = dependencies_.clock.WallTimeMs();
+  HealingInput input = BuildHealingInput(cluster, observation.membership, observation.pods, observed.live,
+                                         observed.nodes, observation.observed_topology(), now_ms);
+  ReadWipeHistory(cluster, observed.live, &input);
+  healing_.Observe(MonotonicMs(), &input);
+  HealPlan plan = PlanHealing(input);
+  healing_.RecordPlan(plan);
+  PlannedSteps record = RecordWipes(cluster, observed.live, &plan);
+  return {Concatenate(HealingSteps(plan, cluster, now_ms), std::move(record)), plan.node_problems};
+}
+
+std::set<std::string> ClusterPlanner::RequestedCopies(const ClusterResource& cluster) const {
+  if (dependencies_.copies == nullptr) return {};
+  return dependencies_.copies->Requested(ToString(cluster.meta.name));
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,66 @@
+// Plans the next steps of one Cluster. It asks each concern for its steps, and plan/step_order.h orders them. The
+// planner performs no I/O. It only keeps the history that balancing and healing need.
+//
+// Use one ClusterPlanner for each Cluster. It is not thread-safe and must be used on one executor.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/balancing/balance_steps.h"
+#include "operator/reconcile/balancing/balancer.h"
+#include "operator/reconcile/balancing/copy_permits.h"
+#include "operator/reconcile/cluster/cluster_observer.h"
+#include "operator/reconcile/cluster/expectations.h"
+#include "operator/reconcile/healing/heal_plan.h"
+#include "operator/reconcile/healing/healing_tracker.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/rolling/roll_monitor.h"
+#include "operator/reconcile/rolling/roll_steps.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/status/cluster_observation.h"
+#include "operator/resources/options.h"
+
+namespace dohle::reconcile {
+
+class ClusterPlanner {
+ public:
+  // The referenced objects must outlive the planner.
+  struct Dependencies {
+    const env::Clock& clock;
+    const resources::Options& options;
+    const Expectations& expected;
+    RollMonitor& rolls;
+    CopyPermits* copies = nullptr;  // It may be null if the copies of Topics need no permits.
+  };
+  explicit ClusterPlanner(Dependencies dependencies) : dependencies_(dependencies) {}
+
+  // Sets the steps of `observed->observation`, and the other results of planning that appear in the status. The
+  // Cluster's spec must be valid.
+  void Plan(ObservedCluster* observed);
+
+ private:
+  struct Repairs {
+    PlannedSteps steps;
+    std::vector<NodeProblem> problems;
+  };
+
+  // Plans the moves, and lets the Topics copy their replicas once the throttle covers them.
+  BalanceSteps PlanMoves(const ObservedCluster& observed);
+  // Decides which of the `pending` restarts run now. `scaling` is the result of PlanScale().
+  RestartSteps PlanRollingRestart(const ClusterObservation& observation,
+                                  const std::vector<PendingRestart>& pending, const PlannedSteps& scaling);
+  Repairs PlanRepairs(const ObservedCluster& observed);
+
+  // Returns the topics that wait for a throttle before they copy replicas.
+  std::set<std::string> RequestedCopies(const ClusterResource& cluster) const;
+  int64_t MonotonicMs() const { return dependencies_.clock.Now().nanoseconds() / 1'000'000; }
+
+  const Dependencies dependencies_;
+  Balancer balancer_;
+  HealingTracker healing_;
+};
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,147 @@
+#include "operator/reconcile/cluster/step_executor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "lib/base/log.h"
+#include "lib/base/status.h"
+#include "lib/kafka/client/kafka_status.h"
+#include "operator/reconcile/cluster/pod_dry_run.h"
+#include "operator/reconcile/volumes/volume_steps.h"
+#include "operator/resources/names.h"
+
+namespace dohle::reconcile {
+namespace {
+
+bool IsRefusedPermit(const PlannedStep& step, const Status& result) {
+  return step.restart() != nullptr && step.restart()->permit &&
+         kafka::client::KafkaError(result) == kafka::ErrorCode::kPolicyViolation;
+}
+
+}  // namespace
+
+env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> cluster, std::string bootstrap,
+                                        PlannedSteps* steps) {
+  Status refused;
+  for (;;) {
+    const auto next = std::ranges::find_if(*steps, &PlannedStep::runnable);
+    if (next == steps->end()) co_return refused;
+    const Status result = co_await ExecuteStep(*cluster, bootstrap, *next);
+    if (result.ok()) {
+      dependencies_.reporter.StepDone(*cluster, *next);
+      steps->erase(next);
+      continue;
+    }
+    if (IsRefusedPermit(*next, result)) {
+      log::Info("operator", "Cluster {}: The restart of {} is postponed: {}", ToString(cluster->meta.name),
+                next->description.object, Message(result));
+      next->description.blocked_by = Message(result);
+    } else {
+      // The Degraded condition and its event report the failure if it persists.
+      log::Info("operator", "Cluster {}: The step {} on {} failed and will be retried: {}",
+                ToString(cluster->meta.name), next->description.action, next->description.object,
+                Message(result));
+      Status failure = MakeStatus(result.code(), "The step {} on {} failed: {}", next->description.action,
+                                  next->description.object, Message(result));
+      if (!CanContinueAfter(*next, result)) co_return failure;
+      if (refused.ok()) refused = std::move(failure);
+    }
+    next->waiting = true;  // Retry it in the next pass.
+  }
+}
+
+env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, const std::string& bootstrap,
+                                            const PlannedStep& step) {
+  if (const auto* request = std::get_if<KafkaAction>(&step.action))
+    co_return co_await Send(bootstrap, *request);
+  if (step.apply() != nullptr) co_return co_await Apply(cluster, *step.apply());
+  DOHLE_CHECK(step.deletion() != nullptr);
+  if (step.restart() != nullptr) {
+    const Status prepared = co_await PrepareRestart(cluster, bootstrap, step);
+    DOHLE_CO_RETURN_IF_ERROR(prepared);
+  }
+  co_return co_await Delete(*step.deletion());
+}
+
+env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const ApplyObject& apply) {
+  if (apply.creates) {
+    const Status free = co_await CheckNameIsFree(cluster, apply.key);
+    if (absl::IsAlreadyExists(free)) co_return OkStatus();
+    DOHLE_CO_RETURN_IF_ERROR(free);
+  }
+  k8s::ApplyOptions options;
+  options.field_manager = kFieldManager;
+  const StatusOr<k8s::Json> applied =
+      co_await dependencies_.client.Apply(apply.key.resource, *apply.body, options);
+  if (!applied.ok()) co_return ExplainRejection(apply, applied.status());
+  dependencies_.expected.Expect(apply.key.resource, apply.key.name,
+                                k8s::FindString(*applied, "metadata.resourceVersion"));
+  co_return OkStatus();
+}
+
+// Checks that a new object's name is not taken. The informers only see objects with the operator's label, so
+// an apply could otherwise take over a foreign object.
+env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, const ObjectKey& key) {
+  const StatusOr<k8s::Json> existing = co_await dependencies_.client.Get(key.resource, key.name);
+  if (absl::IsNotFound(existing.status())) co_return OkStatus();
+  DOHLE_CO_RETURN_IF_ERROR(existing.status());
+  const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*existing);
+  DOHLE_CO_RETURN_IF_ERROR(meta.status());
+  if (meta->ControlledBy(cluster.meta.uid)) {
+    // A Pod that was just created must keep its spec. The next pass detects any change.
+    if (key.resource == k8s::kPods)
+      co_return MakeStatus(StatusCode::kAlreadyExists, "the Pod already exists");
+    co_return OkStatus();
+  }
+  co_return MakeStatus(
+      StatusCode::kFailedPrecondition,
+      "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
+      key.resource.kind);
+}
+
+env::Task<Status> StepExecutor::PrepareRestart(const ClusterResource& cluster, const std::string& bootstrap,
+                                               const PlannedStep& step) {
+  const RestartNode& restart = *step.restart();
+  // Validate the new Pod before requesting the permit, because a permit blocks the restart of other nodes.
+  if (restart.replacement != nullptr) {
+    const std::string field_manager(kFieldManager);
+    const Status tried = co_await DryRunPod(&dependencies_.client, restart.replacement, field_manager);
+    DOHLE_CO_RETURN_IF_ERROR(tried);
+  }
+  if (!restart.permit) co_return OkStatus();
+  const KafkaAction permit = *restart.permit;
+  const Status permitted = co_await Send(bootstrap, permit);
+  // Older brokers cannot forward a permit request for a controller, so the observed quorum has to suffice.
+  const bool unknown = resources::IsDedicated(restart.node.value()) &&
+                       kafka::client::KafkaError(permitted) == kafka::ErrorCode::kInvalidRequest;
+  if (!unknown) co_return permitted;
+  dependencies_.events.Normal(k8s::kClusters, cluster.meta, "RestartWithoutPermit", step.description.action,
+                              fmt::format("Restarting {} without the active controller's permit, because the "
+                                          "brokers are too old to forward the request: {}",
+                                          step.description.object, Message(permitted)));
+  co_return OkStatus();
+}
+
+env::Task<Status> StepExecutor::Delete(const DeleteObject& deletion) {
+  k8s::DeleteOptions options;
+  options.uid = deletion.uid;
+  options.grace_period_s = deletion.grace_s;
+  const Status deleted =
+      co_await dependencies_.client.Delete(deletion.key.resource, deletion.key.name, options);
+  // The object has been replaced by one with another UID, so there is nothing left to delete.
+  if (absl::IsAborted(deleted)) co_return OkStatus();
+  if (!deleted.ok() && !absl::IsNotFound(deleted)) co_return deleted;
+  dependencies_.expected.Expect(deletion.key.resource, deletion.key.name, Expectations::kGone);
+  co_return OkStatus();
+}
+
+env::Task<Status> StepExecutor::Send(std::string bootstrap, KafkaAction request) {
+  // A process that was suspended may have lost its leadership, and its plan would be outdated.
+  if (dependencies_.is_leader && !dependencies_.is_leader())
+    co_return MakeStatus(StatusCode::kCancelled, "this operator is no longer the leader");
+  co_return co_await dependencies_.kafka.Execute(std::move(bootstrap), std::move(request));
+}
+
+}  // namespace dohle::reconcile

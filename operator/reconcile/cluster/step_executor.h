@@ -1,0 +1,60 @@
+// Executes the steps of a plan against Kubernetes and Kafka.
+//
+// StepExecutor is not thread-safe. It must be used on one executor.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "operator/reconcile/cluster/expectations.h"
+#include "operator/reconcile/common/event_sink.h"
+#include "operator/reconcile/kafka/kafka_action.h"
+#include "operator/reconcile/kafka/kafka_control.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/status/status_reporter.h"
+
+namespace dohle::reconcile {
+
+inline constexpr std::string_view kFieldManager = "dohle-operator";
+
+class StepExecutor {
+ public:
+  // The referenced objects must outlive the executor.
+  struct Dependencies {
+    k8s::Client& client;
+    KafkaControl& kafka;
+    EventSink& events;
+    Expectations& expected;    // It learns of each write.
+    StatusReporter& reporter;  // It learns of each completed step.
+    // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
+    std::function<bool()> is_leader;
+  };
+  explicit StepExecutor(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
+
+  // Executes the runnable `steps` in order, and removes those that succeed. Kafka requests go to the broker at
+  // `bootstrap`. A restart whose permit is refused becomes a waiting step. Execution stops at any other failure
+  // unless CanContinueAfter() allows it to continue, and the result describes that failure. `steps` must
+  // outlive the task.
+  env::Task<Status> Execute(std::shared_ptr<const ClusterResource> cluster, std::string bootstrap,
+                            PlannedSteps* steps);
+
+ private:
+  // The arguments of these methods must outlive their tasks.
+  env::Task<Status> ExecuteStep(const ClusterResource& cluster, const std::string& bootstrap,
+                                const PlannedStep& step);
+  env::Task<Status> Apply(const ClusterResource& cluster, const ApplyObject& apply);
+  env::Task<Status> CheckNameIsFree(const ClusterResource& cluster, const ObjectKey& key);
+  // Validates the replacement Pod of a restart and obtains its permit.
+  env::Task<Status> PrepareRestart(const ClusterResource& cluster, const std::string& bootstrap,
+                                   const PlannedStep& step);
+  env::Task<Status> Delete(const DeleteObject& deletion);
+  env::Task<Status> Send(std::string bootstrap, KafkaAction request);
+
+  const Dependencies dependencies_;
+};
+
+}  // namespace dohle::reconcile

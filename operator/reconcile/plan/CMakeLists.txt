@@ -1,0 +1,8 @@
+# The steps of a plan, the comparison of desired and existing objects, and the order of the steps.
+dohle_library(reconcile_plan
+  SRCS drift.cc object_steps.cc planned_step.cc step_order.cc
+  DEPS reconcile_state)
+
+dohle_test(reconcile_plan_test
+  SRCS step_order_test.cc
+  DEPS reconcile_plan)

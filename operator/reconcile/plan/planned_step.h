@@ -1,0 +1,123 @@
+// The steps that planners return and the reconciler executes. Each step has a reason and, if it cannot be taken
+// now, an explanation of its obstacle. status.plan shows the steps before they are taken.
+//
+// The plan is recomputed in each reconcile pass, so it need not reach the final state. For example, a Pod
+// that is deleted now is recreated in a later pass, when the deletion has finished.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "operator/reconcile/kafka/kafka_action.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/resources/desired_object.h"
+
+namespace dohle::reconcile {
+
+// Identifies a Kubernetes object.
+struct ObjectKey {
+  k8s::Resource resource;
+  k8s::ObjectName name;
+  bool operator==(const ObjectKey&) const = default;
+};
+
+ObjectKey KeyOf(const resources::DesiredObject& object);
+
+// Creates or updates an object with server-side apply.
+struct ApplyObject {
+  ObjectKey key;
+  std::shared_ptr<const k8s::Json> body;
+  bool creates = false;  // True if the object does not exist yet.
+};
+
+struct DeleteObject {
+  ObjectKey key;
+  std::string uid;  // The UID that the object must have.
+  // A grace period in seconds that overrides the Pod's own. A value of 0 forces the deletion.
+  std::optional<int64_t> grace_s;
+};
+
+// Deletes the Pod of a node that clients or the quorum may depend on.
+struct RestartNode {
+  NodeId node = kNoNode;
+  DeleteObject pod;
+  // The Pod that will replace the deleted one, or null. The old Pod stays if Kubernetes rejects the new one in a
+  // dry run.
+  std::shared_ptr<const k8s::Json> replacement;
+  // The request for a restart permit. It is sent first, and the Pod is not deleted if it is refused.
+  std::optional<AlterConfigs> permit;
+};
+
+// The reasons of the Degraded condition that steps can cause. Scripts and alerts depend on these values.
+inline constexpr std::string_view kReasonBlocked = "StepBlocked";
+inline constexpr std::string_view kReasonVolumeFull = "VolumeFull";
+inline constexpr std::string_view kReasonResizeFailed = "VolumeResizeFailed";
+
+struct PlannedStep {
+  // The description of the step in status.plan.
+  api::PlanStep description;
+  // A step without an action only reports an obstacle, and must not be runnable().
+  std::variant<std::monostate, ApplyObject, DeleteObject, RestartNode, KafkaAction> action;
+  // True if the step only has to wait, because it was already taken or its obstacle is temporary.
+  bool waiting = false;
+  // True for a long-running step that does not keep the Cluster from being Ready.
+  bool background = false;
+  // True if the wait is so long that the Cluster need not be reconciled more often than an idle one.
+  bool long_wait = false;
+  // The reason for the Degraded condition if the step is blocked and not `waiting`. If it is empty, the
+  // reason is kReasonBlocked, and a background step does not degrade the Cluster at all.
+  std::string_view degraded_reason;
+
+  bool blocked() const { return !description.blocked_by.empty(); }
+  bool runnable() const { return !blocked() && !waiting; }
+
+  // These return the action if it is of the given kind, and otherwise null. A restart is also a deletion.
+  const ApplyObject* apply() const { return std::get_if<ApplyObject>(&action); }
+  const RestartNode* restart() const { return std::get_if<RestartNode>(&action); }
+  const DeleteObject* deletion() const;
+  template <typename Request>
+  const Request* request() const {
+    return std::get_if<Request>(std::get_if<KafkaAction>(&action));
+  }
+
+  // Returns the Kubernetes object that the step changes, or null if it changes none.
+  const ObjectKey* object() const;
+};
+
+using PlannedSteps = std::vector<PlannedStep>;
+
+// Returns the steps of `first`, followed by those of `second`.
+PlannedSteps Concatenate(PlannedSteps first, PlannedSteps second);
+
+// Returns true if one of `steps` changes the object `key`.
+bool ChangesObject(const PlannedSteps& steps, const ObjectKey& key);
+// Returns true if one of `steps` restarts a node, now or later.
+bool HasRestart(const PlannedSteps& steps);
+
+// Return a text such as "Pod/quickstart-broker-0" or "Cluster/quickstart" for api::PlanStep::object.
+std::string ObjectText(const ObjectKey& key);
+std::string ObjectText(const ClusterResource& cluster);
+
+// Returns a step that deletes the existing object `meta`. `action` and `reason` describe the step.
+PlannedStep DeleteStep(const k8s::Resource& resource, const k8s::ObjectMeta& meta, std::string action,
+                       std::string reason);
+
+// A restart that a node needs. The rolling restart decides when it happens (see rolling/roll_steps.h).
+struct PendingRestart {
+  RestartNode action;  // It has no permit yet.
+  std::string reason;
+};
+
+// Returns the runnable step for `restart`.
+PlannedStep RestartStep(PendingRestart restart);
+
+// Returns the request for a restart permit, with which the active controller confirms that `node` may stop (see
+// dohle.restart.permit.until.ms). `now_ms` is the wall-clock time.
+AlterConfigs RestartPermit(NodeId node, const api::ClusterSpec& spec, int64_t now_ms);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,50 @@
+// Combines the steps of all concerns into the plan of a Cluster. This is the only code that decides the order
+// of the steps and resolves conflicts between concerns. The function is pure.
+//
+// The order matters in two ways. The reconciler stops at the first step that fails, and the status reports the
+// first step that is blocked.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "operator/reconcile/plan/planned_step.h"
+
+namespace dohle::reconcile {
+
+// The steps of each concern, in the order in which they appear in the plan.
+struct ConcernSteps {
+  PlannedSteps refused_scaling;  // It comes first, because it explains why nothing else happens.
+  PlannedSteps healing;          // Repairs must not depend on any other step.
+  PlannedSteps elections;        // The leader elections between the waves of a rolling restart.
+  // These two are interleaved, so that a Pod restarts after the objects that precede it in creation order.
+  PlannedSteps updates, restarts;
+  PlannedSteps stops;  // They follow the updates, which record on a node's claims that it is stopping.
+  PlannedSteps prunes;
+  PlannedSteps replication_defaults;
+  PlannedSteps settings;  // They follow the update of the ConfigMap that records them.
+  PlannedSteps scaling;
+  PlannedSteps moves;  // They follow the settings, which include the replication throttle, and the cordons.
+  PlannedSteps volume_replacements;
+  PlannedSteps upgrade;
+  PlannedSteps growth;  // It comes late, because storage that cannot be expanded rejects it.
+  PlannedSteps refused_controllers;
+};
+
+struct OrderContext {
+  std::vector<ObjectKey> creation_order;  // The desired objects.
+  ObjectKey settings_record;              // The ConfigMap that records the operator's dynamic settings.
+  bool draining = false;                  // True if a broker is being drained.
+  // Returns true if the operator has changed the object and has not observed the change yet.
+  std::function<bool(const ObjectKey&)> write_pending = [](const ObjectKey&) { return false; };
+};
+
+// Returns the plan. Conflicts are resolved by these rules:
+// - The growth of a claim replaces its update, and the stop of a node replaces the pruning of its Pod.
+// - Healing does not delete an object that another step deletes now.
+// - Replicas and leaders do not move during a rolling restart, unless a broker is being drained. Leaders are not
+//   elected twice.
+// - A step waits while an earlier write to its object is pending, and settings wait for their record.
+PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,68 @@
+#include "operator/reconcile/state/internal_topics.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "operator/reconcile/kafka/canary.h"
+#include "operator/resources/broker_config.h"
+
+namespace dohle::reconcile {
+namespace {
+
+struct InternalTopic {
+  std::string_view name;
+  std::string_view factor_key;  // The broker property that sets the replication factor, if there is one.
+};
+
+constexpr InternalTopic kInternalTopics[] = {
+    {"__consumer_offsets", "offsets.topic.replication.factor"},
+    {"__transaction_state", "transaction.state.log.replication.factor"},
+    {"__share_group_state", "share.coordinator.state.topic.replication.factor"},
+    {kCanaryTopic, ""}};
+
+const InternalTopic* FindInternalTopic(std::string_view name) {
+  const auto* found = std::ranges::find(kInternalTopics, name, &InternalTopic::name);
+  return found == std::end(kInternalTopics) ? nullptr : found;
+}
+
+}  // namespace
+
+std::optional<int32_t> ConfiguredInteger(const api::ClusterSpec& spec, std::string_view key) {
+  for (const auto& [name, text] : spec.config) {
+    int32_t value = 0;
+    if (name == key && absl::SimpleAtoi(text, &value)) return value;
+  }
+  return std::nullopt;
+}
+
+bool ReplicationFollowsBrokers(const api::ClusterSpec& spec, std::string_view topic) {
+  const InternalTopic* internal = FindInternalTopic(topic);
+  return internal != nullptr && !ConfiguredInteger(spec, internal->factor_key);
+}
+
+absl::flat_hash_map<std::string, int32_t> InternalReplicationFactors(const api::ClusterSpec& spec,
+                                                                     const Topology& topology,
+                                                                     int32_t brokers) {
+  // An interrupted change leaves partitions with different factors, so every partition is examined.
+  std::map<uint32_t, std::pair<int32_t, int32_t>> lowest_and_highest;
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (FindInternalTopic(topology.topics[partition.topic].name) == nullptr) continue;
+    const auto factor = static_cast<int32_t>(partition.replicas.size() - partition.removing.size());
+    auto& [lowest, highest] = lowest_and_highest.try_emplace(partition.topic, factor, factor).first->second;
+    lowest = std::min(lowest, factor);
+    highest = std::max(highest, factor);
+  }
+  absl::flat_hash_map<std::string, int32_t> factors;
+  for (const auto& [topic, range] : lowest_and_highest) {
+    const std::string& name = topology.topics[topic].name;
+    const int32_t wanted = std::min(brokers, ConfiguredInteger(spec, FindInternalTopic(name)->factor_key)
+                                                 .value_or(resources::DefaultReplicasFor(brokers)));
+    if (range.first < wanted || range.second > brokers)
+      factors[name] = std::min(std::max(wanted, range.second), brokers);
+  }
+  return factors;
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,61 @@
+// The input from which the status of a Cluster is computed.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/balancing/remaining_moves.h"
+#include "operator/reconcile/healing/heal_plan.h"
+#include "operator/reconcile/kafka/features.h"
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/membership/node_racks.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/reconcile/status/cluster_summary.h"
+#include "operator/reconcile/status/operation.h"
+
+namespace dohle::reconcile {
+
+// Everything that one reconcile pass has observed and planned for a Cluster.
+struct ClusterObservation {
+  const ClusterResource* cluster = nullptr;
+  Membership membership;
+  std::vector<PodState> pods;      // The result of NodePods().
+  std::vector<PlannedStep> steps;  // The steps that have not been executed yet.
+  // The result of observing the Kafka cluster. `summary` and `topology` are valid only if it is OK. It is
+  // kFailedPrecondition if no broker was ready.
+  Status observe_status;
+  ClusterSummary summary;  // The summary of `topology`.
+  Topology topology;
+  std::map<NodeId, std::string> versions;  // The version of each node, or "" if unknown.
+  std::string bootstrap;    // The "host:port" of the broker that responded. Actions are sent to it.
+  std::string roll_halted;  // The reason why the rolling restart has halted, or "" if it has not.
+  std::vector<NodeProblem> node_problems;  // The failures that healing has detected.
+  api::BalanceStatus balance;
+  RemainingMoves moves;
+  int64_t throttle_bytes_per_second = 0;  // The replication throttle that the operator has set, or 0.
+  std::optional<Operation> operation;     // The long operation that is in progress.
+  // True until a new or resumed cluster has been Ready for the first time.
+  bool starting = false;
+  bool was_ready = false;  // The previous value of the Ready condition.
+  // True while a problem that usually clears without intervention is too recent to be reported as Degraded.
+  bool in_grace_period = false;
+  Features features;  // Empty if unknown.
+  api::UpgradeStatus upgrade;
+  Status step_failure;  // The error of a failed step, or OK.
+  RackFindings racks;   // The racks of `pods`.
+  std::vector<api::ListenerStatus> listeners;
+
+  std::span<const PodState> brokers() const { return WithRole(pods, Role::kBroker); }
+  std::span<const PodState> controllers() const { return WithRole(pods, Role::kController); }
+  // Returns the topology, or null if the cluster could not be observed.
+  const Topology* observed_topology() const { return observe_status.ok() ? &topology : nullptr; }
+};
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,134 @@
+#include "operator/reconcile/status/cluster_status.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/reconcile/membership/testing/test_objects.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// Returns the phase and one line for each condition, except for FaultTolerant, which has its own tests.
+std::string Conditions(const ClusterObservation& observation) {
+  const api::ClusterStatus status = StatusOf(observation, 1000);
+  std::string text = status.phase + "\n";
+  for (const api::Condition& c : status.conditions) {
+    if (c.type != "FaultTolerant") text += c.type + "=" + c.status + " " + c.reason + "\n";
+  }
+  return text;
+}
+
+class ClusterStatusTest : public testing::Test {
+ protected:
+  ClusterStatusTest() {
+    observation_.cluster = &cluster_;
+    observation_.pods = NodePods(cluster_, ConvergedObjects(cluster_));
+    observation_.summary.cluster_id = "id";
+    observation_.summary.brokers.emplace_back();
+    observation_.observe_status = OkStatus();
+  }
+  ClusterResource cluster_ = TestCluster();
+  ClusterObservation observation_;
+};
+
+TEST_F(ClusterStatusTest, ReportsHealthyCluster) {
+  EXPECT_EQ(Conditions(observation_),
+            "Ready\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=False Healthy\n");
+}
+
+TEST_F(ClusterStatusTest, ScaleSubresourceCountsOnlyBrokers) {
+  // Otherwise a Pod that only has the cluster label, such as a client, would count as an idle broker.
+  EXPECT_EQ(StatusOf(observation_, 1000).selector,
+            "app.kubernetes.io/component=broker,dohle.dev/cluster=quickstart");
+}
+
+TEST_F(ClusterStatusTest, PendingStepsAreShownAndDelayReady) {
+  observation_.steps = PlanCluster(TestCluster(), DesiredObjects(cluster_, {}, {}), {});
+  observation_.pods.assign(1, PodState{});
+  observation_.starting = true;
+  observation_.observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
+  EXPECT_EQ(Conditions(observation_),
+            "Creating\nReady=False Starting\nProgressing=True StepsPending\nDegraded=False Healthy\n");
+  const api::ClusterStatus status = StatusOf(observation_, 1000);
+  ASSERT_EQ(status.plan.size(), 8U);
+  EXPECT_EQ(status.plan[7].object, "Pod/quickstart-broker-0");
+}
+
+TEST_F(ClusterStatusTest, UnresponsiveBrokerInReadyPodDegradesCluster) {
+  observation_.observe_status = MakeStatus(StatusCode::kDeadlineExceeded, "no answer in 2 s");
+  EXPECT_EQ(Conditions(observation_),
+            "Degraded\nReady=False BrokerUnreachable\nProgressing=False AsAsked\nDegraded=True "
+            "BrokerUnreachable\n");
+}
+
+TEST_F(ClusterStatusTest, LaggingReplicasDegradeUnlessBrokerJustStarted) {
+  cluster_.status.cluster_id = "id";
+  observation_.topology.topics.emplace_back();
+  PartitionInfo& partition = observation_.topology.partitions.emplace_back();
+  partition.replicas = {observation_.pods[0].id, NodeId(7)};
+  partition.in_sync = {NodeId(7)};
+  observation_.summary.under_replicated_partitions = 1;
+  observation_.pods[0].started_ms = 500;
+  EXPECT_EQ(
+      Conditions(observation_),
+      "Updating\nReady=True AllBrokersReady\nProgressing=True ReplicasCatchingUp\nDegraded=False Healthy\n");
+  observation_.pods[0].started_ms = -70'000;
+  EXPECT_EQ(Conditions(observation_),
+            "Degraded\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=True "
+            "PartitionsUnderReplicated\n");
+}
+
+TEST_F(ClusterStatusTest, ReportsCauseOfFailingPod) {
+  LiveObjects live = ConvergedObjects(cluster_);
+  Store(live, k8s::kPods, *live["pods"].begin()->second->body,
+        k8s::ReadJson(R"({"status":{"phase":"Pending","conditions":[{"type":"Ready","status":"False"}],
+          "containerStatuses":[{"name":"broker","restartCount":4,
+            "state":{"waiting":{"reason":"CrashLoopBackOff"}},"lastState":{"terminated":{"exitCode":1}}}]}})"));
+  observation_.pods = NodePods(cluster_, live);
+  observation_.observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
+  EXPECT_EQ(Conditions(observation_),
+            "Degraded\nReady=False BrokerCrashLooping\nProgressing=True WaitingForBrokers\nDegraded=True "
+            "BrokerCrashLooping\n");
+}
+
+TEST_F(ClusterStatusTest, BlockedBackgroundStepDoesNotDegrade) {
+  PlannedStep step;
+  step.background = true;
+  step.description = {"ReassignPartitions", "Cluster/quickstart", "disks are to be relieved",
+                      "no other has room"};
+  observation_.steps = {step};
+  EXPECT_EQ(Conditions(observation_),
+            "Ready\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=False Healthy\n");
+  EXPECT_EQ(StatusOf(observation_, 1000).plan.size(), 1U) << "the step is still shown in the plan";
+  observation_.steps[0].background = false;
+  EXPECT_EQ(Conditions(observation_),
+            "Degraded\nReady=True Serving\nProgressing=False StepBlocked\nDegraded=True StepBlocked\n");
+}
+
+TEST_F(ClusterStatusTest, HibernatingClusterIsNotDegraded) {
+  cluster_.status.cluster_id = "id";
+  observation_.summary.offline_partitions = 2;
+  observation_.summary.under_replicated_partitions = 4;
+  observation_.pods[0].ready = false;
+  EXPECT_THAT(Conditions(observation_), testing::HasSubstr("Degraded=True PartitionsOffline"));
+  cluster_.spec.hibernated = true;
+  EXPECT_EQ(Conditions(observation_),
+            "Updating\nReady=False WaitingForBrokers\nProgressing=True WaitingForBrokers\nDegraded=False "
+            "Healthy\n");
+}
+
+TEST_F(ClusterStatusTest, ReportsPausedCluster) {
+  cluster_.spec.paused = true;
+  EXPECT_EQ(Conditions(observation_),
+            "Paused\nReady=True AllBrokersReady\nProgressing=False Paused\nDegraded=False Healthy\n");
+}
+
+TEST_F(ClusterStatusTest, ReportsInvalidSpec) {
+  cluster_ = TestCluster(R"({"brokers":-1})");
+  EXPECT_FALSE(cluster_.errors.empty());
+  EXPECT_EQ(Conditions(observation_),
+            "Invalid\nReady=True Serving\nProgressing=False InvalidSpec\nDegraded=True InvalidSpec\n");
+}
+
+}  // namespace
+}  // namespace dohle::reconcile
