@@ -23,9 +23,9 @@ ClusterObserver::ClusterObserver(Dependencies dependencies, VersionFetcher fetch
       versions_(std::move(fetch_version)),
       traffic_(std::move(fetch_traffic), dependencies_.clock) {}
 
-env::Task<ObservedCluster> ClusterObserver::Observe(std::shared_ptr<const ClusterResource> cluster) {
+env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const ClusterResource> cluster) {
   const k8s::ObjectName& name = cluster->meta.name;
-  ObservedCluster observed;
+  ClusterSnapshot observed;
   ClusterObservation& observation = observed.observation;
   observation.cluster = cluster.get();
   const std::vector<PodState> pods = LiveBrokerPods(*cluster, dependencies_.live(name));

@@ -24,7 +24,7 @@
 namespace dohle::reconcile {
 
 // The state of a Cluster before anything is planned.
-struct ObservedCluster {
+struct ClusterSnapshot {
   ClusterObservation observation;  // The fields that the planner and the status reporter set are still empty.
   LiveObjects live;                // The objects that `observation` is based on.
   NodeStates nodes;
@@ -45,7 +45,7 @@ class ClusterObserver {
 
   // Observes `cluster`, which must outlive the result. It never fails, because a Kafka cluster that does not
   // answer is a valid observation. Calls for one Cluster must not overlap.
-  env::Task<ObservedCluster> Observe(std::shared_ptr<const ClusterResource> cluster);
+  env::Task<ClusterSnapshot> Observe(std::shared_ptr<const ClusterResource> cluster);
 
   // Discards the history of a Cluster that no longer exists.
   void Forget(const k8s::ObjectName& cluster);

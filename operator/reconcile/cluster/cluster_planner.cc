@@ -33,7 +33,7 @@ struct DesiredState {
 };
 
 // `throttle` is the desired replication throttle in bytes per second, or 0 for none.
-DesiredState BuildDesiredState(const ObservedCluster& observed, const VolumeStates& volumes, int64_t throttle,
+DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStates& volumes, int64_t throttle,
                                const resources::Options& options) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
@@ -55,7 +55,7 @@ std::vector<PendingRestart> AllRestarts(std::vector<PendingRestart> outdated,
 
 }  // namespace
 
-void ClusterPlanner::Plan(ObservedCluster* observed) {
+void ClusterPlanner::Plan(ClusterSnapshot* observed) {
   ClusterObservation& observation = observed->observation;
   const ClusterResource& cluster = *observation.cluster;
   const Membership& membership = observation.membership;
@@ -102,7 +102,7 @@ void ClusterPlanner::Plan(ObservedCluster* observed) {
                   .moves = moves.steps,
                   .volume_replacements = VolumeReplacementSteps(cluster, membership, live, topology),
                   .upgrade = upgrade.steps,
-                  .growth = PlanGrowth(volumes, desired.objects),
+                  .growth = PlanVolumeGrowth(volumes, desired.objects),
                   .refused_controllers = RefusedControllers(cluster, membership)},
                  {.creation_order = desired.creation_order,
                   .settings_record = SettingsRecordOf(cluster),
@@ -118,7 +118,7 @@ void ClusterPlanner::Plan(ObservedCluster* observed) {
   observation.upgrade = upgrade.status;
 }
 
-BalanceSteps ClusterPlanner::PlanMoves(const ObservedCluster& observed) {
+BalanceSteps ClusterPlanner::PlanMoves(const ClusterSnapshot& observed) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
   BalanceSteps moves =
@@ -150,7 +150,7 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
       pending);
 }
 
-ClusterPlanner::Repairs ClusterPlanner::PlanRepairs(const ObservedCluster& observed) {
+ClusterPlanner::Repairs ClusterPlanner::PlanRepairs(const ClusterSnapshot& observed) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
   const int64_t now_ms = dependencies_.clock.WallTimeMs();

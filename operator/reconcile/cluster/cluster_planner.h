@@ -39,7 +39,7 @@ class ClusterPlanner {
 
   // Sets the steps of `observed->observation`, and the other results of planning that appear in the status. The
   // Cluster's spec must be valid.
-  void Plan(ObservedCluster* observed);
+  void Plan(ClusterSnapshot* observed);
 
  private:
   struct Repairs {
@@ -48,11 +48,11 @@ class ClusterPlanner {
   };
 
   // Plans the moves, and lets the Topics copy their replicas once the throttle covers them.
-  BalanceSteps PlanMoves(const ObservedCluster& observed);
+  BalanceSteps PlanMoves(const ClusterSnapshot& observed);
   // Decides which of the `pending` restarts run now. `scaling` is the result of PlanScale().
   RestartSteps PlanRollingRestart(const ClusterObservation& observation,
                                   const std::vector<PendingRestart>& pending, const PlannedSteps& scaling);
-  Repairs PlanRepairs(const ObservedCluster& observed);
+  Repairs PlanRepairs(const ClusterSnapshot& observed);
 
   // Returns the topics that wait for a throttle before they copy replicas.
   std::set<std::string> RequestedCopies(const ClusterResource& cluster) const;

@@ -68,7 +68,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   const ClusterPlanner::Dependencies for_planner{dependencies_.clock, dependencies_.options, expected_,
                                                  rolls_, dependencies_.copies};
   State& state = states_.try_emplace(name, State{ClusterPlanner(for_planner)}).first->second;
-  ObservedCluster observed = co_await observer_.Observe(cluster);
+  ClusterSnapshot observed = co_await observer_.Observe(cluster);
   if (cluster->errors.empty()) state.planner.Plan(&observed);
   ClusterObservation& observation = observed.observation;
   // Keep reporting a failed step until it succeeds, so that the status does not flap with each attempt.

@@ -25,7 +25,7 @@ class VolumeStepsTest : public testing::Test {
     ConcernSteps steps = ConcernsOf(objects);
     for (const PendingRestart& remount : PlanRemounts(cluster, volume_states, live_, objects))
       steps.restarts.push_back(RestartStep(remount));
-    steps.growth = PlanGrowth(volume_states, desired);
+    steps.growth = PlanVolumeGrowth(volume_states, desired);
     steps_ = InOrder(std::move(steps), desired);
     return ToText(steps_);
   }

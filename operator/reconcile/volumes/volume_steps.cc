@@ -120,7 +120,7 @@ void SizeClaims(const ClusterResource& cluster, const VolumeStates& volumes,
   }
 }
 
-PlannedSteps PlanGrowth(const VolumeStates& volumes, const std::vector<DesiredObject>& desired) {
+PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<DesiredObject>& desired) {
   PlannedSteps steps;
   for (const DesiredObject& object : desired) {
     const VolumeState* state = FindState(volumes, object);

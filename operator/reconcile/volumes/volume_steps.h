@@ -44,7 +44,7 @@ void SizeClaims(const ClusterResource& cluster, const VolumeStates& volumes,
 // Returns the steps that grow the brokers' claims in `desired`, followed by steps that report resizes in
 // progress, failed resizes and full volumes. All are background steps. The claim of a dedicated controller
 // grows by an ordinary update instead.
-PlannedSteps PlanGrowth(const VolumeStates& volumes, const std::vector<DesiredObject>& desired);
+PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<DesiredObject>& desired);
 
 // Returns a restart for each broker whose file system only grows when it is remounted, unless `objects` already
 // changes its Pod.
