@@ -18,6 +18,7 @@ std::optional<Offset> FollowerState::BeginTruncation(const OffsetAndEpoch& diver
   const bool cuts = offset < end.offset || (offset == end.offset && diverging.epoch < end.epoch);
   if (offset < ProtectedEnd(high_watermark) || !cuts) return std::nullopt;
   leader_committed_ = kNoOffset;
+  AbandonSnapshot();  // Otherwise, the truncation could be mistaken for the installation of that snapshot.
   return offset;
 }
 

@@ -17,12 +17,15 @@ class FollowerState {
   // `log` must outlive this object.
   explicit FollowerState(const LogView& log) : log_(log) {}
 
-  // Returns the offset to which the log must be truncated because the leader reported `diverging`. Returns
-  // nullopt if that would remove nothing, or if it would remove committed records.
+  // Returns the offset to which the log must be truncated because the leader reported `diverging`, and forgets
+  // the leader's high watermark and any requested snapshot. Returns nullopt and changes nothing if the
+  // truncation would remove no records, or if it would remove committed records.
   std::optional<Offset> BeginTruncation(const OffsetAndEpoch& diverging, Offset high_watermark);
-  // Returns whether the snapshot `id` from the leader of `epoch` may replace the log.
+  // Returns whether the snapshot `id` from the leader of `epoch` may replace the log. If it may, it becomes
+  // the requested snapshot.
   bool BeginSnapshot(const OffsetAndEpoch& id, LeaderEpoch epoch, Offset high_watermark);
-  // Returns the end offset of that snapshot, once, after the log has reached it.
+  // Returns the end offset of the requested snapshot and forgets the request, if the log has reached that
+  // offset. Otherwise, it returns nullopt.
   std::optional<Offset> TakeInstalledSnapshot();
   void AbandonSnapshot() { snapshot_end_.reset(); }
 

@@ -16,6 +16,14 @@ TEST_F(FollowerStateTest, NeverGivesUpCommittedRecords) {
   EXPECT_EQ(follower.BeginTruncation(second, Offset(2)), Offset(2));
 }
 
+TEST_F(FollowerStateTest, TruncationDoesNotCountAsAnInstalledSnapshot) {
+  AppendRecords({1, 1, 1});
+  FollowerState follower(log);
+  ASSERT_TRUE(follower.BeginSnapshot({Offset(1), LeaderEpoch(2)}, LeaderEpoch(2), Offset(0)));
+  ASSERT_TRUE(follower.BeginTruncation({Offset(2), LeaderEpoch(1)}, Offset(0)));
+  EXPECT_FALSE(follower.TakeInstalledSnapshot());
+}
+
 TEST_F(FollowerStateTest, CommitsOnlyWhatItHas) {
   FollowerState follower(log);
   EXPECT_EQ(follower.CommittedEnd(), kNoOffset);

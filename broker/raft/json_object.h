@@ -1,4 +1,4 @@
-// Reads the small JSON files of a log directory: `quorum-state`, `committed-offset` and `.kafka_cleanshutdown`.
+// Reads the small JSON files of a log directory: `quorum-state` and `committed-offset`.
 // Each file is one object, and only its integers and strings are of interest. This is the broker's only
 // adapter for nlohmann-json. The functions may be called from any thread.
 #pragma once

@@ -24,7 +24,8 @@ class LeaderState {
   // Returns the voters that need BeginQuorumEpoch again because they have not fetched recently. The list is
   // empty if the previous check was less than half a fetch timeout ago.
   std::vector<NodeId> TakeSilentVoters(int64_t now_ms);
-  // Starts `change` if it is valid and the previous change is known to be committed.
+  // Starts `change` if it is valid and the previous change is known to be committed. Returns
+  // kRequestTimedOut while a change is in progress or no record of this epoch is committed.
   VoterChangeDecision ChangeVoters(const VoterChange& change, Offset high_watermark, int64_t now_ms);
 
   // Returns the next time at which the leader must check its majority, the silent voters or the voter change.

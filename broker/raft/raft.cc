@@ -652,7 +652,8 @@ FetchResponse Raft::ValidateFetchSnapshot(const FetchSnapshotRequest& request, i
 
 ResponseWithEffects<RaftError> Raft::ChangeVoters(const VoterChange& change, int64_t now_ms) {
   if (!is_leader()) return {RaftError::kNotLeaderOrFollower, {}};
-  if (now_ms >= leading()->changes().deadline_ms()) EndVoterChange(RaftError::kRequestTimedOut);
+  // Only the timer ends an expired change. Otherwise, this call could return the outcomes of two changes, and
+  // the driver would report the first one to the wrong caller.
   VoterChangeDecision decision = leading()->ChangeVoters(change, high_watermark_, now_ms);
   if (decision.voters.has_value()) {
     effects_.push_back(AppendVoters{*std::move(decision.voters), decision.kraft_version});

@@ -229,7 +229,7 @@ class Raft {
   FetchResponse ValidateFetchSnapshot(const FetchSnapshotRequest& request, int64_t now_ms);
   // Changes the voter set (KIP-853). Only the leader accepts changes, and only one at a time. If the response
   // is kNone, the change has started, and a VoterChangeDone effect reports its outcome. Otherwise nothing was
-  // changed.
+  // changed. The next change is refused until that effect has been returned.
   ResponseWithEffects<RaftError> ChangeVoters(const VoterChange& change, int64_t now_ms);
 
   // Returns the request with which this follower should now ask the leader to change its own entry in the

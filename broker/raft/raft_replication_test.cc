@@ -145,6 +145,23 @@ TEST(RaftVoters, AreAddedWhenCaughtUpOneAtATime) {
   EXPECT_EQ(one.raft->Voters(one.now).size(), 4u);
 }
 
+TEST(RaftVoters, TimeoutOfAChangeIsNotReportedWithTheNextChange) {
+  TestRaftNode one(Voters({1, 2, 3}));
+  one.Lead();
+  one.FetchBy(2, 1, 1);
+  const auto remove = [&] { return one.raft->ChangeVoters(RemoveVoterRequest{VoterOf(3).key}, one.now); };
+  ASSERT_EQ(remove().response, RaftError::kNone);  // The record is never appended, as with a full disk.
+  one.now += one.config.timeouts.request_timeout_ms;
+  one.FetchBy(2, 1, 1);
+  const ResponseWithEffects<RaftError> early = remove();
+  EXPECT_EQ(early.response, RaftError::kRequestTimedOut);
+  EXPECT_TRUE(early.effects.empty());
+  EXPECT_EQ(Of<VoterChangeDone>(one.Step(TimerExpired{})).size(), 1u);
+  const ResponseWithEffects<RaftError> next = remove();
+  EXPECT_EQ(next.response, RaftError::kNone);
+  EXPECT_TRUE(Of<VoterChangeDone>(next.effects).empty());
+}
+
 TEST(RaftVoters, RejectsAddingReplacedDirectory) {
   TestRaftNode one(Voters({1, 2}));
   one.Lead();

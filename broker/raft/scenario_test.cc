@@ -1,7 +1,4 @@
-// Runs the transcripts in testdata/*.txt. Each step consists of commands, a `----` line, the expected output
-// and a blank line. Lines that start with % are comments. testing/scenario_harness.h lists the commands.
-//
-// With DOHLE_REWRITE_TESTDATA=1, the test writes the actual output to the files instead. Review the diff.
+// Runs the transcripts in testdata/*.txt. testdata/README.md explains their format.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -36,7 +33,9 @@ std::string Play(const std::string& transcript) {
 
 std::vector<std::filesystem::path> ScenarioFiles() {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(DOHLE_TESTDATA)) files.push_back(entry.path());
+  for (const auto& entry : std::filesystem::directory_iterator(DOHLE_TESTDATA)) {
+    if (entry.path().extension() == ".txt") files.push_back(entry.path());
+  }
   std::ranges::sort(files);
   return files;
 }
