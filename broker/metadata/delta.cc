@@ -68,8 +68,8 @@ namespace {
 // Applies a record to an image, and lists what it changes. There is one overload for each record type.
 class RecordReplay {
  public:
-  RecordReplay(MetadataImage& image, ImageChanges& changes, std::string_view framed, int16_t version)
-      : image_(image), changes_(changes), framed_(framed), version_(version) {}
+  RecordReplay(MetadataImage& image, ImageChanges& changes, std::string_view framed)
+      : image_(image), changes_(changes), framed_(framed) {}
 
   // ---- Topics
 
@@ -84,10 +84,8 @@ class RecordReplay {
     image_.topics.ids.Set(name, record.topic_id);
     if (HasCollisionCharacters(name)) {
       const std::string unified = UnifyCollisionCharacters(name);
-      std::set<std::string> names;
-      if (const auto* known = image_.topics.by_unified_name.Find(unified); known != nullptr) names = *known;
-      names.insert(name);
-      image_.topics.by_unified_name.Set(unified, std::move(names));
+      if (!image_.topics.by_unified_name.Contains(unified)) image_.topics.by_unified_name.Set(unified, {});
+      image_.topics.by_unified_name.FindMutable(unified)->insert(name);
     }
     image_.topics.by_id.Set(record.topic_id, TopicImage{std::move(name), record.topic_id, {}});
     DOHLE_CHECK(image_.topics.ids.size() == image_.topics.by_id.size());
@@ -310,8 +308,7 @@ class RecordReplay {
   void CountElection(const kafka::PartitionChangeRecord& record, const PartitionRegistration& before) {
     if (record.leader_recovery_state == static_cast<int8_t>(LeaderRecoveryState::kRecovering))
       ++changes_.unclean_elections;
-    if (std::find(before.elr.begin(), before.elr.end(), NodeId(record.leader)) != before.elr.end())
-      ++changes_.elections_from_elr;
+    if (absl::c_linear_search(before.elr, NodeId(record.leader))) ++changes_.elections_from_elr;
   }
   static Status UnknownTopic(const TopicId& id) {
     return Contradiction(fmt::format("the record refers to the unknown topic id {}", ToString(id)));
@@ -343,8 +340,7 @@ class RecordReplay {
   }
   template <typename Record>
   Status Store(std::string identity, const Record&) {
-    image_.others.Set(std::move(identity),
-                      RawRecord{Record::kMetadataRecordType, version_, std::string(framed_)});
+    image_.others.Set(std::move(identity), RawRecord{Record::kMetadataRecordType, std::string(framed_)});
     changes_.others = true;
     return OkStatus();
   }
@@ -359,7 +355,6 @@ class RecordReplay {
   MetadataImage& image_;
   ImageChanges& changes_;
   std::string_view framed_;
-  int16_t version_;
 };
 
 }  // namespace
@@ -367,17 +362,13 @@ class RecordReplay {
 Status MetadataDelta::Replay(std::string_view framed) {
   auto record = kafka::DecodeMetadataRecord(framed);
   if (!record.ok()) return record.status();
-  // The frame consists of the frame version, the record type and the record version. All known values are
-  // below 128, so each varint takes one byte.
-  DOHLE_CHECK(framed.size() >= 3);
-  const auto version = static_cast<int16_t>(static_cast<uint8_t>(framed[2]));
-  return std::visit(RecordReplay(image_, changes_, framed, version), *record);
+  return std::visit(RecordReplay(image_, changes_, framed), *record);
 }
 
 Status MetadataDelta::Replay(const VersionedRecord& record) {
   DOHLE_ASSIGN_OR_RETURN(const std::string framed,
                          kafka::TryEncodeMetadataRecord(record.record, record.version));
-  return std::visit(RecordReplay(image_, changes_, framed, record.version), record.record);
+  return std::visit(RecordReplay(image_, changes_, framed), record.record);
 }
 
 void MetadataDelta::SetKraftVersion(int16_t level) {

@@ -6,7 +6,6 @@
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/record.h"
 #include "broker/metadata/snapshot.h"
-#include "broker/raft/json_object.h"
 #include "broker/storage/meta_properties.h"
 #include "fmt/format.h"
 #include "lib/base/check.h"
@@ -16,7 +15,6 @@ namespace dohle::metadata {
 namespace {
 
 constexpr std::string_view kBootstrapCheckpoint = "bootstrap.checkpoint";
-constexpr std::string_view kCleanShutdown = ".kafka_cleanshutdown";
 
 Status Invalid(std::string message) { return Status(StatusCode::kInvalidArgument, std::move(message)); }
 
@@ -34,10 +32,8 @@ std::vector<std::pair<std::string, int16_t>> InRecordOrder(const std::map<std::s
 std::vector<std::string> FeatureRecords(const std::map<std::string, int16_t>& levels) {
   std::vector<std::string> records;
   for (const auto& [name, level] : InRecordOrder(levels)) {
-    kafka::FeatureLevelRecord record;
-    record.name = name;
-    record.feature_level = level;
-    records.push_back(kafka::EncodeMetadataRecord(std::move(record), 0));
+    const kafka::FeatureLevelRecord record{.name = name, .feature_level = level};
+    records.push_back(kafka::EncodeMetadataRecord(record, 0));
   }
   return records;
 }
@@ -228,7 +224,7 @@ StorageInfo DescribeStorage(env::FileSystem& file_system, const std::vector<std:
   return info;
 }
 
-// ---- bootstrap.checkpoint and .kafka_cleanshutdown
+// ---- bootstrap.checkpoint
 
 StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_system,
                                                         const std::string& log_dir) {
@@ -254,19 +250,6 @@ StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_sy
     return MakeStatus(StatusCode::kDataLoss, "{} is not a complete snapshot of bootstrap records", path);
   }
   return records;
-}
-
-BrokerEpoch ReadCleanShutdownEpoch(env::FileSystem& file_system, const std::string& log_dir) {
-  const StatusOr<std::string> text =
-      file_system.ReadFileToString(env::JoinPath(log_dir, kCleanShutdown), 4096);
-  if (!text.ok()) return BrokerEpoch(-1);
-  const StatusOr<raft::JsonObject> json = raft::ParseJsonObject(*text);
-  return BrokerEpoch(json.ok() ? json->Int("brokerEpoch").value_or(-1) : -1);
-}
-
-Status WriteCleanShutdown(env::FileSystem& file_system, const std::string& log_dir, BrokerEpoch epoch) {
-  return file_system.WriteFileAtomically(env::JoinPath(log_dir, kCleanShutdown),
-                                         fmt::format(R"({{"version":0,"brokerEpoch":{}}})", epoch.value()));
 }
 
 }  // namespace dohle::metadata

@@ -73,9 +73,4 @@ StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_sy
 // that this build implements are enabled.
 std::map<std::string, int16_t> DefaultFeatureLevels(int16_t metadata_version);
 
-// These functions read and write the file .kafka_cleanshutdown, which holds the broker epoch at the last
-// clean shutdown. Reading returns -1 if the file is missing or unreadable, or contains no epoch.
-BrokerEpoch ReadCleanShutdownEpoch(env::FileSystem& file_system, const std::string& log_dir);
-Status WriteCleanShutdown(env::FileSystem& file_system, const std::string& log_dir, BrokerEpoch epoch);
-
 }  // namespace dohle::metadata

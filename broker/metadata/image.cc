@@ -7,14 +7,6 @@
 
 namespace dohle::metadata {
 
-bool PartitionRegistration::HasReplica(NodeId broker) const {
-  return std::find(replicas.begin(), replicas.end(), broker) != replicas.end();
-}
-
-bool PartitionRegistration::InIsr(NodeId broker) const {
-  return std::find(isr.begin(), isr.end(), broker) != isr.end();
-}
-
 DirectoryId PartitionRegistration::DirectoryOf(NodeId broker) const {
   for (size_t i = 0; i < replicas.size() && i < directories.size(); ++i) {
     if (replicas[i] == broker) return directories[i];

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
 #include "broker/metadata/persistent_map.h"
 #include "broker/raft/types.h"
@@ -46,8 +47,8 @@ struct PartitionRegistration {
   LeaderEpoch leader_epoch{0};
   PartitionEpoch partition_epoch{0};
 
-  bool HasReplica(NodeId broker) const;
-  bool InIsr(NodeId broker) const;
+  bool HasReplica(NodeId broker) const { return absl::c_linear_search(replicas, broker); }
+  bool InIsr(NodeId broker) const { return absl::c_linear_search(isr, broker); }
   // Returns the log directory of the replica on `broker`. Returns kUnassignedDirectory if the broker has no
   // replica or its directory is unknown.
   DirectoryId DirectoryOf(NodeId broker) const;
@@ -199,7 +200,6 @@ struct ConfigsImage {
 // A metadata record that is stored without interpretation. `value` is the framed record (KIP-631).
 struct RawRecord {
   int16_t type = 0;
-  int16_t version = 0;
   std::string value;
 };
 

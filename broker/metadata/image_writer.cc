@@ -33,11 +33,8 @@ template <typename T>
 std::vector<T> EndpointList(const std::vector<ListenerEndpoint>& endpoints) {
   std::vector<T> list;
   for (const ListenerEndpoint& endpoint : endpoints) {
-    T& out = list.emplace_back();
-    out.name = std::string(endpoint.name);
-    out.host = std::string(endpoint.host);
-    out.port = endpoint.port;
-    out.security_protocol = endpoint.security_protocol;
+    list.push_back(
+        {std::string(endpoint.name), std::string(endpoint.host), endpoint.port, endpoint.security_protocol});
   }
   return list;
 }

@@ -92,6 +92,7 @@ class PersistentMap {
     if (Find(key) == nullptr) return false;
     Remove(root_, key, PersistentHash()(key));
     --size_;
+    DOHLE_CHECK(empty() == (root_.get() == nullptr));
     return true;
   }
 
@@ -242,6 +243,7 @@ class PersistentMap {
     }
     void Descend(const Node* node) {
       while (!node->leaf) {
+        DOHLE_CHECK(depth_ < kMaxDepth && !node->children.empty());
         path_[depth_++] = {node, 0};
         node = node->children[0].get();
       }

@@ -149,14 +149,6 @@ TEST_F(SnapshotTest, FormatsMembersOfAQuorum) {
   }
 }
 
-TEST_F(SnapshotTest, CleanShutdownFileMatchesKafkaFormat) {
-  EXPECT_EQ(ReadCleanShutdownEpoch(file_system, dir), BrokerEpoch(-1));
-  ASSERT_TRUE(WriteCleanShutdown(file_system, dir, BrokerEpoch(13)).ok());
-  EXPECT_EQ(*file_system.ReadFileToString(dir + "/.kafka_cleanshutdown"),
-            R"({"version":0,"brokerEpoch":13})");
-  EXPECT_EQ(ReadCleanShutdownEpoch(file_system, dir), BrokerEpoch(13));
-}
-
 TEST_F(SnapshotTest, ALogWithoutVotersIsRefused) {
   MetadataLogOptions options;
   options.file_system = &file_system;

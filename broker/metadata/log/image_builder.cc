@@ -64,6 +64,7 @@ Status ImageBuilder::ReplayTowards(Offset end, uint64_t max_bytes) {
 }
 
 Status ImageBuilder::ReplayToLogEnd() {
+  DOHLE_CHECK(sealed_.empty());  // Rewind() has discarded the updates of an earlier leadership.
   const Offset end = log_.store().end_offset();
   while (replayed_end() < end) DOHLE_RETURN_IF_ERROR(ReplayTowards(end, kReadBytes));
   replay_.set_control(log_.control().Latest());
@@ -81,6 +82,7 @@ Status ImageBuilder::ApplyAppended(const EncodedRecords& records, uint64_t bytes
 }
 
 void ImageBuilder::ApplyAppendedControl(LeaderEpoch epoch, int64_t now_ms) {
+  DOHLE_CHECK(!in_transaction());
   replay_.set_control(log_.control().Latest());
   replay_.Advance({log_.store().end_offset() - 1, epoch, now_ms});
 }

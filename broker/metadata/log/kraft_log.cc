@@ -149,6 +149,8 @@ void KraftLog::NotifyIfDrained() {
 
 Status KraftLog::OnBecomeLeader(raft::Effects* effects) {
   DOHLE_CHECK(!waiters_.has_writes());  // The writes of an earlier epoch failed when it ended.
+  DOHLE_CHECK(!own_epoch_start_.has_value());
+  DOHLE_CHECK(log_.store().end_offset() > member_.raft().epoch_start_offset());  // LeaderChange comes first.
   DOHLE_RETURN_IF_ERROR(images_.ReplayToLogEnd());
   own_epoch_start_ = member_.raft().epoch_start_offset();
   if (images_.in_transaction()) {
@@ -162,6 +164,7 @@ Status KraftLog::OnBecomeLeader(raft::Effects* effects) {
 }
 
 void KraftLog::OnLeaderChange(raft::KnownLeader leader, bool led) {
+  DOHLE_CHECK(led || !waiters_.has_writes());  // Only a leader accepts writes.
   own_epoch_start_.reset();
   if (led) {
     images_.Rewind();

@@ -165,9 +165,8 @@ Status LogRepair::CheckTruncation(Offset offset) const {
       StatusCode::kDataLoss,
       "The leader of the metadata quorum lacks the committed records from offset {} to offset {}, which this "
       "node has. The controllers may have started with empty directories, so check their log.dirs and "
-      "metadata.log.dir. If the records are lost for good, remove {} to accept the leader's metadata. "
-      "Partitions "
-      "that the leader does not know are then renamed as stray logs",
+      "metadata.log.dir. If the records are permanently lost, remove {} to accept the leader's metadata. "
+      "Partitions that the leader does not know are then renamed as stray logs",
       offset.value(), checkpoint_.committed_offset.value(), directory_);
 }
 

@@ -113,8 +113,8 @@ StatusOr<std::string> MetadataStore::ReadBytes(Offset from, Offset end, uint64_t
 }
 
 StatusOr<Offset> MetadataStore::Read(Offset from, Offset end, uint64_t max_bytes, const Sink& sink) {
-  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, ReadBytes(from, end, max_bytes));
   DOHLE_CHECK(from < end);
+  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, ReadBytes(from, end, max_bytes));
   Offset next = from;
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
@@ -136,10 +136,6 @@ Status MetadataStore::ReadLatestSnapshot(LogReplay* replay) {
   return ReadSnapshot(file_system_, {snapshots_.back(), SnapshotPath(snapshots_.back())}, replay);
 }
 
-bool MetadataStore::HasSnapshot(const raft::OffsetAndEpoch& id) const {
-  return std::find(snapshots_.begin(), snapshots_.end(), id) != snapshots_.end();
-}
-
 void MetadataStore::AddSnapshot(const raft::OffsetAndEpoch& id) {
   if (snapshots_.empty() || snapshots_.back() < id) snapshots_.push_back(id);
 }
@@ -156,6 +152,7 @@ Status MetadataStore::ResetLogToLatestSnapshot() {
       log_->log_start_offset() == latest.offset && log_->log_end_offset() == latest.offset;
   // If there was no space for the new files, the next append creates them.
   if (!restarted.ok() && !(at_snapshot && IsTransientDiskError(restarted))) return restarted;
+  DOHLE_CHECK(at_snapshot);
   return log_->AssignEpochStart(latest.epoch, latest.offset);
 }
 

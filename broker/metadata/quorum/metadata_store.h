@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "broker/metadata/snapshot.h"
 #include "broker/raft/log_view.h"
 #include "broker/storage/log.h"
@@ -62,7 +63,7 @@ class MetadataStore final : public raft::LogView {
 
   // Reads the newest snapshot into `replay`. Does nothing if there is no snapshot.
   Status ReadLatestSnapshot(LogReplay* replay);
-  bool HasSnapshot(const raft::OffsetAndEpoch& id) const;
+  bool HasSnapshot(const raft::OffsetAndEpoch& id) const { return absl::c_linear_search(snapshots_, id); }
   std::string SnapshotPath(const raft::OffsetAndEpoch& id) const;
   // Registers the snapshot `id`, whose file must already have its final name. Does nothing unless `id` is
   // newer than all known snapshots.

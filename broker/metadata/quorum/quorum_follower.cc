@@ -90,6 +90,8 @@ std::optional<QuorumFollower::Plan> QuorumFollower::MakePlan() {
   if (plan.target.kind == Kind::kLeader) endpoint = member_.names().AddressOf(plan.target.endpoints);
   if (plan.target.kind == Kind::kBootstrapServer) endpoint = NextBootstrapServer(&plan.from);
   if (!endpoint || member_.peers() == nullptr) return std::nullopt;
+  // The fetch offset acknowledges all earlier records.
+  DOHLE_CHECK(!member_.options().is_controller || !member_.log().store().unflushed());
   plan.endpoint = *std::move(endpoint);
   plan.log_end = member_.log().store().End();
   plan.high_watermark = member_.raft().high_watermark();

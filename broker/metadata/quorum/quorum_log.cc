@@ -126,16 +126,17 @@ StatusOr<std::vector<raft::VotersChanged>> QuorumLog::AppendFetched(std::string_
   return changes;
 }
 
-env::Task<StatusOr<bool>> QuorumLog::TruncateTo(Offset offset) {
+env::Task<Status> QuorumLog::TruncateTo(Offset offset) {
   DOHLE_CO_RETURN_IF_ERROR(repair_.CheckTruncation(offset));
   const Offset before = store_.end_offset();
   DOHLE_CHECK(offset <= before);
   absl::AnyInvocable<Status()> truncate = [this, offset] { return store_.log().TruncateTo(offset); };
   const Status truncated = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(truncate));
+  control_.TruncateTo(store_.end_offset());
   if (!truncated.ok()) co_return truncated;
   log::Info(kLogModule, "Truncated the metadata log from offset {} to offset {}.", before.value(),
-            offset.value());
-  co_return control_.TruncateTo(offset);
+            store_.end_offset().value());
+  co_return OkStatus();
 }
 
 env::Task<Status> QuorumLog::Sync(storage::FlushPlan plan) const {

@@ -2,7 +2,7 @@
 // voter set consistent with each other through appends, truncations and fetched snapshots. It knows nothing
 // about roles or elections, and it does not interpret metadata records.
 //
-// The class is not thread-safe. The caller must hold the lane of the metadata log, except where a method says
+// The class is not thread-safe. The caller must hold the lane of the metadata log, unless a method documents
 // otherwise. If an append fails with an error that IsTransientDiskError() accepts, the log is unchanged.
 #pragma once
 
@@ -37,9 +37,9 @@ class QuorumLog {
   // Appends the `records` of a Fetch response from the leader of `epoch`, and returns the voter sets among them
   // in order. Returns kInvalidArgument if the records are malformed or do not continue the log.
   StatusOr<std::vector<raft::VotersChanged>> AppendFetched(std::string_view records, LeaderEpoch epoch);
-  // Removes the records from `offset` on, and returns whether that changed the voter set. Returns kDataLoss
-  // if these records are known to be committed.
-  env::Task<StatusOr<bool>> TruncateTo(Offset offset);
+  // Removes the batch that contains `offset` and all later ones. Returns kDataLoss if these records are known to
+  // be committed. The records may be gone even after a disk error. control() matches the log in every case.
+  env::Task<Status> TruncateTo(Offset offset);
 
   // Executes `plan` on an I/O thread. The caller need not hold the lane.
   env::Task<Status> Sync(storage::FlushPlan plan) const;

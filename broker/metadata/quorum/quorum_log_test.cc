@@ -19,8 +19,8 @@ TEST_F(QuorumLogTest, VotersFollowAppendsAndTruncations) {
   EXPECT_EQ(quorum_log.LatestVoters().offset, Offset(1));
   const std::string batch = *quorum_log.store().ReadBytes(Offset(1), Offset(3), 1000);
 
-  const auto voters_changed = env::RunInWorld(world, *node.executors[0], quorum_log.TruncateTo(Offset(1)));
-  EXPECT_TRUE(voters_changed->value());
+  const auto truncated = env::RunInWorld(world, *node.executors[0], quorum_log.TruncateTo(Offset(1)));
+  EXPECT_TRUE(truncated->ok());
   EXPECT_TRUE(quorum_log.LatestVoters().voters.voters.empty());
 
   const auto changes = quorum_log.AppendFetched(batch, LeaderEpoch(1));
@@ -29,6 +29,32 @@ TEST_F(QuorumLogTest, VotersFollowAppendsAndTruncations) {
   EXPECT_EQ(changes->front().voters, voters);
   EXPECT_EQ(quorum_log.AppendFetched(batch, LeaderEpoch(1)).status().code(), StatusCode::kInvalidArgument)
       << "the batch no longer continues the log";
+}
+
+class QuorumLogTruncationTest : public QuorumLogFixture {
+ protected:
+  // Appends a LeaderChange record, and a batch that sets the voters at the offsets 1 and 2.
+  void AppendVoters() {
+    raft::VoterSet voters;
+    voters.voters.push_back({{NodeId(1), DirectoryId(7, 1)}, {{"CONTROLLER", "one", 9093}}});
+    ASSERT_TRUE(quorum_log.AppendLeaderChange({LeaderEpoch(1)}, {}).ok());
+    ASSERT_TRUE(quorum_log.AppendVoters({voters, 1}, LeaderEpoch(1)).ok());
+  }
+};
+
+TEST_F(QuorumLogTruncationTest, RemovesTheVotersOfABatchThatContainsTheOffset) {
+  AppendVoters();
+  EXPECT_TRUE(env::RunInWorld(world, *node.executors[0], quorum_log.TruncateTo(Offset(2)))->ok());
+  EXPECT_EQ(quorum_log.store().end_offset(), Offset(1));
+  EXPECT_EQ(quorum_log.LatestVoters().offset, kNoOffset);
+}
+
+TEST_F(QuorumLogTruncationTest, VotersMatchTheLogAfterADiskError) {
+  AppendVoters();
+  sim_node.disk().AddFault(
+      {quorum_log.store().directory(), env::DiskOp::kSync, env::DiskFaultKind::kNoSpace});
+  (void)env::RunInWorld(world, *node.executors[0], quorum_log.TruncateTo(Offset(1)));
+  EXPECT_LT(quorum_log.LatestVoters().offset, quorum_log.store().end_offset());
 }
 
 }  // namespace

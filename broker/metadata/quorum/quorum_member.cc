@@ -246,6 +246,7 @@ void QuorumMember::WakeFetches() {
 }
 
 QuorumMember::VoterChangeResult QuorumMember::AwaitVoterChange() {
+  DOHLE_CHECK(voter_change_ == nullptr || !options_.rules.one_change_at_a_time);
   voter_change_ = std::make_shared<env::OneShot<raft::RaftError>>();
   return voter_change_;
 }
@@ -284,21 +285,21 @@ Status QuorumMember::AppendFetched(FetchedRecords* fetched, raft::Effects* queue
 
 env::Task<Status> QuorumMember::Truncate(Offset offset, FetchedRecords* fetched, raft::Effects* queue) {
   DOHLE_CHECK(fetched != nullptr && !leading_ && offset >= raft_->high_watermark());
-  const StatusOr<bool> voters_changed = co_await log_.TruncateTo(offset);
-  if (IsTransientDiskError(voters_changed.status())) {
-    // The next fetch response will request the same truncation again.
-    LogDiskFull(voters_changed.status());
-    fetched->append_failed = true;
-    co_return OkStatus();
-  }
-  if (!voters_changed.ok()) co_return voters_changed.status();
+  const Offset voters_offset = log_.control().latest_offset();
+  const Status truncated = co_await log_.TruncateTo(offset);
+  if (!truncated.ok() && !IsTransientDiskError(truncated)) co_return truncated;
+  // The disk can fail before or after the records are removed, so the state machine is updated in either case. If
+  // the records remain, the next fetch response requests the same truncation again.
+  fetched->append_failed = !truncated.ok();
+  if (!truncated.ok()) LogDiskFull(truncated);
   Enqueue(raft::Truncated{}, queue);
-  if (*voters_changed) Enqueue(log_.LatestVoters(), queue);
+  if (log_.control().latest_offset() != voters_offset) Enqueue(log_.LatestVoters(), queue);
   co_return OkStatus();
 }
 
 env::Task<Status> QuorumMember::OnSnapshotInstalled(LogReplay replay) {
   DOHLE_CHECK(!leading_);
+  DOHLE_CHECK(replay.provenance().end_offset() == log_.store().end_offset());
   log_.ResetControl(replay.control());
   handler_.OnSnapshotFetched(std::move(replay));
   raft::Effects effects = raft_->Step(raft::Truncated{}, NowMs());
@@ -405,6 +406,7 @@ env::Task<void> QuorumMember::Stop() {
   if (handed_over != nullptr) (void)co_await handed_over->WaitFor(kHandOverTimeout);
   {
     const env::LaneGuard in_lane = co_await lane_.Enter();
+    DOHLE_CHECK(!stopping_);
     stopping_ = true;
     WakeFetches();
     if (fetch_in_progress_ != nullptr) fetch_in_progress_->Set(false);

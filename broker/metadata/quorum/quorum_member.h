@@ -2,7 +2,7 @@
 // state machine's effects in order and runs its timers. QuorumLog does the work on the disk, and a
 // QuorumHandler interprets the metadata records.
 //
-// All state is guarded by lane(), and methods must be called inside that lane unless their comment says
+// All state is guarded by lane(), and methods must be called inside that lane unless documented
 // otherwise. Requests and timers run on the log's executor.
 #pragma once
 
@@ -78,7 +78,7 @@ class QuorumMember {
   // Starts the task that delivers timeouts to the state machine until Stop() is called.
   void StartTimers() { env::Spawn(*options_.executor, TimerLoop(tasks_.Take())); }
   // Resigns if this node leads a quorum of several voters, and signals all background tasks to end. It waits
-  // only briefly for the other voters.
+  // only briefly for the other voters. It may be called only once.
   env::Task<void> Stop();
 
   // ---- Driving the state machine
@@ -106,7 +106,8 @@ class QuorumMember {
   StatusOr<uint64_t> AppendRecords(const EncodedRecords& records, int64_t wall_time_ms, bool idle,
                                    raft::Effects* effects);
   WaitingFetches& waiting_fetches() { return waiting_fetches_; }
-  // Returns a signal that receives the result of the voter change in progress (raft::VoterChangeDone).
+  // Returns a signal that receives the result of the voter change that Raft::ChangeVoters() has just accepted.
+  // It must be called before the effects of that call are performed, because they may contain the result.
   VoterChangeResult AwaitVoterChange();
 
   // ---- Methods for followers

@@ -16,7 +16,8 @@ class QuorumLogFixture : public ::testing::Test {
   }
 
   env::SimWorld world{1};
-  env::Env& node = world.AddNode("node").env();
+  env::SimNode& sim_node = world.AddNode("node");
+  env::Env& node = sim_node.env();
   MetadataLogOptions options{.file_system = &node.file_system,
                              .clock = &node.clock,
                              .blocking_pool = &node.blocking_pool,
