@@ -167,10 +167,11 @@ class PartitionAlteration {
 
   ApiError Change(const PartitionView& partition, const PartitionData& data, const Replicas& isr,
                   PartitionRegistration* after) {
-    // A leader that leaves the ISR cannot write to its disk, so not even an unclean election may choose it.
+    // A leader that leaves the ISR cannot write to its disk, so it cannot be elected again. It still has
+    // all records, so it must not be replaced by an unclean election.
     const bool leaves = !Contains(isr, broker_);
     const PartitionChange change{
-        .election = AllowedElection(partition.settings),
+        .election = leaves ? Election::kOnline : AllowedElection(partition.settings),
         .broker = {.removed = leaves ? broker_ : kNoNode},
         .isr = isr,
         .leader_recovery_state = static_cast<LeaderRecoveryState>(data.leader_recovery_state)};

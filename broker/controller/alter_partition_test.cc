@@ -170,6 +170,16 @@ TEST_F(AlterPartitionTest, LeaderStaysInIsrIfNoOtherReplicaCanLead) {
   EXPECT_EQ(cluster.Partition("demo").isr, Ids({1, 2, 3}));
 }
 
+TEST_F(AlterPartitionTest, LeavingLeaderIsNotReplacedByAnUncleanElection) {
+  cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", "unclean.leader.election.enable", "true");
+  PartitionRegistration partition = cluster.Partition("demo");
+  partition.isr = Ids({1, 2});
+  partition.directories[1] = kLostDirectory;
+  cluster.SetPartition("demo", 0, partition);
+  EXPECT_EQ(ErrorOf(Request(1, {{2, 20}})), ErrorCode::kIneligibleReplica);
+  EXPECT_EQ(cluster.Partition("demo").leader, NodeId(1));
+}
+
 TEST_F(AlterPartitionTest, UncleanElectionPutsTheCurrentLeaderBackIntoIsr) {
   PartitionRegistration partition = cluster.Partition("demo");
   partition.isr = Ids({2, 3});
