@@ -5,6 +5,7 @@
 
 #include "lib/kafka/lag/lag_series.h"
 #include "operator/metering/cluster_meter.h"
+#include "operator/reconcile/common/resync_interval.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 
 namespace dohle {

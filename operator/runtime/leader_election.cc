@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "lib/base/log.h"
-#include "lib/env/within.h"
+#include "lib/env/with_timeout.h"
 #include "operator/k8s/object.h"
 
 namespace dohle::runtime {
@@ -54,7 +54,7 @@ env::Task<void> LeaderElection::Run(env::StopSignal& stop) {
 
 env::Task<Status> LeaderElection::TryAcquireOrRenew() {
   const absl::Duration timeout = election_.limits().request;
-  StatusOr<k8s::Json> stored = co_await env::Within(timeout, client_.Get(k8s::kLeases, lease_));
+  StatusOr<k8s::Json> stored = co_await env::WithTimeout(timeout, client_.Get(k8s::kLeases, lease_));
   if (!stored.ok() && !absl::IsNotFound(stored.status())) co_return stored.status();
   std::optional<Election::ObservedLease> seen;
   if (stored.ok()) seen = ObserveLease(*stored);
@@ -82,7 +82,8 @@ env::Task<Status> LeaderElection::Write(Action action, k8s::Json object) {
   env::Task<StatusOr<k8s::Json>> request =
       action == Action::kCreate ? client_.Create(k8s::kLeases, std::move(object))
                                 : client_.Replace(k8s::kLeases, std::move(object), k8s::Subresource::kNone);
-  const StatusOr<k8s::Json> written = co_await env::Within(election_.limits().request, std::move(request));
+  const StatusOr<k8s::Json> written =
+      co_await env::WithTimeout(election_.limits().request, std::move(request));
   if (written.ok()) election_.Succeeded(began);
   co_return written.status();
 }
@@ -90,12 +91,12 @@ env::Task<Status> LeaderElection::Write(Action action, k8s::Json object) {
 env::Task<void> LeaderElection::Release() {
   if (!IsLeader()) co_return;
   const absl::Duration timeout = election_.limits().request;
-  StatusOr<k8s::Json> stored = co_await env::Within(timeout, client_.Get(k8s::kLeases, lease_));
+  StatusOr<k8s::Json> stored = co_await env::WithTimeout(timeout, client_.Get(k8s::kLeases, lease_));
   election_.Lost();
   if (!stored.ok() || ObserveLease(*stored).holder != election_.identity()) co_return;
   (*stored)["spec"]["holderIdentity"] = "";
   (*stored)["spec"]["renewTime"] = k8s::FormatMicroTime(clock_.WallTimeMs());
-  const StatusOr<k8s::Json> written = co_await env::Within(
+  const StatusOr<k8s::Json> written = co_await env::WithTimeout(
       timeout, client_.Replace(k8s::kLeases, std::move(*stored), k8s::Subresource::kNone));
   if (!written.ok()) log::Warning("operator", "Cannot release the Lease: {}", Message(written.status()));
 }

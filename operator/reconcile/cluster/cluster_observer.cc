@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/env/within.h"
+#include "lib/env/with_timeout.h"
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/node_racks.h"
@@ -71,7 +71,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     // Run the canary first, so that the observed state of the replicas is as fresh as possible.
     co_await dependencies_.rolls.RunCanaryIfDue(cluster, address);
     env::Task<StatusOr<Topology>> observe_task = dependencies_.kafka.Observe(address);
-    StatusOr<Topology> topology = co_await env::Within(timeout, std::move(observe_task));
+    StatusOr<Topology> topology = co_await env::WithTimeout(timeout, std::move(observe_task));
     observation->observe_status = topology.status();
     if (!topology.ok()) continue;
     observation->topology = *std::move(topology);

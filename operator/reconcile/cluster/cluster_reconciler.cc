@@ -10,7 +10,7 @@
 
 #include "lib/base/log.h"
 #include "lib/base/status.h"
-#include "lib/env/within.h"
+#include "lib/env/with_timeout.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/api/encode.h"
 #include "operator/reconcile/cluster/broker_count_writer.h"

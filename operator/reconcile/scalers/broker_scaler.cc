@@ -10,8 +10,8 @@
 #include "lib/base/log.h"
 #include "lib/http/http_client.h"
 #include "operator/api/time_text.h"
-#include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/scalers/broker_inputs.h"
 
 namespace dohle::reconcile::autoscaling {
