@@ -14,7 +14,7 @@ set(DOHLE_PROFILE common)
 dohle_library(reconcile_balancing
   SRCS balance_plan.cc balance_summary.cc balance_history.cc balance_wave.cc copy_permits.cc destination.cc disks.cc fair_shares.cc hard_goals.cc leader_search.cc
        leader_spread.cc leadership.cc load_bands.cc load_goals.cc placement.cc replication_throttle.cc traffic_goal.cc traffic_history.cc traffic_page.cc
-  DEPS base absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::function_ref)
+  DEPS base reconcile_scraping absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::function_ref)
 
 dohle_test(reconcile_balancing_test
   SRCS balance_plan_test.cc balance_property_test.cc copy_permits_test.cc fair_shares_test.cc traffic_goal_test.cc traffic_history_test.cc

@@ -18,7 +18,7 @@ using MovedReplicas = absl::flat_hash_map<std::pair<std::string, int32_t>, Repli
 
 enum class MoveReason : uint8_t;
 
-// A move of the previous plan. The key of the map is the topic's name and the partition's index.
+// A move of the previous plan. The key of PendingMoves is the topic's name and the partition's index.
 struct PendingMove {
   Replicas from, to;
   MoveReason reason{};
@@ -32,8 +32,8 @@ struct BalanceGoals {
   std::vector<NodeId> drained;  // The brokers that must hold no replicas, whether registered or not.
   // The desired replication factors, by topic name. Other topics keep their current one.
   absl::flat_hash_map<std::string, int32_t> replication_factors;
-  MovedReplicas
-      moved;  // The replicas that must not move again just to even out load (see balance_history.h).
+  // The replicas that must not move again just to even out load (see balance_history.h).
+  MovedReplicas moved;
   // True if the replicas in `moved` may move again for client traffic or to spread leaders.
   bool moves_settled = false;
   // The planner starts from these moves where they are still possible. A half-finished balance looks uneven

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/hard_goals.h"
 #include "operator/reconcile/balancing/leader_spread.h"
@@ -24,6 +25,14 @@ bool SameSet(const Replicas& a, const Replicas& b) {
   return a.size() == b.size() && std::all_of(a.begin(), a.end(), [&](NodeId id) { return Has(b, id); });
 }
 
+size_t CountBrokers(const Topology& topology) {
+  absl::flat_hash_set<NodeId> ids;
+  for (const BrokerInfo& broker : topology.brokers) ids.insert(broker.id);
+  for (const PartitionInfo& info : topology.partitions)
+    ids.insert(info.replicas.begin(), info.replicas.end());
+  return ids.size();
+}
+
 // Returns why loads cannot be compared at the moment, or "". Replicas that were moved while a broker is away
 // would be moved again when it is back.
 std::string LoadWaitReason(const Topology& topology, const Placement& placement) {
@@ -36,6 +45,10 @@ std::string LoadWaitReason(const Topology& topology, const Placement& placement)
     if (broker.cordoned)
       return fmt::format("balancing waits because broker {} accepts no new replicas", broker.id.value());
   }
+  // Every load goal assumes that each partition has a preferred leader.
+  if (std::ranges::any_of(placement.partitions(),
+                          [](const PlacedPartition& p) { return p.assignment.empty(); }))
+    return "balancing waits until the brokers report the replicas of all partitions";
   // The partitions of a broker that did not answer DescribeLogDirs would seem to be empty.
   const auto has_sizes = [](const BrokerInfo& broker) { return !broker.log_dirs.empty(); };
   if (std::none_of(topology.brokers.begin(), topology.brokers.end(), has_sizes)) return "";
@@ -118,6 +131,10 @@ class Differences {
 
   void FillPlan(BalancePlan& plan) const {
     for (uint32_t p = 0; p < topology_.partitions.size(); ++p) {
+      // The replicas and the reassignments come from separate requests. If the replicas do not include the
+      // new ones, the placement lacks them too, and a move would lower the replication factor.
+      const PartitionInfo& info = topology_.partitions[p];
+      if (std::ranges::any_of(info.adding, [&](NodeId id) { return !Has(info.replicas, id); })) continue;
       BalanceMove move = MoveOf(p);
       if (move.from == move.to) {
         if (WantsElection(p)) plan.elect.push_back(p);
@@ -180,7 +197,10 @@ void CheckMove(const Topology& topology, const BalanceGoals& goals, const Placem
               goals.replication_factors.contains(topology.topics[info.topic].name));
   for (const NodeId id : move.to) {
     if (Has(move.from, id)) continue;
-    DOHLE_CHECK(placement.brokers()[placement.IndexOf(id)].usable && !Has(goals.drained, id));
+    const PlacedBroker& broker = placement.brokers()[placement.IndexOf(id)];
+    DOHLE_CHECK(broker.usable && !broker.down && !broker.cordoned && !Has(goals.drained, id));
+    // A new replica needs a leader to copy from.
+    DOHLE_CHECK(info.leader != kNoNode || Has(info.replicas, id));
   }
 }
 
@@ -199,6 +219,10 @@ std::string_view Name(Load load) {
 }
 
 BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals) {
+  if (CountBrokers(topology) > Placement::kMaxBrokers) {
+    return {.blocks = {{goals.drained.empty() ? MoveReason::kReplicationFactor : MoveReason::kDrain,
+                        "the cluster reports too many brokers to plan moves; unregister the unused ones"}}};
+  }
   Placement placement(topology, goals);
   BalancePlan plan;
   plan.before = placement.Spreads();

@@ -19,7 +19,8 @@
 //
 // Racks and loads wait until all desired brokers are registered, and loads also wait until traffic has been
 // measured. A replica moves at most once in a plan. Goals that cannot be met are reported in `blocks`, and
-// moves that depend on them are not started: a running broker is drained completely or not at all.
+// moves that depend on them are not started: a running broker is drained completely or not at all, unless
+// BalanceGoals::temporary_drain is set.
 //
 // The planner treats reassignments in progress as complete, and a plan contains only the differences from
 // that state. Moving a replica back to a broker that still holds it costs nothing.
@@ -36,7 +37,7 @@
 
 namespace dohle::reconcile {
 
-// The first goal that required a partition to move.
+// The first goal that required a partition to move. Plans are sorted in the order of these values.
 enum class MoveReason : uint8_t {
   kNone,
   kReplicationFactor,
@@ -103,7 +104,7 @@ struct BalancePlan {
 };
 
 // Returns the plan that takes `topology` to `goals`. The plan refers to partitions by their position in
-// `topology`.
+// `topology`. If the cluster has more than Placement::kMaxBrokers brokers, the plan consists of one block.
 BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals);
 
 // Returns the moves of `plan`, which was made for `topology`, for BalanceGoals::pending of the next plan.

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "operator/reconcile/balancing/placement.h"
 #include "operator/reconcile/balancing/testing/test_topology.h"
 #include "operator/reconcile/common/testing/test_plan_cases.h"
 
@@ -20,6 +21,40 @@ TEST(BalancePlanTest, MatchesGoldenFile) {
     EXPECT_TRUE(again.moves.empty() && again.elect.empty()) << one.name << "\n" << ToText(reached, again);
     return ToText(text.topology, plan);
   });
+}
+
+// Returns a cluster with the given number of brokers and one partition, whose replicas are all in sync.
+Topology OnePartitionCluster(int32_t brokers, const Replicas& replicas) {
+  Topology topology;
+  for (int32_t id = 0; id < brokers; ++id) topology.brokers.push_back({.id = NodeId(id)});
+  topology.topics.push_back({.name = "t"});
+  topology.partitions.push_back({.leader = replicas.front(), .replicas = replicas, .in_sync = replicas});
+  return topology;
+}
+
+TEST(BalancePlanTest, ReportsTooManyBrokers) {
+  const Topology topology = OnePartitionCluster(Placement::kMaxBrokers, {NodeId(1'000'000)});
+  const BalancePlan plan = MakeBalancePlan(topology, {});
+  EXPECT_TRUE(plan.moves.empty());
+  EXPECT_EQ(plan.blocks.size(), 1U);
+}
+
+// The controller already lists the reassignment, but the broker still reports the old replicas.
+TEST(BalancePlanTest, DoesNotMovePartitionWhoseReplicasAreOutdated) {
+  Topology topology = OnePartitionCluster(4, {NodeId(0), NodeId(1)});
+  topology.partitions[0].adding = {NodeId(2)};
+  topology.partitions[0].removing = {NodeId(1)};
+  EXPECT_TRUE(MakeBalancePlan(topology, {.drained = {NodeId(0)}}).moves.empty());
+
+  topology.partitions[0].replicas = topology.partitions[0].in_sync = {NodeId(1)};
+  EXPECT_NE(MakeBalancePlan(topology, {}).load_wait_reason, "");
+}
+
+TEST(BalancePlanTest, TemporaryDrainUsesFreeBrokerDespiteUnregisteredReplica) {
+  const Topology topology = OnePartitionCluster(3, {NodeId(0), NodeId(1), NodeId(7)});
+  const BalancePlan plan = MakeBalancePlan(topology, {.drained = {NodeId(1)}, .temporary_drain = true});
+  ASSERT_EQ(plan.moves.size(), 1U);
+  EXPECT_EQ(plan.moves[0].to, (Replicas{NodeId(0), NodeId(2), NodeId(7)}));
 }
 
 }  // namespace

@@ -40,6 +40,7 @@ int64_t Quantity(const std::string& text) { return api::ParseQuantity(text).valu
 
 // Returns the moves of `wave` that drain brokers if `drains` is true, and all other moves otherwise.
 ReassignPartitions MovesOf(const BalancePlan& plan, const BalanceWave& wave, bool drains) {
+  DOHLE_CHECK(wave.started.size() == wave.reassign.moves.size());
   ReassignPartitions moves;
   for (size_t i = 0; i < wave.started.size(); ++i) {
     if ((plan.moves[wave.started[i]].reason == MoveReason::kDrain) == drains)
@@ -162,8 +163,7 @@ class Steps {
   void Throttle(AlterConfigs changes) {
     if (changes.changes.empty()) return;
     const bool sets =
-        std::any_of(changes.changes.begin(), changes.changes.end(),
-                    [](const AlterConfigs::Change& change) { return change.value.has_value(); });
+        std::ranges::any_of(changes.changes, [](const auto& one) { return one.value.has_value(); });
     Add("AlterConfigs",
         sets ? "the replication throttle from spec.balance.throttle is applied to the topics that are being "
                "copied"
@@ -206,10 +206,7 @@ Approved Approve(const ClusterResource& cluster, const Topology& topology, Balan
   if (cluster.spec.balance.mode != api::BalanceMode::kApprove || !goals.load) return approved;
   const BalancePlan& plan = approved.plan;
   const std::string id = PlanId(cluster, topology, goals);
-  const auto& annotations = cluster.meta.annotations;
-  const bool is_approved = std::any_of(annotations.begin(), annotations.end(), [&](const auto& annotation) {
-    return annotation.first == resources::kApproveAnnotation && annotation.second == id;
-  });
+  const bool is_approved = cluster.meta.Annotation(resources::kApproveAnnotation) == id;
   const bool loads = MovesForLoad(plan);
   if (loads) status->plan = id;
   if (loads && is_approved) approved.id = id;
@@ -333,6 +330,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   }
   if (goals && goals->temporary_drain) {
     DOHLE_CHECK(goals->drained.size() == 1);
+    DOHLE_CHECK(wave.elect.partitions.empty() && !approval.unapproved);
     steps.DrainTemporarily(topology, plan, wave, goals->drained.front(), replacement_reason);
   } else if (left > 0) {
     steps.Drain(plan, wave, goals->drained, left);
@@ -343,6 +341,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (spreads) steps.StartWave(plan, wave, approval.id);
   steps.Elect(wave);
   if (plan.moves.empty() && left == 0 && wave.in_progress > 0) steps.AwaitCopies(wave);
+  DOHLE_CHECK(!approval.unapproved || (approval.id.empty() && !planned.status.plan.empty()));
   if (approval.unapproved) steps.RequestApproval(*approval.unapproved, planned.status.plan);
   planned.steps = steps.TakeSteps();
   // The operator never sets a throttle on top of that of another tool.

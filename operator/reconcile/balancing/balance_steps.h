@@ -28,8 +28,8 @@ namespace dohle::reconcile {
 
 // The observed state of the replication throttle. All rates are in bytes per second.
 struct ThrottleState {
-  int64_t operator_rate =
-      0;  // The throttle that the operator has set, or 0 if there is none or it is unknown.
+  // The throttle that the operator has set, or 0 if there is none or it is unknown.
+  int64_t operator_rate = 0;
   // True if another tool has set a throttle.
   bool set_externally = false;
   double busiest_broker = 0;       // The result of MaxBrokerTraffic(), or 0 if it is unknown.
@@ -65,7 +65,7 @@ BalanceGoals GoalsOf(const Membership& membership, const Topology& topology);
 // the mode, the tolerance and the limits come from the spec. If `goals` is nullopt, no move is started and
 // only the throttle is maintained. `topology` must be a complete observation. Without one, the caller must
 // skip this function and keep status.balance unchanged. For a temporary drain, `replacement_reason` explains
-// why the volumes of the drained broker are replaced.
+// why the volumes of the drained broker are replaced, and `goals` must drain exactly one broker.
 BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topology,
                          std::optional<BalanceGoals> goals, const ThrottleState& throttle = {},
                          const std::string& replacement_reason = "");

@@ -91,6 +91,8 @@ class Wave {
 
   void StartMove(const BalancePlan& plan, const BalanceMove& move) {
     const PartitionInfo& partition = At(move);
+    // An empty list of replicas cancels a reassignment.
+    DOHLE_CHECK(move.cancels ? partition.reassigned() : !move.to.empty());
     wave_.started.push_back(static_cast<size_t>(&move - plan.moves.data()));
     ReassignPartitions::Move started{topology_.topics[partition.topic].name, partition.index, {}};
     if (!move.cancels) started.replicas = move.to;

@@ -29,6 +29,10 @@ bool IsStable(const BalancerInput& input) {
          std::ranges::all_of(input.brokers, &PodState::ready);
 }
 
+bool MovesReplicasOrLeaders(const PlannedStep& step) {
+  return step.request<ReassignPartitions>() != nullptr || step.request<ElectPreferredLeaders>() != nullptr;
+}
+
 }  // namespace
 
 BalanceSteps Balancer::Plan(const BalancerInput& input) {
@@ -49,6 +53,8 @@ BalanceSteps Balancer::Plan(const BalancerInput& input) {
     } else {
       planned = PlanBalance(cluster, *input.topology, std::nullopt, throttle);
     }
+    // While brokers come, go or restart, replicas and leaders move only if a broker is being drained.
+    DOHLE_CHECK(stable || drains || std::ranges::none_of(planned.steps, MovesReplicasOrLeaders));
   }
   if (!stable) planned.status = cluster.status.balance;
   // No throttle will be set in these cases, so topics must not wait for one.

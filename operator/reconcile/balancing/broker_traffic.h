@@ -20,7 +20,7 @@ namespace dohle::reconcile {
 // Reads the metrics page of the broker at a Pod's address.
 using TrafficFetcher = std::function<env::Task<StatusOr<TrafficPage>>(std::string pod_ip)>;
 
-// Returns an TrafficFetcher that uses HTTP. Both arguments must outlive the result.
+// Returns a TrafficFetcher that uses HTTP. Both arguments must outlive the result.
 TrafficFetcher MakeHttpTrafficFetcher(env::Transport& transport, env::Executor& executor);
 
 // The shortest time between two rounds of reading. It is a little less than kClusterResync, so that every

@@ -42,8 +42,8 @@ class CopyPermits {
   };
   const env::Clock& clock_;
   std::function<void(const std::string& cluster)> on_request_;
-  std::map<std::string, std::map<std::string, PermitRequest>>
-      requests_;  // Keyed by cluster and then by topic.
+  // The requests are keyed by cluster and then by topic.
+  std::map<std::string, std::map<std::string, PermitRequest>> requests_;
 };
 
 }  // namespace dohle::reconcile

@@ -101,22 +101,23 @@ class HardGoals {
     }
     BrokerList rest = assignment;
     rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(dropped));
+    const auto in_sync = [&](BrokerIndex b) {
+      return Has(partition.in_sync, Broker(b).id) && !Broker(b).down;
+    };
+    DOHLE_CHECK(std::ranges::any_of(rest, in_sync) || std::ranges::none_of(assignment, in_sync));
     placement_.SetAssignment(p, rest, MoveReason::kReplicationFactor);
   }
 
   // Drains either the brokers that are down, as far as possible, or the running ones, completely or not at
-  // all.
+  // all. A temporary drain always goes as far as possible.
   void DrainBrokers(bool down) {
     const auto is_drain_source = [&](BrokerIndex b) { return Broker(b).drained && Broker(b).down == down; };
-    if (std::none_of(placement_.brokers().begin(), placement_.brokers().end(),
-                     [&](const PlacedBroker& b) { return b.drained && b.down == down; })) {
-      return;
-    }
     std::vector<uint32_t> held;
     for (uint32_t p = 0; p < placement_.partitions().size(); ++p) {
       const BrokerList& assignment = At(p).assignment;
       if (std::any_of(assignment.begin(), assignment.end(), is_drain_source)) held.push_back(p);
     }
+    if (held.empty()) return;
     // Place large partitions first, while there is still room for them.
     std::stable_sort(held.begin(), held.end(),
                      [&](uint32_t a, uint32_t b) { return At(a).bytes > At(b).bytes; });
@@ -127,6 +128,8 @@ class HardGoals {
       for (size_t position = 0; position < At(p).assignment.size(); ++position) {
         if (is_drain_source(At(p).assignment[position])) refused |= !Evacuate(p, position);
       }
+      DOHLE_CHECK(refused || goals_.temporary_drain || topology_.partitions[p].leader == kNoNode ||
+                  std::ranges::none_of(At(p).assignment, is_drain_source));
     }
     if (untouched && refused) placement_ = *std::move(untouched);
   }
@@ -137,10 +140,11 @@ class HardGoals {
     });
   }
 
+  // Moves one replica off a drained broker. Returns false if that replica prevents the drain.
   bool Evacuate(uint32_t p, size_t position) {
     if (goals_.temporary_drain && !HasFreeBroker(p)) return true;
     const size_t replicas = At(p).assignment.size();
-    if (replicas > Usable()) {
+    if (!goals_.temporary_drain && replicas > Usable()) {
       too_few_for_drain_[replicas].push_back(At(p).topic);
       return false;
     }

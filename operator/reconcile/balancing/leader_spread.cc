@@ -83,6 +83,7 @@ class TopicSpread {
       for (const uint32_t p : led[from]) {
         for (const BrokerIndex to : placement_.partition(p).assignment) {
           if (chains[to] || !leadership_.CanTransfer({p, to}, Copying::kNone)) continue;
+          DOHLE_CHECK(chains[from] && leadership_.LeaderOf(p) == from);
           std::vector<LeaderTransfer> chain = *chains[from];
           chain.push_back({p, to});
           if (!leadership_.KeepsTraffic(chain)) continue;

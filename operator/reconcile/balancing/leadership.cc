@@ -27,6 +27,7 @@ Leadership::Leadership(Placement& placement, const LoadBands& bands, const Balan
   }
   std::vector<std::pair<double, uint32_t>> by_traffic;
   for (uint32_t p = 0; p < placement.partitions().size(); ++p) {
+    DOHLE_CHECK(!placement.partition(p).assignment.empty());
     const ScaledTraffic traffic = TrafficOf(p);
     const bool movable = placement.partition(p).mobility == PlacedPartition::Mobility::kMovable;
     if (movable && traffic[0] + traffic[1] > 0) by_traffic.emplace_back(-traffic[0] - traffic[1], p);

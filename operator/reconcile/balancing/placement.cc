@@ -42,9 +42,8 @@ Placement::Placement(const Topology& topology, const BalanceGoals& goals) {
 BrokerIndex Placement::AddBroker(NodeId id) {
   const auto [it, added] = index_.try_emplace(id, static_cast<BrokerIndex>(brokers_.size()));
   if (added) {
-    DOHLE_CHECK(brokers_.size() < std::numeric_limits<BrokerIndex>::max());
-    brokers_.emplace_back();
-    brokers_.back().id = id;
+    DOHLE_CHECK(brokers_.size() < kMaxBrokers);
+    brokers_.push_back({.id = id});
   }
   return it->second;
 }
@@ -57,10 +56,8 @@ void Placement::AddBrokers(const Topology& topology, const BalanceGoals& goals) 
     PlacedBroker& broker = brokers_[index];
     broker.down = info.fenced;
     broker.cordoned = info.cordoned;
-    broker.drained = std::find(goals.drained.begin(), goals.drained.end(), info.id) != goals.drained.end();
-    const bool wanted = goals.brokers.empty() ||
-                        std::find(goals.brokers.begin(), goals.brokers.end(), info.id) != goals.brokers.end();
-    broker.usable = wanted && !broker.drained;
+    broker.drained = Has(goals.drained, info.id);
+    broker.usable = (goals.brokers.empty() || Has(goals.brokers, info.id)) && !broker.drained;
     broker.rack = rack_of.try_emplace(info.rack, static_cast<uint16_t>(rack_of.size())).first->second;
     usable_racks.resize(rack_of.size());
     if (!broker.usable) continue;
@@ -77,7 +74,7 @@ void Placement::AddBrokers(const Topology& topology, const BalanceGoals& goals) 
     if (index_.contains(id)) return;
     PlacedBroker& broker = brokers_[AddBroker(id)];
     broker.rack = next_rack++;
-    broker.drained = std::find(goals.drained.begin(), goals.drained.end(), id) != goals.drained.end();
+    broker.drained = Has(goals.drained, id);
   };
   for (const PartitionInfo& info : topology.partitions) {
     for (const NodeId id : info.replicas) lost(id);
@@ -171,6 +168,7 @@ void Placement::RecordReason(uint32_t p, MoveReason reason) {
 }
 
 void Placement::SetAssignment(uint32_t p, const BrokerList& assignment, MoveReason reason) {
+  DOHLE_CHECK(!assignment.empty());
   Count(p, -1);
   partitions_[p].assignment = assignment;
   Count(p, 1);

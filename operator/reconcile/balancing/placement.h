@@ -5,6 +5,7 @@
 // The model is compact, and 100,000 partitions take about 8 MB. Placement is not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <string>
@@ -25,10 +26,7 @@ using Loads = std::array<double, kLoadKinds>;  // Indexed by Load.
 constexpr size_t Of(Load load) { return static_cast<size_t>(load); }
 
 inline bool Contains(const BrokerList& assignment, BrokerIndex broker) {
-  for (const BrokerIndex position : assignment) {
-    if (position == broker) return true;
-  }
-  return false;
+  return std::find(assignment.begin(), assignment.end(), broker) != assignment.end();
 }
 
 struct PlacedBroker {
@@ -59,7 +57,11 @@ struct PlacedPartition {
 
 class Placement {
  public:
-  // Starts from the state in which all reassignments in progress have completed.
+  // The limit keeps a BrokerIndex from overflowing, and it bounds the size of the tables.
+  static constexpr size_t kMaxBrokers = 10'000;
+
+  // Starts from the state in which all reassignments in progress have completed. At most kMaxBrokers brokers
+  // may be registered or hold replicas in `topology`.
   Placement(const Topology& topology, const BalanceGoals& goals);
 
   const std::vector<PlacedBroker>& brokers() const { return brokers_; }

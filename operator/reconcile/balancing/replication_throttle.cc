@@ -73,9 +73,7 @@ double MaxBrokerTraffic(const Topology& topology) {
     const auto [in, out] = partition.recent_traffic;
     const auto settled = static_cast<double>(partition.replicas.size() - partition.adding.size());
     for (const NodeId id : partition.replicas) {
-      const bool copied =
-          std::find(partition.adding.begin(), partition.adding.end(), id) != partition.adding.end();
-      if (!copied) brokers[id].in += in;
+      if (!Has(partition.adding, id)) brokers[id].in += in;
     }
     brokers[partition.leader].out += out + std::max(settled - 1, 0.0) * in;
   }

@@ -2,41 +2,22 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cmath>
 #include <utility>
+
+#include "lib/base/check.h"
 
 namespace dohle::reconcile {
 namespace {
 
-// The lines of interest are much shorter than this.
-constexpr size_t kMaxPageLineBytes = 4096;
-
-constexpr std::string_view kTopicBytesIn = "kafka_server_brokertopicmetrics_bytesin_total";
-constexpr std::string_view kTopicBytesOut = "kafka_server_brokertopicmetrics_bytesout_total";
 constexpr std::string_view kPartitionBytesIn = "dohle_partition_bytes_in_total";
 constexpr std::string_view kPartitionBytesOut = "dohle_partition_bytes_out_total";
 constexpr std::string_view kEndOffset = "kafka_topic_partition_current_offset";
 constexpr std::string_view kStartOffset = "kafka_topic_partition_oldest_offset";
 constexpr std::string_view kLogBytes = "kafka_log_log_size";
 
-// Returns the value that follows `prefix`, or "". Topic names and numbers contain nothing that needs
-// escaping.
-std::string_view LabelValue(std::string_view labels, std::string_view prefix) {
-  const size_t begin = labels.find(prefix);
-  if (begin == std::string_view::npos) return {};
-  labels.remove_prefix(begin + prefix.size());
-  return labels.substr(0, labels.find('"'));
-}
-
-template <typename Number>
-std::optional<Number> NonNegativeNumber(std::string_view text) {
-  Number number = 0;
-  const bool parsed = std::from_chars(text.data(), text.data() + text.size(), number).ec == std::errc();
-  return parsed && std::isfinite(number) && number >= 0 ? std::optional(number) : std::nullopt;
-}
-
 // Estimates the bytes that were appended to a log between two pages.
 double LogGrowth(const TrafficPage::Partition& before, const TrafficPage::Partition& after) {
+  DOHLE_CHECK(before.end_offset && after.end_offset);
   const double records = *after.end_offset - *before.end_offset;
   if (records <= 0) return 0;
   if (after.start_offset == before.start_offset && after.log_bytes > before.log_bytes)
@@ -77,33 +58,23 @@ void AddEstimatedSamples(const std::string& name, const TrafficPage::Topic& befo
 
 }  // namespace
 
-void TrafficPageReader::Feed(std::string_view piece) {
-  for (size_t end = piece.find('\n'); end != std::string_view::npos; end = piece.find('\n')) {
-    partial_line_ += piece.substr(0, std::min(end, kMaxPageLineBytes));
-    ParseLine(partial_line_);
-    partial_line_.clear();
-    piece.remove_prefix(end + 1);
-  }
-  if (partial_line_.size() < kMaxPageLineBytes) partial_line_ += piece.substr(0, kMaxPageLineBytes);
-}
+TrafficPageReader::TrafficPageReader()
+    : parser_({kBytesInMetric, kBytesOutMetric, kPartitionBytesIn, kPartitionBytesOut, kEndOffset,
+               kStartOffset, kLogBytes},
+              [this](const MetricSample& sample) { Add(sample); }) {}
 
-void TrafficPageReader::ParseLine(std::string_view line) {
-  const std::string_view name = line.substr(0, line.find('{'));
-  const bool is_topic_metric = name == kTopicBytesIn || name == kTopicBytesOut;
-  const bool is_partition_metric = name == kPartitionBytesIn || name == kPartitionBytesOut ||
-                                   name == kEndOffset || name == kStartOffset || name == kLogBytes;
-  if (!is_topic_metric && !is_partition_metric) return;
-  const size_t labels_end = line.find("} ");
-  if (labels_end == std::string_view::npos) return;
-  const std::string_view topic_name = LabelValue(line, "topic=\"");
-  const std::optional<double> value = NonNegativeNumber<double>(line.substr(labels_end + 2));
+void TrafficPageReader::Add(const MetricSample& sample) {
+  const std::string_view name = sample.name, topic_name = sample.Label("topic"),
+                         number = sample.Label("partition");
+  const std::optional<double> value = sample.value;
   if (topic_name.empty() || !value) return;
   TrafficPage::Topic& topic = page_.topics[std::string(topic_name)];
-  if (name == kTopicBytesIn) topic.bytes_in = *value;
-  if (name == kTopicBytesOut) topic.bytes_out = *value;
-  const std::optional<int32_t> index = NonNegativeNumber<int32_t>(LabelValue(line, "partition=\""));
-  if (!index) return;
-  TrafficPage::Partition& partition = topic.partitions[*index];
+  if (name == kBytesInMetric) topic.bytes_in = *value;
+  if (name == kBytesOutMetric) topic.bytes_out = *value;
+  int32_t index = -1;
+  std::from_chars(number.data(), number.data() + number.size(), index);
+  if (index < 0) return;
+  TrafficPage::Partition& partition = topic.partitions[index];
   if (name == kPartitionBytesIn) partition.bytes_in = value;
   if (name == kPartitionBytesOut) partition.bytes_out = value;
   if (name == kEndOffset) partition.end_offset = value;
@@ -112,7 +83,7 @@ void TrafficPageReader::ParseLine(std::string_view line) {
 }
 
 TrafficPage TrafficPageReader::Finish() {
-  ParseLine(partial_line_);
+  parser_.Finish();
   for (auto& [name, topic] : page_.topics)
     std::erase_if(topic.partitions, [](const auto& entry) { return !entry.second.end_offset; });
   absl::erase_if(page_.topics, [](const auto& entry) { return entry.second.partitions.empty(); });

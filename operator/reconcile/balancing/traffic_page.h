@@ -15,6 +15,7 @@
 
 #include "lib/base/string_map.h"
 #include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/scraping/metrics_parser.h"
 
 namespace dohle::reconcile {
 
@@ -34,18 +35,21 @@ struct TrafficPage {
 };
 
 // Parses a page in Prometheus' text format that arrives in pieces. It ignores lines that it does not
-// understand.
+// understand. The class is not thread-safe.
 class TrafficPageReader {
  public:
-  void Feed(std::string_view piece);
+  TrafficPageReader();
+  TrafficPageReader(const TrafficPageReader&) = delete;
+
+  void Feed(std::string_view piece) { parser_.Feed(piece); }
   // Returns the page. The reader must not be used afterwards.
   TrafficPage Finish();
 
  private:
-  void ParseLine(std::string_view line);
+  void Add(const MetricSample& sample);
 
-  std::string partial_line_;
   TrafficPage page_;
+  MetricsParser parser_;  // Its callback refers to this object.
 };
 
 struct TrafficSample {

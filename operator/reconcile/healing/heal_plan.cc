@@ -107,6 +107,7 @@ class Planner {
                         RoughDuration(broker.back_off_ms)),
             true);
     }
+    DOHLE_CHECK(step.blocked() || (!IsServing(*input_.topology, broker.id) && broker.back_off_ms <= 0));
     ReportProblem("BrokerHung", step);
   }
 
@@ -131,6 +132,9 @@ class Planner {
       step.reason += fmt::format(", and Node {} is gone", broker.node);
     if (broker.node_state == NodeState::kOutOfService)
       step.reason += fmt::format(", and Node {} is out of service", broker.node);
+    // Two processes must never write to one volume, so the machine has to be confirmed to be off.
+    DOHLE_CHECK(step.blocked() || broker.node_state == NodeState::kGone ||
+                broker.node_state == NodeState::kOutOfService);
     ReportProblem("PodStuckTerminating", step);
   }
 
@@ -214,6 +218,8 @@ class Planner {
     if (RefuseRepeatedWipe(broker, failure)) return;
     bool waiting = false;
     const std::string blocker = ReplacementBlocker(broker, failure, &waiting);
+    DOHLE_CHECK(broker.wanted && !failure.cause.empty());
+    DOHLE_CHECK(!blocker.empty() || broker.unusable_ms >= input_.replace_after_ms);
     const auto add = [&](HealStep::Kind kind) -> HealStep& {
       HealStep& step = Add(kind, broker, failure.description);
       step.cause = failure.cause;
@@ -323,7 +329,10 @@ HealPlan PlanHealing(const HealingInput& input) {
       DOHLE_CHECK(RestartBlocker(*input.topology, step.broker).empty());
       restarted.insert(step.broker);
     }
-    if (!step.cause.empty()) wiped.insert(step.broker);
+    if (step.cause.empty()) continue;
+    // Every wipe discards at least one log directory, so the check for that scope applies to all of them.
+    DOHLE_CHECK(WipeBlocker(*input.topology, step.broker, WipeScope::kDirectory).empty());
+    wiped.insert(step.broker);
   }
   // One node at a time is restarted, and one node at a time loses its data.
   DOHLE_CHECK(restarted.size() <= 1);

@@ -1,5 +1,5 @@
-// Detects failures of a Cluster's brokers and plans their repair. The functions are pure and derive all
-// progress from the observed state.
+// Detects failures of a Cluster's nodes and plans their repair. The functions are pure and derive all
+// progress from the observed state. In this directory, "broker" includes dedicated controllers.
 //
 // The planner does not wait for the kubelet when the metadata quorum has better information. However, it
 // never assumes that a machine is dead just because its broker sends no heartbeats, since the process may
@@ -61,8 +61,8 @@ struct HealStep {
   Kind kind = Kind::kRestartPod;
   NodeId broker = kNoNode;
   std::string object, uid;  // The name and the UID of the Pod or claim to delete.
-  bool broker_serving =
-      false;               // For kReplacePod, true if the broker still serves from its remaining volumes.
+  // For kReplacePod, this is true if the broker still serves from its remaining volumes.
+  bool broker_serving = false;
   std::string reason;      // A sentence that explains why the step is needed.
   std::string cause;       // DiskFailure::cause if the step belongs to the replacement of a volume.
   std::string blocked_by;  // The reason why the step cannot be taken now, or "" if it can.

@@ -4,17 +4,9 @@
 #include <utility>
 
 #include "operator/reconcile/healing/healing_input.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
-namespace {
-
-bool IsFenced(const HealingInput& input, NodeId id) {
-  const auto& brokers = input.topology->brokers;
-  return std::any_of(brokers.begin(), brokers.end(),
-                     [&](const BrokerInfo& broker) { return broker.id == id && broker.fenced; });
-}
-
-}  // namespace
 
 void HealingTracker::Observe(int64_t now_ms, HealingInput* input) {
   std::map<NodeId, Broker> now;
@@ -31,7 +23,8 @@ void HealingTracker::Observe(int64_t now_ms, HealingInput* input) {
     broker.restarts = observed.restarts;
     // Without a topology, the fencing state is unknown, so the timer is left as it is.
     if (input->topology != nullptr) {
-      const bool fenced = observed.running && observed.started && IsFenced(*input, observed.id);
+      const BrokerInfo* info = FindBroker(*input->topology, observed.id);
+      const bool fenced = observed.running && observed.started && info != nullptr && info->fenced;
       if (!fenced) {
         broker.fenced_since_ms = -1;
       } else if (broker.fenced_since_ms < 0 || now_ms - broker.fenced_seen_ms > kGapMs) {

@@ -1,4 +1,4 @@
-# Chooses the nodes to restart next in a rolling restart, and monitors the health of the cluster .
+# Chooses the nodes to restart next in a rolling restart, and monitors the health of the cluster.
 dohle_library(reconcile_rolling
   SRCS roll_health.cc roll_monitor.cc roll_plan.cc roll_steps.cc wave.cc
   DEPS reconcile_membership)

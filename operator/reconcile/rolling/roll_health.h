@@ -36,8 +36,8 @@ class RollHealthMonitor {
 
  private:
   int64_t leaderless_since_ms_ = -1;
-  int64_t min_under_replicated_ =
-      0;  // The lowest value of `under_replicated` since `under_replicated_since_ms_`.
+  // The lowest value of `under_replicated` since `under_replicated_since_ms_`.
+  int64_t min_under_replicated_ = 0;
   int64_t under_replicated_since_ms_ = -1;
 };
 

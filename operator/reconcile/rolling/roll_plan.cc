@@ -146,24 +146,17 @@ class RollPlanner {
   }
 
   std::string PartitionWaitReason() const {
-    size_t offline = 0, under_replicated = 0;
-    const PartitionInfo *first_offline = nullptr, *first_under_replicated = nullptr;
-    for (const PartitionInfo& partition : topology_->partitions) {
-      const bool leaderless = partition.leader == kNoNode;
-      const bool lags = IsUnderReplicated(partition);
-      offline += leaderless ? 1 : 0;
-      under_replicated += lags ? 1 : 0;
-      if (first_offline == nullptr && leaderless) first_offline = &partition;
-      if (first_under_replicated == nullptr && lags) first_under_replicated = &partition;
+    const std::vector<PartitionInfo>& all = topology_->partitions;
+    if (const auto offline = std::ranges::find(all, kNoNode, &PartitionInfo::leader); offline != all.end()) {
+      return fmt::format("the cluster has {} without a leader, such as {}",
+                         CountText(std::ranges::count(all, kNoNode, &PartitionInfo::leader), "partition"),
+                         NameOf(*topology_, *offline));
     }
-    if (offline > 0) {
-      return fmt::format("the cluster has {} without a leader, such as {}", CountText(offline, "partition"),
-                         NameOf(*topology_, *first_offline));
-    }
-    if (under_replicated == 0) return "";
+    const auto lagging = std::ranges::find_if(all, IsUnderReplicated);
+    if (lagging == all.end()) return "";
     return fmt::format("the cluster has {}, such as {}",
-                       CountText(under_replicated, "under-replicated partition"),
-                       NameOf(*topology_, *first_under_replicated));
+                       CountText(CountUnderReplicated(*topology_), "under-replicated partition"),
+                       NameOf(*topology_, *lagging));
   }
 
   std::string HaltReason() const {
@@ -202,6 +195,9 @@ class RollPlanner {
                                       CountText(plan_.preferred_elections.size(), "partition"));
       return;
     }
+    // NextWave() keeps min.insync.replicas only for partitions that have an in-sync replica to spare. No
+    // partition may lack one merely because a replica is still catching up.
+    DOHLE_CHECK(CountUnderReplicated(*topology_) == 0);
     const NodeId controller = topology_->quorum.leader;
     Wave wave = NextWave(*topology_, Outdated(), static_cast<size_t>(std::max(1, limits_.max_unavailable)),
                          controller);
@@ -269,9 +265,12 @@ RollPlan PlanRoll(const std::vector<RollNode>& nodes, const Topology* topology, 
   for (const NodeId id : plan.wave) {
     const auto node = std::ranges::find(nodes, id, &RollNode::id);
     DOHLE_CHECK(node != nodes.end() && node->restart);
+    DOHLE_CHECK(!node->deleting && !node->changing);
+    DOHLE_CHECK(!node->ready || !plan.needs_permit || (hold.empty() && pause.empty()));
     // Only a cluster's sole broker restarts while it is ready without asking the active controller.
     DOHLE_CHECK(!node->ready || plan.needs_permit || nodes.size() == 1);
   }
+  DOHLE_CHECK(!plan.needs_permit || std::ssize(plan.wave) <= std::max(1, limits.max_unavailable));
   DOHLE_CHECK(plan.wave.empty() || plan.preferred_elections.empty());
   return plan;
 }

@@ -225,12 +225,10 @@ std::vector<size_t> OrderByDegree(const Conflicts& conflicts) {
 }
 
 std::vector<std::string> RacksOf(const Topology& topology, const std::vector<NodeId>& candidates) {
-  absl::flat_hash_map<NodeId, const BrokerInfo*> brokers_by_id;
-  for (const BrokerInfo& broker : topology.brokers) brokers_by_id[broker.id] = &broker;
   std::vector<std::string> racks;
   for (const NodeId id : candidates) {
-    const auto it = brokers_by_id.find(id);
-    racks.push_back(it == brokers_by_id.end() ? "" : it->second->rack);
+    const BrokerInfo* broker = FindBroker(topology, id);
+    racks.push_back(broker == nullptr ? "" : broker->rack);
   }
   return racks;
 }

@@ -22,11 +22,12 @@ struct Wave {
 };
 
 // Returns the next wave, which has at most `width` of the `candidates`. `width` must be at least 1, and the
-// candidates must be registered in `topology`. If `last` is a candidate, it is placed in the final wave.
+// candidates must be distinct. If `last` is a candidate, it is placed in the final wave.
 //
 // While a wave is down, each partition keeps at least min.insync.replicas in-sync replicas, and the quorum
 // keeps a majority of caught-up voters. Where that is impossible, the affected brokers restart alone. This
-// applies to partitions with no in-sync replica to spare and to quorums of one or two voters.
+// applies to partitions with no in-sync replica to spare and to quorums of one or two voters. If the quorum
+// can spare no voter because one of them lags, no caught-up voter restarts.
 //
 // The function is pure. It takes about 10 ms for 100 brokers and 100,000 partitions.
 Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, size_t width,

@@ -150,6 +150,9 @@ UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& bef
   // Raising a level cannot be undone, so it needs a healthy cluster, and in the manual mode an approval.
   const bool allowed = input.spec.features != api::FeatureMode::kManual || input.approved == status.plan;
   DOHLE_CHECK(!plan.blocked_by.empty() || (allowed && !input.restarting && input.healthy_since_ms >= 0));
+  const bool soaked = input.now_ms >= status.since_ms + input.spec.soak_seconds * int64_t{1000};
+  DOHLE_CHECK(!plan.blocked_by.empty() || soaked || input.approved == status.plan);
+  DOHLE_CHECK(std::ranges::all_of(input.brokers, &RunningBroker::ready));
   return plan;
 }
 

@@ -26,11 +26,12 @@ namespace dohle::reconcile {
 
 // The observed state that PlanUpgrade() works on.
 struct UpgradeInput {
-  int64_t now_ms = 0;  // The wall-clock time.
-  std::vector<RunningBroker> brokers;
-  bool restarting = false;        // True if some brokers still need a restart.
-  int64_t healthy_since_ms = -1;  // The time since which the Cluster has been healthy, or -1 if it is not.
-  Features features;              // Empty if unknown.
+  int64_t now_ms = 0;                  // The wall-clock time.
+  std::vector<RunningBroker> brokers;  // All nodes, including the dedicated controllers.
+  bool restarting = false;             // True if some brokers still need a restart.
+  // The wall-clock time since which the Cluster has been healthy, or -1 if it is not.
+  int64_t healthy_since_ms = -1;
+  Features features;  // Empty if unknown.
   api::Upgrade spec;
   std::string approved;  // The ID of the plan that the user has approved.
 };

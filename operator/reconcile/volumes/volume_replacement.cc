@@ -101,21 +101,14 @@ double FreeBytesOnOtherBrokers(const Topology& topology, NodeId id) {
   return room;
 }
 
-// Returns true if broker `id` is a voter of a static quorum. Without directory IDs, the quorum cannot detect
-// that a voter has lost its disk and forgotten its votes.
-bool IsStaticVoter(const Topology& topology, NodeId id) {
-  const std::vector<QuorumVoter>& voters = topology.quorum.voters;
-  return std::any_of(voters.begin(), voters.end(),
-                     [&](const QuorumVoter& voter) { return voter.id == id && voter.directory.is_zero(); });
-}
-
 // Returns why a broker cannot do without its volumes in this cluster, or "" if it can.
 std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& replacement, size_t members) {
   const NodeId id(replacement.node);
   if (members < 2)
     return "there is no other broker to hold the replicas during the replacement; add a broker, or revert "
            "the storage change";
-  if (IsStaticVoter(topology, id))
+  // Without directory IDs, the quorum cannot detect that a voter has lost its disk and forgotten its votes.
+  if (const QuorumVoter* voter = FindVoter(topology, id); voter != nullptr && voter->directory.is_zero())
     return "the broker is a voter in a static quorum, which an older operator created, and cannot lose its "
            "disk; revert the storage change";
   int64_t moving = 0, held = 0;
@@ -152,8 +145,7 @@ std::string PermanentBlocker(const Topology* topology, const VolumeReplacement& 
     return topology == nullptr ? "" : BrokerObstacle(*topology, replacement, members);
   if (members > 1) return "";
   return "the controller holds the only copy of the metadata; set spec.dedicatedControllers.replicas to 3, "
-         "or "
-         "revert the storage change";
+         "or revert the storage change";
 }
 
 // Returns a temporary reason not to start replacing a controller's volume, or "" if there is none.
@@ -212,6 +204,7 @@ VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> case
       continue;
     }
     DOHLE_CHECK(!plan.node && hold.empty() && (topology != nullptr || one.in_progress));
+    DOHLE_CHECK(one.in_progress || members.size() > 1);
     plan.node = one.node;
     plan.reason = one.reason;
     wait = dedicated ? fmt::format("the volume of controller {} is replaced first", one.node)
@@ -235,6 +228,7 @@ std::string StopBlocker(const Topology& topology, NodeId id) {
     if (!Has(partition.replicas, id)) continue;
     if (std::string blocker = PartitionBlocker(topology, partition, id); !blocker.empty()) return blocker;
   }
+  DOHLE_CHECK(!HoldsLastInSyncReplica(topology, id));
   return QuorumBlocker(topology, id);
 }
 
@@ -245,6 +239,7 @@ std::string DeletionBlocker(const Topology& topology, NodeId id) {
     if (Has(partition.in_sync, id) || OthersInSync(partition, id) == 0)
       return fmt::format("partition {} still depends on the broker's replica", NameOf(topology, partition));
   }
+  DOHLE_CHECK(!HoldsLastInSyncReplica(topology, id));
   // While the quorum leader lists the old disk as a caught-up observer, that disk could be added as a voter.
   // After its deletion, such a voter would never respond.
   const auto& observers = topology.quorum.observers;
@@ -256,10 +251,9 @@ std::string DeletionBlocker(const Topology& topology, NodeId id) {
 }
 
 bool HoldsLastInSyncReplica(const Topology& topology, NodeId id) {
-  return std::any_of(topology.partitions.begin(), topology.partitions.end(),
-                     [&](const PartitionInfo& partition) {
-                       return Has(partition.replicas, id) && OthersInSync(partition, id) == 0;
-                     });
+  return std::ranges::any_of(topology.partitions, [&](const PartitionInfo& partition) {
+    return Has(partition.replicas, id) && OthersInSync(partition, id) == 0;
+  });
 }
 
 }  // namespace dohle::reconcile

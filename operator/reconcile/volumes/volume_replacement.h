@@ -1,6 +1,6 @@
 // Plans the replacement of volumes that cannot be changed in place, because they must shrink or move to
 // another storage class. One broker at a time is drained, stopped and started again on new volumes. The other
-// brokers hold its replicas in the meantime.
+// brokers hold its replicas in the meantime. The Balancer (balancing/balancer.h) plans those moves.
 //
 // If every other broker already has a replica of a partition, the replica stays assigned, and the broker
 // copies it again after the replacement. This is safe as long as other replicas are in sync. That is checked

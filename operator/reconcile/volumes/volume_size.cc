@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 
 #include "lib/base/check.h"
 #include "operator/api/quantity.h"
@@ -12,7 +13,7 @@
 namespace dohle::reconcile {
 namespace {
 
-constexpr int64_t kMebibyte = 1 << 20;
+constexpr double kMebibyte = 1 << 20;
 // A file system is slightly smaller than its volume. If it is larger by this factor, it must be shared.
 constexpr double kOwnFileSystem = 1.05;
 
@@ -34,9 +35,8 @@ int64_t NextSize(int64_t from, const api::AutoGrow& grow, const VolumeUsage& usa
     size += size * grow.step_percent / 100;
   } while (size < static_cast<double>(max_bytes) &&
            IsUsageAbove(usage, size * share, grow.when_used_percent));
-  if (size >= static_cast<double>(max_bytes)) return max_bytes;
-  const int64_t rounded = (static_cast<int64_t>(size) + kMebibyte - 1) / kMebibyte * kMebibyte;
-  return std::min(rounded, max_bytes);
+  size = std::ceil(std::floor(size) / kMebibyte) * kMebibyte;
+  return size >= static_cast<double>(max_bytes) ? max_bytes : static_cast<int64_t>(size);
 }
 
 void GrowIfFull(const api::AutoGrow& grow, const Claim& claim, const VolumeUsage& usage, VolumeSize* size) {
@@ -111,6 +111,8 @@ VolumeSize DesiredVolumeSize(const api::StorageVolume& volume, const std::option
                               api::FormatQuantity(claim.requested), api::FormatQuantity(wanted));
   }
   if (grow) GrowIfFull(*grow, claim, usage, &size);
+  // Kubernetes cannot shrink a claim.
+  DOHLE_CHECK(size.bytes >= claim.requested);
   // A volume that has reached its limit does not grow because it is full.
   DOHLE_CHECK(size.limit.empty() || size.bytes == claim.requested);
   return size;

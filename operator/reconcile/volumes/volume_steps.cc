@@ -125,6 +125,7 @@ PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<Des
   for (const DesiredObject& object : desired) {
     const VolumeState* state = FindState(volumes, object);
     if (state == nullptr || resources::IsDedicated(state->node) || !Grows(*state)) continue;
+    DOHLE_CHECK(!state->size.shrinks && !state->size.reason.empty());
     PlannedStep& step = steps.emplace_back(ApplyStep(object, state->size.reason));
     step.description.action = "GrowVolume";
     step.background = true;
