@@ -1,5 +1,5 @@
 dohle_library(operator_resources
-  SRCS broker_config.cc canonical_spec.cc  live_config.cc pod_settings.cc objects.cc pod.cc pod_parts.cc quorum.cc services.cc cluster_context.cc
+  SRCS broker_config.cc canonical_spec.cc live_config.cc pod_settings.cc objects.cc pod.cc pod_parts.cc quorum.cc services.cc cluster_context.cc
   DEPS k8s operator_api)
 
 dohle_test(operator_resources_test

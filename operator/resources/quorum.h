@@ -69,7 +69,7 @@ k8s::Json QuorumAnnotations(const Quorum& quorum);
 std::string InitialVoterDirectoryId(const std::string& cluster_id, int32_t id);
 
 // Convert between node ids and a text such as "0,2,5". ParseIds() skips entries that are not valid ids of
-// brokers or dedicated controllers.
+// brokers (below api::kMaxBrokers) or dedicated controllers.
 std::vector<int32_t> ParseIds(std::string_view text);
 std::string IdsText(const std::vector<int32_t>& ids);
 

@@ -22,7 +22,7 @@ namespace dohle::reconcile {
 // version. After an error, the query is repeated later.
 using VersionFetcher = std::function<env::Task<StatusOr<std::string>>(std::string pod_ip)>;
 
-// Returns an VersionFetcher that uses HTTP. Both arguments must outlive the result.
+// Returns a VersionFetcher that uses HTTP. Both arguments must outlive the result.
 VersionFetcher MakeHttpVersionFetcher(env::Transport& transport, env::Executor& executor);
 
 // Extracts the version from a response to GET /version. Returns "" unless the response is a short, printable

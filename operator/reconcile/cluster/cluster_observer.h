@@ -27,7 +27,7 @@ namespace dohle::reconcile {
 struct ClusterSnapshot {
   ClusterObservation observation;  // The fields that the planner and the status reporter set are still empty.
   LiveObjects live;                // The objects that `observation` is based on.
-  NodeStates nodes;
+  NodeStates nodes;                // The state of the Kubernetes Nodes, which healing needs.
 };
 
 class ClusterObserver {

@@ -1,5 +1,7 @@
 #include "operator/reconcile/cluster/cluster_planner.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "lib/base/check.h"
@@ -47,12 +49,6 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
   return desired;
 }
 
-std::vector<PendingRestart> AllRestarts(std::vector<PendingRestart> outdated,
-                                        const std::vector<PendingRestart>& remounts) {
-  outdated.insert(outdated.end(), remounts.begin(), remounts.end());
-  return outdated;
-}
-
 }  // namespace
 
 void ClusterPlanner::Plan(ClusterSnapshot* observed) {
@@ -75,11 +71,18 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
   const DesiredState desired = BuildDesiredState(*observed, volumes, moves.throttle, options);
   const ObjectSteps objects = PlanObjects(cluster, desired.objects, live, RemovalReasons(membership));
 
+  // Grow, replace and delete volumes.
+  const PlannedSteps growth = PlanVolumeGrowth(volumes, desired.objects);
+  const PlannedSteps replacements = VolumeReplacementSteps(cluster, membership, live, topology);
+  const PlannedSteps claim_removals = PlanClaimRemoval(cluster, membership, live);
+
   // Decide which of the nodes that need a restart get it now.
+  std::vector<PendingRestart> pending = objects.restarts;
+  std::ranges::copy(PlanRemounts(cluster, volumes, live, objects), std::back_inserter(pending));
   const ReplicationDefaultSteps defaults = PlanReplicationDefaults(
       {cluster, live, observation.brokers(), topology, static_cast<int32_t>(membership.brokers().size()),
        !RequestedCopies(cluster).empty(), now_ms},
-      AllRestarts(objects.restarts, PlanRemounts(cluster, volumes, live, objects)));
+      std::move(pending));
   const RestartSteps roll = PlanRollingRestart(observation, defaults.due_restarts, scaling);
 
   // Repair failed nodes, and raise the feature levels once no restart is left.
@@ -88,6 +91,7 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
   const UpgradeSteps upgrade = PlanUpgradeSteps(
       cluster, options, {observation.pods, observation.versions, observation.features, restarting, now_ms});
 
+  // Combine the steps into one plan, and publish the other results for the status.
   observation.steps =
       OrderSteps({.refused_scaling = RefusedScaling(cluster, membership),
                   .healing = repairs.steps,
@@ -98,11 +102,11 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
                   .prunes = objects.prunes,
                   .replication_defaults = defaults.change,
                   .settings = desired.settings,
-                  .scaling = Concatenate(scaling, PlanClaimRemoval(cluster, membership, live)),
+                  .scaling = Concatenate(scaling, claim_removals),
                   .moves = moves.steps,
-                  .volume_replacements = VolumeReplacementSteps(cluster, membership, live, topology),
+                  .volume_replacements = replacements,
                   .upgrade = upgrade.steps,
-                  .growth = PlanVolumeGrowth(volumes, desired.objects),
+                  .growth = growth,
                   .refused_controllers = RefusedControllers(cluster, membership)},
                  {.creation_order = desired.creation_order,
                   .settings_record = SettingsRecordOf(cluster),

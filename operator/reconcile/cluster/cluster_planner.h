@@ -47,7 +47,8 @@ class ClusterPlanner {
     std::vector<NodeProblem> problems;
   };
 
-  // Plans the moves, and lets the Topics copy their replicas once the throttle covers them.
+  // Plans the moves, and lets the Topics copy their replicas once the throttle covers them. It must precede
+  // PlanRollingRestart(), because it uses the state of the rolling restart from the previous pass.
   BalanceSteps PlanMoves(const ClusterSnapshot& observed);
   // Decides which of the `pending` restarts run now. `scaling` is the result of PlanScale().
   RestartSteps PlanRollingRestart(const ClusterObservation& observation,

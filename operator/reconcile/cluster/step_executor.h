@@ -28,8 +28,8 @@ class StepExecutor {
     k8s::Client& client;
     KafkaControl& kafka;
     EventSink& events;
-    Expectations& expected;    // It learns of each write.
-    StatusReporter& reporter;  // It learns of each completed step.
+    Expectations& expected;    // The executor records each write to Kubernetes in it.
+    StatusReporter& reporter;  // The executor reports each completed step to it.
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
     std::function<bool()> is_leader;
   };

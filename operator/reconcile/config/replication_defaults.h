@@ -28,7 +28,7 @@ namespace dohle::reconcile {
 struct ReplicationDefaultsInput {
   const ClusterResource& cluster;
   const LiveObjects& live;
-  std::span<const PodState> pods;  // One entry for each broker that should run.
+  std::span<const PodState> pods;  // The brokers in the result of NodePods().
   const Topology* topology;        // Null if no broker answered.
   int32_t brokers;                 // The number of brokers that the cluster has now.
   bool topics_await_copies;        // True if a Topic is about to start copying replicas.

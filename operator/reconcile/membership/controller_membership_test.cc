@@ -113,6 +113,17 @@ TEST(ControllerMembershipTest, PlansNothingWhenClusterMatchesSpec) {
     EXPECT_TRUE(pod.controller);
 }
 
+TEST(ControllerMembershipTest, DoesNotAdoptBrokerWithIdOfController) {
+  const LiveObjects live = ObjectsOfFormedQuorum(MakeCluster(3));
+  TestTopology topology = TopologyWithVoters({1000, 1001, 1002});
+  topology->brokers.push_back({.id = NodeId(1005)});
+  topology.Topic("t", {{0, 1005}});
+  const Membership membership = ComputeMembership(MakeCluster(3), live, &*topology);
+  EXPECT_EQ(membership.Find(1005), nullptr);
+  EXPECT_EQ(membership.brokers().size(), 3U);
+  EXPECT_TRUE(membership.leaving.empty());
+}
+
 TEST(ControllerMembershipTest, AddsVotersOnceCaughtUp) {
   LiveObjects live = SizedConvergedObjects(MakeCluster(5));
   TestTopology topology = TopologyWithVoters({1000, 1001, 1002});

@@ -1,6 +1,5 @@
 #include "operator/reconcile/membership/desired_objects.h"
 
-#include <fmt/core.h>
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -48,7 +48,8 @@ void AddMissingMembers(const ClusterResource& cluster, const ClaimState& data, c
         add(broker.id.value(), false);
     }
     // A broker whose claims were lost must return with its old ID, because replicas are assigned to that ID.
-    // This holds even if it is about to be removed.
+    // This holds even if it is about to be removed. The operator never gives a broker the ID of a dedicated
+    // controller, so such a broker does not belong to the Cluster.
     for (const BrokerInfo& broker : topology->brokers) {
       if (!resources::IsDedicated(broker.id.value()) && ReplicasOn(*topology, broker.id) > 0)
         add(broker.id.value(), false);
@@ -67,8 +68,7 @@ std::vector<int32_t> SurplusBrokers(const ClusterResource& cluster,
   std::vector<int32_t> to_remove;
   for (const int32_t id : order) {
     if (members.size() - to_remove.size() <= desired_brokers) break;
-    if (members.contains(id) && std::find(to_remove.begin(), to_remove.end(), id) == to_remove.end())
-      to_remove.push_back(id);
+    if (members.contains(id) && std::ranges::count(to_remove, id) == 0) to_remove.push_back(id);
   }
   std::sort(to_remove.begin(), to_remove.end());
   return to_remove;
@@ -78,8 +78,7 @@ std::vector<int32_t> SurplusBrokers(const ClusterResource& cluster,
 std::string ScaleInRefusal(const api::ClusterSpec& spec, const std::vector<int32_t>& to_remove,
                            const Quorum& quorum, size_t current_brokers, const Topology* topology) {
   if (!quorum.dynamic()) {
-    const auto voter =
-        std::find_if(to_remove.begin(), to_remove.end(), [&](int32_t id) { return quorum.IsController(id); });
+    const auto voter = std::ranges::find_if(to_remove, [&](int32_t id) { return quorum.IsController(id); });
     if (voter != to_remove.end()) {
       return fmt::format(
           "broker {0} is one of the {1} voters of a static quorum, which an older operator created; set "
@@ -150,9 +149,8 @@ Membership NewClusterMembership(const ClusterResource& cluster) {
                  cluster.spec.controllers.value_or(resources::DefaultVoterCount(cluster.spec.brokers)));
     membership.quorum = resources::NewQuorum(cluster.meta.uid, voters);
   }
-  for (int32_t id = 0; id < cluster.spec.brokers; ++id) {
+  for (int32_t id = 0; id < cluster.spec.brokers; ++id)
     membership.members.push_back({.id = id, .initial_voter = membership.quorum.IsInitialVoter(id)});
-  }
   return membership;
 }
 
@@ -205,6 +203,8 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
     // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a vote.
     DOHLE_CHECK(!stops || membership.NeedsDrain(member.id));
     DOHLE_CHECK(!stops || replacing || topology == nullptr || IsRemovable(*topology, NodeId(member.id)));
+    // The claims of a removed broker may be deleted in this pass.
+    DOHLE_CHECK(member.removal != Removal::kDone || !has_pod);
     member.runs = !stops && CanRun(cluster, live, member.id);
   }
   return membership;
@@ -238,12 +238,8 @@ bool CanDropControllerRole(const Quorum& before, bool wanted, const Topology* to
 // removed.
 std::optional<Member> DepartingController(Member member, const Topology* topology) {
   if (member.removal == Removal::kDone) return std::nullopt;
-  if (MayVote(topology, member.id)) {
-    member.removal = Removal::kNone;
-  } else {
-    member.removal = Removal::kDone;
-    member.runs = false;
-  }
+  member.runs = MayVote(topology, member.id);
+  member.removal = member.runs ? Removal::kNone : Removal::kDone;
   return member;
 }
 
@@ -281,6 +277,8 @@ void AddControllers(const ClusterResource& cluster, const LiveObjects& live, con
 
   membership->controller_replacement =
       ChooseVolumeReplacement(cluster, live, *membership, Role::kController, topology);
+  // The volume of a single controller holds the only copy of the metadata.
+  DOHLE_CHECK(!membership->controller_replacement.node || membership->wanted_controllers > 1);
   for (Member& member : WithRole(membership->members, Role::kController)) {
     if (!membership->IsReplacingVolumes(member.id)) continue;
     // The controller stops as soon as it is no longer a voter.

@@ -1,7 +1,8 @@
 // Computes the membership of a Cluster: which nodes it has, which of them should run, and which quorum they
 // form. The result follows the spec as far as the existing data and its use allow. All functions are pure.
 //
-// A broker exists if a claim carries its ID, unless the claim is marked as removed. New brokers get the
+// A broker exists if a claim carries its ID, unless the claim is marked as removed. A registered broker that
+// holds replicas exists even without claims, if its ID is below kFirstControllerId. New brokers get the
 // lowest free IDs. When scaling in, the brokers in the Cluster's annotation dohle.dev/remove-brokers are
 // removed first, and then those with the highest IDs.
 //
@@ -43,8 +44,9 @@ using resources::Role;
 struct Membership {
   // The brokers and the dedicated controllers, sorted by ID, without those removed in earlier passes.
   std::vector<resources::Member> members;
-  std::vector<int32_t> leaving;  // The brokers that are being removed.
-  std::vector<int32_t> fenced;   // The members that the fence annotation stops.
+  // The brokers that are being removed. It lists no controllers, but IsLeaving() covers both roles.
+  std::vector<int32_t> leaving;
+  std::vector<int32_t> fenced;  // The members that the fence annotation stops.
   resources::Quorum quorum;
   int32_t wanted_controllers = 0;  // The desired number of dedicated controllers, or 0 if the brokers vote.
   // One node of each role at a time can get new volumes (see volume_replacement_steps.h).

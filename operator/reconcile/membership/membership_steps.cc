@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/voters.h"
@@ -126,6 +127,7 @@ class ScalePlanner {
     if (member.removal != Removal::kStopping || broker == nullptr ||
         membership_.IsReplacingVolumes(member.id))
       return;
+    DOHLE_CHECK(membership_.IsLeaving(member.id) && !member.runs);
     const bool has_pod = PodOf(id) != nullptr && !PodOf(id)->name.empty();
     if (has_pod || !broker->fenced || !IsRemovable(topology_, id)) return;
     Add("Unregister", id, "the broker has been drained and stopped", UnregisterBroker{id});
@@ -190,6 +192,7 @@ PlannedStep StopStep(const ClusterResource& cluster, const Membership& membershi
     // The broker may still hold replicas or be a voter.
     needs_permit = broker && topology != nullptr && IsServing(*topology, id);
   } else {
+    DOHLE_CHECK(membership.IsLeaving(member.id));
     reason = broker ? "the broker has been drained and is being removed"
                     : "the controller has left the quorum and is being removed";
   }

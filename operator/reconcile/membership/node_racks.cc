@@ -1,6 +1,5 @@
 #include "operator/reconcile/membership/node_racks.h"
 
-#include <fmt/core.h>
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
@@ -19,7 +18,7 @@ using k8s::Json;
 void ReadAnnotations(const OwnedObject& pod, RackFinding& finding) {
   if (pod.meta.Annotation(resources::kRackNodeAnnotation) != finding.node) return;
   finding.rack = pod.meta.Annotation(resources::kRackAnnotation);
-  finding.started = finding.rack.empty();
+  finding.started_without_rack = finding.rack.empty();
 }
 
 // Returns false if the rack cannot be determined at the moment.
@@ -34,7 +33,7 @@ bool ReadNode(const StatusOr<Json>& node, const std::string& label, RackFinding&
     finding.problem =
         fmt::format("The broker on Node {} has no rack, because the operator cannot read the Node: {}",
                     finding.node, Message(node.status()));
-    return finding.started;
+    return finding.started_without_rack;
   }
   const auto meta = k8s::ReadMeta(*node);
   if (!meta.ok()) return false;
@@ -98,7 +97,7 @@ void AddRacks(const RackFindings& findings, const LiveObjects& live, std::vector
     annotations[std::string(resources::kRackAnnotation)] = finding->second.rack;
     // The UID allows only an update. A new Pod may be scheduled on another Node and must not get this rack.
     metadata["uid"] = finding->second.pod_uid;
-    if (finding->second.started && !finding->second.rack.empty()) {
+    if (finding->second.started_without_rack && !finding->second.rack.empty()) {
       Restart(&annotations);
     }
   }

@@ -21,9 +21,9 @@ namespace dohle::reconcile {
 struct RackFinding {
   std::string pod_uid;
   std::string node;
-  std::string rack;      // It is "" if there is no rack, and `problem` then explains why.
-  bool started = false;  // True if the Pod's annotations already state that it has no rack.
-  std::string problem;   // A description of the problem with its remedy, or "" if there is a rack.
+  std::string rack;                   // It is "" if there is no rack, and `problem` then explains why.
+  bool started_without_rack = false;  // True if the Pod's annotations already state that it has no rack.
+  std::string problem;  // A description of the problem with its remedy, or "" if there is a rack.
 };
 using RackFindings = std::map<std::string, RackFinding>;  // Keyed by Pod name.
 

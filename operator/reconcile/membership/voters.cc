@@ -22,11 +22,10 @@ class Chooser {
       : quorum_(quorum), candidates_(candidates), wanted_(static_cast<size_t>(std::max(wanted, 1))) {}
 
   VoterChange Choose() const {
+    size_t remaining = 0;
+    for (const QuorumVoter& voter : quorum_.voters) remaining += RemainsVoter(voter) ? 1 : 0;
     const QuorumVoter* to_add = ObserverToAdd();
-    const QuorumVoter* to_remove = VoterToRemove();
-    const size_t remaining =
-        static_cast<size_t>(std::count_if(quorum_.voters.begin(), quorum_.voters.end(),
-                                          [&](const auto& voter) { return RemainsVoter(voter); }));
+    const QuorumVoter* to_remove = VoterToRemove(remaining);
     if (remaining < wanted_ && to_add != nullptr) return Add(*to_add, remaining);
     if (to_remove != nullptr) return Remove(*to_remove);
     return {};
@@ -72,8 +71,7 @@ class Chooser {
     const QuorumVoter* best = nullptr;
     const auto cost = [&](const QuorumVoter& o) { return std::make_tuple(VotersIn(RackOf(o.id)), o.id); };
     for (const QuorumVoter& observer : quorum_.observers) {
-      const bool votes = std::any_of(quorum_.voters.begin(), quorum_.voters.end(),
-                                     [&](const QuorumVoter& voter) { return voter.id == observer.id; });
+      const bool votes = std::ranges::count(quorum_.voters, observer.id, &QuorumVoter::id) > 0;
       if (votes || !candidates_.contains(observer.id) || !CaughtUp(observer)) continue;
       if (observer.directory.is_zero() || IsSuperseded(observer)) continue;
       if (best == nullptr || cost(observer) < cost(*best)) best = &observer;
@@ -82,14 +80,12 @@ class Chooser {
   }
   // Returns the voter to remove, or null. The leader comes last. Among the others, the order is voters that
   // cannot stay, lagging voters, voters in the racks with the most voters, and the highest ID.
-  const QuorumVoter* VoterToRemove() const {
+  const QuorumVoter* VoterToRemove(size_t remaining_voters) const {
     const QuorumVoter* best = nullptr;
     const auto cost = [&](const QuorumVoter& v) {
       return std::make_tuple(v.id == quorum_.leader, RemainsVoter(v), CaughtUp(v), -VotersIn(RackOf(v.id)),
                              -v.id.value());
     };
-    size_t remaining_voters = 0;
-    for (const QuorumVoter& voter : quorum_.voters) remaining_voters += RemainsVoter(voter) ? 1 : 0;
     for (const QuorumVoter& voter : quorum_.voters) {
       const bool gone = !candidates_.contains(voter.id) || HasReplacedDisk(voter);
       // An unreachable voter is kept until another node has taken its place.

@@ -1,5 +1,5 @@
-// Compares the desired objects of a Cluster with the existing ones, and returns what closes the gap. The planner
-// is pure.
+// Compares the desired objects of a Cluster with the existing ones, and returns the necessary changes. The
+// planner is pure.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ struct ObjectSteps {
 ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
                         const LiveObjects& live, const std::map<int32_t, std::string>& removal_reasons = {});
 
-// Returns the step that applies `desired`. It waits if the object cannot be created yet.
+// Returns the step that applies `desired`. The step is blocked and waiting if `desired.blocked_by` is set.
 PlannedStep ApplyStep(const DesiredObject& desired, std::string reason);
 
 }  // namespace dohle::reconcile

@@ -42,7 +42,8 @@ struct DeleteObject {
   std::optional<int64_t> grace_s;
 };
 
-// Deletes the Pod of a node that clients or the quorum may depend on.
+// Deletes the Pod of a node that clients or the quorum may depend on. It also stops a node that needs a permit to
+// stop, such as a fenced controller. The Pod is not recreated in that case.
 struct RestartNode {
   NodeId node = kNoNode;
   DeleteObject pod;
@@ -96,7 +97,7 @@ PlannedSteps Concatenate(PlannedSteps first, PlannedSteps second);
 
 // Returns true if one of `steps` changes the object `key`.
 bool ChangesObject(const PlannedSteps& steps, const ObjectKey& key);
-// Returns true if one of `steps` restarts a node, now or later.
+// Returns true if the action of one of `steps` is a RestartNode, even if that step is not runnable.
 bool HasRestart(const PlannedSteps& steps);
 
 // Return a text such as "Pod/quickstart-broker-0" or "Cluster/quickstart" for api::PlanStep::object.

@@ -28,6 +28,7 @@ PlannedSteps Interleave(PlannedSteps updates, PlannedSteps restarts,
   PlannedSteps merged;
   auto update = updates.begin();
   for (PlannedStep& restart : restarts) {
+    DOHLE_CHECK(restart.deletion() != nullptr && restart.object()->resource == k8s::kPods);
     while (update != updates.end() && rank(*update) < rank(restart)) merged.push_back(std::move(*update++));
     merged.push_back(std::move(restart));
   }
@@ -65,6 +66,10 @@ PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context) {
       ChangesObject(steps.updates, context.settings_record)) {
     for (PlannedStep& setting : steps.settings) setting.waiting = true;
   }
+  for (const PlannedStep& prune : steps.prunes) {
+    // A claim holds data, so it is never deleted merely because it is no longer desired.
+    DOHLE_CHECK(prune.deletion() != nullptr && prune.object()->resource != k8s::kPersistentVolumeClaims);
+  }
   const bool rolling = HasRestart(steps.restarts) || HasRestart(steps.stops);
   PlannedSteps moves =
       AllowedMoves(std::move(steps.moves), rolling && !context.draining, !steps.elections.empty());
@@ -85,6 +90,8 @@ PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context) {
   for (PlannedStep& step : plan) {
     DOHLE_CHECK(!step.description.action.empty() && !step.description.object.empty());
     DOHLE_CHECK(!step.runnable() || !std::holds_alternative<std::monostate>(step.action));
+    // A node that others depend on gets its full grace period for a controlled shutdown.
+    DOHLE_CHECK(step.restart() == nullptr || !step.restart()->pod.grace_s);
     if (step.object() != nullptr && context.write_pending(*step.object())) step.waiting = true;
   }
   return plan;

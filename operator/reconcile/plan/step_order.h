@@ -32,9 +32,9 @@ struct ConcernSteps {
 };
 
 struct OrderContext {
-  std::vector<ObjectKey> creation_order;  // The desired objects.
+  std::vector<ObjectKey> creation_order;  // The desired objects, in the order of their creation.
   ObjectKey settings_record;              // The ConfigMap that records the operator's dynamic settings.
-  bool draining = false;                  // True if a broker is being drained.
+  bool draining = false;  // True while a broker is being removed or its volumes are being replaced.
   // Returns true if the operator has changed the object and has not observed the change yet.
   std::function<bool(const ObjectKey&)> write_pending = [](const ObjectKey&) { return false; };
 };

@@ -52,7 +52,8 @@ inline bool HasPod(const ClusterResource& cluster, const LiveObjects& live, int3
   return FindPod(cluster, live, id) != nullptr;
 }
 
-// Return the ID of the node that a Pod or claim belongs to, or -1 if its labels name none.
+// Return the ID of the node that a Pod or claim belongs to, or -1 if its labels name none or
+// ParseIds() rejects the ID.
 int32_t NodeOf(const k8s::ObjectMeta& meta);
 int32_t NodeOf(const DesiredObject& object);
 
