@@ -113,11 +113,12 @@ TEST(ControllerMembershipTest, PlansNothingWhenClusterMatchesSpec) {
     EXPECT_TRUE(pod.controller);
 }
 
-TEST(ControllerMembershipTest, DoesNotAdoptBrokerWithIdOfController) {
+TEST(ControllerMembershipTest, DoesNotAdoptBrokersWithForeignIds) {
   const LiveObjects live = ObjectsOfFormedQuorum(MakeCluster(3));
   TestTopology topology = TopologyWithVoters({1000, 1001, 1002});
   topology->brokers.push_back({.id = NodeId(1005)});
-  topology.Topic("t", {{0, 1005}});
+  topology->brokers.push_back({.id = NodeId(500)});
+  topology.Topic("t", {{0, 500, 1005}});
   const Membership membership = ComputeMembership(MakeCluster(3), live, &*topology);
   EXPECT_EQ(membership.Find(1005), nullptr);
   EXPECT_EQ(membership.brokers().size(), 3U);

@@ -48,10 +48,10 @@ void AddMissingMembers(const ClusterResource& cluster, const ClaimState& data, c
         add(broker.id.value(), false);
     }
     // A broker whose claims were lost must return with its old ID, because replicas are assigned to that ID.
-    // This holds even if it is about to be removed. The operator never gives a broker the ID of a dedicated
-    // controller, so such a broker does not belong to the Cluster.
+    // This holds even if it is about to be removed. The operator assigns only IDs below kMaxBrokers, so a
+    // broker with another ID does not belong to the Cluster.
     for (const BrokerInfo& broker : topology->brokers) {
-      if (!resources::IsDedicated(broker.id.value()) && ReplicasOn(*topology, broker.id) > 0)
+      if (broker.id.value() < api::kMaxBrokers && ReplicasOn(*topology, broker.id) > 0)
         add(broker.id.value(), false);
     }
   }
