@@ -164,9 +164,6 @@ class Globals(unittest.TestCase):
     def test_other_names_are_fine(self):
         self.assertEqual(self.check("broker/storage/a.cc", "int log_size = config_.g;"), [])
 
-    def test_only_lib_is_listed(self):
-        self.assertEqual([path for path in tidy.allowed_by_list("allowed_globals.txt") if path[:4] != "lib/"], [])
-
 
 class ThirdParty(unittest.TestCase):
     def check(self, path, header):

@@ -79,7 +79,7 @@ TEST(ServerPropertiesTest, BrokerLoadsGeneratedConfiguration) {
   EXPECT_FALSE(config.auto_create_topics_enable);
   EXPECT_EQ(config.default_replication_factor, 1);
   EXPECT_EQ(config.groups.offsets_topic.replication_factor, 1);
-  EXPECT_EQ(config.transactions.state_log.replication_factor, 1);
+  EXPECT_EQ(loaded->static_values.at("transaction.state.log.replication.factor"), "1");
   EXPECT_THAT(config.logs.log_dirs, ElementsAre("/var/lib/dohle/a/log", "/var/lib/dohle/b/log"));
   EXPECT_THAT(Texts(config.listeners.broker), ElementsAre("INTERNAL  9092", "OUTSIDE  9094"));
   EXPECT_THAT(Texts(config.listeners.advertised),
