@@ -24,7 +24,8 @@ namespace dohle::server {
 class TopicMetricsTable;
 
 // Implements the coordinator's PartitionLog on this broker's replicas of __consumer_offsets. Append() writes
-// with acks=all and returns when the batch is committed.
+// with acks=all and returns when the batch is committed. That wait has no timeout. Append() reports a failed
+// or full disk as kFailedPrecondition, so that the coordinator treats it as lost leadership.
 class GroupPartitionLog : public coordinator::PartitionLog {
  public:
   // All arguments must outlive this object.

@@ -14,7 +14,8 @@ struct BrokerConfig;
 struct ServerMetrics;
 
 // Partitions propose ISR changes through `isr_updates`. If it is null, an ISR changes only through metadata
-// updates. All arguments must outlive the returned context.
+// updates. All arguments must outlive the returned context. The function copies replica.lag.time.max.ms from
+// `config`, so later changes do not affect the context.
 replica::ReplicationContext MakeReplicationContext(env::Env& env, const BrokerConfig& config,
                                                    const metadata::MetadataCache& metadata,
                                                    const ServerMetrics& metrics,

@@ -22,13 +22,16 @@ inline int16_t Code(kafka::ErrorCode error) { return static_cast<int16_t>(error)
 // Returns the Kafka error code for a failed call to the controller. Such a failure applies to the whole
 // request, so handlers repeat it for every item of the response. kUnavailable means that this node is not the
 // active controller or that its metadata log has failed. It maps to NOT_CONTROLLER, which clients retry.
+// kDeadlineExceeded and kResourceExhausted map to REQUEST_TIMED_OUT. kInvalidArgument means that the request
+// is too large, and maps to POLICY_VIOLATION. All other codes, including kOk, map to UNKNOWN_SERVER_ERROR.
 kafka::ErrorCode ControllerError(const Status& status);
 // Returns the error message that accompanies ControllerError().
 inline std::string ControllerMessage(const Status& status) { return std::string(Message(status)); }
 
 // Returns the Kafka error code for the result of a leader epoch check (KIP-320).
 kafka::ErrorCode EpochError(replica::FetchError problem);
-// Returns the Kafka error code for the result of reading a partition.
+// Returns the Kafka error code for the result of reading a partition. Damaged data on a working disk maps to
+// CORRUPT_MESSAGE, and other storage errors map as in PartitionError().
 kafka::ErrorCode ReadError(const replica::FetchedPartition& fetched);
 
 // Returns the Kafka error code for the result of an operation on a partition. Status codes that are not in

@@ -43,10 +43,12 @@ class Forwarder {
 
   // Calls `serve` if this node is the active controller, and otherwise forwards the request. If no controller
   // becomes active within kForwardTimeout, `serve` is called and reports the error. If `serve` responds with
-  // NOT_CONTROLLER, the request is tried again, so `serve` can run several times.
+  // NOT_CONTROLLER, the request is retried until that timeout, so `serve` can run several times. The request
+  // is not retried if this node is still the active controller, or if too many requests are already waiting
+  // for the controller.
   //
   // `accept` runs first, so that a malformed request is never forwarded. Returns nothing if the connection is
-  // to be closed.
+  // to be closed, which also happens if the controller rejects the envelope.
   env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(RequestContext& context,
                                                                           std::string_view body,
                                                                           AcceptFunction accept,

@@ -9,9 +9,11 @@
 
 namespace dohle::server {
 
-// The decompressed size of a batch is unknown until the batch has been read. Every job therefore starts in
-// the light pool, and is repeated in the heavy pool if it exceeds kMaxLightBytes. As a result, an ordinary
-// batch never waits for a decompression bomb, and only one large zstd window is in memory at a time.
+// The decompressed size of a batch is unknown until the batch has been read. The caller must therefore run
+// every job in the light pool first. A job that decompresses must stop at kMaxLightBytes, and the caller may
+// then repeat it in the heavy pool. The pools themselves neither enforce this limit nor move jobs. As a
+// result, an ordinary batch never waits for a decompression bomb, and only one large zstd window is in memory
+// at a time.
 //
 // This struct is thread-safe. A job must not use the memory account of a connection, which belongs to the
 // event loop.

@@ -45,7 +45,7 @@ ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource
 
 // Validates the complete set of stored settings that a resource would have. `broker` holds the configuration
 // of the controller's own node. For a BROKER resource, only the name is checked, because the receiving broker
-// has validated the values.
+// has validated the values. A BROKER_LOGGER resource is always rejected, because log levels are not stored.
 ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource_name,
                               const ConfigMap& overrides, const EffectiveValues& broker);
 

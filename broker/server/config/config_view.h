@@ -54,6 +54,7 @@ class ConfigView {
   // and the defaults. As in Apache Kafka, invalid dynamic values are ignored, and a dynamic value also
   // overrides its synonyms. For example, a dynamic log.retention.ms overrides a static log.retention.hours.
   const EffectiveValues& values() const { return values_; }
+  // These accessors return the layers. The two dynamic layers exclude the invalid settings.
   const ConfigMap& dynamic_broker() const { return dynamic_broker_; }
   const ConfigMap& dynamic_cluster() const { return dynamic_cluster_; }
   const ConfigMap& static_values() const { return static_; }

@@ -14,14 +14,16 @@ namespace dohle::server {
 
 class EffectiveValues {
  public:
-  // Parses the settings in `set`. Unknown keys and keys with a listener prefix are kept unchanged. Returns
-  // kInvalidArgument for the first invalid value. A required key that is missing is treated as null.
+  // Parses the settings in `set`. Unknown keys and keys with a listener prefix are kept unchanged, and only
+  // Set() and set() return them. The value of a known key is validated even if the key has a listener prefix.
+  // Returns kInvalidArgument for the first invalid value. A required key that is missing is treated as null.
   static StatusOr<EffectiveValues> Parse(const ConfigMap& set);
 
   // Returns the canonical text of the value, or nullopt if it is null. This function and the typed accessors
   // below abort if `name` is not a known broker key.
   std::optional<std::string_view> Text(std::string_view name) const;
-  // These accessors also abort if the value is null.
+  // These accessors also abort if the value is null. The integer accessors, including OptionalInt(), abort if
+  // the value is not an integer.
   int64_t Int(std::string_view name) const;
   int32_t Int32(std::string_view name) const { return static_cast<int32_t>(Int(name)); }
   double Double(std::string_view name) const;

@@ -27,8 +27,14 @@ struct EnvironmentSetting {
 
 // Returns the settings that override `file`, which holds the settings of the properties file.
 //
-// KAFKA_A_B__C___D sets the key a.b_c-d, and CLUSTER_ID sets dohle.cluster.id unless `file` does. The
-// variables that configure Java, and those that Kubernetes injects for a Service, are skipped.
+// KAFKA_A_B__C___D sets the key a.b_c-d. The variables that configure Java, and those that Kubernetes injects
+// for a Service, are skipped.
+//
+// If KAFKA_ADVERTISED_LISTENERS is set and KAFKA_LISTENERS is not, the result also sets `listeners` to the
+// advertised ports on all interfaces. The exception is a controller whose `file` sets `listeners`.
+//
+// If neither `file` nor a KAFKA_ variable sets dohle.cluster.id, CLUSTER_ID sets it. Without CLUSTER_ID,
+// kDefaultImageClusterId is used, but only if KAFKA_PROCESS_ROLES is set.
 std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& environment,
                                                         const ConfigMap& file);
 

@@ -17,9 +17,13 @@ class ServerConfigValidator : public controller::ConfigValidator {
   // `live` must outlive this object.
   explicit ServerConfigValidator(const LiveConfig& live) : live_(live) {}
 
+  // Validates `configs`, the complete settings that `resource` would have, with ValidateOverrides().
+  // `existing` holds the settings that are stored now, and unknown keys among them are accepted. For a
+  // broker, the function also limits the number and the total size of the settings.
   controller::ApiError Validate(const metadata::ConfigResource& resource, const metadata::ConfigMap& configs,
                                 const metadata::ConfigMap& existing) const override;
   bool IsList(metadata::ConfigResourceType type, std::string_view name) const override;
+  // Returns the built-in default of the key, or an empty string if the key is unknown or has no default.
   std::string Default(metadata::ConfigResourceType type, std::string_view name) const override;
 
  private:

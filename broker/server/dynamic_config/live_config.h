@@ -19,8 +19,12 @@ class LiveConfig : public metadata::MetadataPublisher {
  public:
   explicit LiveConfig(LoadedConfig startup_config);
 
-  // Returns the current configuration, which is never null. Settings that cannot change at run time keep
-  // their values from startup.
+  // Returns the current configuration, which is never null. Read-only keys keep their values from startup. A
+  // few keys, such as `listeners`, can be stored but have no effect (see IgnoredStoredSettingReason()). The
+  // result contains their stored values, so use startup_config() for those keys.
+  //
+  // If the dynamic settings conflict, only `config.topic_defaults` is updated, and the rest of the result
+  // keeps its previous values.
   std::shared_ptr<const LoadedConfig> Current() const { return current_.Current(); }
   // Returns the static configuration with which the broker started.
   const LoadedConfig& startup_config() const { return *startup_config_; }

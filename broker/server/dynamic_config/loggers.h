@@ -13,10 +13,12 @@ namespace dohle::server {
 // Returns a map from each logger's name to its current level, for DescribeConfigs.
 ConfigMap LoggerLevels();
 
-// Validates `changes`. The error messages are those of Apache Kafka's LoggingController.
+// Validates `changes`. Only the SET operation on "root" is allowed. The error messages are those of Apache
+// Kafka's LoggingController.
 ConfigError CheckLoggerChanges(std::span<const ConfigChange> changes);
 
-// Applies `changes`, which must have passed CheckLoggerChanges().
+// Applies `changes`, which must have passed CheckLoggerChanges(). The level applies to the whole process, and
+// it is lost when the process restarts.
 void ChangeLoggers(std::span<const ConfigChange> changes);
 
 }  // namespace dohle::server

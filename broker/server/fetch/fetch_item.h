@@ -24,8 +24,9 @@ struct FetchItem {
 // not be null.
 bool MayHaveChanged(const FetchItem& item);
 
-// Returns whether the session may treat the partition as idle until it changes. This is not allowed for
-// rack-aware consumers, because their preferred read replica depends on the state of other brokers.
+// Returns whether the session may treat the partition as idle until it changes. The read must have reached
+// the end of the partition without an error. The result is always false for rack-aware consumers, because
+// their preferred read replica depends on the state of other brokers.
 bool MayBecomeIdle(const FetchItem& item, const FetchReader& reader);
 
 // Returns the summary from which the session decides whether an incremental response must include `item`.

@@ -131,7 +131,8 @@ class FetchSession {
   // A counter that a partition increments whenever its state changes.
   using ChangeCounter = std::shared_ptr<const std::atomic<uint64_t>>;
   // Marks a partition as idle until `changes` differs from `seen`, which is the counter's value at the time
-  // when the partition was last read.
+  // when the partition was last read. Does nothing if the partition is not in the session or is already idle.
+  // Call it after RecordResponse(), which makes the partition active.
   void MarkIdle(const FetchPartitionKey& key, ChangeCounter changes, uint64_t seen);
   // Reactivates the idle partitions whose change counter has advanced, and appends their parameters to
   // `woken` unless it is null.
@@ -148,6 +149,7 @@ class FetchSession {
 
   // Records the response for a partition, and returns whether an incremental response must include it. A
   // partition that returned records moves to the end of the read order, so that it cannot starve the others.
+  // Returns true if the partition is not in the session.
   bool RecordResponse(const FetchPartitionKey& key, const FetchPartitionSummary& response);
   // Increments the session epoch, which wraps around to 1.
   void AdvanceEpoch();

@@ -31,6 +31,7 @@ class FetchSessionCache {
                                                   int64_t expected_bytes = 0);
   // Returns the estimated memory of all sessions.
   int64_t used_bytes() const { return used_bytes_->load(std::memory_order_relaxed); }
+  // Removes the session if it exists. Its memory is counted until the last reference to it is released.
   env::Task<void> Remove(int32_t id);
   // Returns a snapshot of all sessions, in no particular order.
   env::Task<std::vector<std::shared_ptr<FetchSession>>> All();
@@ -40,8 +41,10 @@ class FetchSessionCache {
   // session is evictable if it has been unused for two minutes. A follower (`privileged`) may also evict any
   // consumer's session (KIP-227).
   bool MakeRoom(bool privileged);
-  // Returns whether `bytes` more fit. If necessary, the function first evicts the largest of the sessions
-  // that are long unused or more than twice that size. A consumer evicts only unused sessions of followers.
+  // Returns whether `bytes` more fit. If necessary, the function evicts sessions, starting with the largest.
+  // Any client may evict a session that has been unused for two minutes. A follower (`privileged`) may also
+  // evict any consumer's session. Among followers, and among consumers, a session in use is evictable only if
+  // it is more than twice as large as `bytes`.
   bool MakeRoomInMemory(bool privileged, int64_t bytes);
 
   const size_t max_sessions_;

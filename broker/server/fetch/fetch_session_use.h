@@ -61,14 +61,17 @@ struct FetchSessionContext {
 
 // Looks up the session that an incremental request names, and sets FETCH_SESSION_ID_NOT_FOUND if it does not
 // exist. For a full request, the function removes the previous session and creates a new one if the client
-// asks for it and the cache has room. The references must outlive the task.
+// asks for it, the request names a topic, and the cache has room. The references must outlive the task.
 env::Task<FetchSessionContext> OpenSession(FetchSessionCache& cache, const kafka::FetchRequest& request,
                                            const FetchReader& reader);
 
-// Applies the request to the session and returns the partitions to read. The result is empty if the function
-// sets `use.error`. If the session has grown too large, the error is FETCH_SESSION_ID_NOT_FOUND, and the
-// caller must remove the session. If the request has a session and succeeds, the function connects `poll`,
-// which must not be null, to the session's listener. The arguments must outlive the task.
+// Applies the request to the session and returns the partitions to read. Without a session, these are the
+// partitions of the request. The result is empty if the function sets `use.error`. The error is
+// INVALID_FETCH_SESSION_EPOCH for an unexpected epoch, and FETCH_SESSION_TOPIC_ID_ERROR if the client
+// switches between topic names and ids. If the session has grown too large, the error is
+// FETCH_SESSION_ID_NOT_FOUND, and the caller must remove the session. If the request has a session and
+// succeeds, the function connects `poll`, which must not be null, to the session's listener. The arguments
+// must outlive the task.
 env::Task<std::vector<FetchPartitionRequest>> ApplyRequestToSession(FetchSessionContext& use,
                                                                     const kafka::FetchRequest& request,
                                                                     const FetchReader& reader,

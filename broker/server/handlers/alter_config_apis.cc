@@ -45,7 +45,8 @@ struct AlterConfigComponents {
   const metadata::MetadataCache& metadata;
 };
 
-// One resource is checked without a pause. This is enough to replace all settings that a broker may have.
+// The number of changes is limited, because the handler does not yield while it checks one resource. The
+// limit is high enough to replace all settings that a broker may have.
 constexpr size_t kMaxChangesPerResource = 4000;
 
 // Checks only the value, because one request can name any number of nodes in restart permits.
@@ -147,9 +148,9 @@ Result MakeAlterResult(const ResourceKey& resource, int16_t error_code, std::str
   return result;
 }
 
-// Calls PreprocessLocally() for each resource of `request`, and returns the results that are final. The remaining
-// resources are appended to `forward`, which then borrows from `request`. A resource that appears more than
-// once is rejected with INVALID_REQUEST.
+// Calls PreprocessLocally() for each resource of `request`, and returns the results that are final. The
+// remaining resources are appended to `forward`, which then borrows from `request`. A resource that appears
+// more than once is rejected with INVALID_REQUEST.
 //
 // The function yields periodically, so that a large request does not block the event loop.
 template <typename Result, typename Request>

@@ -1,5 +1,6 @@
 // Serves the APIs of consumer groups and their committed offsets. Most handlers only call the group
-// coordinator.
+// coordinator. FindCoordinator creates __consumer_offsets on first use, and it rejects requests for
+// transaction or share coordinators with INVALID_REQUEST.
 #pragma once
 
 #include "broker/coordinator/group_coordinator.h"

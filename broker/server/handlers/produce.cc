@@ -133,7 +133,8 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
   std::optional<storage::ValidationResult> validation = progress.validator.TryValidateInline(batch);
   if (!validation) {
     validation = co_await progress.validator.ValidateOnWorker(batch);
-    // Otherwise LogAppendTime would go backwards, because other batches were appended in the meantime.
+    // Other batches may have been appended in the meantime. The clock is read again, so that LogAppendTime
+    // does not go backwards.
     options.now_ms = components.clock.WallTimeMs();
   }
   storage::ValidationResult& valid = *validation;

@@ -24,6 +24,10 @@ struct ProduceComponents {
   const env::Clock& clock;
 };
 
+// Appends the batches, and with acks=all waits until they are committed or the request times out. With
+// acks=0, no response is sent and a failure closes the connection. Validation may modify the batches in the
+// frame. The handler frees the frame before it waits, so the caller must not use the strings or the records
+// of `request` afterwards.
 env::Task<kafka::ProduceResponse> HandleProduce(RequestContext& context, const kafka::ProduceRequest& request,
                                                 ProduceComponents components);
 

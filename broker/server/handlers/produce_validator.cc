@@ -59,7 +59,8 @@ env::Task<storage::ValidationResult> ProduceValidator::ValidateOnWorker(const Ba
   size_t limit_bytes = RecordWorkers::kMaxLightBytes / PlanValidation(batch).cost_factor;
   auto validate = [&] { result = Validate(batch, limit_bytes); };
   co_await workers_.light.Run(context_.connection.client_host, validate);
-  // Several partitions of an internal topic are loaded at the same time, and each holds a whole record.
+  // Internal topics keep the lower limit. A coordinator loads several of their partitions at the same time,
+  // and holds a whole record in memory for each of them.
   if (result.exceeded_decompression_limit && !IsInternalTopic(batch.partition.topic)) {
     limit_bytes = storage::kMaxProducedBatchBytes;
     co_await workers_.heavy.Run(context_.connection.client_host, validate);

@@ -22,6 +22,8 @@ class ProduceValidator {
   static constexpr uint64_t kAllowancePerRequestByte = 32;
 
   // One partition's part of the request. The references must stay valid until the validation has ended.
+  // Validation may change the timestamp fields and the CRC in `records`. `now_ms` is the wall time in
+  // milliseconds.
   struct Batch {
     std::span<char> records;
     const storage::LogConfig& config;
@@ -41,6 +43,8 @@ class ProduceValidator {
 
   // Validates `batch` if that is cheap. Otherwise it returns nothing, and the caller uses ValidateOnWorker().
   std::optional<storage::ValidationResult> TryValidateInline(const Batch& batch);
+  // Validates `batch` in the light pool, and again in the heavy pool if it decompresses to more than the
+  // light pool allows. Such a batch is rejected instead if it belongs to an internal topic.
   env::Task<storage::ValidationResult> ValidateOnWorker(const Batch& batch);
 
  private:

@@ -1,5 +1,5 @@
-// Serves InitProducerId and DescribeProducers, which assign producer ids and describe the state of
-// idempotent producers.
+// Serves InitProducerId and DescribeProducers, which assign producer ids and describe the state of idempotent
+// producers. A producer with a transactional id is rejected with INVALID_REQUEST.
 #pragma once
 
 #include "broker/server/api/api_table.h"

@@ -17,7 +17,9 @@ class MetricsScraper {
   // All arguments must outlive this object, which must not be destroyed before the environment has stopped.
   MetricsScraper(env::Env& env, metrics::Registry& registry, MetricsSource& source);
 
-  // Returns the body of the /metrics response, in the Prometheus text format.
+  // Returns the body of the /metrics response, in the Prometheus text format. The scraper does not serialize
+  // calls. The caller must prevent overlapping scrapes if the source requires that, as BrokerMetricsSource
+  // does.
   env::Task<std::string> Scrape();
 
  private:

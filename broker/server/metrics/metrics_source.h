@@ -64,14 +64,18 @@ struct ControllerSample {
   bool active = false;
   int64_t active_brokers = 0, fenced_brokers = 0, controlled_shutdown_brokers = 0;
   int64_t topics = 0, partitions = 0, offline_partitions = 0, preferred_replica_imbalance = 0;
+  // BrokerMetricsSource reports the epoch of the metadata quorum as `new_active_controllers`.
   int64_t metadata_errors = 0, new_active_controllers = 0, timed_out_broker_heartbeats = 0;
   int64_t last_applied_offset = 0, last_applied_timestamp_ms = 0, last_applied_lag_ms = 0;
   int64_t last_committed_offset = 0;
   double idle_ratio = 1;
 };
 
+// This node's view of the metadata quorum. Rates are in records per second. BrokerMetricsSource does not
+// measure every field. It leaves `fetch_records_rate` and `unknown_voter_connections` at 0, and it reports
+// the election latencies as NaN.
 struct RaftSample {
-  std::string state;  // One of leader, candidate, voted, follower, unattached and observer.
+  std::string state;  // One of leader, follower, unattached and observer.
   int64_t leader = -1, epoch = 0, vote = -1;
   int64_t high_watermark = 0, log_end_offset = 0, log_end_epoch = 0;
   int64_t voters = 0, observers = 0, unknown_voter_connections = 0;
@@ -106,17 +110,18 @@ struct ServerSample {
   int32_t broker_state = 0;  // Apache Kafka's BrokerState, in which 3 means running.
   int64_t cluster_brokers = 0;
   int32_t broker_id = -1;
-  std::string
-      broker_address;  // The first advertised host:port. It is empty if this node is not a registered broker.
+  // The first advertised host:port. It is empty if this node is not a registered broker.
+  std::string broker_address;
   int64_t invalid_settings = 0;
   int64_t metadata_version = 0;
   double network_idle_ratio = 1;  // The idle ratios are between 0 and 1.
   double handler_idle_ratio = 1;
+  // The numbers of requests that wait for memory and of completed responses that have not been sent.
   int64_t request_queue_size = 0, response_queue_size = 0;
   int64_t memory_used_bytes = 0, memory_available_bytes = 0;
   int64_t fetch_sessions = 0, fetch_session_partitions = 0;
   int64_t waiting_produces = 0, waiting_fetches = 0;
-  int64_t partitions_with_late_transactions = 0;
+  int64_t partitions_with_late_transactions = 0;  // BrokerMetricsSource leaves this at 0.
   double max_dirty_percent = 0;
   int64_t time_since_last_compaction_ms = 0;
   std::vector<ListenerSample> listeners;
@@ -124,12 +129,12 @@ struct ServerSample {
   std::vector<FetcherSample> fetchers;
   // The number of follower replicas that cannot be fetched until their leader changes.
   int64_t failed_fetch_partitions = 0;
-  int64_t dead_fetchers = 0;
-  int64_t max_fetch_lag = 0;
+  int64_t dead_fetchers = 0;   // This is always 0 in Dohle.
+  int64_t max_fetch_lag = 0;   // The largest lag of any follower replica on this broker, in records.
   int64_t storage_errors = 0;  // The number of requests that have failed in the storage layer since startup.
-  int64_t damaged_replicas = 0;
-  int64_t damage_found = 0;
-  int64_t repairs = 0;
+  int64_t damaged_replicas = 0;  // The number of replicas with damage that has not been repaired.
+  int64_t damage_found = 0;      // The number of damaged ranges that have been found in the logs.
+  int64_t repairs = 0;           // The number of segments that have been repaired from other replicas.
   int64_t scrubbed_bytes = 0;
   int64_t scrub_passes = 0;
   // The path of each log directory, and whether it is offline.

@@ -106,9 +106,11 @@ struct ServerMetrics {
   metrics::Counter unclean_leader_elections;
   metrics::Counter elections_from_eligible_leader_replicas;
   metrics::Counter fetch_session_evictions;
+  // These three counters count the requests that timed out in a long poll or in a wait for replication.
   metrics::Counter expired_consumer_fetches;
   metrics::Counter expired_follower_fetches;
   metrics::Counter expired_produces;
+  // The following five counters exist because Apache Kafka has them. Dohle never increments them.
   metrics::Counter expired_connections_killed;
   metrics::Counter raft_incoming_bytes;
   metrics::Counter raft_outgoing_bytes;

@@ -101,7 +101,8 @@ void WriteReplicaCounts(const std::vector<PartitionSample>& partitions, Expositi
 }
 
 void WriteLag(const GroupsSample& groups, Exposition& out) {
-  // The operator recognises a page with complete lag by this family, and expects it before the lag.
+  // The operator uses this metric family to recognize a scrape that contains the complete lag. The family
+  // must precede the lag metrics.
   One(out, "dohle_group_coordinator_partitions", groups.offsets_partitions);
   BeginFamily(out, "dohle_group_coordinator_partition_loaded");
   for (const int32_t partition : groups.loaded_partitions) {

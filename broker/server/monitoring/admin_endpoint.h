@@ -30,7 +30,8 @@ class AdminEndpoint {
   void Ready(MetricsScraper* scraper);
   // Marks the broker as shutting down, so that /readyz and /metrics return 503.
   void NotReady() { ready_ = false; }
-  // Stops the HTTP server.
+  // Marks the broker as not ready and stops accepting connections, without waiting for the open ones. May be
+  // called on any thread, and more than once.
   void Stop();
 
   // Returns the URL of the metrics, for example "http://localhost:9404/metrics".

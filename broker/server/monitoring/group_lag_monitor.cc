@@ -42,7 +42,7 @@ std::vector<kafka::lag::TopicLeaders> ConsumedTopics(const metadata::MetadataIma
   return topics;
 }
 
-// Blocks on the disk. A result is empty if its slice is empty or cannot be read.
+// Reads the slices with blocking I/O. A result is nullopt if its slice is nullopt or cannot be read.
 std::vector<std::optional<std::string>> ReadSlices(const std::vector<std::optional<env::FileSlice>>& slices) {
   std::vector<std::optional<std::string>> results(slices.size());
   for (size_t i = 0; i < slices.size(); ++i) {

@@ -51,12 +51,13 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     env::Executor* background;
   };
 
-  // `received` holds bytes that the caller has already read from `stream`. `dispatcher` must outlive this object.
+  // `received` holds bytes that the caller has already read from `stream`. `dispatcher` must outlive this
+  // object.
   ClientConnection(std::unique_ptr<env::Connection> stream, std::string received,
                    const Dispatcher& dispatcher, const Options& options);
 
-  // Starts serving requests in the background. Calls `on_end` after the client has disconnected or Close()
-  // has been called.
+  // Starts serving requests in the background. Calls `on_end` once, after the client has disconnected or
+  // Close() has been called. Handlers may still be running at that time, and they keep this object alive.
   void Start(std::function<void()> on_end);
   // Closes the socket, ends all long polls and discards unsent responses. The function may be called more
   // than once, and the first reason is counted.

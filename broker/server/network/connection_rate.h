@@ -23,7 +23,8 @@ class ConnectionRate {
  public:
   // Counts a new connection, and returns the earliest time at which it may be served. A result that is not
   // later than `now` means that the connection is not throttled. However low the rate is, consecutive
-  // connections are delayed by at most one window each.
+  // connections are delayed by at most one window each. A `per_second` of zero or less therefore admits one
+  // connection per window.
   env::MonotonicTime Take(int64_t per_second, const RateWindows& windows, env::MonotonicTime now);
 
  private:

@@ -66,7 +66,8 @@ class Dispatcher {
 
   // Serves the request in `frame`, which excludes the size prefix. Returns the encoded response, or nullopt
   // if there is none. If the request is malformed or unsupported, the function marks the connection for
-  // closing in `context`, as Apache Kafka does. `context` and the bytes of `frame` must outlive the task.
+  // closing in `context`, as Apache Kafka does. The exception is an unsupported version of ApiVersions, which
+  // gets an UNSUPPORTED_VERSION response (KIP-511). `context` and the bytes of `frame` must outlive the task.
   env::Task<std::optional<kafka::EncodedMessage>> Dispatch(RequestContext& context,
                                                            std::string_view frame) const;
 

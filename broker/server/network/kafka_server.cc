@@ -149,7 +149,8 @@ void KafkaServer::AdmitPending(Shard& shard) {
     if (++before > kMaxWaitingConnections) {
       shard.listeners[incoming.listener].metrics.CountClose(CloseReason::kConnectionLimit);
       if (too_fast[incoming.listener]) continue;
-      // The oldest connection gives way, because the newest may be a follower whose request is on its way.
+      // The oldest connection is closed, because the newest may be a follower whose first request has not
+      // arrived yet.
       shard.waiting.erase(
           std::find_if(shard.waiting.begin(), shard.waiting.end(),
                        [&](const PendingConnection& other) { return other.listener == incoming.listener; }));

@@ -68,8 +68,9 @@ inline constexpr size_t kMaxDecodedRequestBytes = size_t{32} << 20;
 // sent from their files and fetch.max.bytes limits them.
 inline constexpr size_t kMaxEncodedResponseBytes = size_t{100} << 20;
 
-// A connection makes progress whenever it has transferred kMinProgressBytes, and also the memory that it
-// holds divided by kProgressStepsPerBuffer.
+// A connection makes progress each time it has transferred the larger of two amounts. One is
+// kMinProgressBytes, and the other is the memory that the connection holds divided by
+// kProgressStepsPerBuffer.
 inline constexpr size_t kMinProgressBytes = 16 * 1024;
 inline constexpr size_t kProgressStepsPerBuffer = 32;
 

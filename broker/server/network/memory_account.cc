@@ -63,7 +63,7 @@ env::Task<bool> MemoryAccount::ChargeForRequest(size_t bytes, size_t request_byt
   DOHLE_CHECK(bytes <= missing_bytes && missing_bytes <= request_bytes);
   const int64_t increase = ChargeIncrease(bytes);
   if (increase > 0 && !budget_->TryAdd(member_, increase, static_cast<int64_t>(request_bytes))) {
-    // The client is not to blame for the time that the request waits for memory.
+    // The time that the request waits for memory must not count as a stall of the client.
     EndWait(Wait::kInput);
     request_has_waited_ = waits_for_memory_ = true;
     const auto signal = budget_->Enqueue(member_, increase, static_cast<int64_t>(request_bytes),

@@ -2,7 +2,7 @@
 //
 // The account charges its usage to a MemoryBudget in steps of kMemoryAllowanceBytes. Usage up to that amount
 // is not charged at all. Small requests such as heartbeats therefore never wait for memory, and they touch no
-// state that is shared between threads.
+// state that is shared between threads. Higher usage is charged in full.
 //
 // All functions must be called on the connection's executor.
 #pragma once

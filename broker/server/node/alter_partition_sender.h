@@ -35,7 +35,7 @@ class AlterPartitionSender : public replica::IsrUpdates {
   // or the controller channel has been stopped.
   env::Task<StatusOr<replica::IsrUpdateResult>> Propose(replica::IsrProposal proposal) override;
   // Fails all queued and future proposals with kCancelled. Must be called on the first executor, before the
-  // controller channel is stopped.
+  // controller channel is stopped. The proposals of the request in flight complete when that request ends.
   void Stop();
 
  private:

@@ -11,9 +11,11 @@
 
 namespace dohle::server {
 
-// Creates the topics with the defaults in `startup_config`, and waits for the active controller's response.
-// __consumer_offsets is created with its own settings. The caller finds out from the metadata which topics
-// exist afterwards. If the controller rejects a topic, the function logs the reason.
+// Creates the topics, and waits for the active controller's response. The function uses num.partitions and
+// default.replication.factor from `startup_config` only if they are set there. Otherwise the controller's
+// defaults apply. __consumer_offsets is created with its own settings. The caller finds out from the metadata
+// which topics exist afterwards. The function logs the reason for the first topic that the controller
+// rejects. If there is no active controller, it gives up after five seconds without logging.
 //
 // One call creates a limited number of partitions, but it always attempts the first topic. A later call can
 // create the topics that it leaves out. The references must outlive the task.

@@ -60,7 +60,9 @@ class ControllerChannel : public metadata::QuorumListener {
   // the controller may execute the request more than once.
   //
   // At least one attempt is made. If the controller hangs, an attempt ends after `attempt_timeout` or
-  // controller.socket.timeout.ms, whichever is shorter. The call can therefore take longer than `timeout`.
+  // controller.socket.timeout.ms, whichever is shorter. The call can therefore take longer than `timeout`. An
+  // attempt that must connect first may wait up to `attempt_timeout` for the connection as well. A call to
+  // the local controller has no time limit.
   //
   // `request` must outlive the task. The response borrows from `request` or from the buffer that the result
   // owns. The errors are:
@@ -77,8 +79,8 @@ class ControllerChannel : public metadata::QuorumListener {
       const Request& request, absl::Duration timeout,
       absl::Duration attempt_timeout = absl::InfiniteDuration());
 
-  // Waits until the quorum's leader changes, Wake() or Stop() is called, or `timeout` has elapsed. Returns false
-  // if the channel has been stopped.
+  // Waits until the quorum's leader changes, Wake() or Stop() is called, or `timeout` has elapsed. Returns
+  // false if the channel has been stopped.
   env::Task<bool> WaitForChange(absl::Duration timeout);
   // Wakes all callers that are blocked in WaitForChange(). May be called on any thread.
   void Wake();

@@ -30,8 +30,8 @@ namespace dohle::server {
 
 class FailureDetector {
  public:
-  // `own_id` is this node's id, which ProbeAllBrokers() skips. `listener` is the name of the broker listener to
-  // probe. A broker that lacks this listener is probed on its first one.
+  // `own_id` is this node's id, which ProbeAllBrokers() skips. `listener` is the name of the broker listener
+  // to probe. A broker that lacks this listener is probed on its first one.
   //
   // `controller`, `metadata` and `env` must outlive this object, which must outlive all connections that are
   // passed to WatchConnection().
@@ -44,14 +44,16 @@ class FailureDetector {
         env_(env) {}
 
   // Records that a connection has carried a heartbeat of `broker`. Sets `on_end`, which the connection must
-  // call when it closes. Does nothing if `on_end` is already set. Must be called on the connection's executor.
+  // call when it closes. Does nothing if `on_end` is already set. Must be called on the connection's
+  // executor.
   void WatchConnection(NodeId broker, std::function<void()>& on_end);
   // Probes all unfenced brokers in the background. Must be called on the first executor when the local
   // controller has become active.
   void ProbeAllBrokers();
-  // Fences `broker` if all of its heartbeat connections have closed, and returns whether it did. The caller
-  // uses this when a new process registers with the same id, so that the new process need not wait for the
-  // old session to expire. May be called on any executor.
+  // Fences `broker` if all of its heartbeat connections have closed, and returns whether it did. The function
+  // does not probe the broker. It returns false if this node has never seen a heartbeat connection of the
+  // broker. The caller uses this when a new process registers with the same id, so that the new process need
+  // not wait for the old session to expire. May be called on any executor.
   env::Task<bool> FenceIfDisconnected(NodeId broker);
 
  private:

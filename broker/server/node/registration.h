@@ -75,7 +75,8 @@ class Registration {
   void StartHeartbeats();
   // Stops the heartbeats and performs a controlled shutdown (KIP-631), if that is enabled and the heartbeats
   // were started. The function waits about ten seconds at most for the controller's permission, and gives up
-  // after one second if no controller responds.
+  // after one second if no controller responds. Before that, it waits for the heartbeat in flight and reports
+  // the directories of new replicas, which can take a few more seconds.
   env::Task<void> Stop();
 
   const Uuid& incarnation_id() const { return incarnation_id_; }
