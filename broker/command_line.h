@@ -25,6 +25,8 @@ struct CommandLine {
   Command command = Command::kServe;
   std::optional<std::string> properties_file;                  // The path of server.properties.
   std::vector<std::pair<std::string, std::string>> overrides;  // The --override options, in order.
+  // The argument of `await-file` (kAwaitFile). That command waits until the file exists and is not empty, so
+  // that an init container can delay the start of a broker.
   std::string awaited_file;
   // The remaining fields are the options of `storage format`.
   std::string cluster_id;

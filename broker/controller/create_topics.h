@@ -11,7 +11,10 @@
 namespace dohle::controller {
 
 // These functions accept or reject each topic independently. A topic that the request names more than once is
-// rejected.
+// rejected. With `validate_only`, the decision has a response but no records. The limits on the number of
+// partitions, replicas and records apply to the request as a whole. If it exceeds one of them, CreateTopics()
+// rejects all topics with POLICY_VIOLATION, whereas CreatePartitions() rejects only the topics that no longer
+// fit.
 Decision<kafka::CreateTopicsResponse> CreateTopics(const DecisionContext& context,
                                                    const kafka::CreateTopicsRequest& request);
 Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext& context,

@@ -18,7 +18,8 @@
 
 namespace dohle::controller {
 
-// Encodes `records` for the log. Returns kInvalidArgument if they do not fit into one batch.
+// Encodes `records` for the log. Returns kInvalidArgument if they do not fit into one batch, or if a name or
+// a value is not valid UTF-8.
 StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records);
 
 // Returns kInternal unless `records` can be decoded and applied to `image`. A record that fails this check
@@ -50,8 +51,8 @@ class DecisionRunner {
   env::Task<Status> Write(Decide decide);
 
   // Does the same as Write(), and returns the last response. For the request of a client, `client_elements`
-  // must be the result of CountElements(). Such requests are limited in size, and enter the lane one at a
-  // time so that they cannot crowd out heartbeats.
+  // must be the result of CountElements() in request_limits.h, and the decision must not set `more`. Such
+  // requests are limited in size, and enter the lane one at a time so that they cannot crowd out heartbeats.
   template <typename Response>
   env::Task<StatusOr<Response>> Run(ResponseDecision<Response> decide,
                                     std::optional<size_t> client_elements = std::nullopt) {

@@ -25,7 +25,8 @@ Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& contex
 [[nodiscard]] bool RemoveFromIsrsAndElrs(const DecisionContext& context, NodeId broker, bool unclean_shutdown,
                                          RecordList* records);
 
-// The controller starts the following elections on a timer.
+// The controller starts the following elections on a timer. They set Changes::more if they stop at
+// kMaxElections.
 inline constexpr size_t kMaxElections = 1'000;  // The limit for one decision, as in Apache Kafka.
 // Moves the leadership of each partition back to its preferred replica, if that replica can lead.
 Changes ElectPreferred(const DecisionContext& context);

@@ -19,7 +19,9 @@ struct HeartbeatDecision : Decision<kafka::BrokerHeartbeatResponse> {
 };
 // Decides whether a heartbeat fences, unfences or shuts down the broker, and records its offline and cordoned
 // log directories. `registration_offset` is the offset of the broker's registration record. The broker is
-// unfenced only after it has applied that record.
+// unfenced only after it has applied that record. Responds with STALE_BROKER_EPOCH if the broker is not
+// registered with the epoch of the request, with INVALID_REQUEST if it lists too many directories, and with
+// NOT_CONTROLLER if the broker has read beyond the end of this log.
 HeartbeatDecision DecideHeartbeat(const DecisionContext& context, const BrokerSessions& sessions,
                                   Offset registration_offset, const kafka::BrokerHeartbeatRequest& request);
 

@@ -16,13 +16,17 @@ namespace dohle::controller {
 
 // Validates a broker's registration. A new incarnation is first removed from the ISRs, and also from the
 // eligible leader replicas if it did not shut down cleanly. Its broker epoch is the offset of the first
-// record of the batch that contains the registration.
+// record of the batch that contains the registration. A repeated registration of the same incarnation keeps
+// its epoch. Responds with DUPLICATE_BROKER_REGISTRATION while another incarnation has a valid session,
+// unless the request shows that this controller's own process has restarted. The other common errors are
+// INCONSISTENT_CLUSTER_ID, UNSUPPORTED_VERSION for a finalized feature level that the broker does not
+// support, and INVALID_REGISTRATION.
 Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext& context,
                                                            const BrokerSessions& sessions,
                                                            const kafka::BrokerRegistrationRequest& request);
 
-// Removes `broker` from all ISRs and deletes its registration. Responds with BROKER_ID_NOT_REGISTERED if
-// there is no such broker.
+// Removes `broker` from all ISRs and from the eligible leader replicas, and deletes its registration and its
+// restart permit. Responds with BROKER_ID_NOT_REGISTERED if there is no such broker.
 Decision<kafka::UnregisterBrokerResponse> UnregisterBroker(const DecisionContext& context, NodeId broker);
 
 // Returns the request that registers the controller with `config`. Returns nullopt if `image` already has an

@@ -26,7 +26,8 @@ inline constexpr int64_t kVoterLagLimitMs = 5'000;
 bool HoldsPermit(const DecisionContext& context, NodeId broker);
 
 // Checks whether `broker` may have a permit that expires at `until_ms`. A value of zero or less releases the
-// permit and is always accepted.
+// permit and is always accepted. Any other value must be in the future, by at most kMaxPermitMs on the
+// controller's clock.
 //
 // The check assumes that these nodes are down: `broker`, all other permit holders, and all brokers that are
 // fenced or shutting down. Each partition with `broker` in its ISR must then keep min.insync.replicas

@@ -33,7 +33,7 @@ class GroupBudget {
   bool TryCharge(std::string_view address, size_t bytes, BudgetPriority priority);
   // Charges `bytes` to `address` regardless of the limits.
   void Charge(std::string_view address, size_t bytes);
-  // Gives back bytes that were charged to `address`.
+  // Gives back bytes that were charged to `address`. `bytes` must be positive.
   void Release(std::string_view address, size_t bytes);
 
   size_t used_bytes() const;

@@ -1,6 +1,7 @@
 // Encodes the records of __consumer_offsets like GroupCoordinatorRecordHelpers in Kafka 4.3.1. Groups use
 // version 3 of GroupMetadataValue. Offsets use version 4 of OffsetCommitValue, or version 1 if the commit
-// specified its own retention time. The functions are pure.
+// specified its own retention time. The functions are pure. If a field is too long to be encoded, they set
+// Record::encoding_failed.
 #pragma once
 
 #include <cstdint>

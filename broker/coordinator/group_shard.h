@@ -75,10 +75,12 @@ class GroupShard final : public ReplayTarget {
   Effects DeleteGroups(const Call& call, const std::vector<std::string_view>& group_ids, Instant now);
   // Removes a limited number of offsets. If `finished` is set to false, the caller must call it again.
   Effects OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Instant now, bool* finished = nullptr);
-  // Deletes expired offsets and groups. Advance() also does this every offsets.retention.check.interval.ms.
+  // Deletes expired offsets and groups. One call stops after about kMaxBytesPerTurn of records. Advance()
+  // also does this every offsets.retention.check.interval.ms, and continues until nothing is left to delete.
   Effects Expire(Instant now);
 
-  // These methods report only groups whose creation is committed.
+  // These methods report only groups whose creation is committed. List() appends to `groups` in the order of
+  // the group IDs, and omits the groups that are reserved for growth announcements.
   kafka::DescribeGroupsResponse::DescribedGroup Describe(std::string_view group_id, int16_t version) const;
   void List(const GroupFilter& filter, std::vector<kafka::ListGroupsResponse::ListedGroup>* groups) const;
 

@@ -41,15 +41,17 @@ class GrowthAnnouncements {
   // continues with the missing offsets.
   void Announce(const Call& call, const kafka::OffsetCommitRequest& request);
 
-  // These calls add the offsets for a group that consumes a topic whose growth is in progress. The group must
-  // exist. Call OnSync and OnCommit before the request's own record is appended, so that the request cannot
-  // succeed if the write of the offsets fails. Offsets that exceed a limit are left out and the request still
-  // succeeds, because any client can send an announcement and must not be able to stop other groups that way.
+  // These calls add the offsets for a group that consumes a topic whose growth is in progress. They do
+  // nothing if the group does not exist. Call OnSync and OnCommit before the request's own record is
+  // appended, so that the request cannot succeed if the write of the offsets fails. Offsets that exceed a
+  // limit are left out and the request still succeeds, because any client can send an announcement and must
+  // not be able to stop other groups that way.
   void OnJoin(const Call& call, const kafka::JoinGroupRequest& request);
   void OnSync(const Call& call, const kafka::SyncGroupRequest& request);
   void OnCommit(const Call& call, const kafka::OffsetCommitRequest& request);
 
-  // Deletes the announcements of topics that have reached the announced number of partitions.
+  // Deletes the announcements of topics that have reached the announced number of partitions or no longer
+  // exist.
   void RemoveCompleted();
 
  private:

@@ -85,6 +85,8 @@ class OffsetStore {
   // Stores an offset of an open transaction (KIP-98). It takes effect when EndTransaction() commits the
   // transaction.
   void PutTransactional(ProducerId producer, OffsetKey key, CommittedOffset offset);
+  // Commits or discards the offsets of `producer`. An offset is discarded in either case if its partition has
+  // an offset with a later record in the log, or an uncommitted change.
   void EndTransaction(ProducerId producer, bool commit);
   // Discards all open transactions, so that their offsets never take effect and stable reads do not wait for
   // them.

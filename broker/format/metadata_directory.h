@@ -27,7 +27,8 @@ struct MetadataDirectory {
 //
 // Returns kFailedPrecondition if the directory is in use, if it belongs to another node or to another cluster
 // than log.dirs, or if a log directory holds a second metadata log. With the wrong metadata, the broker would
-// regard its partitions as stray.
+// regard its partitions as stray. The only voter of a quorum also gets this error if it has partitions but no
+// metadata log.
 StatusOr<MetadataDirectory> OpenMetadataDirectory(env::FileSystem& file_system,
                                                   const server::LoadedConfig& loaded);
 

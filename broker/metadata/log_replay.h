@@ -37,6 +37,7 @@ class LogReplay {
   const MetadataImage& image() const { return delta_.image(); }
   bool in_transaction() const { return before_transaction_.has_value(); }
   const ControlState& control() const { return control_; }
+  // Replaces the control state, and sets the kraft.version of the image to match it.
   void set_control(ControlState control);
   const Provenance& provenance() const { return provenance_; }
   // These accessors report the snapshot header and footer that have been read, and the header's timestamp.

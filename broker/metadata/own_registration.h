@@ -1,5 +1,5 @@
-// OwnRegistration detects when the metadata contains the registration of this broker process, rather than that of an
-// earlier process with the same node ID.
+// OwnRegistration detects when the metadata contains the registration of this broker process, rather than
+// that of an earlier process with the same node ID.
 //
 // After a restart, the metadata may still name this broker as the leader of a partition. That leader epoch
 // belongs to the previous process, which may have had records that did not survive on this disk. The new

@@ -46,6 +46,9 @@ class QuorumApi {
   virtual env::Task<kafka::FetchResponse> Fetch(const kafka::FetchRequest& request, int16_t version) = 0;
   virtual env::Task<kafka::FetchSnapshotResponse> FetchSnapshot(const kafka::FetchSnapshotRequest& request,
                                                                 int16_t version) = 0;
+  // AddRaftVoter() waits until the change is committed, unless `ack_when_committed` is false.
+  // RemoveRaftVoter() always waits for the commit, and UpdateRaftVoter() never does. After REQUEST_TIMED_OUT,
+  // the change may still be committed.
   virtual env::Task<kafka::AddRaftVoterResponse> AddRaftVoter(const kafka::AddRaftVoterRequest& request,
                                                               int16_t version) = 0;
   virtual env::Task<kafka::RemoveRaftVoterResponse> RemoveRaftVoter(

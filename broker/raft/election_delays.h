@@ -29,7 +29,7 @@ class ElectionDelays {
   // Returns the delay of the voter at `position` among the `count` preferred successors of a resigned leader.
   // `position` equals `count` if the voter is not listed. The first successor does not wait.
   int64_t SuccessorDelayMs(size_t position, size_t count) const;
-  // Returns a random delay whose range doubles with each lost election.
+  // Returns a random delay whose range doubles with each lost election. has_lost_election() must be true.
   int64_t BackoffMs();
 
   void RecordLostElection() { ++lost_elections_; }

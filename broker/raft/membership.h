@@ -17,7 +17,8 @@ class Membership {
   // Starts with the voters of `config`, which must outlive this object.
   explicit Membership(const RaftConfig& config) : config_(config) {}
 
-  // Replaces the voter set. `offset` is the offset of its record, or kNoOffset if it has none.
+  // Replaces the voter set with `voters`, which must be sorted by id. `offset` is the offset of its record,
+  // or kNoOffset if it has none.
   void Update(VoterSet voters, Offset offset, int16_t kraft_version);
   // Puts this node's configured endpoints into the voter set, unless the voters are static. A new leader
   // calls this. Returns whether the leader must write the voter set to the log.

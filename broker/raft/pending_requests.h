@@ -24,7 +24,8 @@ class PendingRequests {
   void RemoveNonVoters(const VoterSet& voters);
   void Clear() { requests_.clear(); }
 
-  // Returns the recipients of the requests that are due, and marks these requests as in flight.
+  // Returns the recipients of the requests that are due, and marks these requests as in flight. A request
+  // stays in flight until the caller removes it or calls OnFailure().
   std::vector<NodeId> TakeDue(int64_t now_ms);
   // Schedules a retry if the request for `to` is in flight.
   void OnFailure(NodeId to, int64_t now_ms);

@@ -17,8 +17,9 @@
 //   - On a follower, it flushes the fetched records before the next fetch, because the fetch offset
 //     acknowledges them. An observer that cannot become a voter acknowledges nothing and need not wait.
 //
-// Raft itself performs the transitions between roles and emits all effects. Its members hold the state of each
-// role and make the decisions that need no transition. The scenarios in testdata/ show the protocol at work.
+// Raft itself performs the transitions between roles and emits all effects. Its members hold the state of
+// each role and make the decisions that need no transition. The scenarios in testdata/ show the protocol at
+// work.
 //
 // The class is not thread-safe. It must be used on the lane of the metadata log. All times are milliseconds
 // on a monotonic clock.
@@ -166,7 +167,8 @@ struct SendEndQuorumEpoch {
   ReplicaKey to;
   EndQuorumEpochRequest request;
 };
-// Append the records of the fetch response that was just passed in, then pass Appended and Flushed.
+// Append the records of the fetch response that was just passed in, then pass VotersChanged for each voter
+// set among them, Appended and Flushed.
 struct AcceptRecords {};
 // Truncate the log to `offset`, which is never below the high watermark. Then pass Truncated, and also
 // VotersChanged if a voters record was removed.
@@ -235,7 +237,8 @@ class Raft {
   // Returns the request with which this follower should now ask the leader to change its own entry in the
   // voter set, if any. See own_voter_entry.h.
   std::optional<VoterChange> TakeOwnVoterChange(int64_t now_ms);
-  // Reports that the leader of `leader_epoch` has accepted this node's UpdateVoterRequest or does not need it.
+  // Reports that the leader of `leader_epoch` has accepted this node's UpdateVoterRequest or does not need
+  // it.
   void OnOwnUpdateAccepted(LeaderEpoch leader_epoch);
 
   // Returns the time at which the driver must pass TimerExpired, or INT64_MAX if no timer is pending.

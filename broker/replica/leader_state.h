@@ -4,7 +4,8 @@
 //
 // The object belongs to the partition's lane. It performs no I/O. The methods add the affected requests to
 // `notifications`, and return the ISR change that the caller must send to the controller, if there is one.
-// The scenarios in testdata/ show its behaviour step by step.
+// Each call needs a `notifications` object that holds no waiting requests yet. The scenarios in testdata/
+// show its behaviour step by step.
 #pragma once
 
 #include "broker/replica/first_batch_tracker.h"

@@ -11,8 +11,9 @@
 namespace dohle::replica {
 
 // Runs one round of compaction on `partition`. The lane is free while records are read and written. `stop`
-// ends the round early, and `throttle` limits its disk traffic. Returns kFailedPrecondition while the replica
-// is being repaired or moved. The other errors are those of storage::LogCleaner.
+// ends the round early, and `throttle` limits its disk traffic. `hash_key` should be random, and `now_ms` is
+// the time on the wall clock. Returns kFailedPrecondition while the replica is being repaired or moved. The
+// other errors are those of storage::LogCleaner.
 //
 // Only records below `checkpointed` are compacted. It must not exceed the recovery point in the checkpoint
 // file.

@@ -32,7 +32,10 @@ kafka::ListOffsetsRequest MakeBoundsRequest(NodeId self, const std::vector<Pendi
 void ApplyBoundsResponse(const kafka::ListOffsetsResponse& response, LogBound bound,
                          std::vector<PendingTruncation>& truncations);
 
-// Performs the truncation. It succeeds without a change if the fetch offset is within the leader's log again.
+// Performs the truncation. If needs_offsets() is true, both of the leader's offsets must be known. The
+// function then succeeds without a change if the fetch offset is within the leader's log again. If the leader
+// has nevertheless reported that offset as out of range more than three times, the logs have nothing in
+// common, and this log is discarded and restarts at the leader's log start offset.
 env::Task<Status> TruncateLog(const PendingTruncation& pending);
 
 // Restarts the log at the base offset of the first batch in `records`. This is needed if the leader's log

@@ -32,7 +32,7 @@ namespace dohle::replica {
 
 struct AppendOptions {
   storage::AppendOrigin origin = storage::AppendOrigin::kClient;
-  int64_t now_ms = 0;
+  int64_t now_ms = 0;  // The time on the wall clock.
   // If true, the append is rejected unless at least min.insync.replicas replicas are in sync.
   bool acks_all = false;
 };
@@ -132,7 +132,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Appends validated batches on the leader, and assigns their offsets in place. It returns when the records
   // are as durable on this broker as flush.messages requires. It does not wait for the followers (see
   // WaitUntilCommitted()). A batch that is out of order only because the producer's previous batch was
-  // rejected fails with the same error as that batch (see RejectedProducers).
+  // rejected fails with the same error as that batch (see RejectedProducers). An OK status does not mean that
+  // the batch was accepted: the caller must also check `rejection` in the result.
   env::Task<StatusOr<Appended>> Append(std::span<char> batches, AppendOptions options);
   // Waits until the high watermark reaches `end`, which is the exclusive end of an append in the leader epoch
   // `appended_under`. It can fail with the following codes:
@@ -159,6 +160,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Unregisters `listener`, because its fetch session no longer contains this partition.
   env::Task<void> RemoveListener(std::shared_ptr<FetchListener> listener);
 
+  // Compares `current_leader_epoch` with the epoch of this replica, and returns the offsets of the log. The
+  // comparison is skipped for kNoLeaderEpoch. If `only_from_leader` is false, a follower passes the check
+  // too.
   env::Task<EpochCheck> CheckEpochAndBounds(LeaderEpoch current_leader_epoch, bool only_from_leader = true);
 
   // Runs `query` in the lane with access to the log and the high watermark, and returns its result. It fails
@@ -180,7 +184,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   //
   // After a call has returned true, the partition rejects appends with kFailedPrecondition, so that the
   // followers can catch up. Once every in-sync follower has reached `required_end` or the log end, whichever
-  // is lower, the next call proposes an ISR without this broker. The controller then elects a new leader.
+  // is lower, a call proposes an ISR without this broker. The controller then elects a new leader.
   //
   // Returns true while the handover is in progress, and the caller should then call again after a short
   // delay. Returns false if there is nothing left to wait for. Either this broker no longer leads in
@@ -207,7 +211,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // destroy it outside the lane. Does nothing and returns null if the log is no longer in `directory`.
   env::Task<std::unique_ptr<storage::Log>> GoOffline(DirectoryId directory, Status cause);
   // Removes the log from the partition and returns it, for a deletion or a shutdown. All waiting requests are
-  // woken, and later requests fail with kFailedPrecondition.
+  // woken, and later requests fail with kFailedPrecondition. Returns null if the log was already released or
+  // taken offline.
   env::Task<std::unique_ptr<storage::Log>> Release();
 
  private:

@@ -3,7 +3,8 @@
 // For each partition whose DamageTracker has work, the repairer does the following:
 //
 // 1. It verifies a suspicious range, and stores the known damage in the damage checkpoint.
-// 2. It asks the other replicas for the damaged batch. If none has it, nothing else happens.
+// 2. It asks the other replicas for the damaged batch. If none has it, the attempt ends. If this broker leads
+//    and the batch is unreadable and not committed, it first hands over the leadership.
 // 3. If this broker leads and an in-sync replica has the batch, it hands over the leadership.
 // 4. It replaces the segment with a repaired copy (storage::SegmentRepair).
 //
@@ -48,7 +49,8 @@ class ReplicaRepairer {
   // Makes the current call of RepairAll() and all later ones return soon.
   void Stop() { throttle_.Stop(); }
 
-  // These count ranges since the start of the broker.
+  // These return the number of damaged ranges that were found, and the number of repairs that changed a
+  // segment, since the start of the broker.
   uint64_t damage_found() const { return damage_found_; }
   uint64_t repairs() const { return repairs_; }
   // Returns the number of replicas that have known damage now.

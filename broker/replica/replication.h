@@ -75,9 +75,9 @@ class Replication {
     kRetry,     // The caller should wait, and then send the proposal that ProposalToRetry() returns.
   };
 
-  // Applies `leadership`, which must not be older than the current state, and discards the pending proposal.
-  // A new leader epoch resets the followers' timers, and treats the members of the ISR as having just caught
-  // up.
+  // Applies `leadership`, which must name this broker as the leader and must not be older than the current
+  // state, and discards the pending proposal. A new leader epoch resets the followers' timers, and treats the
+  // members of the ISR as having just caught up.
   Outcome ApplyMetadata(const Leadership& leadership, const LeaderView& view);
   // Records that the leader's own records below `end` are as durable as the topic requires. The high
   // watermark never advances beyond this offset.
@@ -143,7 +143,8 @@ class Replication {
   // it.
   std::optional<Proposal> ProposalToRetry(uint64_t id);
 
-  // Returns the lowest log start offset of all live replicas, for DeleteRecords.
+  // Returns the lowest log start offset of all live replicas, for DeleteRecords. The result is -1 while a
+  // live follower has not reported its log start offset.
   Offset LowWatermark(Offset own_log_start, BrokerStateOf brokers) const;
   // Returns the leader, followed by the in-sync followers that have `offset`.
   std::vector<ReadReplica> ReadReplicas(Offset offset, const LeaderView& view) const;

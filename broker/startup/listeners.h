@@ -33,7 +33,7 @@ class Listeners {
   env::Task<void> Stop();
 
   // Returns the advertised endpoints for the node's registration. Port 0 is replaced by the port that was
-  // bound.
+  // bound, so it stays 0 until Bind() has succeeded.
   std::vector<metadata::ListenerEndpoint> AdvertisedEndpoints() const;
   // Returns the server, or null if no socket is bound.
   const server::KafkaServer* kafka_server() const { return server_.get(); }

@@ -2,8 +2,9 @@
 // functions perform no I/O and are thread-safe.
 //
 // The checks and their errors are those of Kafka's LogValidator and ProduceRequest.validateRecords. The input
-// must be exactly one complete batch of format v2 with a valid size, CRC and record count. Its records must
-// be well-formed, have acceptable timestamps, and have keys if the topic is compacted.
+// must be exactly one complete batch of format v2 with a valid size, CRC and record count. Trailing bytes
+// that do not form a second batch are ignored. The records of the batch must be well-formed, have acceptable
+// timestamps, and have keys if the topic is compacted.
 //
 // A batch that can be stored as it arrived stays in the request's buffer. A batch whose codec differs from
 // the topic's is recompressed.
@@ -65,8 +66,9 @@ struct ValidationResult {
 kafka::Codec TargetCodec(CompressionPolicy policy, kafka::Codec source);
 
 // Validates `records`, and may change their maximum timestamp, timestamp type and CRC in place. `partition`
-// is used only in messages. Validation stops when it has decompressed more than `max_decompressed_bytes`.
-// Decompressed records are never held in memory, apart from the codec's window.
+// is used only in messages. `now_ms` is the time on the wall clock, which limits the acceptable timestamps.
+// Validation stops when it has decompressed more than `max_decompressed_bytes`. Decompressed records are
+// never held in memory, apart from the codec's window.
 ValidationResult ValidateProduced(std::span<char> records, const LogConfig& config, int16_t produce_version,
                                   int64_t now_ms, const TopicPartition& partition,
                                   size_t max_decompressed_bytes = kMaxProducedBatchBytes);

@@ -32,7 +32,7 @@ std::optional<PartitionDirectoryName> ParsePartitionDirectoryName(std::string_vi
 std::string PartitionDirectoryNameOf(const TopicPartition& partition, PartitionDirectoryKind kind,
                                      const Uuid& unique);
 // Returns the path that the partition directory `path` has after it is renamed to `kind` within its log
-// directory.
+// directory. `kind` must not be kCurrent.
 std::string RenamedPartitionDirectory(const std::string& path, const TopicPartition& partition,
                                       PartitionDirectoryKind kind, const Uuid& unique);
 
@@ -63,7 +63,8 @@ class PartitionDirectory {
   const TopicPartition& partition() const { return partition_; }
   const std::string& path() const { return path_; }
   std::string PathOf(std::string_view name) const { return env::JoinPath(path_, name); }
-  // Returns the location of a segment's files. It stays valid if the directory is renamed.
+  // Returns the location of a segment's files. It stays valid if the directory is renamed. `state` is an
+  // additional suffix of the file names, such as ".swap", and must refer to a literal.
   SegmentPlace PlaceOf(Offset base_offset, std::string_view state = "") const {
     return {&file_system_, &path_, base_offset, state};
   }
@@ -73,7 +74,8 @@ class PartitionDirectory {
   // fails, the directory is removed, so that the call can be repeated. Returns kDataLoss if a foreign
   // directory of the same name exists. exists() must be false. Blocks.
   Status Create(absl::FunctionRef<Status()> create_segment);
-  // Renames the directory to `path` without syncing the rename. Blocks.
+  // Renames the directory to `path` without syncing the rename. If exists() is false, only the stored path
+  // changes. Blocks.
   Status Rename(const std::string& path);
   // Syncs the directory's entries immediately. Blocks.
   Status Sync() const { return file_system_.SyncDirectory(path_); }

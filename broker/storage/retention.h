@@ -16,9 +16,10 @@ struct RetentionPlan {
   std::string_view reason;  // A static string for the log message.
 };
 
-// Plans the deletion according to retention.ms, retention.bytes and the log start offset. The plan never
-// includes an empty active segment or a segment with records at or above `high_watermark`. The function
-// deletes nothing, but it reads the timestamps of the segments and may block.
+// Plans the deletion according to retention.ms, retention.bytes and the log start offset. The first two apply
+// only if cleanup.policy includes "delete". `now_ms` is the time on the wall clock. The plan never includes
+// an empty active segment or a segment with records at or above `high_watermark`. The function deletes
+// nothing, but it reads the timestamps of the segments and may block.
 StatusOr<RetentionPlan> PlanRetention(const SegmentList& segments, const LogOffsets& offsets,
                                       const LogConfig& config, int64_t now_ms, Offset high_watermark);
 

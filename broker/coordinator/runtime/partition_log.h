@@ -47,8 +47,8 @@ class PartitionLog {
   virtual env::Task<StatusOr<Chunk>> Read(PartitionIndex partition, Offset from, size_t max_bytes) = 0;
 };
 
-// What all shards of one coordinator share. The referenced objects must outlive the shards, except for `log`,
-// which is not used after ShardDriver::Stop().
+// The components and settings that all shards of one coordinator share. The referenced objects must outlive
+// the shards, except for `log`, which is not used after ShardDriver::Stop().
 struct ShardParts {
   const env::Clock& clock;
   env::BlockingPool& blocking_pool;  // The pool on which partitions are replayed.

@@ -52,11 +52,14 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
   void Resign(LeaderEpoch epoch) { env::Spawn(executor_, RunResignation(this->shared_from_this(), epoch)); }
   // Unloads the shard because the partition was deleted. The next Elect() is accepted with any epoch.
   void Delete() { env::Spawn(executor_, RunResignation(this->shared_from_this(), std::nullopt)); }
-  // Stops all timers, loads and appends permanently. Call it once, at shutdown.
+  // Stops all timers, loads and appends permanently. Call it once, at shutdown. It does not fail the requests
+  // that are waiting in Execute().
   void Stop() { stopped_ = true; }
 
   // Runs `operation` in the lane, and waits outside the lane for its response. If `writes` is true, the
   // operation is likely to write, and it fails with COORDINATOR_NOT_AVAILABLE while the WriteQueue is full.
+  // It fails with COORDINATOR_LOAD_IN_PROGRESS while the shard is loading, and with NOT_COORDINATOR if the
+  // shard is not loaded or is unloaded during the wait.
   env::Task<OperationResult> Execute(Operation operation, bool writes = false) {
     Waiter waiter;
     DeferredActions deferred;

@@ -12,7 +12,7 @@ using kafka::ErrorCode;
 
 // Larger writes may fill only half of the queue, so that they cannot crowd out ordinary commits.
 constexpr size_t kLargeWriteBytes = 64 * 1024;
-// Compression runs in the lane, so the driver does not try whether it would make a much larger write fit.
+// Compression runs in the lane, so a much larger write is refused without an attempt to compress it.
 constexpr size_t kMaxCompressibleWriteBytes = size_t{8} << 20;
 
 size_t SizeOf(const Write& write) {
@@ -31,7 +31,8 @@ std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms
   for (const Record& record : records) builder.Append(timestamp_ms, record.key, record.value);
   StatusOr<std::string> batch = builder.Build();
   if (batch.ok()) return *std::move(batch);
-  // Without compression, only a batch of more than 1 GiB fails, and the memory limits keep writes far smaller.
+  // Without compression, only a batch of more than 1 GiB fails, and the memory limits keep writes far
+  // smaller.
   DOHLE_CHECK(codec != kafka::Codec::kNone);
   return EncodeBatch(records, timestamp_ms);
 }

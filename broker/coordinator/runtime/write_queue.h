@@ -17,7 +17,9 @@ namespace dohle::coordinator {
 std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms,
                         kafka::Codec codec = kafka::Codec::kNone);
 
-// Returns the error that a state machine receives when PartitionLog::Append() has failed with `status`.
+// Returns the error that a state machine receives when PartitionLog::Append() has failed with `status`. It is
+// NOT_ENOUGH_REPLICAS for a timeout or too few replicas, NOT_LEADER_OR_FOLLOWER for a lost leadership,
+// RECORD_LIST_TOO_LARGE for an oversized batch, and otherwise UNKNOWN_SERVER_ERROR.
 kafka::ErrorCode ToAppendError(const Status& status);
 
 class WriteQueue {

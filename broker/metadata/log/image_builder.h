@@ -22,9 +22,9 @@ class ImageBuilder {
   // `log` must outlive this object.
   explicit ImageBuilder(QuorumLog& log) : log_(log) {}
 
-  // Replays the newest snapshot and all later records of the open log. This validates the records and restores
-  // the log's control state, which takes effect before it is committed. It must run on an I/O thread. Unless
-  // this node is the only voter, the caller must then call Rewind().
+  // Replays the newest snapshot and all later records of the open log. This validates the records and
+  // restores the log's control state, which takes effect before it is committed. It must run on an I/O
+  // thread. Unless this node is the only voter, the caller must then call Rewind().
   Status Load();
   // Returns to the last update that Next() returned, because the later records may be truncated.
   void Rewind();
@@ -41,8 +41,11 @@ class ImageBuilder {
   // Ends the current update, so that later records belong to the next one. No transaction may be open.
   void Seal();
 
-  // Returns the next update if it ends at or below `high_watermark`. `leader_high_watermark` is the high
-  // watermark of the current leader, if it is known.
+  // Returns the next update if it ends at or below `high_watermark`, and nullopt otherwise. Unless
+  // `is_leader` is true, it first reads newly committed records from the log. `leader_high_watermark` is the
+  // high watermark of the current leader, if it is known. The first update after Load() or InstallSnapshot()
+  // is a complete image. Unless the leader has sealed it, that update is held back until it reaches
+  // `leader_high_watermark`, because publishers assume that it contains all committed metadata.
   StatusOr<std::optional<MetadataUpdate>> Next(Offset high_watermark,
                                                std::optional<Offset> leader_high_watermark, bool is_leader);
 
@@ -59,7 +62,8 @@ class ImageBuilder {
 
   QuorumLog& log_;
   LogReplay replay_ = LogReplay::ForFullImage();
-  // The state of the snapshot that was loaded or fetched, until Next() has returned an update that includes it.
+  // The state of the snapshot that was loaded or fetched, until Next() has returned an update that includes
+  // it.
   std::optional<LogReplay> snapshot_;
   ImagePtr last_image_;                // The image of the last update that Next() returned, or null.
   std::deque<MetadataUpdate> sealed_;  // The updates that wait to be committed, oldest first.

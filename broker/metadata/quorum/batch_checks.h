@@ -16,7 +16,8 @@ Status CheckNextBatch(const kafka::RecordBatchView& batch, raft::OffsetAndEpoch 
 
 // Checks the `records` of a Fetch response from the leader of `leader_epoch` before a follower appends them
 // to a log that ends at `log_end`. Returns the prefix that consists of whole batches, or an error if one of
-// them is out of sequence, damaged or cannot be decoded.
+// them is out of sequence, damaged or cannot be decoded. It is also an error if there is no whole batch, or
+// if a batch has a newer epoch than `leader_epoch`.
 StatusOr<std::string_view> CheckFetchedBatches(std::string_view records, raft::OffsetAndEpoch log_end,
                                                LeaderEpoch leader_epoch);
 

@@ -53,8 +53,8 @@ class MetadataStore final : public raft::LogView {
   raft::OffsetAndEpoch EndOffsetForEpoch(LeaderEpoch epoch) const override;
 
   // Passes each batch that overlaps the offsets [`from`, `end`) to `sink`. It reads at most `max_bytes`, but
-  // always at least one batch, so the range must not be empty. Returns the offset after the last batch that it passed, or the error of
-  // `sink`.
+  // always at least one batch, so the range must not be empty. Returns the offset after the last batch that
+  // it passed, or the error of `sink`.
   using Sink = std::function<Status(const kafka::RecordBatchView&)>;
   StatusOr<Offset> Read(Offset from, Offset end, uint64_t max_bytes, const Sink& sink);
   // Returns the stored bytes of the batches from offset `from` up to `end`. The last batch may be incomplete
@@ -68,8 +68,8 @@ class MetadataStore final : public raft::LogView {
   // Registers the snapshot `id`, whose file must already have its final name. Does nothing unless `id` is
   // newer than all known snapshots.
   void AddSnapshot(const raft::OffsetAndEpoch& id);
-  // Discards all records and restarts the log at the end of the newest snapshot. If the disk is full, a later
-  // append creates the segment files. It must run on an I/O thread.
+  // Discards all records and restarts the log at the end of the newest snapshot, which must exist. If the
+  // disk is full, a later append creates the segment files. It must run on an I/O thread.
   Status ResetLogToLatestSnapshot();
   // Deletes the snapshots that exceed the retention limits in `config`, and the log segments before the
   // oldest remaining snapshot. The newest snapshot is always kept. `snapshots` must be sorted oldest first.
@@ -77,7 +77,8 @@ class MetadataStore final : public raft::LogView {
   Status DeleteOld(const std::vector<SnapshotFile>& snapshots, const MetadataLogConfig& config,
                    Offset high_watermark, int64_t now_ms);
 
-  // These methods read and write the file quorum-state. Both block on the disk.
+  // These methods read and write the file quorum-state. Both block on the disk. ReadElection() returns the
+  // default state if the file does not exist.
   StatusOr<raft::ElectionState> ReadElection();
   Status WriteElection(const raft::ElectionState& state, int16_t kraft_version);
 

@@ -288,8 +288,8 @@ env::Task<Status> QuorumMember::Truncate(Offset offset, FetchedRecords* fetched,
   const Offset voters_offset = log_.control().latest_offset();
   const Status truncated = co_await log_.TruncateTo(offset);
   if (!truncated.ok() && !IsTransientDiskError(truncated)) co_return truncated;
-  // The disk can fail before or after the records are removed, so the state machine is updated in either case. If
-  // the records remain, the next fetch response requests the same truncation again.
+  // The disk can fail before or after the records are removed, so the state machine is updated in either
+  // case. If the records remain, the next fetch response requests the same truncation again.
   fetched->append_failed = !truncated.ok();
   if (!truncated.ok()) LogDiskFull(truncated);
   Enqueue(raft::Truncated{}, queue);

@@ -2,7 +2,8 @@
 // (KIP-595, KIP-630, KIP-853, KIP-996, KIP-1166). The functions are pure.
 //
 // FromWire() returns nullopt if a message is malformed, if it is not about the metadata partition, or if it
-// is a response with a top-level error. The results own their strings.
+// is a response with a top-level error. The FetchSnapshot overloads are an exception: they require exactly
+// one partition, but do not check its topic name or index. The results own their strings.
 #pragma once
 
 #include <optional>
@@ -30,8 +31,8 @@ namespace dohle::metadata {
 
 inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 
-// These two functions are the only conversions between raft's errors and Kafka's error codes. A code without a
-// counterpart becomes kUnknownServerError.
+// These two functions are the only conversions between raft's errors and Kafka's error codes. A code without
+// a counterpart becomes kUnknownServerError.
 int16_t ErrorCodeOf(raft::RaftError error);
 raft::RaftError RaftErrorOf(int16_t code);
 
@@ -108,8 +109,8 @@ kafka::RemoveRaftVoterRequest RemovalToWire(const raft::ReplicaKey& voter, const
 kafka::UpdateRaftVoterRequest ToWire(const raft::Voter& voter, LeaderEpoch epoch, const QuorumNames& names);
 std::optional<raft::Voter> FromWire(const kafka::UpdateRaftVoterRequest& request, const QuorumNames& names);
 
-// Checks the cluster ID of `request` and converts it into `*parsed`. Returns the top-level error with which the
-// request must be refused, or kNone.
+// Checks the cluster ID of `request` and converts it into `*parsed`. Returns the top-level error with which
+// the request must be refused, or kNone.
 template <typename WireRequest, typename Request>
 raft::RaftError ParseRequest(const WireRequest& request, const QuorumNames& names, Request* parsed) {
   if (!names.IsOwnCluster(request.cluster_id)) return raft::RaftError::kInconsistentClusterId;
