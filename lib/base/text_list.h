@@ -14,7 +14,9 @@ std::vector<std::string_view> NonEmptyParts(std::string_view text, char separato
 // Returns `text` without leading and trailing spaces and tabs.
 std::string_view Trimmed(std::string_view text);
 
-// Returns the comma-separated `list` with those elements of `items` appended that it does not yet contain.
+// Returns `list` with those elements of `items` appended that it does not yet contain. In this function and
+// the next, both arguments are comma-separated lists. Empty elements are dropped, and elements are compared
+// without trimming.
 std::string ListWith(std::string_view list, std::string_view items);
 // Returns `list` without the first occurrence of each element of `items`.
 std::string ListWithout(std::string_view list, std::string_view items);

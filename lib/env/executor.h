@@ -45,7 +45,8 @@ class Executor {
 
   // Runs `work` on this executor no earlier than `delay` from now. Must be called on this executor's thread.
   virtual TimerId RunAfter(absl::Duration delay, absl::AnyInvocable<void()> work) = 0;
-  // Cancels a timer. Does nothing if the timer has already run. Must be called on this executor's thread.
+  // Cancels a timer. Does nothing if the timer has already run or been cancelled, or if `timer` is kNoTimer.
+  // Must be called on this executor's thread.
   virtual void Cancel(TimerId timer) = 0;
 
   virtual const Clock& clock() const = 0;

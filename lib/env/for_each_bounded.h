@@ -3,8 +3,8 @@
 //
 //   co_await env::ForEachBounded(topics.size(), 16, [&](size_t i) { return WriteStatus(topics[i]); });
 //
-// `work` must be a plain function that returns a Task<void>, not a coroutine. All tasks run on the caller's
-// executor.
+// `work` returns a Task<void>. As in the example, it should call a coroutine instead of being one, because a
+// lambda that is a coroutine must not capture anything (see task.h). All tasks run on the caller's executor.
 #pragma once
 
 #include <algorithm>

@@ -38,7 +38,8 @@ class RateLimit {
   // prepares a new window. Otherwise returns 0.
   int64_t EndWindowIfDue(env::MonotonicTime now);
 
-  // Counts one line, and returns whether it may be written. The first line starts the window.
+  // Counts one line, and returns whether it may be written. The first line starts the window. Call
+  // EndWindowIfDue() first, because this method never ends a window.
   bool Admit(env::MonotonicTime now);
 
  private:

@@ -42,9 +42,14 @@ struct IoResult {
 // reading and one for writing at a time.
 class Connection {
  public:
+  // A connection must not be destroyed while a coroutine waits on it. Call Close() and let the waiters resume
+  // first.
   virtual ~Connection() = default;  // Closes the connection.
 
+  // Reads up to `n` bytes without waiting. After kWouldBlock, await Readable and try again.
   virtual IoResult TryRead(char* buffer, size_t n) = 0;
+  // Writes a prefix of the concatenation of `parts` without waiting, and returns the size of that prefix.
+  // After kWouldBlock, await Writable and try again.
   virtual IoResult TryWrite(std::span<const std::string_view> parts) = 0;
   // Sends the part of `slice` that follows its first `done` bytes, without copying if the transport supports
   // that. Returns kFailed if the file ends before the slice does.
@@ -55,6 +60,8 @@ class Connection {
   virtual void WhenWritable(std::coroutine_handle<> waiter) = 0;
   // Closes the connection and wakes both waiters. All later operations fail. Safe to call more than once.
   virtual void Close() = 0;
+  // Returns whether this side has closed the connection. If the peer closes it, only reads and writes report
+  // that.
   virtual bool closed() const = 0;
 
   // Sets the sizes of the send and receive buffers. The value -1 leaves a size unchanged. Implementations may
@@ -85,6 +92,8 @@ struct Writable {
 Task<StatusOr<size_t>> ReadSome(Connection& connection, char* buffer, size_t n);
 // Reads exactly `n` bytes. Returns kUnavailable if the stream ends earlier.
 Task<Status> ReadExactly(Connection& connection, char* buffer, size_t n);
+// Writes all of `data`, which must stay valid until the task has finished. None of these three functions has
+// a timeout. Closing the connection makes them fail.
 Task<Status> WriteAll(Connection& connection, std::string_view data);
 
 // Accepts connections until it is stopped or destroyed.
@@ -104,7 +113,8 @@ class Transport {
  public:
   virtual ~Transport() = default;
   // Binds and listens before it returns. Accepted connections are distributed over `executors`. The objects
-  // that `handler` refers to must outlive the Listener.
+  // that `handler` refers to must outlive the Listener. `executors` must not be empty. Returns
+  // kFailedPrecondition if the port is in use.
   virtual StatusOr<std::unique_ptr<Listener>> Listen(const Endpoint& endpoint,
                                                      std::span<Executor* const> executors,
                                                      AcceptHandler handler) = 0;

@@ -24,7 +24,8 @@ class ConnectionTable {
   using Page = std::shared_ptr<const HttpResponse>;
 
   struct Ticket {
-    // This is set when the page is ready or the connection has been evicted.
+    // This is set to true when the page is ready, and also when the connection has been evicted.
+    // Slot::page() distinguishes the two cases.
     std::shared_ptr<env::OneShot<bool>> ready;
     // Each route has at most one task that renders its pages. This is true if the route has none, and the
     // caller must then start it. While BeginRendering() returns true, the task renders a page and passes it

@@ -16,6 +16,8 @@ namespace dohle::http {
 
 struct HttpGetOptions {
   absl::Duration timeout = absl::Seconds(1);  // The limit for the whole request, including connecting.
+  // The limit also applies to a body that is passed to `on_body`. A buffered body may exceed it by up to 16
+  // KiB, because it shares its limit with the headers.
   size_t max_body_bytes = size_t{1} << 20;
   std::vector<std::pair<std::string, std::string>> headers;
   // If set, this function receives the body of a response with status 200, and the returned `body` is empty.
@@ -31,7 +33,8 @@ struct HttpClientResponse {
 
 // Sends a GET request for `target`, such as "/metrics?x=1". The caller must run on `executor`. Redirects are
 // not followed. Returns kUnavailable if the connection fails or the response is not valid HTTP,
-// kDeadlineExceeded after the timeout, and kResourceExhausted if the response is too large.
+// kDeadlineExceeded after the timeout, and kResourceExhausted if the response is too large. An HTTP error
+// status, such as 503, is returned as a normal response.
 env::Task<StatusOr<HttpClientResponse>> HttpGet(env::Transport& transport, env::Executor& executor,
                                                 env::Endpoint endpoint, std::string target,
                                                 HttpGetOptions options);

@@ -55,7 +55,8 @@ struct HttpLimits {
   absl::Duration request_timeout = absl::Seconds(10);
   // The maximum time between requests. Scrapes typically arrive every 15 to 60 seconds.
   absl::Duration idle_timeout = absl::Seconds(120);
-  // The maximum time to produce and send a response.
+  // The maximum time to produce and send a response. When it expires, the connection is closed, but a running
+  // handler is not cancelled.
   absl::Duration response_timeout = absl::Seconds(60);
   // If the expensive pages that are being sent take more memory, the readers of the oldest pages are closed.
   // The two newest pages are always kept.
@@ -64,9 +65,12 @@ struct HttpLimits {
 
 class HttpServer {
  public:
-  // Binds to `endpoint` and starts serving. Connections are distributed over `env.executors`.
+  // Binds to `endpoint` and starts serving. Connections are distributed over `env.executors`. Returns the
+  // error of Transport::Listen() if binding fails. The server itself responds with 404 to an unknown path,
+  // with 405 to other methods, and with 413 to a request that has a body.
   static StatusOr<std::unique_ptr<HttpServer>> Listen(env::Env& env, const env::Endpoint& endpoint,
                                                       std::vector<HttpRoute> routes, HttpLimits limits = {});
+  // Calls Stop(). It does not wait for open connections, which may still call the handlers afterwards.
   ~HttpServer();
 
   env::Endpoint local() const;

@@ -24,7 +24,8 @@ enum class Codec : int8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd =
 
 // Returns nullopt for an unknown id.
 std::optional<Codec> CodecFromId(int id);
-// Returns the codec's name, as it is written in the `compression.type` setting.
+// Returns "none", "gzip", "snappy", "lz4" or "zstd", as in a producer's `compression.type` setting. The topic
+// setting of that name uses "uncompressed" instead of "none".
 std::string_view Name(Codec codec);
 
 // Selects the default level of the codec. Other valid levels are 1 to 9 for gzip, 1 to 17 for lz4, and
@@ -52,6 +53,8 @@ class Decompressor {
  public:
   virtual ~Decompressor() = default;
 
+  // Creates a decompressor for `data`. Success does not mean that the data is valid, because Read() detects
+  // malformed input only when it reaches the fault.
   static absl::StatusOr<std::unique_ptr<Decompressor>> Open(Codec codec, std::string_view data,
                                                             size_t max_block_size);
 

@@ -23,7 +23,8 @@ class Compressor {
   class Stream;
 
   // `level` has the same meaning as for Compress(). Compression stops soon after the output has exceeded
-  // `max_output_bytes`.
+  // `max_output_bytes`. If the input is larger than kChunkBytes, the zstd level is limited to 19 to save
+  // memory.
   Compressor(Codec codec, int level, size_t max_output_bytes = SIZE_MAX);
   Compressor(Compressor&&) noexcept;
   Compressor& operator=(Compressor&&) noexcept;

@@ -25,8 +25,8 @@ namespace dohle::kafka {
 
 class Reader {
  public:
-  // The decoded arrays of one message may take kBaseMemoryLimit bytes plus kMemoryPerByte times the size of the
-  // buffer. That is enough for responses with millions of partitions.
+  // The decoded arrays of one message may take kBaseMemoryLimit bytes plus kMemoryPerByte times the size of
+  // the buffer. That is enough for responses with millions of partitions.
   static constexpr size_t kBaseMemoryLimit = size_t{16} << 20;
   static constexpr size_t kMemoryPerByte = 4;
 
@@ -39,7 +39,8 @@ class Reader {
   bool ok() const { return error_ == nullptr; }
   // Returns OK, or kInvalidArgument with the reason and the position of the first failure.
   absl::Status status() const;
-  // Marks the reader as failed. `error` must be a string literal. Only the first failure is recorded.
+  // Marks the reader as failed. `error` must be a string literal. Only the first failure is recorded. The
+  // rest of the buffer is skipped, so empty() does not imply success.
   void Fail(const char* error);
 
   bool empty() const { return cursor_ == end_; }
@@ -64,7 +65,8 @@ class Reader {
   void Skip(size_t size) { Raw(size); }
 
   // If `flexible` is true, lengths have the compact form (KIP-482). The Optional methods accept null if
-  // `nullable` is true. In all other cases, null is an error.
+  // `nullable` is true. In all other cases, null is an error. A string that is longer than 32,767 bytes is an
+  // error too.
   Text String(bool flexible);
   std::optional<Text> OptionalString(bool flexible, bool nullable);
   Text Bytes(bool flexible);
@@ -74,7 +76,8 @@ class Reader {
 
   // Reads the length of an array, and returns -1 if the array is null or the read fails. Each element takes
   // at least `min_element_size` bytes on the wire, which must be positive, and `element_memory` bytes when
-  // decoded.
+  // decoded. That memory also counts towards the calling thread's DecodeLimit (decode_limit.h), if there is
+  // one.
   int64_t ArrayLength(bool flexible, bool nullable, size_t min_element_size, size_t element_memory = 0);
   // Reads the marker byte of a nullable struct, and returns whether the struct is present.
   bool Present(bool nullable);

@@ -8,7 +8,8 @@
 namespace dohle::env {
 
 // Returns a status for the errno value `error` with the message "cannot <what> <subject>: <error text>". For
-// common errors, the message also suggests a remedy.
+// common errors, the message also suggests a remedy. An unrecognized value becomes kInternal. An I/O error
+// becomes kDataLoss and is marked with MarkDeviceFailure().
 Status ErrnoStatus(int error, std::string_view what, std::string_view subject);
 
 }  // namespace dohle::env

@@ -55,6 +55,7 @@ class EventLoop : public Executor {
   // Discards all pending work and timers, and destroys the suspended coroutines. Call it only after all loops
   // have been stopped.
   void DiscardPendingWork();
+  // Returns whether DiscardPendingWork() has been called. Stop() alone does not make the loop dead.
   bool dead() const { return dead_.load(std::memory_order_relaxed); }
 
   // The number of connections on this loop, which is used to balance new connections. Any thread may access

@@ -11,7 +11,8 @@ namespace dohle::env {
 
 class PosixConnection final : public Connection, private EventLoop::Handler {
  public:
-  // The caller must have incremented `loop.connections`. The destructor decrements it.
+  // The caller must have incremented `loop.connections`. The destructor decrements it. Must be called on the
+  // thread of `loop`. If the loop cannot watch `fd`, the connection starts out closed.
   PosixConnection(EventLoop& loop, UniqueFd fd, Endpoint peer);
   ~PosixConnection() override;
 

@@ -13,6 +13,7 @@ namespace dohle::env {
 class PosixListener : public Listener {
  public:
   // `loops` must not be empty. The first loop accepts the connections and distributes them over all loops.
+  // `fd` must be a non-blocking socket that is already listening. The loops must outlive this object.
   PosixListener(UniqueFd fd, Endpoint local, std::vector<EventLoop*> loops, AcceptHandler handler);
   ~PosixListener() override;
 

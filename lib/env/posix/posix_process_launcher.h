@@ -15,8 +15,8 @@ class PosixProcessLauncher : public ProcessLauncher {
   StatusOr<std::unique_ptr<Process>> Launch(Executor& executor, const ProcessSpec& spec) override;
 };
 
-// Implements CommandRunner (process.h). The program inherits standard error, and its output is limited to 1 MiB.
-// The function blocks, so call it from main() before a PosixEnv is started.
+// Implements CommandRunner (process.h). The program inherits standard error, and its output is limited to
+// 1 MiB. The function blocks, so call it from main() before a PosixEnv is started.
 StatusOr<std::string> RunAndCaptureOutput(const CommandSpec& command);
 
 // Returns the path of this process's executable, or an empty string if it is unavailable.

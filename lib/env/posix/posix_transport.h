@@ -19,7 +19,8 @@ class PosixTransport : public Transport {
 
   // Accepts on the first executor, and assigns each connection to the executor with the fewest connections.
   // If file descriptors run out, the listener logs a warning and pauses. Listener::Stop() does not wait for a
-  // handler that is already running, or for a connection that is being passed to another executor.
+  // handler that is already running, or for a connection that is being passed to another executor. Unlike
+  // Connect(), this method resolves a host name on the calling thread, so it may block.
   StatusOr<std::unique_ptr<Listener>> Listen(const Endpoint& endpoint, std::span<Executor* const> executors,
                                              AcceptHandler handler) override;
   Task<StatusOr<std::unique_ptr<Connection>>> Connect(Executor& executor, Endpoint endpoint,

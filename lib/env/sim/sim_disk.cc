@@ -125,7 +125,6 @@ Status SimDisk::Check(DiskOp op, const std::string& path, bool writes) {
   return OkStatus();
 }
 
-// Counts a matching operation, and returns whether it should fail.
 bool SimDisk::Takes(DiskFault& fault) {
   if (fault.skip > 0) {
     --fault.skip;

@@ -50,6 +50,8 @@ class SimDisk {
   ~SimDisk();
 
   // --- Methods for tests
+  // Sets the size of the disk. A write that does not fit fails with kResourceExhausted, and may leave part of
+  // its data in the file.
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
   uint64_t used_bytes() const { return *used_; }
   // Sets the probability that ReadAtIfCached() misses the page cache.
@@ -66,15 +68,17 @@ class SimDisk {
   void LoseUnsynced();
   // Makes all previous writes durable.
   void SyncAll();
-  // Replaces the disk with an empty one and removes all faults. The node must be down.
+  // Replaces the disk with an empty one of the default capacity, and removes all faults. The node must be
+  // down.
   void Replace();
 
   // --- Methods for SimFileSystem
   // Returns the error that an installed fault causes for `op`, or OK. `writes` states whether the operation
-  // fails on a read-only file system.
+  // fails on a read-only file system. Each call counts towards the `skip` and `times` of the matching faults.
   Status Check(DiskOp op, const std::string& path, bool writes);
   // Returns whether this write to `path` should be misdirected.
   bool Misdirects(const std::string& path);
+  // Decides randomly whether a read misses the page cache.
   bool ReadIsCold();
   StatusOr<std::shared_ptr<SimInode>> Find(const std::string& path);
   StatusOr<std::shared_ptr<SimInode>> Open(const std::string& path, OpenMode mode, int64_t now_ms);
@@ -93,6 +97,7 @@ class SimDisk {
   StatusOr<Place> Locate(const std::string& path);
   std::shared_ptr<SimInode> NewInode(bool is_directory, int64_t now_ms);
   std::vector<std::shared_ptr<SimInode>> AllInodes();
+  // Counts an operation that matches `fault`, and returns whether the operation should fail.
   static bool Takes(DiskFault& fault);
   void WriteMisdirected(std::string_view data);
 

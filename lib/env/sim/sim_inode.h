@@ -55,11 +55,14 @@ class SimInode {
     std::shared_ptr<SimInode> with;
     size_t with_change = 0;
   };
+  // Applies `change` to the current entries, and records it as not yet durable.
   void Apply(Change change);
+  // Returns the number of changes that were ever applied to this directory, whether synced or not.
   size_t changes() const { return first_change_ + changes_.size(); }
 
   // Simulate a power failure. ChooseSurvivors() randomly decides which unsynced changes become durable, and
-  // RevertToDurableState() resets the current state to the durable state.
+  // RevertToDurableState() resets the current state to the durable state. Call ChooseSurvivors() on all
+  // inodes of the disk first, because a rename affects two directories.
   void ChooseSurvivors(Xoshiro& random);
   void RevertToDurableState();
 

@@ -30,6 +30,7 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   SimLink(SimNetwork& network, Endpoint client, Endpoint server);
 
   const Endpoint& endpoint(int side) const { return side == 0 ? client_ : server_; }
+  // Returns whether the link connects the hosts `a` and `b`, in either direction.
   bool Joins(const std::string& a, const std::string& b) const;
 
   // Registers the object that is notified about changes on `side`.
@@ -47,8 +48,10 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   // Makes both ends fail immediately.
   void Break();
 
+  // Implement Connection::TryRead() and Connection::TryWrite() for `side`.
   IoResult Read(int side, char* buffer, size_t n);
   IoResult Write(int side, std::span<const std::string_view> parts);
+  // Return whether Read() or Write() would return anything other than kWouldBlock, including a failure.
   bool Readable(int side) const;
   bool Writable(int side) const;
 
@@ -83,6 +86,7 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   void Arrive(int from);
   void Acknowledge(int side, size_t bytes);
   void Fail(int side);
+  // Notifies the SimEnd that is attached to `side` itself, not the one on the opposite side.
   void NotifyPeer(int side);
   End& end(int side) { return ends_[static_cast<size_t>(side)]; }
   // Returns the direction in which `side` writes.

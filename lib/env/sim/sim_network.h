@@ -37,6 +37,7 @@ class SimNetwork {
   explicit SimNetwork(SimScheduler& scheduler) : scheduler_(scheduler), random_(scheduler.random().Next()) {}
 
   // --- Methods for tests. A host has the name of its node.
+  // Sets the range of the one-way delay of all messages.
   void SetDelay(absl::Duration min_delay, absl::Duration max_delay);
   // Sets the probability that a message is lost once, which delays it by a 200 ms retransmission.
   void set_loss_chance(double chance) { loss_chance_ = chance; }
@@ -53,7 +54,8 @@ class SimNetwork {
   using Tap = std::function<void(uint64_t connection, const Endpoint& from, const Endpoint& to,
                                  std::string_view bytes)>;
   void SetTap(Tap tap) { tap_ = std::move(tap); }
-  // Opens a new connection to `to` and sends `bytes` on it. The responses are never read.
+  // Opens a new connection to `to` and sends `bytes` on it. The responses are never read. The connection is
+  // closed after one second, and the tap does not see it. Does nothing if no process listens on `to`.
   void InjectBytes(const std::string& from, const Endpoint& to, std::string bytes);
   // Resets all connections between the two hosts, so that both ends fail.
   void ResetConnections(const std::string& a, const std::string& b);
@@ -69,6 +71,8 @@ class SimNetwork {
   // Returns how many of `n` bytes one read or write transfers, between 1 and `n`.
   size_t Piece(size_t n);
 
+  // Registers `host` if it is new, and sets its state. A host that goes down loses its bound ports, and does
+  // not respond to connection attempts.
   void SetHostUp(const std::string& host, bool up);
   bool IsHost(const std::string& host) const { return hosts_.contains(host); }
   bool IsUp(const std::string& host) const;

@@ -30,7 +30,8 @@ class SimScheduler {
   void Remove(SimExecutor* executor);
 
   // Runs one piece of work, and first advances the time if none is ready. Returns false if no work is due by
-  // `limit`.
+  // `limit`. The time does not advance in that case. Aborts after 20 million steps at the same time, because
+  // that indicates a busy loop.
   bool Step(MonotonicTime limit);
   // Runs all work that is due by `limit`, and then advances the time to `limit`.
   void RunUntil(MonotonicTime limit);

@@ -26,6 +26,8 @@ class SimTransport : public Transport {
   // Accepted connections are assigned to `executors` round-robin.
   StatusOr<std::unique_ptr<Listener>> Listen(const Endpoint& endpoint, std::span<Executor* const> executors,
                                              AcceptHandler handler) override;
+  // Returns kUnavailable if the host is unknown or refuses the connection, and kDeadlineExceeded if the host
+  // has no power or the route stays cut.
   Task<StatusOr<std::unique_ptr<Connection>>> Connect(Executor& executor, Endpoint endpoint,
                                                       absl::Duration timeout) override;
 

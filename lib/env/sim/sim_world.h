@@ -48,6 +48,7 @@ class SimNode {
   // of this incarnation from the disk and the network. Call it from the test or from SimWorld::After(), never
   // on an executor.
   void Crash(CrashKind crash_kind);
+  // Starts a new incarnation with a new Env and the same disk. The node must have crashed.
   void Restart();
 
   SimDisk& disk() { return disk_; }
@@ -80,7 +81,7 @@ class SimWorld {
   ~SimWorld();
 
   uint64_t seed() const { return seed_; }
-  // Adds a running node whose host name is `name`.
+  // Adds a running node whose host name is `name`. The name must be unique. The world owns the node.
   SimNode& AddNode(const std::string& name, int executors = 1);
   SimNetwork& network() { return network_; }
 
@@ -88,7 +89,8 @@ class SimWorld {
   void RunFor(absl::Duration duration) { scheduler_.RunUntil(now() + duration); }
   // Runs until no work or timer is pending. Returns false if that does not happen within `limit`.
   bool RunUntilIdle(absl::Duration limit = absl::Hours(1));
-  // Runs until `done` returns true. Returns false if that does not happen within `limit`.
+  // Runs until `done` returns true. Returns false if that does not happen within `limit`. In both this method
+  // and RunUntilIdle(), the time stops at the last piece of work that ran, and does not advance to the limit.
   bool RunUntil(const std::function<bool()>& done, absl::Duration limit = absl::Hours(1));
   // Runs `work` after `delay`, outside of any node. Use it to crash nodes or partition the network during a
   // run.

@@ -73,7 +73,7 @@ struct ConfigChange {
 struct VoterEndpoint {
   NodeId id = kNoNode;
   DirectoryId directory;
-  std::string listener;
+  std::string listener;  // The name of the controller listener at `endpoint`.
   env::Endpoint endpoint;
 };
 
@@ -91,7 +91,9 @@ class ClusterAdmin {
   env::Task<StatusOr<ClusterDescription>> DescribeCluster();
   env::Task<StatusOr<QuorumDescription>> DescribeQuorum();
   env::Task<StatusOr<std::vector<OngoingReassignment>>> ListReassignments();
-  // Returns the effective value of `key` for each topic, including defaults, in the order of `topics`.
+  // Returns the effective value of `key` for each topic, including defaults, in the order of `topics`. The
+  // topics must be distinct. A null value is returned as an empty string, and a key that the broker does not
+  // report yields kUnavailable.
   env::Task<std::vector<StatusOr<std::string>>> DescribeTopicConfig(std::vector<std::string> topics,
                                                                     std::string key);
 

@@ -53,7 +53,10 @@ struct Route {
   // Prefers the broker that the metadata names as the controller, and falls back to any other broker. With
   // KRaft, every broker forwards such requests to the active controller.
   static Route Controller() { return {.kind = Kind::kController}; }
+  // Selects only this broker. The call fails with kUnavailable if the refreshed metadata does not list it.
   static Route Broker(NodeId id) { return {.kind = Kind::kBroker, .broker = id}; }
+  // Selects the group's coordinator, which is cached. Call() does not notice that the coordinator has moved,
+  // so the caller must use ForgetCoordinator().
   static Route Coordinator(std::string group) {
     return {.kind = Kind::kCoordinator, .broker = kNoNode, .group = std::move(group)};
   }

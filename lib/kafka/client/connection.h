@@ -32,6 +32,7 @@ struct ConnectionOptions {
   // If a response takes longer, its request fails. The connection is closed too, because the response might
   // still arrive.
   absl::Duration request_timeout = absl::Seconds(30);
+  // A larger response closes the connection, and all requests in flight fail with kInvalidArgument.
   size_t max_response_bytes = size_t{64} << 20;
 };
 
@@ -49,6 +50,8 @@ class BrokerConnection {
   // kDeadlineExceeded after a timeout. In both cases the connection is closed, and the broker may or may not
   // have processed the request. Returns kInvalidArgument if the response is malformed.
   template <typename Response, typename Request>
+  // Once the connection is closed, all later calls return the error that closed it. `version` must be within
+  // Request::kVersions.
   env::Task<StatusOr<DecodedResponse<Response>>> Call(Request request, int16_t version) {
     return AwaitResponse<Response>(CallRaw(AnyRequest(std::move(request)), version));
   }

@@ -12,7 +12,9 @@
 
 namespace dohle::kafka::client {
 
-// Returns OK for the code 0. Retriable errors without a more specific status code become kUnavailable.
+// Returns OK for the code 0. Retriable errors without a more specific status code become kUnavailable. Other
+// errors without one become kFailedPrecondition. Some retriable errors have a specific code, such as
+// kNotFound for UNKNOWN_TOPIC_OR_PARTITION, so use KafkaError() to decide whether to retry.
 Status StatusFromKafka(int16_t code, std::string_view message = {});
 
 // Returns the Kafka error that `status` was created from, or nullopt if it has another origin.

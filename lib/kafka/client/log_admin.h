@@ -13,6 +13,7 @@ namespace dohle::kafka::client {
 struct PartitionWithLeader {
   std::string topic;
   int32_t partition = 0;
+  // The broker that receives the request. With kNoNode, the result for the partition is kUnavailable.
   NodeId leader = kNoNode;
 };
 

@@ -10,7 +10,8 @@ namespace dohle::kafka::client {
 
 // Adds the topics of a ConsumerProtocolSubscription and of a ConsumerProtocolAssignment to `topics`. Each
 // starts with its version, and any version is accepted. Empty or malformed input adds nothing beyond the
-// topics that precede the fault. The function is pure.
+// topics that precede the fault. The function is pure. A topic of the assignment is added only if at least
+// one of its partitions is assigned.
 void AddMemberTopics(std::string_view subscription, std::string_view assignment,
                      std::set<std::string, std::less<>>* topics);
 

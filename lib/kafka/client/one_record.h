@@ -12,12 +12,15 @@
 
 namespace dohle::kafka::client {
 
-// Appends one record with acks=all, and returns its offset.
+// Appends one record with acks=all, and returns its offset. `timeout_ms` limits how long the leader waits for
+// the replicas. In both functions, it should be shorter than the client's request timeout, which limits the
+// wait for the response.
 env::Task<StatusOr<int64_t>> ProduceOne(ClusterClient& client, NodeId leader, TopicPartition partition,
                                         std::string value, int64_t timestamp_ms, int32_t timeout_ms);
 
 // Returns the value of the record at `offset`. Returns kNotFound if no such record becomes visible to
-// consumers within `timeout_ms`.
+// consumers within `timeout_ms`. An offset outside the log fails with Kafka's OFFSET_OUT_OF_RANGE instead. A
+// null value is returned as an empty string.
 env::Task<StatusOr<std::string>> FetchOne(ClusterClient& client, NodeId leader, TopicPartition partition,
                                           int64_t offset, int32_t timeout_ms);
 

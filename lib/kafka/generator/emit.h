@@ -30,11 +30,16 @@ using Messages = std::vector<Message>;
 Messages WithoutRemoved(Messages messages);
 
 // The functions below take all messages, sorted by name, and each returns the text of one file.
+
+// Return api_keys.h and api_keys.cc, which define ApiKey and the table of all APIs.
 std::string ApiKeysHeader(const Messages& messages);
 std::string ApiKeysSource(const Messages& messages);
+// Return metadata_record.h and metadata_record.cc, which define the variant of all metadata records.
 std::string MetadataRecordHeader(const Messages& messages);
 std::string MetadataRecordSource(const Messages& messages);
+// Returns printers.cc, which defines ToString() for every message.
 std::string PrintersSource(const Messages& messages);
+// Returns registry.cc, which defines AllMessages() from lib/kafka/message_registry.h.
 std::string RegistrySource(const Messages& messages);
 
 // Returns `text` with each placeholder replaced by its value. The placeholder for the name "KEY" is "@KEY@".

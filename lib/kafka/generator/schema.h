@@ -56,18 +56,19 @@ struct Struct {
 };
 
 struct Message {
-  std::string file;
-  std::string comment;
-  std::string kind;  // For example, "request", "response", "header" or "metadata_record".
-  std::optional<int> key;
+  std::string file;        // The path of the schema, for error messages.
+  std::string comment;     // The schema's first comment line, which is copied to the generated header.
+  std::string kind;        // For example, "request", "response", "header" or "metadata_record".
+  std::optional<int> key;  // The API key of a request or response, or the type of a record.
   std::string name;
-  Range versions;  // Empty for an API that was removed.
-  bool latest_unstable = false;
-  Range flexible;  // Empty if no version is flexible.
-  std::vector<std::string> listeners;
-  Struct body;                  // The top-level fields of the message.
-  std::vector<Struct> structs;  // The nested structs. Each one precedes the structs that use it.
+  Range versions;                      // Empty for an API that was removed.
+  bool latest_unstable = false;        // True if the highest version has not been released yet.
+  Range flexible;                      // Empty if no version is flexible.
+  std::vector<std::string> listeners;  // The listeners that accept a request: "broker" or "controller".
+  Struct body;                         // The top-level fields of the message.
+  std::vector<Struct> structs;         // The nested structs. Each one precedes the structs that use it.
 
+  // Returns the nested struct with this name. Prints an error and exits the process if there is none.
   const Struct& FindStruct(std::string_view struct_name) const;
 };
 

@@ -30,6 +30,7 @@ class LagMeter {
   //
   // All leaders are read concurrently. After `timeout`, the function returns the last known values for the
   // leaders that have not responded. Those reads continue in the background and keep `reader` alive.
+  // Later measurements skip such a leader until its reads have finished.
   env::Task<std::shared_ptr<const LagSnapshot>> Measure(std::shared_ptr<LogReader> reader,
                                                         std::vector<TopicLeaders> topics,
                                                         std::vector<ConsumerGroup> groups,

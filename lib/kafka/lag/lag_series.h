@@ -18,14 +18,14 @@ namespace dohle::kafka::lag {
 inline constexpr size_t kMaxPartitionSeries = 100'000;
 
 enum class LagSeries {
-  kCurrentOffset,
-  kCurrentOffsetSum,
-  kLag,
-  kLagSeconds,
-  kLagSum,
-  kMembers,
-  kStalePartitions,
-  kLeftOut,
+  kCurrentOffset,     // The committed offset, for each group and partition that has one.
+  kCurrentOffsetSum,  // The sum of the committed offsets, for each group and topic.
+  kLag,               // The number of unread records, for each group and partition.
+  kLagSeconds,        // The age of the oldest unread record, for each group and partition.
+  kLagSum,            // The number of unread records, for each group and topic.
+  kMembers,           // The number of members, for each group.
+  kStalePartitions,   // The number of partitions whose lag is stale, for each group and topic.
+  kLeftOut,           // One sample with the number of pairs of group and partition that have no series.
 };
 
 // A metric family. All of these families are gauges.
@@ -42,7 +42,9 @@ using SampleLabels = std::vector<std::pair<std::string_view, std::string_view>>;
 using SampleVisitor = std::function<void(const SampleLabels& labels, double value)>;
 
 // Calls `visit` for each sample of `series`. The labels of each sample start with `common_labels`. An unknown
-// lag is NaN, so that a sum which includes it is NaN as well and is not silently too small.
+// lag is NaN, so that a sum which includes it is NaN as well and is not silently too small. A group has no
+// samples at all if its id is longer than 512 bytes or is not valid UTF-8. Samples are also omitted once the
+// labels of the family reach about 16 MiB.
 void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels common_labels,
                   const SampleVisitor& visit);
 
