@@ -43,9 +43,12 @@ class ClusterController {
   // The objects that `dependencies` refers to must outlive the controller.
   explicit ClusterController(Dependencies dependencies);
 
-  // Starts the informers, which run until `stop` is signalled. Nothing is reconciled before StartReconciling() is called.
+  // Starts the informers, which run until `stop` is signalled. Nothing is reconciled before
+  // StartReconciling() is called.
   void Watch(env::StopSignal& stop);
   // Starts to reconcile and enqueues every Cluster. Call it each time that this operator becomes the leader.
+  // Wait until synced() returns true, because a pass would treat the objects that are not cached yet as
+  // missing.
   void StartReconciling();
   // Stops accepting work and completes when all reconcile passes have ended. Call it after signalling the
   // StopSignal that was passed to Watch().

@@ -44,7 +44,8 @@ class ClusterObserver {
   ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version, TrafficFetcher fetch_traffic);
 
   // Observes `cluster`, which must outlive the result. It never fails, because a Kafka cluster that does not
-  // answer is a valid observation. Calls for one Cluster must not overlap.
+  // answer is a valid observation. It also runs the canary when a probe is due, which writes to the Kafka
+  // cluster. Calls for one Cluster must not overlap.
   env::Task<ClusterSnapshot> Observe(std::shared_ptr<const ClusterResource> cluster);
 
   // Discards the history of a Cluster that no longer exists.

@@ -1,5 +1,5 @@
-// Plans the next steps of one Cluster. It asks each concern for its steps, and plan/step_order.h orders them. The
-// planner performs no I/O. It only keeps the history that balancing and healing need.
+// Plans the next steps of one Cluster. It asks each concern for its steps, and plan/step_order.h orders them.
+// The planner performs no I/O. It only keeps the history that balancing and healing need.
 //
 // Use one ClusterPlanner for each Cluster. It is not thread-safe and must be used on one executor.
 #pragma once
@@ -37,8 +37,9 @@ class ClusterPlanner {
   };
   explicit ClusterPlanner(Dependencies dependencies) : dependencies_(dependencies) {}
 
-  // Sets the steps of `observed->observation`, and the other results of planning that appear in the status. The
-  // Cluster's spec must be valid.
+  // Sets the steps of `observed->observation`, and the other results of planning that appear in the status.
+  // The Cluster's spec must be valid. It also updates the permits in Dependencies::copies, which take effect
+  // before any step is executed.
   void Plan(ClusterSnapshot* observed);
 
  private:

@@ -1,5 +1,6 @@
 // Reconciles Cluster resources. Each pass observes Kubernetes and Kafka (cluster_observer.h), computes a plan
-// (cluster_planner.h), publishes it in the status, executes its steps (step_executor.h) and reports the result.
+// (cluster_planner.h), publishes it in the status, executes its steps (step_executor.h) and reports the
+// result.
 //
 // ClusterReconciler is not thread-safe. It must be used on one executor.
 #pragma once
@@ -35,7 +36,7 @@ namespace dohle::reconcile {
 // The interval at which an idle Cluster is reconciled, which bounds the age of the figures in its status. It
 // grows up to kMaxClusterResync with the number and size of the Clusters (see resync_interval.h).
 inline constexpr absl::Duration kClusterResync = absl::Seconds(10), kMaxClusterResync = absl::Seconds(30);
-// The interval while a change is in progress.
+// The interval while a change is in progress. A rolling restart is polled more often, down to every 200 ms.
 inline constexpr absl::Duration kClusterPoll = absl::Seconds(1);
 
 class ClusterReconciler {
@@ -59,7 +60,8 @@ class ClusterReconciler {
   explicit ClusterReconciler(Dependencies dependencies);
 
   // Runs one reconcile pass for the Cluster `name`. Returns the delay until the next pass, nullopt if the
-  // Cluster is gone or being deleted, or the error of a failed step. Passes for one Cluster must not overlap.
+  // Cluster is gone or being deleted, or the error of a failed step or status write. No step is executed if
+  // the plan cannot be published or spec.paused is set. Passes for one Cluster must not overlap.
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
   // Records that an informer has delivered a change of an owned object. `meta` is null if it was deleted.
   void OnObjectChanged(const k8s::Resource& resource, const k8s::ObjectName& name,

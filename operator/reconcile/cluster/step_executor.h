@@ -35,10 +35,11 @@ class StepExecutor {
   };
   explicit StepExecutor(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  // Executes the runnable `steps` in order, and removes those that succeed. Kafka requests go to the broker at
-  // `bootstrap`. A restart whose permit is refused becomes a waiting step. Execution stops at any other failure
-  // unless CanContinueAfter() allows it to continue, and the result describes that failure. `steps` must
-  // outlive the task.
+  // Executes the runnable `steps` in order, and removes those that succeed. Kafka requests go to the broker
+  // at `bootstrap`. A restart whose permit is refused becomes a waiting step, which is not an error. Any
+  // other failure stops the execution and is returned, unless CanContinueAfter() tolerates it. A step with a
+  // tolerated failure also becomes a waiting step, and the first such failure is returned if no other failure
+  // stops the execution. `steps` must outlive the task.
   env::Task<Status> Execute(std::shared_ptr<const ClusterResource> cluster, std::string bootstrap,
                             PlannedSteps* steps);
 

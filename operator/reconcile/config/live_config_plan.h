@@ -23,7 +23,8 @@ struct LiveConfigPlan {
 };
 
 // Returns the changes that make the dynamic configuration match `desired`. `remembered` is the stored record,
-// and `observed` is the current configuration, or nullopt if it is unknown.
+// and `observed` is the current configuration, or nullopt if it is unknown. In that case there are no
+// changes, and no key is dropped from the record.
 //
 // A key that is no longer desired is reset only if it still has the value that the operator set. It is reset
 // to its value in `fallback`, which lists the keys that must always be set, or otherwise to Kafka's default.
@@ -38,7 +39,9 @@ ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObje
 
 // Writes the updated record into the ConfigMap in `desired`, and returns the steps that change the dynamic
 // configuration, if any. `more` holds temporary settings in addition to the spec, namely the replication
-// throttle. The throttle gets its own step, because the brokers may reject a value in the spec.
+// throttle. The throttle gets its own step, because the brokers may reject a value in the spec. A removed
+// log.retention.ms stays set until all Pods run with the desired log.retention.hours and
+// log.retention.minutes.
 std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const LiveObjects& live,
                                          const std::optional<ConfigValues>& observed,
                                          const ConfigValues& more, std::vector<DesiredObject>* desired);

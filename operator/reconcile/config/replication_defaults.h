@@ -30,7 +30,7 @@ struct ReplicationDefaultsInput {
   const LiveObjects& live;
   std::span<const PodState> pods;  // The brokers in the result of NodePods().
   const Topology* topology;        // Null if no broker answered.
-  int32_t brokers;                 // The number of brokers that the cluster has now.
+  int32_t brokers;                 // The number of broker members, including new and leaving ones.
   bool topics_await_copies;        // True if a Topic is about to start copying replicas.
   int64_t now_ms;                  // The wall clock time.
 };
@@ -44,8 +44,8 @@ struct ReplicationDefaultSteps {
   std::vector<PendingRestart> due_restarts;  // All other restarts.
 };
 
-// Plans step 2 and divides `restarts`. While steps 1 and 2 are incomplete, it delays the restarts of the ready
-// brokers that were started for a cluster of another size.
+// Plans step 2 and divides `restarts` into delayed and due ones. While steps 1 and 2 are incomplete, it
+// delays the restarts of the ready brokers that were started for a cluster of another size.
 ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& input,
                                                 std::vector<PendingRestart> restarts);
 

@@ -1,6 +1,6 @@
 // The canary, which checks whether a rolling restart affects clients. It sends one record through each
-// partition of a dedicated topic and reads the record back. The topic has one partition for each broker, up
-// to a limit of 100.
+// partition of a dedicated topic and reads the record back. The topic is created with one partition for each
+// broker, up to a limit of 100. A probe never adds partitions to an existing topic.
 #pragma once
 
 #include <cstdint>
@@ -35,8 +35,9 @@ std::vector<std::vector<NodeId>> AssignCanaryReplicas(
     size_t replicas);
 
 // Runs one probe. If the canary topic does not exist, this function only creates it for `brokers` brokers,
-// and the next call sends the first records. `kafka` and `clock` must outlive the returned task and must be
-// used on the same executor.
+// and the next call sends the first records. A produce or fetch request that takes longer than 2 seconds
+// fails the probe. No further partitions are probed after a failure. `kafka` and `clock` must outlive the
+// returned task and must be used on the same executor.
 env::Task<CanaryResult> RunCanaryProbe(KafkaClient& kafka, const env::Clock& clock, int32_t brokers);
 
 }  // namespace dohle::reconcile

@@ -57,7 +57,7 @@ struct AddVoter {
   DirectoryId directory;
   std::string host;  // The host of the node's controller listener.
   int32_t port = 0;
-  std::string listener;
+  std::string listener;  // The name of that listener.
 };
 struct RemoveVoter {
   NodeId id = kNoNode;

@@ -47,8 +47,9 @@ class KafkaAdminControl : public KafkaControl {
 // partition is not in `topics` are ignored.
 //
 // The caller must fetch `reassignments` before `topics`. A reassignment that completes between the two
-// requests is then recognized and ignored. In the opposite order, its temporary replicas would look
-// permanent. That can still happen for one observation if a reassignment starts between the two requests.
+// requests is then recognized and ignored if it removed a replica. One that only added replicas is reported
+// as in progress once more. In the opposite order, temporary replicas would look permanent. That can still
+// happen for one observation if a reassignment starts between the two requests.
 Topology TopologyOf(const kafka::client::ClusterDescription& cluster,
                     const std::vector<kafka::client::TopicDescription>& topics,
                     const std::vector<kafka::client::OngoingReassignment>& reassignments,

@@ -1,5 +1,6 @@
-// A cache with one client for each Kafka cluster that the operator talks to. A client is created on first
-// use. It is dropped after a minute without use, because brokers can come back under new addresses.
+// A cache with one client for each Kafka cluster that the operator talks to. A client is created on the first
+// use of its bootstrap string, so two different strings for one cluster get two clients. It is dropped after
+// a minute without use, because brokers can come back under new addresses.
 //
 // These classes are not thread-safe. They must be used on one executor.
 #pragma once

@@ -19,8 +19,9 @@ namespace dohle::reconcile {
 class KafkaControl {
  public:
   virtual ~KafkaControl() = default;
-  // Returns a snapshot of the cluster. Returns kUnavailable or kDeadlineExceeded if no broker responds. Sizes
-  // and rates that are not reported are marked as unknown and do not cause an error.
+  // Returns a snapshot of the cluster. Returns kUnavailable or kDeadlineExceeded if no broker responds.
+  // Returns the error of the request if the brokers, reassignments, topics or quorum cannot be described.
+  // Sizes and rates that are not reported are marked as unknown and do not cause an error.
   virtual env::Task<StatusOr<Topology>> Observe(std::string bootstrap) = 0;
   // Executes `action` and returns the cluster's error if it fails. A partially applied action is not rolled
   // back.

@@ -49,7 +49,9 @@ struct BrokerInfo {
 struct TopicInfo {
   std::string name;
   TopicId id;
-  int32_t min_in_sync_replicas = 1;  // The effective value, whether it is set on the topic or inherited.
+  // The effective value, whether it is set on the topic or inherited. It may come from a cache. It stays 1 if
+  // it could not be fetched, or if the cluster has only one broker.
+  int32_t min_in_sync_replicas = 1;
 };
 
 // The rates at which producers write to a partition and consumers read from it. Replication is not included.
@@ -68,7 +70,7 @@ struct PartitionInfo {
   Replicas in_sync;
   // The replicas that a reassignment is adding and removing. Both are empty if none is in progress.
   Replicas adding, removing;
-  int64_t bytes = 0;         // The size of the largest replica.
+  int64_t bytes = 0;         // The size of the largest replica, or 0 if no broker reported a size.
   int64_t copied_bytes = 0;  // The bytes that the replicas in `adding` have copied so far, added up.
   // TrafficHistory::Fill sets both. The steady traffic ignores spikes, and the recent traffic is the last
   // sample.
@@ -111,7 +113,8 @@ struct Topology {
   std::vector<BrokerInfo> brokers;  // All registered brokers, including fenced ones, sorted by ID.
   std::vector<TopicInfo> topics;
   std::vector<PartitionInfo> partitions;  // Sorted by topic and then by partition index.
-  // True while the steady traffic of some partition is still being measured. It is 0 until then.
+  // True while the steady traffic of some partition is still being measured. The steady traffic of such a
+  // partition is 0.
   bool traffic_pending = false;
   QuorumInfo quorum;
   // The cluster-wide dynamic broker configuration, or nullopt if unknown.

@@ -29,7 +29,8 @@ inline constexpr int64_t kCaughtUpMs = 10'000;
 size_t OtherVotersCaughtUp(const Topology& topology, NodeId id, int64_t limit_ms);
 
 // Returns why the quorum cannot spare node `id`, or "" if it can. If the node is a voter, the other caught-up
-// voters must form a majority. This holds for a fenced broker too, because the quorum may still need its vote.
+// voters must form a majority. This holds for a fenced broker too, because the quorum may still need its
+// vote. A quorum of one or two voters can never spare a voter.
 std::string RestartBlocker(const Topology& topology, NodeId id);
 // Returns the number of the broker's replicas, including those that a reassignment is adding or removing.
 int64_t ReplicasOn(const Topology& topology, NodeId id);

@@ -22,7 +22,8 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
 
 // Tightens the PodDisruptionBudget in `desired` while a partition is under-replicated, so that no ready
 // broker can be evicted. Otherwise a Node drain could take down more replicas. Replicas that a reassignment
-// is adding do not count as missing.
+// is adding do not count as missing. The budget of the dedicated controllers, and a budget whose minAvailable
+// is 0, are not changed.
 void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
                    std::vector<resources::DesiredObject>* desired);
 
@@ -30,9 +31,10 @@ void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
 // Pod does not exist.
 std::vector<PodState> NodePods(const ClusterResource& cluster, const Membership& membership,
                                const LiveObjects& live);
-// Returns the existing broker Pods, sorted by ID.
+// Returns the brokers among the result of LivePods().
 std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live);
-// Returns the existing Pods of brokers and dedicated controllers.
+// Returns the existing Pods of brokers and dedicated controllers, sorted by ID. It considers only the members
+// that ComputeMembership() finds without a topology, and omits the Pods of other nodes.
 std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects& live);
 
 // Returns the addresses at which clients reach each listener, as far as they are known.

@@ -200,7 +200,8 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
                                      AllBrokersReadyExcept(member.id, cluster, live, membership), topology)
                                : NextRemoval(member, membership.IsLeaving(member.id), has_pod, topology);
     const bool stops = member.removal == Removal::kStopping || member.removal == Removal::kDone;
-    // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a vote.
+    // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a
+    // vote.
     DOHLE_CHECK(!stops || membership.NeedsDrain(member.id));
     DOHLE_CHECK(!stops || replacing || topology == nullptr || IsRemovable(*topology, NodeId(member.id)));
     // The claims of a removed broker may be deleted in this pass.
@@ -243,7 +244,8 @@ std::optional<Member> DepartingController(Member member, const Topology* topolog
   return member;
 }
 
-// Appends the dedicated controllers to `membership`, and decides whether its brokers have the controller role.
+// Appends the dedicated controllers to `membership`, and decides whether its brokers have the controller
+// role.
 void AddControllers(const ClusterResource& cluster, const LiveObjects& live, const ClaimState& claim_state,
                     const Topology* topology, Membership* membership) {
   Quorum& quorum = membership->quorum;

@@ -2,9 +2,9 @@
 // form. The result follows the spec as far as the existing data and its use allow. All functions are pure.
 //
 // A broker exists if a claim carries its ID, unless the claim is marked as removed. A registered broker that
-// holds replicas exists even without claims, if its ID is below kFirstControllerId. New brokers get the
-// lowest free IDs. When scaling in, the brokers in the Cluster's annotation dohle.dev/remove-brokers are
-// removed first, and then those with the highest IDs.
+// holds replicas exists even without claims, if its ID is below api::kMaxBrokers. New brokers get the lowest
+// free IDs. When scaling in, the brokers in the Cluster's annotation dohle.dev/remove-brokers are removed
+// first, and then those with the highest IDs.
 //
 // The progress of a removal is stored in the claims' removal annotation (resources/member.h). It therefore
 // continues after a restart of the operator, and it is undone if the broker is wanted again. The transitions
@@ -15,9 +15,9 @@
 // - stopping -> draining: The removal was cancelled, or the broker has received a replica after all.
 // - draining -> none: The removal was cancelled, and the broker accepts replicas again.
 //
-// Dedicated controllers are numbered consecutively from kFirstControllerId, and those with the highest IDs are
-// removed first. They hold no replicas, so they go from none to done as soon as they are no longer voters (see
-// voters.h).
+// Dedicated controllers are numbered consecutively from kFirstControllerId, and those with the highest IDs
+// are removed first. They hold no replicas, so they go from none to done as soon as they are no longer voters
+// (see voters.h).
 //
 // A running Cluster can switch to dedicated controllers. The controllers start, catch up and become voters,
 // and the brokers leave the quorum. Once no broker is a voter, the claims record the new mode, which triggers
@@ -68,7 +68,8 @@ struct Membership {
   // Returns true if the member `id` is being removed.
   bool IsLeaving(int32_t id) const;
   bool IsReplacingVolumes(int32_t id) const { return replacement(resources::RoleOf(id)).node == id; }
-  // Returns true if the member must give up its replicas and its vote, for its removal or to replace its volumes.
+  // Returns true if the member must give up its replicas and its vote, for its removal or to replace its
+  // volumes.
   bool NeedsDrain(int32_t id) const { return IsLeaving(id) || IsReplacingVolumes(id); }
 };
 

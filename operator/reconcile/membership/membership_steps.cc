@@ -175,8 +175,8 @@ PlannedStep StopStep(const ClusterResource& cluster, const Membership& membershi
   if (std::ranges::count(membership.fenced, member.id) > 0 && (broker || !cluster.spec.hibernated)) {
     reason = fmt::format("the annotation {} lists this node", resources::kFenceAnnotation);
     if (!broker) {
-      // The controller is still a voter, so the others must form a majority. The active controller makes the final
-      // check.
+      // The controller is still a voter, so the others must form a majority. The active controller makes the
+      // final check.
       needs_permit = true;
       step.description.blocked_by = topology == nullptr
                                         ? "no broker answers, so the operator cannot check the quorum"
@@ -202,8 +202,9 @@ PlannedStep StopStep(const ClusterResource& cluster, const Membership& membershi
   return step;
 }
 
-// Returns the nodes whose removal is complete. For a broker, that is known only in the pass that completes it. A
-// controller records it on its claim first, and is no longer a member afterwards.
+// Returns the nodes whose removal is complete. For a broker, that is known only in the pass that completes
+// it. For a controller, the operator first records it on the claim, and the controller is no longer a member
+// afterwards.
 std::vector<int32_t> RemovedNodes(const ClusterResource& cluster, const Membership& membership,
                                   const LiveObjects& live) {
   std::vector<int32_t> removed;

@@ -1,7 +1,7 @@
-// Plans the steps that make a Cluster follow its membership: cordoning the brokers that are drained, changing the
-// voters of the quorum, stopping and unregistering nodes, and deleting their claims. balancing/balance_steps.h
-// drains the brokers. In all functions, `topology` is null if the cluster could not be observed. The functions
-// are pure.
+// Plans the steps that make a Cluster follow its membership: cordoning the brokers that are drained, changing
+// the voters of the quorum, stopping and unregistering nodes, and deleting their claims.
+// balancing/balance_steps.h drains the brokers. In all functions, `topology` is null if the cluster could not
+// be observed. The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -19,15 +19,18 @@
 
 namespace dohle::reconcile {
 
-// Returns the Kafka requests, in order. `pods` is the result of NodePods(). The result is empty without a
-// topology, if the Cluster is hibernated, or if it is a standalone broker of an older operator. The voters of a
-// static quorum are never changed.
+// Returns the steps that cordon or uncordon brokers, change one voter and unregister removed brokers, in that
+// order. Every serving broker that is not being drained is uncordoned, even if another tool cordoned it.
+// `pods` is the result of NodePods(). The result is empty without a topology, if the Cluster is hibernated,
+// or if it is a standalone broker of an older operator. The voters of a static quorum are never changed.
 PlannedSteps PlanScale(const ClusterResource& cluster, const Membership& membership,
                        std::span<const PodState> pods, const Topology* topology,
                        resources::Addressing addressing);
 
-// Returns the steps that delete the Pods of the members that should not run. A node that the cluster may still
-// depend on needs a restart permit. `now_ms` is the wall-clock time.
+// Returns the steps that delete the Pods of the members that should not run. Two kinds of stop need a restart
+// permit: that of a controller in the fence annotation, and that of a serving broker whose volumes are being
+// replaced. A broker in the fence annotation and the nodes of a hibernated Cluster stop without one, even if
+// partitions go offline. `now_ms` is the wall-clock time.
 PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
                        const Topology* topology, int64_t now_ms);
 
@@ -38,8 +41,9 @@ PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& 
 // Explains the removal state of each member, by ID, for the steps that record that state on its claims.
 std::map<int32_t, std::string> RemovalReasons(const Membership& membership);
 
-// Return a blocked step for each request about the number of brokers, or about dedicated controllers, that the
-// operator refuses.
+// These return a blocked step for each request that the operator refuses. RefusedScaling() covers
+// spec.brokers. RefusedControllers() covers spec.dedicatedControllers and the controllers in the fence
+// annotation.
 PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& membership);
 PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership);
 

@@ -21,7 +21,8 @@ void ReadAnnotations(const OwnedObject& pod, RackFinding& finding) {
   finding.started_without_rack = finding.rack.empty();
 }
 
-// Returns false if the rack cannot be determined at the moment.
+// Sets the rack or the problem in `finding` from `node`. Returns false if the rack cannot be determined at
+// the moment.
 bool ReadNode(const StatusOr<Json>& node, const std::string& label, RackFinding& finding) {
   if (absl::IsPermissionDenied(node.status())) {
     finding.problem =

@@ -27,8 +27,9 @@ struct RackFinding {
 };
 using RackFindings = std::map<std::string, RackFinding>;  // Keyed by Pod name.
 
-// Returns the racks of the scheduled broker Pods. It reads a Node only for a Pod that has no rack yet. A new
-// Pod is omitted if its Node cannot be read at the moment. `client` must outlive the returned task.
+// Returns the racks of the scheduled broker Pods, or an empty map if the spec has no rack. It reads a Node
+// only for a Pod that has no rack yet. A new Pod is omitted if its Node cannot be read at the moment.
+// `client` must outlive the returned task.
 env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const ClusterResource> cluster,
                                   LiveObjects live);
 

@@ -1,5 +1,5 @@
-// Chooses the nodes that stay stopped at the user's request, because they are fenced or the Cluster is hibernated.
-// In both functions, `members` lists all nodes, sorted by ID. The functions are pure.
+// Chooses the nodes that stay stopped at the user's request, because they are fenced or the Cluster is
+// hibernated. In both functions, `members` lists all nodes, sorted by ID. The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -19,14 +19,14 @@ struct Fencing {
   std::string refusal;  // The reason why not all controllers in the annotation are stopped, or "".
 };
 
-// Returns the nodes that the fence annotation stops. Its value "*" means all brokers. The dedicated controllers
-// always keep a majority. If the annotation names too many of them, no further one is stopped.
+// Returns the nodes that the fence annotation stops. Its value "*" means all brokers. The dedicated
+// controllers always keep a majority. If the annotation names too many of them, no further one is stopped.
 Fencing ChooseFencedNodes(const ClusterResource& cluster, const LiveObjects& live,
                           std::span<const resources::Member> members);
 
-// Returns the nodes that must be stopped by now if spec.hibernated is set. They stop in an order that keeps the
-// quorum available for as many controlled shutdowns as possible. `topology` is null if the cluster could not be
-// observed, and all brokers stop at once in that case.
+// Returns the nodes that must be stopped by now if spec.hibernated is set. They stop in an order that keeps
+// the quorum available for as many controlled shutdowns as possible. `topology` is null if the cluster could
+// not be observed, and all brokers stop at once in that case.
 std::vector<int32_t> ChooseHibernatedNodes(const ClusterResource& cluster, const LiveObjects& live,
                                            std::span<const resources::Member> members,
                                            const Topology* topology);

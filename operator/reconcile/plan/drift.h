@@ -1,8 +1,8 @@
 // Detects drift between a desired Kubernetes object and the existing one.
 //
 // Server-side apply could detect it too, but would cost one request for each object in each reconcile pass.
-// Additions by the server or other managers, such as defaults, the status and extra list elements, are not
-// drift.
+// Additions by the server or other managers, such as defaults, the status and extra elements in a list of
+// named elements, are not drift.
 #pragma once
 
 #include <optional>
@@ -14,8 +14,9 @@ namespace dohle::reconcile {
 
 // Returns the path of the first field of `desired` that is missing from `live` or has another value, such as
 // "spec.ports[kafka].port". Returns nullopt if there is none. List elements are matched by `name`,
-// `mountPath`, `uid` or `key`, and otherwise by position. Quantities are compared by value, and an empty
-// field may be missing.
+// `mountPath`, `uid` or `key`, and otherwise by position. Lists that are matched by position must have the
+// same length. Any two strings that parse as quantities are compared by value. A field that is empty in
+// `desired` may be missing from `live`.
 std::optional<std::string> FirstDifference(const k8s::Json& desired, const k8s::Json& live);
 
 }  // namespace dohle::reconcile

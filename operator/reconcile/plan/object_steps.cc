@@ -117,15 +117,15 @@ class ObjectPlanner {
 
   void Change(const DesiredObject& desired, const OwnedObject& object) {
     auto path = FirstDifference(desired.body, *object.body);
-    // Extra fields are normally ignored. The exception is the owner reference of a claim that must outlive the
-    // Cluster.
+    // Extra fields are normally ignored. The exception is the owner reference of a claim that must outlive
+    // the Cluster.
     const std::string owners = "metadata.ownerReferences";
     if (!path && object.meta.ControlledBy(cluster_.meta.uid) && k8s::Find(desired.body, owners) == nullptr)
       path = owners;
     if (!path) return;
     PlannedStep& step = Apply(desired, UpdateReason(desired.resource, object, *path));
-    // Readiness does not wait for the PodDisruptionBudget, which follows the state of the replicas, or for the
-    // metadata of claims and Pods.
+    // Readiness does not wait for the PodDisruptionBudget, which follows the state of the replicas, or for
+    // the metadata of claims and Pods.
     const bool metadata_only =
         (desired.resource == k8s::kPersistentVolumeClaims || desired.resource == k8s::kPods) &&
         path->starts_with("metadata.");

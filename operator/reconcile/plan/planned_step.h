@@ -1,5 +1,5 @@
-// The steps that planners return and the reconciler executes. Each step has a reason and, if it cannot be taken
-// now, an explanation of its obstacle. status.plan shows the steps before they are taken.
+// The steps that planners return and the reconciler executes. Each step has a reason and, if it cannot be
+// taken now, an explanation of its obstacle. status.plan shows the steps before they are taken.
 //
 // The plan is recomputed in each reconcile pass, so it need not reach the final state. For example, a Pod
 // that is deleted now is recreated in a later pass, when the deletion has finished.
@@ -42,13 +42,13 @@ struct DeleteObject {
   std::optional<int64_t> grace_s;
 };
 
-// Deletes the Pod of a node that clients or the quorum may depend on. It also stops a node that needs a permit to
-// stop, such as a fenced controller. The Pod is not recreated in that case.
+// Deletes the Pod of a node that clients or the quorum may depend on. It also stops a node that needs a
+// permit to stop, such as a fenced controller. The Pod is not recreated in that case.
 struct RestartNode {
   NodeId node = kNoNode;
   DeleteObject pod;
-  // The Pod that will replace the deleted one, or null. The old Pod stays if Kubernetes rejects the new one in a
-  // dry run.
+  // The Pod that will replace the deleted one, or null. The old Pod stays if Kubernetes rejects the new one
+  // in a dry run.
   std::shared_ptr<const k8s::Json> replacement;
   // The request for a restart permit. It is sent first, and the Pod is not deleted if it is refused.
   std::optional<AlterConfigs> permit;
@@ -100,7 +100,7 @@ bool ChangesObject(const PlannedSteps& steps, const ObjectKey& key);
 // Returns true if the action of one of `steps` is a RestartNode, even if that step is not runnable.
 bool HasRestart(const PlannedSteps& steps);
 
-// Return a text such as "Pod/quickstart-broker-0" or "Cluster/quickstart" for api::PlanStep::object.
+// These return a text such as "Pod/quickstart-broker-0" or "Cluster/quickstart" for api::PlanStep::object.
 std::string ObjectText(const ObjectKey& key);
 std::string ObjectText(const ClusterResource& cluster);
 
@@ -117,8 +117,9 @@ struct PendingRestart {
 // Returns the runnable step for `restart`.
 PlannedStep RestartStep(PendingRestart restart);
 
-// Returns the request for a restart permit, with which the active controller confirms that `node` may stop (see
-// dohle.restart.permit.until.ms). `now_ms` is the wall-clock time.
+// Returns the request for a restart permit, with which the active controller confirms that `node` may stop
+// (see dohle.restart.permit.until.ms). `now_ms` is the wall-clock time. The permit lasts for the termination
+// grace period plus one minute, but for at most 14 minutes.
 AlterConfigs RestartPermit(NodeId node, const api::ClusterSpec& spec, int64_t now_ms);
 
 }  // namespace dohle::reconcile

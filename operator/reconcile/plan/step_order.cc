@@ -47,8 +47,8 @@ PlannedSteps WithoutRepeatedDeletions(PlannedSteps healing, const PlannedSteps& 
   return healing;
 }
 
-// Returns the `moves` that may run now. `paused` is true during a rolling restart, and `elects` is true if that
-// restart elects leaders itself.
+// Returns the `moves` that may run now. `paused` is true during a rolling restart, and `elects` is true if
+// that restart elects leaders itself.
 PlannedSteps AllowedMoves(PlannedSteps moves, bool paused, bool elects) {
   std::erase_if(moves, [&](const PlannedStep& step) {
     if (step.request<ElectPreferredLeaders>() != nullptr) return paused || elects;

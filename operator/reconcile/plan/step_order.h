@@ -1,8 +1,8 @@
 // Combines the steps of all concerns into the plan of a Cluster. This is the only code that decides the order
 // of the steps and resolves conflicts between concerns. The function is pure.
 //
-// The order matters in two ways. The reconciler stops at the first step that fails, and the status reports the
-// first step that is blocked.
+// The order matters in two ways. The reconciler stops at the first step that fails, unless CanContinueAfter()
+// tolerates the failure. The status reports the first step that is blocked.
 #pragma once
 
 #include <functional>
@@ -42,8 +42,8 @@ struct OrderContext {
 // Returns the plan. Conflicts are resolved by these rules:
 // - The growth of a claim replaces its update, and the stop of a node replaces the pruning of its Pod.
 // - Healing does not delete an object that another step deletes now.
-// - Replicas and leaders do not move during a rolling restart, unless a broker is being drained. Leaders are not
-//   elected twice.
+// - Reassignments and elections in `moves` are left out while `restarts` or `stops` contain a RestartNode,
+//   unless a broker is being drained. Elections in `moves` are also left out if `elections` is not empty.
 // - A step waits while an earlier write to its object is pending, and settings wait for their record.
 PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context);
 

@@ -1,4 +1,5 @@
-// Derives the replication factors of Kafka's internal topics from the number of brokers. All functions are pure.
+// Derives the replication factors of Kafka's internal topics from the number of brokers. All functions are
+// pure.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +22,8 @@ bool ReplicationFollowsBrokers(const api::ClusterSpec& spec, std::string_view to
 
 // Returns the replication factor that each internal topic must be changed to in a cluster of `brokers`
 // brokers, keyed by topic name. Topics that need no change are left out. A factor rises to the value in
-// spec.config, or to the default for that many brokers. It falls only when it exceeds `brokers`.
+// spec.config, or to the default for that many brokers. It falls only when it exceeds `brokers`, and no
+// result exceeds `brokers`.
 absl::flat_hash_map<std::string, int32_t> InternalReplicationFactors(const api::ClusterSpec& spec,
                                                                      const Topology& topology,
                                                                      int32_t brokers);

@@ -56,7 +56,8 @@ double LogRetentionMs(const resources::ConfigValues& values) {
   return kDefaultLogRetentionMs;
 }
 
-// A retention key that was added or changed is a request. One that was merely left in place is not.
+// Returns true if the earlier log retention must stay in effect, because `spec` would shorten it without
+// asking for that. Adding or changing a retention key counts as asking, but leaving one in place does not.
 bool KeepsLogRetention(const resources::ConfigValues& earlier, const api::ClusterSpec& spec) {
   const resources::ConfigValues stated(spec.config.begin(), spec.config.end());
   const auto is_requested = [&](const RetentionKey& key) {

@@ -1,6 +1,6 @@
 // The cached form of the Kubernetes objects that have the operator's label, and pure functions that look them
-// up. There are few such objects, so the informers keep them whole. An OwnedObject is not thread-safe, because
-// ReadPodState() caches its result in it.
+// up. There are few such objects, so the informers keep them whole. An OwnedObject is not thread-safe,
+// because ReadPodState() caches its result in it.
 #pragma once
 
 #include <cstdint>
@@ -52,8 +52,8 @@ inline bool HasPod(const ClusterResource& cluster, const LiveObjects& live, int3
   return FindPod(cluster, live, id) != nullptr;
 }
 
-// Return the ID of the node that a Pod or claim belongs to, or -1 if its labels name none or
-// ParseIds() rejects the ID.
+// These return the ID of the node that a Pod or claim belongs to. They return -1 if its labels name no node,
+// or name an ID that the operator could not have assigned to a node of that role.
 int32_t NodeOf(const k8s::ObjectMeta& meta);
 int32_t NodeOf(const DesiredObject& object);
 

@@ -18,8 +18,8 @@ namespace dohle::reconcile {
 // object.
 void ResolveSpec(const k8s::Json& earlier, ClusterResource* cluster);
 
-// Returns the value for `status.effective`. An invalid spec is not acted on, so it leaves the value
-// unchanged.
+// Returns the value for `status.effective`. If the spec is invalid, the operator does not act on it, and the
+// function returns the stored value.
 api::RawJson EffectiveSettings(const ClusterResource& cluster);
 
 }  // namespace dohle::reconcile

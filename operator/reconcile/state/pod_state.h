@@ -10,8 +10,10 @@
 
 namespace dohle::reconcile {
 
+// All times are wall-clock times in milliseconds since the Unix epoch.
 struct PodState {
   NodeId id = kNoNode;  // The ID of the broker or dedicated controller, from the Pod's label.
+  // `node` is the name of the Kubernetes Node, or "" if the Pod is not scheduled yet.
   std::string name, uid, node, pod_ip, host_ip;
   std::string image;       // The image that the operator requested for the broker container.
   std::string phase;       // Pending, Running, Succeeded, Failed or Unknown.
@@ -23,9 +25,9 @@ struct PodState {
   int64_t deletion_time_ms = 0;  // For a terminating Pod, its deletion deadline.
   int64_t ready_since_ms = 0;    // The time when the Ready condition last changed, or 0 if unknown.
   int64_t started_ms = 0;        // The time when the container started, or else when the Pod was created.
-  int64_t restarts = 0;
-  bool crash_looping = false;             // True if a container is in CrashLoopBackOff.
-  int64_t exit_code = 0;                  // The last exit code of the broker container.
+  int64_t restarts = 0;          // The sum over all containers, including sidecars and init containers.
+  bool crash_looping = false;    // True if a container is in CrashLoopBackOff.
+  int64_t exit_code = 0;         // The last exit code of the broker container.
   bool volume_affinity_conflict = false;  // True if the Pod cannot be scheduled because of its volumes.
   // The reason why the Pod will not become ready without help, as a CamelCase reason and a message. Both are
   // "" if no problem is known.

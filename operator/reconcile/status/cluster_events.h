@@ -25,8 +25,8 @@ struct ClusterEvent {
 // Remembers what has been reported about one Cluster. Not thread-safe.
 class ClusterEventFilter {
  public:
-  // Returns the events for the Cluster's new `status`. `operation` is the operation in progress, and `now_ms`
-  // is a monotonic time.
+  // Returns the events for the Cluster's new `status`, which must have the conditions Ready, Progressing and
+  // Degraded. `operation` is the operation in progress, and `now_ms` is a monotonic time.
   std::vector<ClusterEvent> OnStatus(const api::ClusterStatus& status,
                                      const std::optional<Operation>& operation, int64_t now_ms);
 

@@ -126,7 +126,8 @@ bool IsRetriable(const Status& failure) {
          absl::IsCancelled(failure) || absl::IsNotFound(failure) || absl::IsAlreadyExists(failure);
 }
 
-// Returns the first of the most severe ailments. `node_problems` must not be empty.
+// Returns the most severe problem, or the first one if several are equally severe. `node_problems` must not
+// be empty.
 const NodeProblem& MostSevere(const std::vector<NodeProblem>& node_problems) {
   // Reasons that are not listed rank last.
   static constexpr std::string_view kBySeverity[] = {

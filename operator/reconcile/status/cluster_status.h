@@ -35,7 +35,7 @@ inline constexpr std::string_view kReasonHealthy = "Healthy";
 // Returns the reason of the Degraded condition, or "" if the Cluster is not degraded.
 std::string_view DegradedReason(const api::ClusterStatus& status);
 // Returns the number of steps that should complete soon. It excludes long waits and blocked background steps,
-// such as those that need approval.
+// such as those that need approval. Other blocked steps are counted.
 int64_t CountDue(const std::vector<PlannedStep>& steps);
 
 // Returns true if the Cluster that has `status` is new, or was stopped and has not been Ready since.
@@ -43,7 +43,8 @@ bool IsStarting(const api::ClusterStatus& status);
 
 // Returns true if the Cluster has a problem that routine operations cause for a moment, such as a failed
 // request or a replica that is briefly out of sync. The caller measures how long this lasts, and sets
-// ClusterObservation::in_grace_period for the first kTransientProblemGraceMs.
+// ClusterObservation::in_grace_period for the first kTransientProblemGraceMs. `now_ms` is the wall-clock
+// time.
 bool HasTransientProblem(const ClusterObservation& observation, int64_t now_ms);
 inline constexpr int64_t kTransientProblemGraceMs = 10'000;
 

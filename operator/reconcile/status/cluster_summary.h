@@ -17,6 +17,8 @@ struct BrokerSummary {
 struct ClusterSummary {
   std::string cluster_id;
   std::vector<BrokerSummary> brokers;  // The registered, unfenced brokers.
+  // A partition is offline if it has no leader. It is under-replicated if it has fewer in-sync replicas than
+  // PartitionInfo::replication_factor().
   int64_t offline_partitions = 0, under_replicated_partitions = 0;
 };
 

@@ -21,8 +21,9 @@ class StatusReporter {
   StatusReporter(EventSink& events, const env::Clock& clock) : events_(events), clock_(clock) {}
 
   // Returns the status for `observed`, and emits the events for what has changed. The caller stores the
-  // status. `observed_at` is the time at which the observation began. Fills in the fields of `observed` that
-  // depend on history: `operation`, `starting`, `was_ready` and `in_grace_period`.
+  // status. `observed_at` is the time at which the observation began. The grace period of a new transient
+  // problem starts at that time. Fills in the fields of `observed` that depend on history: `operation`,
+  // `starting`, `was_ready` and `in_grace_period`.
   api::ClusterStatus Report(env::MonotonicTime observed_at, ClusterObservation* observed);
 
   // Logs that `step` has been carried out, and emits an event if the step is not routine.
