@@ -7,6 +7,7 @@
 // The cluster scales out when more brokers were required throughout scaleOutStabilizationSeconds. The new
 // size is the smallest requirement in the last third of that window. It scales in when fewer brokers were
 // sufficient throughout scaleInStabilizationSeconds. The new size is the largest requirement in that window.
+// A scale-in is postponed while that requirement is still falling, so that no replica moves twice.
 //
 // A tolerance prevents flapping. A load of up to 10% above the target does not cause a scale-out, and a
 // scale-in must leave the load 10% below the target. A broker without a reading counts as idle for scaling
@@ -47,6 +48,7 @@ struct BrokerReading {
 struct BrokerObservation {
   int64_t time_ms = 0;  // The current time on any monotonic clock.
   int32_t brokers = 0;  // The desired number of brokers. Brokers that are down have no reading.
+  // The fields of one broker may be split over several readings, but each field may be set only once.
   std::vector<BrokerReading> readings;
   // The reason why no broker may be removed now, or "" if scaling in is allowed.
   std::string scale_in_blocker;
@@ -64,7 +66,8 @@ inline constexpr std::string_view kBelowMinBrokers = "MinBrokers";
 inline constexpr std::string_view kAboveMaxBrokers = "MaxBrokers";
 inline constexpr std::string_view kWithinTargets = "WithinTargets";
 inline constexpr std::string_view kNoData = "NothingKnownYet";
-// These explain why the cluster does not scale although a different size is required.
+// These explain why the cluster does not scale although a different size is required. kStabilizing only
+// applies to a scale-out. A scale-in that waits for its window reports kWithinTargets.
 inline constexpr std::string_view kAtMaxBrokers = "AtMaxBrokers";
 inline constexpr std::string_view kStabilizing = "Stabilizing";
 inline constexpr std::string_view kCooldown = "Cooldown";
@@ -99,7 +102,9 @@ struct BrokerScalingState {
 
 // Returns the scaling decision for the observation `observed` and updates `state`. Call it for every
 // observation, in chronological order. The caller need not report that it has scaled, because any change of
-// the number of brokers is detected in the next observation.
+// the number of brokers is detected in the next observation. A scale-in waits for the cooldown after any
+// change, but a scale-out waits only after another scale-out. A cluster outside minBrokers and maxBrokers is
+// scaled without stabilization or cooldown.
 BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& observed,
                              BrokerScalingState& state);
 

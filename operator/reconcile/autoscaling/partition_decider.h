@@ -31,6 +31,8 @@ struct PartitionLimits {
   int32_t max_partitions = 1;   // The maximum number of partitions.
   double bytes_per_second = 0;  // The target produce rate of each partition.
   double lag_seconds = 0;       // The target consumer lag.
+  // With kStrict, the topic grows only if it is known never to have had a record, because adding partitions
+  // changes the partition of a key.
   api::KeyOrder key_order = api::KeyOrder::kStrict;
 };
 PartitionLimits LimitsOf(const api::TopicAutoscaling& autoscaling);
@@ -109,7 +111,8 @@ struct PartitionScalingState {
 };
 
 // Returns the decision for the observation `observed` and updates `state`. Call it for every observation, in
-// chronological order.
+// chronological order. A decision to grow is returned only once, so the caller must remember it until the
+// partitions exist. For the next 10 seconds, the result is kWithinTargets.
 PartitionDecision DecidePartitions(const PartitionLimits& limits, const PartitionObservation& observed,
                                    PartitionScalingState& state);
 

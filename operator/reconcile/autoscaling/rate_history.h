@@ -11,8 +11,8 @@ namespace dohle::reconcile::autoscaling {
 
 class RateHistory {
  public:
-  // Keeps at most `max_intervals` intervals, and drops those that ended more than `keep_ms` before the end
-  // of the newest one.
+  // Keeps at most `max_intervals` intervals, and drops those that ended more than `keep_ms` before the end of
+  // the newest one. `keep_ms` must not be negative, and `max_intervals` must be at least 1.
   explicit RateHistory(int64_t keep_ms, size_t max_intervals = 256)
       : keep_ms_(keep_ms), max_intervals_(max_intervals) {}
 

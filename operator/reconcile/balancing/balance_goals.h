@@ -20,6 +20,7 @@ enum class MoveReason : uint8_t;
 
 // A move of the previous plan. The key of PendingMoves is the topic's name and the partition's index.
 struct PendingMove {
+  // The replicas of the partition before and after the move.
   Replicas from, to;
   MoveReason reason{};
 };
@@ -37,12 +38,14 @@ struct BalanceGoals {
   // True if the replicas in `moved` may move again for client traffic or to spread leaders.
   bool moves_settled = false;
   // The planner starts from these moves where they are still possible. A half-finished balance looks uneven
-  // in new ways, and planning it from scratch would copy more data than finishing it.
+  // in new ways, and planning it from scratch would copy more data than finishing it. The moves are ignored
+  // if `load` is false.
   PendingMoves pending;
   // If true, only replication factors are changed, and all other goals are ignored.
   bool only_factors = false;
-  // If true, the drained brokers will return, and all other goals are ignored. They are drained as far as possible.
-  // A replica stays if all other available brokers already have one, and it may move to a rack that has one.
+  // If true, the drained brokers will return, and all other goals are ignored. They are drained as far as
+  // possible. A replica stays if all other available brokers already have one, and it may move to a rack that
+  // has one.
   bool temporary_drain = false;
   bool load = true;  // If false, only the hard goals apply: replication factors, drains, racks and disks.
   double tolerance = 0.1;  // The allowed deviation of a broker's load, as a fraction of the mean.

@@ -9,7 +9,7 @@
 // 4. No disk is fuller than kDiskLimit.
 //
 // The first two goals may fill a disk beyond kDiskLimit, until only MinFreeBytes() bytes remain. A move for a
-// load goal may exceed that limit only if the target disk ends up no fuller than the source was. Disk limits
+// load goal may exceed kDiskLimit only if the target disk ends up no fuller than the source was. Disk limits
 // are ignored if all brokers share one disk (disks.h).
 //
 // The load goals follow. No load goal makes an earlier one worse:
@@ -17,9 +17,10 @@
 // 2. The leaders of each topic are spread over the brokers (leader_spread.h).
 // 3. The replicas, their bytes, the writes to them, and the number of leaders are even (load_goals.h).
 //
-// Racks and loads wait until all desired brokers are registered, and loads also wait until traffic has been
-// measured. A replica moves at most once in a plan. Goals that cannot be met are reported in `blocks`, and
-// moves that depend on them are not started: a running broker is drained completely or not at all, unless
+// The rack goal and the load goals wait until all desired brokers are registered. The load goals also wait
+// while one of those brokers is down or cordoned, and until sizes and traffic have been measured. A replica
+// moves at most once in a plan. Goals that cannot be met are reported in `blocks`, and moves that depend on
+// them are not started: a running broker is drained completely or not at all, unless
 // BalanceGoals::temporary_drain is set.
 //
 // The planner treats reassignments in progress as complete, and a plan contains only the differences from
@@ -90,7 +91,7 @@ struct BalanceBlock {
 
 struct BalancePlan {
   // Cancellations come first, then moves that change the replica set, and then moves that only reorder it.
-  // Each group is sorted by reason and then by bytes.
+  // Each group is sorted by reason and then by bytes, with the smallest move first.
   std::vector<BalanceMove> moves;
   // The partitions that need a preferred leader election, as indexes into Topology::partitions.
   std::vector<uint32_t> elect;

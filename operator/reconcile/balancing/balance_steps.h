@@ -48,17 +48,19 @@ struct BalanceSteps {
   std::vector<PlannedStep> steps;
   api::BalanceStatus status;  // The new value of status.balance.
   int64_t throttle = 0;       // The throttle that the operator should set, or 0 for none.
-  // The topics from ThrottleState::requested_topics that may be copied now, because their throttle is in place or
-  // none is wanted.
+  // The topics from ThrottleState::requested_topics that may be copied now, because their throttle is in
+  // place or none is wanted.
   std::set<std::string> permitted;
+  // The reassignments in progress and the planned moves, except for moves that still need approval.
   RemainingMoves remaining;
   // The value for BalanceGoals::pending in the next pass. It is unset while balancing is interrupted, and the
   // previous value then stays valid.
   std::optional<PendingMoves> pending;
 };
 
-// Returns the balance goals for `membership`. Brokers that stay hold the replicas. Brokers that leave or get new
-// volumes are drained once they are cordoned or down. Load is balanced only while no broker needs a drain.
+// Returns the balance goals for `membership`. Brokers that stay hold the replicas. Brokers that leave or get
+// new volumes are drained once they are cordoned or down. Load is balanced only while no broker needs a
+// drain.
 BalanceGoals GoalsOf(const Membership& membership, const Topology& topology);
 
 // Plans the balancing steps and the throttle. `goals` supplies the brokers and the replication factors, while

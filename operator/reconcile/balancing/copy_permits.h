@@ -22,7 +22,7 @@ class CopyPermits {
  public:
   // `clock` must outlive this object. All methods identify a Cluster as "NAMESPACE/NAME".
   explicit CopyPermits(const env::Clock& clock) : clock_(clock) {}
-  // Sets a callback that runs whenever Request() returns false.
+  // Sets a callback that Request() calls just before it returns false.
   void OnRequest(std::function<void(const std::string& cluster)> requested) {
     on_request_ = std::move(requested);
   }
@@ -32,7 +32,8 @@ class CopyPermits {
   bool Request(const std::string& cluster, const std::set<std::string>& topics);
   // Returns the topics with a request that has not expired, whether it was granted or not.
   std::set<std::string> Requested(const std::string& cluster);
-  // Grants the requests for `topics`. Topics without a request are ignored.
+  // Grants the requests for `topics`. Topics without a request are ignored. Permits for other topics are not
+  // revoked, so a permit lasts until its request expires.
   void Permit(const std::string& cluster, const std::set<std::string>& topics);
 
  private:

@@ -18,8 +18,10 @@
 
 namespace dohle::reconcile {
 
-// Bytes in and bytes out, in units of the tolerance. A broker whose traffic deviates from the mean by 1 is
-// exactly at the limit that spec.balance.tolerancePercent sets.
+// Bytes in and bytes out, in units of the allowed deviation from the mean. One unit is
+// BalanceGoals::tolerance times the mean traffic of a broker, but at least
+// BalanceGoals::negligible_bytes_per_second. A broker whose traffic deviates by 1 is therefore exactly at the
+// limit.
 using ScaledTraffic = std::array<double, 2>;
 
 // Makes broker `to` the preferred leader of a partition. If that broker has no replica, it gets one.
@@ -35,7 +37,8 @@ enum class Copying : uint8_t {
   kAnyReplica,  // Any replica may be moved, provided that BalanceGoals::moves_settled is true.
 };
 
-// A view of a Placement in which all replicas are on usable brokers. Not thread-safe.
+// A view of a Placement in which all replicas are on usable brokers. At least one broker must be usable, and
+// every partition must have a replica. The class is not thread-safe.
 class Leadership {
  public:
   // `placement` and `bands` must outlive this object. `bands` decides which replica makes room for a new
@@ -72,7 +75,9 @@ class Leadership {
   // and takes neither broker out of the topic's range or further away from it.
   bool Allows(const LeaderTransfer& transfer) const;
 
-  // Returns whether the transfer is possible without losing a rack or filling a disk beyond kDiskLimit.
+  // Returns whether the transfer is possible. The partition must be movable. If the new leader needs a
+  // replica, `copying` must allow that, and the move must neither lose a rack nor fill a disk beyond
+  // kDiskLimit. The caller must ensure that the new leader is usable, running and not cordoned.
   bool CanTransfer(const LeaderTransfer& transfer, Copying copying) const {
     return PositionFor(transfer, copying).has_value();
   }

@@ -42,8 +42,8 @@ struct PlacedBroker {
 };
 
 struct PlacedPartition {
-  // The moves that the load goals may make. kMovable allows any move, kReturnOnly only allows a move back to a
-  // broker that still holds the data, and kPinned allows none.
+  // The moves that the load goals may make. kMovable allows any move, kReturnOnly only allows a move back to
+  // a broker that still holds the data, and kPinned allows none.
   enum class Mobility : uint8_t { kMovable, kReturnOnly, kPinned };
 
   BrokerList assignment;
@@ -52,7 +52,8 @@ struct PlacedPartition {
   Mobility mobility = Mobility::kMovable;
   BrokerList arrived;  // The brokers to which the current balance has moved it. Those replicas stay.
   double bytes = 0;
-  double bytes_in = 0, bytes_out = 0;  // The steady client traffic, in bytes per second.
+  // The steady client traffic, in bytes per second. A negligible rate is stored as 0.
+  double bytes_in = 0, bytes_out = 0;
 };
 
 class Placement {
@@ -61,20 +62,23 @@ class Placement {
   static constexpr size_t kMaxBrokers = 10'000;
 
   // Starts from the state in which all reassignments in progress have completed. At most kMaxBrokers brokers
-  // may be registered or hold replicas in `topology`.
+  // may be registered or hold replicas in `topology`. The object keeps no reference to its arguments.
   Placement(const Topology& topology, const BalanceGoals& goals);
 
   const std::vector<PlacedBroker>& brokers() const { return brokers_; }
   const std::vector<PlacedPartition>& partitions() const { return partitions_; }
   const PlacedPartition& partition(uint32_t p) const { return partitions_[p]; }
   const std::vector<BrokerIndex>& usable() const { return usable_; }
+  // Returns the index of broker `id`, which must be registered or hold a replica.
   BrokerIndex IndexOf(NodeId id) const { return index_.at(id); }
   int racks() const { return racks_; }  // Returns the number of racks with a usable broker.
   // Returns the first desired broker that is not registered, or kNoNode if all are.
   NodeId first_unregistered() const { return first_unregistered_; }
 
-  // Move() replaces the broker at one position, SetAssignment() replaces all replicas, and Prefer() swaps a position with
-  // that of the preferred leader. A partition keeps the `reason` of its first change.
+  // Move() replaces the broker at one position with `to`, which must not be in the assignment yet.
+  // SetAssignment() replaces all replicas, and `assignment` must not be empty. Prefer() swaps a position with
+  // that of the preferred leader. All three update the loads, but they check neither racks nor disk space. A
+  // partition keeps the `reason` of its first change.
   void Move(uint32_t p, size_t position, BrokerIndex to, MoveReason reason);
   void SetAssignment(uint32_t p, const BrokerList& assignment, MoveReason reason);
   void Prefer(uint32_t p, size_t position, MoveReason reason);
@@ -91,8 +95,8 @@ class Placement {
   Loads LoadOf(uint32_t p, size_t position) const;
   int DistinctRacks(const BrokerList& assignment) const;
   // These return true if `broker` has room for `bytes` more. Fits() applies kDiskLimit. FitsFrom() also
-  // accepts a disk that ends up no fuller than that of `from` is now. FitsWithMinFree() only keeps MinFreeBytes()
-  // free.
+  // accepts a disk that ends up no fuller than that of `from` is now. FitsWithMinFree() only keeps
+  // MinFreeBytes() free.
   bool Fits(BrokerIndex broker, double bytes) const { return DiskUsageAfter(broker, bytes) <= kDiskLimit; }
   bool FitsFrom(BrokerIndex from, BrokerIndex broker, double bytes) const {
     return Fits(broker, bytes) || DiskUsageAfter(broker, bytes) <= DiskUsageAfter(from, 0);
@@ -101,6 +105,7 @@ class Placement {
     const double disk = brokers_[broker].disk_bytes;
     return bytes <= 0 || DiskUsageAfter(broker, bytes) <= 1 - MinFreeBytes(disk) / disk;
   }
+  // Returns the minimum, mean and maximum of each load over the usable brokers.
   LoadSpreads Spreads() const;
 
   // The number of replicas and leaders of one topic on one broker.

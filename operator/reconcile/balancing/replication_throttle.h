@@ -35,8 +35,9 @@ struct ThrottleGoals {
 // An automatic throttle is 80% of the network capacity that the busiest broker leaves unused. It is at least
 // 20% of that broker's load, because the capacity may be underestimated, and because new brokers can only
 // relieve a saturated one after they have their replicas. It is also at least twice the produce rate of the
-// copied partitions, so that the copies can finish. The current throttle is kept unless the new one differs
-// by 25% or more, because loads fluctuate constantly.
+// copied partitions, so that the copies can finish. It is rounded down to two significant digits and is never
+// below 1 MiB/s. The current throttle is kept unless the new one differs by 25% or more, because loads
+// fluctuate constantly.
 int64_t ThrottleRate(const ThrottleGoals& goals);
 
 // Returns the bytes per second that the busiest broker receives or sends, whichever is more. This covers
@@ -54,8 +55,8 @@ std::map<std::string, std::string> ThrottleConfigs(int64_t bytes_per_second);
 // number still counts as a throttle, and the result is then 1.
 int64_t ThrottleOf(const std::map<std::string, std::string>& configs);
 
-// HasCopiesInProgress() returns true if any reassignment is adding replicas, no matter who started it. CopiedTopics()
-// returns the affected topics.
+// HasCopiesInProgress() returns true if any reassignment is adding replicas, no matter who started it.
+// CopiedTopics() returns the affected topics.
 bool HasCopiesInProgress(const Topology& topology);
 std::set<std::string> CopiedTopics(const Topology& topology);
 

@@ -36,7 +36,8 @@ class TrafficSteps {
   TrafficSteps(Leadership& leadership, bool copies, double margin)
       : leadership_(leadership), placement_(leadership.placement()), copies_(copies), margin_(margin) {}
 
-  // Takes steps until none is left. Returns whether it took any.
+  // Takes steps until no worthwhile step remains, for at most kMaxTrafficSweeps sweeps. Returns whether it
+  // took any.
   bool Run(bool only_careful = false) {
     bool changed = false;
     for (int sweep = 0; sweep < kMaxTrafficSweeps && Sweep(only_careful); ++sweep) changed = true;

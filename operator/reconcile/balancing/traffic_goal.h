@@ -1,5 +1,5 @@
-// Evens out the bytes that producers send to each broker and the bytes that consumers read from it. Pure and
-// deterministic.
+// Evens out the bytes that producers send to each broker and the bytes that consumers read from it. The
+// functions are deterministic and do no I/O. They only change the Placement behind `leadership`.
 #pragma once
 
 #include "operator/reconcile/balancing/leadership.h"
@@ -12,7 +12,9 @@ namespace dohle::reconcile {
 // measurement.
 void BalanceTraffic(Leadership& leadership);
 
-// Brings the traffic as close to kBalanceAim as is possible with steps that make no topic less spread.
+// Brings the traffic as close to kBalanceAim as is possible with steps that make no topic less spread. It
+// also acts while all brokers are within the tolerance. It may move replicas, except for those that the
+// current balance has moved before.
 void BalanceTrafficKeepingSpread(Leadership& leadership);
 
 // Returns a measure of how far the brokers are outside kBalanceAim. It is 0 if all of them are within it.

@@ -45,7 +45,8 @@ namespace dohle::reconcile {
 // broker.session.timeout.ms, after which the controller fences a broker that sends no heartbeats.
 inline constexpr int64_t kHungMs = 15'000;
 // The termination grace period for a hung broker. It is short, because the broker leads no partitions and may
-// not even handle the signal.
+// not even handle the signal. It also applies when the volumes of a broker that no longer serves are
+// replaced.
 inline constexpr int64_t kHungGraceSeconds = 5;
 // The time for which a terminating Pod must be past its deletion deadline to count as stuck.
 inline constexpr int64_t kStuckMs = 30'000;
@@ -57,6 +58,9 @@ inline constexpr int64_t kDiskFailureExitCode = 4;
 
 // One repair action. A blocked step is only reported.
 struct HealStep {
+  // kRestartPod deletes the Pod of a hung broker. kForceDeletePod removes a Pod that is stuck terminating.
+  // kDeleteClaim deletes a claim whose volume is replaced. kReplacePod deletes the Pod that uses such a
+  // claim, because Kubernetes keeps a claim for as long as a Pod uses it.
   enum class Kind { kRestartPod, kForceDeletePod, kDeleteClaim, kReplacePod };
   Kind kind = Kind::kRestartPod;
   NodeId broker = kNoNode;
@@ -83,7 +87,9 @@ struct HealPlan {
 };
 
 // Returns the repair steps and the conditions to report. Durations in the messages are rounded down to a few
-// fixed values, so that the status is not rewritten every second.
+// fixed values, so that the status is not rewritten every second. All steps are blocked if the mode is Report
+// or the topology is unknown. The unblocked steps restart at most one hung broker and replace the volumes of
+// at most one broker.
 HealPlan PlanHealing(const HealingInput& input);
 
 // The claims of one broker that need to be replaced, and the reason.

@@ -1,7 +1,7 @@
 // Pure functions that connect the healing planner (heal_plan.h) to the plan of a Cluster.
 //
-// The lost disks and Nodes of dedicated controllers are handled like those of brokers, except that only the quorum
-// limits the repair. A hung controller is left to its liveness probe.
+// The lost disks and Nodes of dedicated controllers are handled like those of brokers, except that only the
+// quorum limits the repair. A hung controller is left to its liveness probe.
 #pragma once
 
 #include <cstdint>
@@ -19,9 +19,9 @@
 
 namespace dohle::reconcile {
 
-// Builds the input of the healing planner, without the fields that HealingTracker sets. `pods` must be the result
-// of NodePods() for the same `live`. `topology` is null if the cluster could not be observed, and otherwise
-// it must outlive the result. `now_ms` is the wall-clock time.
+// Builds the input of the healing planner, without the fields that HealingTracker sets. `pods` must be the
+// result of NodePods() for the same `live`. `topology` is null if the cluster could not be observed, and
+// otherwise it must outlive the result. `now_ms` is the wall-clock time.
 HealingInput BuildHealingInput(const ClusterResource& cluster, const Membership& membership,
                                const std::vector<PodState>& pods, const LiveObjects& live,
                                const NodeStates& nodes, const Topology* topology, int64_t now_ms);

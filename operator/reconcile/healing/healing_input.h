@@ -18,13 +18,15 @@ enum class NodeState { kUnknown, kReady, kNotReady, kGone, kOutOfService };
 
 // The claim for one log directory.
 struct HealClaim {
-  std::string name, uid;  // Both are "" if the claim does not exist.
+  // The name is always set. The UID is "" if the claim does not exist.
+  std::string name, uid;
   bool deleting = false;
   bool lost = false;         // The PersistentVolume no longer exists.
   bool failed = false;       // True if the directory is offline after an I/O error.
   bool unwritable = false;   // True if the directory is offline because it is full or write-protected.
   std::string replaced_for;  // The cause for which the operator deleted the previous claim of this name.
   std::string node;          // The Node for which the volume was provisioned, or "" if there is none.
+  // The state of `node`. It is only known for a local volume that keeps its Pod from being scheduled.
   NodeState node_state = NodeState::kUnknown;
 };
 
@@ -41,6 +43,7 @@ struct HealNode {
   // These two give the reason of the last exit, if the process has not been ready since.
   bool damaged = false;      // True if it could not understand its data.
   bool disk_failed = false;  // True if its disk returned an I/O error.
+  // The restart count of the container.
   int64_t restarts = 0;
   bool stuck_pending = false;  // True if the Pod cannot be scheduled or its image cannot be pulled.
   bool volume_affinity_conflict = false;  // True if the Pod cannot be scheduled because of its volumes.

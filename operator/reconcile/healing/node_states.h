@@ -38,7 +38,8 @@ inline constexpr std::string_view kSelectedNodeAnnotation = "volume.kubernetes.i
 
 // Fetches the Nodes of the Pods that are kStuckMs past their deletion deadline, and the Nodes of local
 // volumes that keep a Pod from being scheduled. `now_ms` is the wall-clock time. `client` must outlive the
-// returned task.
+// returned task. The task never fails. A Node that cannot be read is kUnknown, and a PersistentVolume that
+// cannot be read does not count as local.
 env::Task<NodeStates> FindNodeStates(k8s::Client* client, LiveObjects live, int64_t now_ms);
 
 }  // namespace dohle::reconcile

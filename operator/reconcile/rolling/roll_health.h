@@ -31,7 +31,8 @@ class RollHealthMonitor {
   static constexpr int64_t kCanaryMs = 10'000;
 
   // Records an observation. Returns why no further broker may restart, or "" if the cluster is healthy. The
-  // result returns to "" as soon as the problem disappears.
+  // result returns to "" as soon as the problem disappears. While no rolling restart is in progress, the
+  // result is always "" and the timers are reset.
   std::string Observe(const RollHealth& health);
 
  private:

@@ -27,10 +27,14 @@ class RollMonitor {
   // `kafka` and `clock` must outlive this object.
   RollMonitor(KafkaControl& kafka, const env::Clock& clock) : kafka_(kafka), clock_(clock) {}
 
-  // Runs a canary probe if the Cluster is in a rolling restart, the canary is enabled, and a probe is due.
+  // Runs a canary probe if the Cluster is in a rolling restart, the canary is enabled, and a probe is due. A
+  // paused Cluster and a Cluster with one broker are never probed. `bootstrap` is the address for the probe.
+  // The next call of HoldReason() takes the result into account.
   env::Task<void> RunCanaryIfDue(std::shared_ptr<const ClusterResource> cluster, std::string bootstrap);
   // Records an observation. Returns why no further node may restart, or "" if the Cluster is healthy.
-  // `in_progress` is true if some node needs a restart. `topology` is null if the cluster could not be observed.
+  // `in_progress` is true if some node needs a restart. `topology` is null if the cluster could not be
+  // observed. In that case only the canary can hold the rolling restart, and the timers for unhealthy
+  // partitions are reset.
   std::string HoldReason(const k8s::ObjectName& cluster, bool in_progress, std::span<const PodState> brokers,
                          const Topology* topology);
 

@@ -28,7 +28,7 @@ struct RollNode {
 };
 
 struct RollLimits {
-  // The maximum number of brokers in one wave.
+  // The maximum number of serving brokers in one wave. A wave of nodes that are already down can be larger.
   int32_t max_unavailable = 1;
   // The rolling restart is reported as halted if a node is not ready for this long.
   int64_t ready_timeout_ms = 600'000;
@@ -38,8 +38,8 @@ struct RollLimits {
 
 struct RollPlan {
   std::vector<NodeId> wave;  // The nodes to restart now, in this order.
-  // True if clients or the quorum depend on the nodes of the wave. Each of them then needs a restart permit from
-  // the active controller.
+  // True if each node of the wave needs a restart permit from the active controller. It is false for nodes
+  // that are already down and for the only broker of a cluster.
   bool needs_permit = false;
   std::string wave_reason;  // The reason why these brokers were chosen, or "" for controllers.
   std::string wait_reason;  // The reason why the remaining nodes may not restart yet.
@@ -52,11 +52,11 @@ struct RollPlan {
 
 // Returns the next step. Nodes that are already down restart first, and the active controller restarts last.
 //
-// `nodes` lists the desired nodes of one role, sorted by ID. `topology` must have been observed before `nodes`,
-// and it is null if the cluster could not be observed. `now_ms` is the wall-clock time. `hold` and `pause` are
-// reasons not to restart ready nodes regardless of the topology, or "". `hold` is a problem (see roll_health.h)
-// and is reported as a halt. `pause` is another operation that has precedence. The broker of a single-broker
-// cluster is restarted without any of these checks.
+// `nodes` lists the desired nodes of one role, sorted by ID. `topology` must have been observed before
+// `nodes`, and it is null if the cluster could not be observed. `now_ms` is the wall-clock time. `hold` and
+// `pause` are reasons not to restart ready nodes regardless of the topology, or "". `hold` is a problem (see
+// roll_health.h) and is reported as a halt. `pause` is another operation that has precedence. The broker of a
+// single-broker cluster is restarted without any of these checks.
 RollPlan PlanRoll(const std::vector<RollNode>& nodes, const Topology* topology, const RollLimits& limits,
                   int64_t now_ms, const std::string& hold = "", const std::string& pause = "");
 

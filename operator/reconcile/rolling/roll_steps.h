@@ -1,6 +1,6 @@
 // Decides which of the pending restarts of a Cluster run now, with the planner in roll_plan.h. The dedicated
-// controllers restart before the brokers, so that a change that prevents a node from starting is detected before
-// it affects clients. All functions are pure.
+// controllers restart before the brokers, so that a change that prevents a node from starting is detected
+// before it affects clients. All functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -43,8 +43,9 @@ RestartSteps PlanRestarts(const RestartInput& input, const std::vector<PendingRe
 std::vector<RollNode> RollNodes(std::span<const PodState> pods, const std::vector<PendingRestart>& pending,
                                 const std::function<bool(NodeId)>& changing);
 
-// Returns the steps that carry out `roll`. The restarts of its wave are in the order of the wave and have their
-// permits. All other `pending` restarts keep their positions and wait. `now_ms` is the wall-clock time.
+// Returns the steps that carry out `roll`. The restarts of its wave are in the order of the wave, and they
+// request restart permits if RollPlan::needs_permit is set. All other `pending` restarts keep their positions
+// and wait. `now_ms` is the wall-clock time.
 RestartSteps StepsOfRoll(const RollPlan& roll, const std::vector<PendingRestart>& pending,
                          const ClusterResource& cluster, int64_t now_ms);
 

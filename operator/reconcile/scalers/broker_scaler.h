@@ -55,7 +55,9 @@ class BrokerScaler {
   };
   explicit BrokerScaler(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  // Runs the autoscaler until `stop` is signalled.
+  // Runs the autoscaler until `stop` is signalled. The task does not wait for evaluations in progress, which
+  // continue to use this object. Clusters that are paused, invalid or being deleted are skipped, and only the
+  // elected leader scales a Cluster.
   env::Task<void> Run(env::StopSignal* stop);
 
  private:

@@ -44,7 +44,8 @@ class PartitionScaler {
   };
   explicit PartitionScaler(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  // Runs the autoscaler until `stop` is signalled. `topics` must outlive the returned task.
+  // Runs the autoscaler until `stop` is signalled. `topics` must outlive the returned task. The task does not
+  // wait for evaluations in progress, which continue to use this object and `stop`.
   env::Task<void> Run(TopicController* topics, env::StopSignal* stop);
 
   // Returns the latest decision for a topic, or nullopt if it has no autoscaling or was not evaluated yet.

@@ -56,6 +56,8 @@ inline double CounterIncrease(double before, double now) { return now >= before 
 class TopicByteRates {
  public:
   // Records the counters of one broker. A counter that has decreased is assumed to have restarted from zero.
+  // So is the counter of a topic that was missing from the previous reading. `time_ms` may come from any
+  // monotonic clock, but must not be 0.
   void Add(const std::string& broker, int64_t time_ms, StringMap<TopicBytes> totals);
   // Forgets all brokers that are not in `brokers`, so that the last rates of a broker that was removed or has
   // a new address no longer count.

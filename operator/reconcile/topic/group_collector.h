@@ -19,6 +19,7 @@ namespace dohle::reconcile {
 class GroupCollector {
  public:
   // Updates groups(). Returns the first error, in which case groups that were never seen may be missing.
+  // `client` must outlive the task.
   env::Task<Status> Refresh(kafka::client::ClusterClient* client);
   // Marks all groups as stale. The caller uses it when the whole cluster is unreachable.
   void MarkStale();

@@ -25,7 +25,8 @@ env::Task<void> ExecuteConfigChanges(KafkaClient* kafka, const ObservedCluster* 
                                      TopicChanges* changes);
 
 // Records that an action has failed with `error`, and reports that in the status of the change. A transient
-// error is reported only after it has occurred several times in a row.
+// error is reported only after it has occurred several times in a row. If the Topic is being deleted, every
+// error is reported at once.
 void FailChange(TopicChange& change, const ObservedCluster& observed, const Status& error);
 
 }  // namespace dohle::reconcile

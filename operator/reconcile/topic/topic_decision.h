@@ -127,17 +127,20 @@ struct TopicDecision {
   // If set, the Topic is reconciled again after this time even if nothing changes.
   std::optional<absl::Duration> requeue_after;
 
+  // Returns true if the decision creates, grows, reconfigures or deletes the topic. A change of `replicas`
+  // does not count.
   bool has_actions() const { return create || grow || alter || remove; }
 };
 
-// Sets the Ready condition, with `cause` as its reason. The Progressing condition exists only while replicas
-// are being changed.
+// Sets the Ready condition and the topic name in `decision.status`. `cause` is the reason of the condition.
+// If `cause` is kReplicasChanging, the Progressing condition is set to the same values. Otherwise the
+// Progressing condition is removed.
 void SetReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed, bool ready,
               std::string_view cause, std::string message);
 // Sets Ready to False, and emits a warning if the reason is new.
 void ReportNotReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
                     std::string_view cause, std::string message);
-// Removes the finalizer if the Topic has it.
+// Makes `decision` remove the finalizer if the Topic has it.
 void DropFinalizer(TopicDecision& decision, const TopicInput& input);
 
 }  // namespace dohle::reconcile

@@ -18,14 +18,15 @@ class TopicObserver {
   TopicObserver(const env::Clock& clock, TopicOwners& owners) : clock_(clock), owners_(owners) {}
 
   // Adds the brokers, the topics and their configurations to `snapshot`, whose `observed.cluster` must be
-  // set. It also claims the topic of each candidate and stores the result there. Returns an error if the
-  // cluster does not respond. An error about a single topic only leaves a gap in the snapshot. The arguments
-  // must outlive the task.
+  // set. It also claims the topic of each candidate and stores the result in the candidate. If `full_resync`
+  // is true or there are many candidates, it lists all topics of the cluster instead of only the candidates'
+  // topics. Returns an error if the cluster does not respond. An error about a single topic only leaves a gap
+  // in the snapshot. The arguments must outlive the task.
   env::Task<Status> Observe(KafkaClient* kafka, bool full_resync, std::vector<TopicCandidate>* candidates,
                             TopicSnapshot* snapshot);
 
-  // Hides topics that the operator has just deleted, because a broker that has not learned of the deletion
-  // yet still lists them.
+  // Hides topics that the operator has just deleted from the observations of the next minute, because a
+  // broker that has not learned of the deletion yet still lists them.
   void IgnoreDeleted(const std::vector<TopicId>& topics);
 
  private:

@@ -16,13 +16,14 @@ struct TopicScaling {
   autoscaling::PartitionDecision decision;
 };
 
-// Returns the desired number of partitions. It is the number in the spec, or the autoscaler's request if that
-// is larger, limited to maxPartitions.
+// Returns the desired number of partitions. It is the autoscaler's request, limited to maxPartitions, but
+// never less than the number in the spec.
 int32_t DesiredPartitions(const api::TopicSpec& spec, const std::optional<TopicScaling>& scaling);
 
 // Returns the updated status.autoscaling, or nullopt if `spec` has no autoscaling. The reason for a growth
 // stays in the status until a different decision replaces it. The figures in the message are not refreshed
-// while the decision stays the same.
+// while the decision stays the same. The result is `stored` while the autoscaler has no data. `now_ms` is the
+// wall-clock time.
 std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
                                                     const std::optional<api::AutoscalingStatus>& stored,
                                                     const std::optional<TopicScaling>& scaling,

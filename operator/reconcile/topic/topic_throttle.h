@@ -32,7 +32,8 @@ struct TopicThrottle {
   bool throttle_active = false;
 };
 
-// Returns the next step. `copied` has the topics whose replicas are about to be copied.
+// Returns the next step. `copied` has the topics whose replicas are about to be copied. If
+// Topology::broker_defaults is unknown, the copies may start without a throttle.
 TopicThrottle PlanTopicThrottle(const Topology& topology, const std::set<std::string>& copied);
 
 }  // namespace dohle::reconcile

@@ -48,7 +48,10 @@ struct UpgradePlan {
   std::string blocked_by;  // The reason why the levels cannot be raised yet, or "" if they can be raised now.
 };
 
-// Returns the new upgrade status and the levels to raise. `before` is the current status.upgrade.
+// Returns the new upgrade status and the levels to raise. `before` is the current status.upgrade. No level is
+// raised until all nodes are ready and run the same image and version, and the Cluster is healthy. An
+// approval of the plan ends the soak period early. If spec.upgrade.features is Manual, the approval is
+// required.
 UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& before);
 
 // Returns the levels that a new cluster would get from the broker version that reported `features`. Only

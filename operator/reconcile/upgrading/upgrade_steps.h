@@ -35,6 +35,8 @@ struct UpgradeSteps {
   api::UpgradeStatus status;  // The new value of status.upgrade.
 };
 
+// Runs PlanUpgrade() for `cluster`, and returns its steps and the new status. `options` supplies the
+// operator's default image. The Cluster counts as healthy while its stored Degraded condition is False.
 UpgradeSteps PlanUpgradeSteps(const ClusterResource& cluster, const resources::Options& options,
                               const UpgradeObservation& observed);
 

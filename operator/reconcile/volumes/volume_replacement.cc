@@ -101,7 +101,7 @@ double FreeBytesOnOtherBrokers(const Topology& topology, NodeId id) {
   return room;
 }
 
-// Returns why a broker cannot do without its volumes in this cluster, or "" if it can.
+// Returns why the volumes of a broker cannot be replaced in this cluster, or "" if they can.
 std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& replacement, size_t members) {
   const NodeId id(replacement.node);
   if (members < 2)

@@ -6,8 +6,8 @@
 // copies it again after the replacement. This is safe as long as other replicas are in sync. That is checked
 // before the broker stops, and again before its volumes are deleted.
 //
-// A dedicated controller holds no replicas. It is removed as a voter instead, and it returns with the same ID.
-// The next replacement starts when it has caught up and is a voter again.
+// A dedicated controller holds no replicas. It is removed as a voter instead, and it returns with the same
+// ID. The next replacement starts when it has caught up and is a voter again.
 //
 // The functions are pure and derive all progress from the observed state. A replacement therefore continues
 // after a restart of the operator, and it is cancelled when the change to the spec is reverted.
@@ -54,8 +54,8 @@ struct VolumeReplacementPlan {
 //
 // `members` lists the nodes of one role that the cluster should have, and `cases` those of them that need new
 // volumes. `topology` is null if the cluster could not be observed, and no replacement starts in that case. A
-// non-empty `hold` is a reason why no replacement may start or continue. `departing` is a dedicated controller
-// that is being removed, and no replacement starts before that has finished.
+// non-empty `hold` is a reason why no replacement may start or continue. `departing` is a dedicated
+// controller that is being removed, and no replacement starts before that has finished.
 VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> cases,
                                              const std::vector<int32_t>& members, const Topology* topology,
                                              const std::string& hold,

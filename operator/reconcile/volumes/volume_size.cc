@@ -113,7 +113,7 @@ VolumeSize DesiredVolumeSize(const api::StorageVolume& volume, const std::option
   if (grow) GrowIfFull(*grow, claim, usage, &size);
   // Kubernetes cannot shrink a claim.
   DOHLE_CHECK(size.bytes >= claim.requested);
-  // A volume that has reached its limit does not grow because it is full.
+  // A volume that has reached its limit keeps its size even though it is full.
   DOHLE_CHECK(size.limit.empty() || size.bytes == claim.requested);
   return size;
 }

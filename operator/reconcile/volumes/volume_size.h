@@ -23,7 +23,7 @@ struct VolumeUsage {
 
 // Returns the usage of the volume of `claim`, which holds `log_dir`. It normally uses the figures of the file
 // system. If the file system is shared, as with a directory on the Node, it compares the size of the replicas
-// with the capacity of the claim instead.
+// with the capacity of the claim instead. The usage of an offline directory is unknown.
 VolumeUsage VolumeUsageOf(const LogDirInfo& log_dir, const Claim& claim);
 
 // Returns the log directory of `broker` on the volume named `volume`, whose claim is named `claim`. Returns
@@ -42,11 +42,13 @@ struct VolumeSize {
 };
 
 // Returns the size in bytes for a newly created volume. `grown` is the size to which this volume, or the same
-// volume of another broker, has been grown automatically, or -1 if it never was.
+// volume of another broker, has been grown automatically, or -1 if it never was. The result is `grown`,
+// limited to the maxSize of `grow`, but never less than the size in the spec.
 int64_t NewSize(const api::StorageVolume& volume, const std::optional<api::AutoGrow>& grow, int64_t grown);
 
 // Returns the desired size of an existing claim. `grow` is the effective autoGrow setting of the volume, and
-// `usage` is its current usage. `volume.size` must be a valid quantity.
+// `usage` is its current usage. `volume.size` must be a valid quantity. A full volume grows by as many steps
+// of autoGrow.stepPercent as it needs to get below the threshold, but not while an earlier resize is pending.
 VolumeSize DesiredVolumeSize(const api::StorageVolume& volume, const std::optional<api::AutoGrow>& grow,
                              const Claim& claim, const VolumeUsage& usage);
 

@@ -21,7 +21,7 @@ using k8s::Json;
 
 constexpr const char* kRequest = "spec.resources.requests.storage";
 
-// Returns the state of the claim that `object` describes, or null if it is no existing claim.
+// Returns the state of the claim that `object` describes, or null if `object` is not an existing claim.
 const VolumeState* FindState(const VolumeStates& volumes, const DesiredObject& object) {
   if (object.resource != k8s::kPersistentVolumeClaims) return nullptr;
   const std::string name = FindString(object.body, "metadata.name");

@@ -1,4 +1,5 @@
-// Pure functions that size the claims of a Cluster's nodes, grow them, and track each resize until it completes.
+// Pure functions that size the claims of a Cluster's nodes, grow them, and track each resize until it
+// completes.
 #pragma once
 
 #include <cstdint>
@@ -46,8 +47,8 @@ void SizeClaims(const ClusterResource& cluster, const VolumeStates& volumes,
 // grows by an ordinary update instead.
 PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<DesiredObject>& desired);
 
-// Returns a restart for each broker whose file system only grows when it is remounted, unless `objects` already
-// changes its Pod.
+// Returns a restart for each broker whose file system only grows when it is remounted, unless `objects`
+// already changes its Pod.
 std::vector<PendingRestart> PlanRemounts(const ClusterResource& cluster, const VolumeStates& volumes,
                                          const LiveObjects& live, const ObjectSteps& objects);
 
