@@ -41,8 +41,8 @@ class Operator {
   // Starts the HTTP server, the informers, the election and the controllers. Fails if the HTTP port cannot be
   // bound. An unreachable API server is not an error, because requests are retried in the background.
   env::Task<Status> Start();
-  // Releases the Lease, and completes when the reconciliations in progress have finished. `client` must
-  // remain usable until then.
+  // Stops the HTTP server, releases the Lease, and completes when the reconciliations in progress have
+  // finished. `client` must remain usable until then. It is safe to call after a failed Start().
   env::Task<void> Stop();
 
   // Returns the address that the HTTP server is bound to. Requires a successful Start().

@@ -11,7 +11,8 @@ namespace dohle::api {
 
 // Formats milliseconds since the Unix epoch, for example as "2026-11-21T12:00:00Z".
 std::string FormatTimestamp(int64_t ms);
-// Returns the milliseconds since the Unix epoch, or nothing if `text` is not an RFC 3339 time.
+// Returns the milliseconds since the Unix epoch, or nothing if `text` is not an RFC 3339 time. Fractions of a
+// second and offsets from UTC are accepted.
 std::optional<int64_t> ParseTimestamp(std::string_view text);
 
 }  // namespace dohle::api

@@ -7,8 +7,8 @@
 
 namespace dohle::api {
 
-// Sets the fields of `object`, which must outlive the writer. Unset values, empty strings, empty maps and
-// empty lists are omitted.
+// Sets the fields of `object`, which must outlive the writer. Unset values, empty maps and empty lists are
+// omitted. An empty string counts as unset, unless it is the value of a std::optional.
 class Writer : public FieldVisitor {
  public:
   explicit Writer(nlohmann::json& object) : object_(object) {}

@@ -50,8 +50,10 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
 std::string_view OperatorHelpText();
 
 // Returns the name of the Lease in `lease_namespace` for operators that watch the namespace `watched` (empty
-// for all namespaces). Operators that watch different namespaces get different Leases, so that they do not
-// block each other. The Helm chart creates the Lease under the same name.
+// for all namespaces). The name is "dohle-operator-" followed by `watched`, so that operators that watch
+// different namespaces do not block each other. However, it is just "dohle-operator" if `watched` is empty or
+// equals `lease_namespace`, so these two configurations share one Lease. The Helm chart creates the Lease
+// under the same name.
 std::string LeaseName(std::string_view watched, std::string_view lease_namespace);
 
 }  // namespace dohle

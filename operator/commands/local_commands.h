@@ -14,7 +14,9 @@
 namespace dohle {
 
 // Executes `command` and returns the text to print. `directory` contains the manifests, and `data_directory`
-// contains the operator's state.
+// contains the operator's state. `get` and `describe` return kUnavailable if no operator responds. `apply`
+// returns kInvalidArgument for an invalid manifest, and kFailedPrecondition if it would replace a file that
+// describes other resources. `env` must outlive the task.
 env::Task<StatusOr<std::string>> RunLocalCommand(env::Env* env, OperatorCommand command,
                                                  std::string directory, std::string data_directory);
 

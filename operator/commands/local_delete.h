@@ -14,10 +14,10 @@
 
 namespace dohle {
 
-// Deletes the resource `name`, which is NAME or NAMESPACE/NAME, and returns the text to print. `stored` is
-// the array of the running operator's objects, or JSON null if no operator runs. Fails with kNotFound if the
-// resource is unknown, and with kFailedPrecondition if the resource's document cannot be removed from its
-// file. In these cases nothing has changed.
+// Deletes the resource `name`, which is NAME or NAMESPACE/NAME, and returns the text to print. A NAME alone
+// refers to the namespace "default". `stored` is the array of the running operator's objects, or JSON null if
+// no operator runs. Fails with kNotFound if the resource is unknown, and with kFailedPrecondition if the
+// resource's document cannot be removed from its file. In these cases nothing has changed.
 StatusOr<std::string> DeleteLocalResource(env::Env& env, const std::string& directory,
                                           const k8s::Json& stored, const local::Kind& kind,
                                           const std::string& name);

@@ -26,17 +26,19 @@ struct TopicRow {
   double bytes_in_per_second = 0, bytes_out_per_second = 0;
   std::optional<api::TopicLag> largest_lag;
 };
+// Builds the row of a Topic from its status. The row's name omits the namespace.
 TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status);
 
 struct TableInput {
   std::map<k8s::ObjectName, api::ClusterStatus> clusters;
-  std::vector<TopicRow> topics;  // Sorted by name.
+  std::vector<TopicRow> topics;  // Sorted by namespace and name.
   // Errors in manifests, as "FILE:LINE: FIELD: message", and other problems of local mode.
   std::vector<std::string> errors;
 };
 
 // The table shows at most this many topics, starting with those that have the most traffic.
 inline constexpr size_t kMaxTableTopics = 30;
+// Returns a table of the Clusters, a table of the Topics, and the errors, as lines of text.
 std::string StatusTable(const TableInput& input);
 
 // Turns successive states into log lines that report only the changes. The class is not thread-safe.

@@ -15,9 +15,11 @@
 //   kUnauthenticated     HTTP 401.
 //   kUnavailable         HTTP 5xx, a failed connection or a malformed response.
 //   kDeadlineExceeded    No response arrived in time.
+//   kCancelled           The client was closed, or runtime/gated_client.h has blocked a write.
 //
-// After the last two errors, the request may or may not have taken effect. Implementations do not retry,
-// because only the caller knows whether the request still makes sense (see runtime/back_off.h).
+// After kUnavailable, kDeadlineExceeded or the closing of the client, the request may or may not have taken
+// effect. Implementations do not retry, because only the caller knows whether the request still makes sense
+// (see runtime/back_off.h).
 #pragma once
 
 #include <cstdint>
@@ -48,7 +50,7 @@ struct Selector {
 struct ListOptions {
   std::string ns;  // Empty for all namespaces.
   Selector selector;
-  int limit = kListPageSize;
+  int limit = kListPageSize;   // The maximum number of items on a page. 0 means no limit.
   std::string continue_token;  // The token from the previous page. Empty for the first page.
 };
 struct ListPage {
@@ -106,7 +108,8 @@ class Client {
   virtual env::Task<StatusOr<ListPage>> List(Resource resource, ListOptions options) = 0;
   virtual env::Task<StatusOr<std::unique_ptr<Watch>>> StartWatch(Resource resource, WatchOptions options) = 0;
 
-  // Each of the next four methods returns the object as it is stored after the request.
+  // Each of the next four methods returns the object as it is stored after the request. An `object` must have
+  // a metadata.name, because generateName is not supported.
   virtual env::Task<StatusOr<Json>> Create(Resource resource, Json object) = 0;
   // Replaces the whole object (HTTP PUT). If `object` has a metadata.resourceVersion, it must match the
   // stored one.

@@ -25,8 +25,9 @@ struct PluginHost {
 };
 
 // Runs the plugin and stores the token or client certificate that it returns in `access`. The call blocks for
-// as long as the user needs to log in. `access->server` must be set, and `host.run_program` must not be null. Error
-// messages are worded for the user and name the program.
+// as long as the user needs to log in. `access->server` must be set, `plugin.invocation.argv` must not be
+// empty, and `host.run_program` must not be null. Error messages are worded for the user and name the
+// program.
 Status RunCredentialPlugin(const CredentialPlugin& plugin, const PluginHost& host, ServerAccess* access);
 
 }  // namespace dohle::k8s

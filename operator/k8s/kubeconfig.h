@@ -15,8 +15,9 @@ namespace dohle::k8s {
 // empty, uses the file's current-context. All files that the context refers to are read immediately, except
 // for a tokenFile. Relative paths are relative to the directory of `path`.
 //
-// A credential plugin (`exec`) is run once through `plugins`. Its credentials expire and are never renewed,
-// so plugins are unsuitable for long-running processes.
+// A credential plugin (`exec`) is run once through `plugins`, unless the user also has a token. If `plugins`
+// cannot run programs, a user with `exec` is rejected. Its credentials expire and are never renewed, so
+// plugins are unsuitable for long-running processes.
 //
 // Errors (kNotFound, kInvalidArgument) are worded for the user and name the file.
 StatusOr<ServerAccess> ReadKubeconfig(env::FileSystem& files, const std::string& path,
@@ -28,7 +29,8 @@ StatusOr<std::string> KubeconfigNamespace(env::FileSystem& files, const std::str
                                           const std::string& context = "");
 
 // Chooses the kubeconfig file as kubectl does. Returns the value of the command-line `option`, or else the
-// value of KUBECONFIG, or else .kube/config in the directory `home`. An empty argument means unset.
+// value of KUBECONFIG, or else .kube/config in the directory `home`. An empty argument means unset. Unlike
+// kubectl, it treats KUBECONFIG as one path, and not as a list that is separated by colons.
 std::string KubeconfigPath(std::string_view option, std::string_view kubeconfig, std::string_view home);
 
 }  // namespace dohle::k8s

@@ -23,8 +23,8 @@ class WatchStream : public HttpObserver {
   void Begin(std::unique_ptr<HttpExchange> exchange) { exchange_ = std::move(exchange); }
   // Returns a result that is set when the server has accepted the watch, or when the request has failed.
   const std::shared_ptr<env::OneShot<Status>>& opened() const { return opened_; }
-  // Ends the stream. Next() returns `reason` after it has returned the buffered events. If `reason` is kCancelled,
-  // the buffered events are skipped.
+  // Ends the stream. Next() returns `reason` after it has returned the buffered events. If `reason` is
+  // kCancelled, the buffered events are skipped.
   void End(Status reason);
 
   // Implements Watch::Next(). It is static, so that the coroutine keeps the stream alive.

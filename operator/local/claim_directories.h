@@ -2,8 +2,8 @@
 // DATA/volumes/NAMESPACE/CLAIM. The class is not thread-safe and must be used on one executor.
 //
 // As in Kubernetes, the finalizer kubernetes.io/pvc-protection keeps a deleted claim alive while a Pod uses
-// it. The directory is removed before the claim, so that a new claim with the same name never sees the old
-// data.
+// it. The directory is removed before the claim, so that a new claim with the same name does not see the old
+// data. If the removal fails, the class logs a warning and releases the claim anyway.
 #pragma once
 
 #include <functional>

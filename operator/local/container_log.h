@@ -13,7 +13,8 @@ namespace dohle::local {
 inline constexpr uint64_t kMaxContainerLogBytes = uint64_t{10} << 20;
 
 // Prepares the log for a start of the container. If the log exceeds kMaxContainerLogBytes, renames it to
-// `path`.1, which replaces any older file. Returns the offset at which the new output will begin.
+// `path`.1, which replaces any older file. Returns the offset at which the new output will begin. After an
+// error of the file system, logs a warning and returns 0.
 uint64_t BeginContainerLog(env::FileSystem& files, const std::string& path);
 
 // Returns at most 2 KiB from the end of the log, but nothing before the offset `begin`. The text serves as

@@ -34,8 +34,10 @@ class ObjectStore {
   using Text = std::shared_ptr<const std::string>;
   struct Record {
     Text text;
+    // The ownership of fields as compacted JSON text. Read it with Applied().
     std::string applied;
 
+    // Parses `text`. The result is not cached.
     k8s::Json Object() const;
     // Returns a JSON object that maps each field manager to the fields that it applied last. The key for a
     // manager of the status is "NAME/status". `object` must be the result of Object().
@@ -53,7 +55,7 @@ class ObjectStore {
   using Objects = std::map<k8s::ObjectName, Record>;
 
   // Loads the objects from `directory`. If `directory` is empty, nothing is persisted. Returns the errors of
-  // ObjectLog::Open().
+  // ObjectLog::Open(). `file_system` must outlive the store.
   static StatusOr<std::unique_ptr<ObjectStore>> Open(env::FileSystem& file_system,
                                                      const std::string& directory);
 
@@ -68,6 +70,8 @@ class ObjectStore {
   Status Put(const Kind& kind, const k8s::ObjectName& name, k8s::Json object, k8s::Json applied);
   // Updates only the ownership of fields. This creates neither a new version nor a watch event.
   Status PutApplied(const Kind& kind, const k8s::ObjectName& name, k8s::Json applied);
+  // Removes the object under the next version. Does nothing if the object does not exist. Fails on a disk
+  // error, and nothing changes then.
   Status Erase(const Kind& kind, const k8s::ObjectName& name);
 
   bool HasUid(const std::string& uid) const { return uids_.contains(uid); }
@@ -75,7 +79,7 @@ class ObjectStore {
   std::vector<Key> DependentsOf(const std::string& uid) const;
 
   // Sets `*change` to the first change after `version`, or to null if there is none yet. Returns false if the
-  // history no longer reaches back to `version`.
+  // history no longer reaches back to `version`. The next Put() or Erase() may invalidate the pointer.
   bool NextChange(uint64_t version, const Change** change) const;
   // Returns a signal that is set on the next change, or by Close().
   std::shared_ptr<env::OneShot<bool>> Wakeup();

@@ -21,9 +21,11 @@ class ObjectSelector {
   // Returns kInvalidArgument if a selector is malformed or too long.
   static StatusOr<ObjectSelector> Parse(const k8s::Selector& selector);
   // Creates a selector from a map of labels such as {"app": "x"}. A value that is not a string never matches.
+  // If `labels` is empty or is not a map, the selector matches every object.
   static ObjectSelector FromMap(const k8s::Json& labels);
 
   bool Matches(const k8s::Json& object) const;
+  // Returns true if the selector has no requirements, so that every object matches.
   bool MatchesAll() const { return requirements_.empty(); }
 
  private:

@@ -41,8 +41,9 @@ struct YamlDocument {
 bool IsYamlSeparator(std::string_view line);
 
 // Parses all documents in `text` and skips the empty ones. A document with an error is added to `errors` and
-// does not affect the others. The first overload passes each document to `take` as soon as it is parsed,
-// which saves memory, because a parsed document is ten times as large as its text.
+// does not affect the others. A text that exceeds kMaxYamlBytes yields one error and no documents. The first
+// overload passes each document to `take` as soon as it is parsed, which saves memory, because a parsed
+// document is ten times as large as its text.
 void ParseYaml(std::string_view text, const std::function<void(YamlDocument)>& take,
                std::vector<YamlError>* errors);
 void ParseYaml(std::string_view text, std::vector<YamlDocument>* documents, std::vector<YamlError>* errors);

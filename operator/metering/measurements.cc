@@ -105,7 +105,8 @@ void Measurements::AssignClusters() {
         cluster = by_id[known->cluster_id];
         continue;
       }
-      // The figures of a deleted Cluster must not live on under the address that a Topic still names.
+      // A Topic may still name the address of a deleted Cluster. Start a new meter in that case, so that the
+      // measurements of the Cluster are no longer published.
       if (cluster == nullptr || cluster->managed != managed) {
         cluster = std::make_shared<Cluster>(options_.env, options_.executor, known->cluster_id);
       }
@@ -132,8 +133,8 @@ env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known, env::Sto
   known->identifying = false;
   const std::shared_ptr<Cluster> cluster = known->cluster;
   if (cluster == nullptr || cluster->busy || cluster->managed != known->target.managed) co_return;
-  // Several targets can lead to this cluster. The first that responds measures it, and one that does not
-  // respond counts only when no other has responded lately.
+  // Several targets can lead to this cluster. The first target that responds is used for the measurement. The
+  // cluster counts as unreachable only if no target has responded recently.
   const env::MonotonicTime now = options_.executor.clock().Now();
   const absl::Duration recently = client != nullptr ? kMeasureInterval / 2 : kMeasureInterval * 2;
   if (cluster->reached_at && now - *cluster->reached_at < recently) co_return;

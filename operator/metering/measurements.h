@@ -3,7 +3,8 @@
 //
 // A Kafka cluster is identified by its cluster id. It is measured and published once, however many addresses
 // lead to it, and only by the operator that leads. The brokers of a Cluster resource publish the kafka_*
-// series themselves, so the operator publishes those series only for other clusters.
+// series themselves, so the operator publishes those series for other clusters. For a Cluster resource, it
+// adds only the lags that older brokers omit (see reconcile::UnpublishedLags()).
 #pragma once
 
 #include <functional>
@@ -25,7 +26,7 @@ namespace reconcile {
 class KafkaClients;
 }
 
-// The time between measurements. It grows with the number of topics (resync_interval.h).
+// The time between measurements. It grows with the number of topics (see reconcile::ResyncInterval()).
 inline constexpr absl::Duration kMeasureInterval = absl::Seconds(5);
 
 class Measurements {
@@ -50,6 +51,8 @@ class Measurements {
   explicit Measurements(Options options) : options_(std::move(options)) {}
 
   // Measures all targets until `stop` is signalled. A cluster that does not respond delays no other cluster.
+  // Measurements in progress may continue after the task has completed, so `stop` and this object must remain
+  // valid until the executor has stopped.
   env::Task<void> Run(env::StopSignal* stop);
 
   // Returns the measurements of a topic in the cluster of the target `key`, or nothing if they are not known

@@ -13,9 +13,10 @@
 
 namespace dohle::plugin {
 
-// Executes `command` for a Cluster in the namespace `ns`, and returns the text to print. Returns kNotFound if
-// the Cluster does not exist. The caller must handle the actions kLogs, kHelp and kVersion itself. The task
-// must run on the executor of `client`, and `client` must outlive it.
+// Executes `command` for a Cluster in the namespace `ns`, and returns the text to print. `now_ms` is the
+// current Unix time, which kRoll writes into the annotation that requests a restart. Returns kNotFound if the
+// Cluster does not exist. The caller must handle the actions kLogs, kHelp and kVersion itself. The task must
+// run on the executor of `client`, and `client` must outlive it.
 env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand command, std::string ns,
                                            int64_t now_ms);
 

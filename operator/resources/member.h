@@ -11,8 +11,8 @@
 namespace dohle::resources {
 
 // The progress of a node's removal. It is stored on the node's claims (kRemovalAnnotation), because they
-// outlive its Pod. A broker whose volumes are being replaced also passes through kDraining and kStopping, but it
-// may keep some replicas and stays registered.
+// outlive its Pod. A broker whose volumes are being replaced also passes through kDraining and kStopping, but
+// it may keep some replicas and stays registered.
 enum class Removal {
   kNone,
   // The broker accepts no new replicas, and its replicas are being moved away.

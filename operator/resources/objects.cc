@@ -38,9 +38,9 @@ DesiredObject BuildServiceAccount(const ClusterContext& subject) {
   return {k8s::kServiceAccounts, std::move(body), ""};
 }
 
-// The budget allows one broker, or a minority of the dedicated controllers, to be unavailable. It always allows
-// one eviction, because a brief outage of a single node is better than blocking a Node drain forever. A Pod that
-// is not ready may always be evicted, because it serves no clients.
+// The budget allows one broker, or a minority of the dedicated controllers, to be unavailable. It always
+// allows one eviction, because a brief outage of a single node is better than blocking a Node drain forever.
+// A Pod that is not ready may always be evicted, because it serves no clients.
 DesiredObject BuildPodDisruptionBudget(const ClusterContext& subject, Role role) {
   const bool brokers = role == Role::kBroker;
   const std::string_view component = brokers ? kBrokerComponent : kControllerComponent;

@@ -10,7 +10,9 @@
 
 namespace dohle::resources {
 
-// Builds all objects of the Cluster, in the order in which they should be created.
+// Builds all objects of the Cluster, in the order in which they should be created. Every member gets its
+// claims, but only a member that runs gets a Pod. `services` contains the addresses that Kubernetes has
+// assigned to the existing Services.
 std::vector<DesiredObject> BuildObjects(const ClusterContext& subject,
                                         const ServiceAddressesByName& services);
 

@@ -16,6 +16,8 @@ k8s::Json FromField(std::string_view name, std::string_view path);
 std::string ImageOf(const ClusterContext& subject);
 // Adds the liveness, readiness and startup probes to `container`. They use its port "metrics".
 void AddProbes(const api::ClusterSpec& spec, k8s::Json& container);
+// Returns the securityContext of a container. It drops all capabilities, forbids privilege escalation, and
+// makes the root file system read-only.
 k8s::Json ContainerSecurity();
 // Returns a Pod spec without containers and volumes. The Pod gets the host name `name` in the headless
 // Service `service`.
@@ -33,7 +35,8 @@ k8s::Json ConfigVolume(const ClusterContext& subject);
 // Returns the name of the ConfigMap in the volume "config" of an existing Pod, or an empty string.
 std::string PropertiesMapOf(const k8s::Json& pod);
 // Sets the spec of `pod`. Also adds the user's labels and annotations, the revision, and the settings record
-// `pod_settings`.
+// `pod_settings`. The revision is a digest of `spec`, server.properties and the annotation that requests a
+// rolling restart. Any annotations that `pod` already has are discarded.
 void CompletePod(const ClusterContext& subject, k8s::Json spec, const k8s::Json& pod_settings,
                  k8s::Json* pod);
 

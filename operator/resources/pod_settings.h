@@ -26,18 +26,19 @@
 namespace dohle::resources {
 
 // Returns the record for a node's Pod, keyed by the fields of the spec. It contains only digests of the
-// values in `config`, because they may be secret. For a dedicated controller, it omits the settings that
-// affect only brokers, such as client listeners, volumes and racks.
+// values in `config`, because they may be secret. It omits the dynamic properties, which change without a
+// restart. For a dedicated controller, it omits the settings that affect only brokers, such as client
+// listeners, volumes and racks.
 k8s::Json PodSettings(const ClusterContext& subject, const Member& member,
                       const ServiceAddressesByName& services);
 
 // Compares `recorded`, the annotation of a Pod, with the record `wanted`. Returns the changes that require a
-// restart as a text such as "image, config num.partitions", or an empty string if there are none. Returns
+// restart as a text such as "config KEY, image OLD to NEW", or an empty string if there are none. Returns
 // nothing if `recorded` is not a JSON object.
 std::optional<std::string> ChangesSince(std::string_view recorded, const k8s::Json& wanted);
 
-// Returns the default replication factor in `recorded`, which is the made-of annotation of a Pod. Returns
-// nothing if the annotation does not contain one.
+// Returns the default replication factor in `recorded`, which is the value of a Pod's kPodSettingsAnnotation.
+// Returns nothing if the annotation does not contain one.
 std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded);
 
 }  // namespace dohle::resources

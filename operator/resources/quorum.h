@@ -56,7 +56,8 @@ struct Quorum {
 int32_t DefaultVoterCount(int32_t brokers);
 
 // Returns the dynamic quorum of a new Cluster. Its initial voters are `voters` consecutive node ids that
-// start at `first`. The cluster id is derived from the Cluster's uid.
+// start at `first`. The cluster id is derived from the Cluster's uid. If `first` is the id of a dedicated
+// controller, the result has `dedicated` set.
 Quorum NewQuorum(const std::string& cluster_uid, int32_t voters, int32_t first = 0);
 
 // Reads the quorum from the annotations of a claim. Returns nothing if they are missing or invalid.

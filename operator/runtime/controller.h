@@ -35,6 +35,7 @@ class Controller {
   // Starts `workers` coroutines on the executor. Each of them reconciles one object at a time.
   void Start(int workers);
   // Stops taking names from the queue, and completes when the reconciliations in progress have finished.
+  // Queued names are discarded, and the controller cannot be started again.
   env::Task<void> Stop();
 
   WorkQueue& queue() { return *queue_; }

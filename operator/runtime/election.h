@@ -37,8 +37,8 @@ class Election {
 
   // The relevant fields of a Lease that was read.
   struct ObservedLease {
-    std::string holder;  // Empty if the Lease was released.
-    std::string version;
+    std::string holder;    // Empty if the Lease was released.
+    std::string version;   // The metadata.resourceVersion, which changes with every renewal.
     absl::Duration lease;  // The duration that the holder wrote into the Lease.
   };
   enum class Action { kCreate, kTake, kRenew, kWait };

@@ -42,6 +42,7 @@ class OperatorMetrics {
   // Records one request to the Kubernetes API. `code` is "ok" or the name of the status code.
   void ApiRequest(std::string_view verb, std::string_view resource, std::string_view code,
                   absl::Duration took);
+  // Counts one Kubernetes Event that was passed to the recorder, even if it is dropped later.
   void EventRecorded(std::string_view reason);
 
   // Adds a source that is called during each scrape. Sources are called in the order in which they were

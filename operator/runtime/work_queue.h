@@ -47,6 +47,8 @@ class WorkQueue {
   // Discards all queued and delayed names, ignores later additions, and wakes the callers of Next().
   void Stop();
 
+  // Returns the number of names that Next() can return now. Delayed names and names that a worker has are not
+  // counted.
   size_t depth() const { return ready_.size(); }
 
  private:
