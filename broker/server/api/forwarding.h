@@ -25,7 +25,8 @@
 namespace dohle::server {
 
 // How long a forwarded request waits for an active controller, counted from its arrival. This is shorter than
-// the request timeout of most clients.
+// the request timeout of most clients. The timeout does not interrupt an attempt in progress, so a controller
+// that hangs can delay the request for longer (see ControllerChannel::Call()).
 inline constexpr absl::Duration kForwardTimeout = absl::Seconds(25);
 
 // Returns whether `body` is a valid request. If it is not, the function must close the connection.
@@ -43,9 +44,13 @@ class Forwarder {
 
   // Calls `serve` if this node is the active controller, and otherwise forwards the request. If no controller
   // becomes active within kForwardTimeout, `serve` is called and reports the error. If `serve` responds with
-  // NOT_CONTROLLER, the request is retried until that timeout, so `serve` can run several times. The request
-  // is not retried if this node is still the active controller, or if too many requests are already waiting
-  // for the controller.
+  // NOT_CONTROLLER, the request is retried until that timeout, so `serve` can run several times. `serve` must
+  // record its error codes in `context.errors`, as ServeApi() does. The request is not retried if this node
+  // is still the active controller. If too many requests are already waiting for the controller, `serve` is
+  // called without waiting, and its response is final.
+  //
+  // The function calls context.AllowNext() before it forwards the request, so later requests of the same
+  // connection may take effect first.
   //
   // `accept` runs first, so that a malformed request is never forwarded. Returns nothing if the connection is
   // to be closed, which also happens if the controller rejects the envelope.
@@ -55,17 +60,19 @@ class Forwarder {
                                                                           const ServeFunction& serve) const;
 
   // Forwards `request`, which the handler has built from a part of the client's request, and decodes the
-  // response. The response borrows from a buffer that `context` keeps alive.
+  // response. `request` must belong to the same API as the client's request, because it is encoded in
+  // `context.api_version`. The response borrows from a buffer that `context` keeps alive. The function does
+  // not call context.AllowNext().
   //
-  // Returns kInternal if the controller rejected the envelope. Other errors come from
-  // ControllerChannel::Call(). In particular, kAborted means that this node is the active controller, and
-  // kUnavailable means that there is none.
+  // Returns kInternal if the controller rejected the envelope, and the decoder's error if the response is
+  // malformed. Other errors come from ControllerChannel::Call(). In particular, kAborted means that this node
+  // is the active controller, and kUnavailable or kDeadlineExceeded means that no controller responded.
   template <typename Response, typename Request>
   env::Task<StatusOr<Response>> ForwardPart(RequestContext& context, const Request& request) const;
 
  private:
   // Forwards the request in `frame`, and returns the controller's response. Both consist of a header and a
-  // body, without the size prefix. The errors are those of ForwardPart().
+  // body, without the size prefix. The errors are those of ForwardPart(), except that nothing is decoded.
   env::Task<StatusOr<std::string>> ForwardFrame(RequestContext& context, std::string_view frame) const;
   absl::Duration TimeLeft(const RequestContext& context) const;
 

@@ -21,8 +21,11 @@ struct ConfigSources {
 };
 
 // Returns the configuration, with a warning for each setting that has no effect. If the broker cannot start,
-// returns kInvalidArgument with one line for each mistake. Every message begins with the line of the file,
-// the variable or the option that it is about.
+// returns kInvalidArgument with one line for each mistake. That error also lists warnings such as unknown
+// keys, because a misspelled key often explains a mistake.
+//
+// A message begins with the lines of the file, the variables or the options that it is about. It has no such
+// prefix if the sources set none of the keys involved.
 StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources);
 
 }  // namespace dohle::server

@@ -31,10 +31,15 @@ struct EnvironmentSetting {
 // for a Service, are skipped.
 //
 // If KAFKA_ADVERTISED_LISTENERS is set and KAFKA_LISTENERS is not, the result also sets `listeners` to the
-// advertised ports on all interfaces. The exception is a controller whose `file` sets `listeners`.
+// advertised ports on all interfaces. The exception is a controller whose `file` sets `listeners`. A node
+// counts as a controller if controller.listener.names is set, and process.roles is either not set or contains
+// "controller".
 //
 // If neither `file` nor a KAFKA_ variable sets dohle.cluster.id, CLUSTER_ID sets it. Without CLUSTER_ID,
 // kDefaultImageClusterId is used, but only if KAFKA_PROCESS_ROLES is set.
+//
+// An empty KAFKA_LISTENERS, KAFKA_ADVERTISED_LISTENERS or CLUSTER_ID counts as not set. Any other empty
+// variable sets its key to the empty string.
 std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& environment,
                                                         const ConfigMap& file);
 

@@ -24,9 +24,13 @@ class FetchSessionCache {
 
   // Returns the session and marks it as used, or returns null if it does not exist.
   env::Task<std::shared_ptr<FetchSession>> Find(int32_t id);
-  // Creates a session, and removes the sessions that it makes obsolete. Returns null if the cache is full and
-  // no session can be evicted. The client then continues with full Fetch requests. `expected_bytes` is the
-  // memory that the session's first partitions need.
+  // Creates an empty session, and removes the sessions that it makes obsolete. `expected_bytes` is the memory
+  // that the session's first partitions need. The cache evicts sessions to make room for that amount, but
+  // does not reserve it. The memory is counted when FetchSession::Update() adds the partitions.
+  //
+  // Returns null if `expected_bytes` exceeds kMaxFetchSessionBytes, or if the cache is full and too few
+  // sessions can be evicted. Some sessions may have been evicted even then. The client continues with full
+  // Fetch requests.
   env::Task<std::shared_ptr<FetchSession>> Create(bool uses_topic_ids, SessionOwner owner = {},
                                                   int64_t expected_bytes = 0);
   // Returns the estimated memory of all sessions.

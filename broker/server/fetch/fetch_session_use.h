@@ -32,7 +32,7 @@ struct FetchReader {
   BrokerEpoch broker_epoch{-1};
   std::string_view client_id;
   bool uses_topic_ids = false;
-  bool only_from_leader = true;
+  bool only_from_leader = true;  // If false, a follower replica may serve the request (KIP-392).
   // The consumer's rack (KIP-392). It is empty if no preferred read replica is to be selected.
   std::string_view rack;
 
@@ -72,6 +72,8 @@ env::Task<FetchSessionContext> OpenSession(FetchSessionCache& cache, const kafka
 // FETCH_SESSION_ID_NOT_FOUND, and the caller must remove the session. If the request has a session and
 // succeeds, the function connects `poll`, which must not be null, to the session's listener. The arguments
 // must outlive the task.
+//
+// The function does not check `use.error`, so the caller must handle an error of OpenSession() first.
 env::Task<std::vector<FetchPartitionRequest>> ApplyRequestToSession(FetchSessionContext& use,
                                                                     const kafka::FetchRequest& request,
                                                                     const FetchReader& reader,

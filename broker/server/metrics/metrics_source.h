@@ -19,7 +19,9 @@ namespace dohle::server {
 // The state of one replica on this broker. The replication and traffic fields are only reported if
 // `is_leader` is true.
 struct PartitionSample {
-  std::shared_ptr<const std::string> topic;  // The partitions of a topic share this string.
+  // The name of the topic, which is never null. Samples of one topic may or may not share the string, so
+  // compare the names and not the pointers.
+  std::shared_ptr<const std::string> topic;
   PartitionIndex partition;
   int64_t size_bytes = 0;
   int64_t log_start_offset = 0;
@@ -37,8 +39,8 @@ struct PartitionSample {
   int32_t replicas = 0;
   int32_t replication_factor = 0;  // Excludes the replicas that a reassignment is adding.
   int32_t in_sync_replicas = 0;
-  int32_t min_insync_replicas = 0;
-  int32_t producer_ids = 0;
+  int32_t min_insync_replicas = 0;  // The value of min.insync.replicas, but at most `replicas`.
+  int32_t producer_ids = 0;         // The number of producers whose state the replica keeps.
 };
 
 struct GroupCounts {
@@ -66,6 +68,8 @@ struct ControllerSample {
   int64_t topics = 0, partitions = 0, offline_partitions = 0, preferred_replica_imbalance = 0;
   // BrokerMetricsSource reports the epoch of the metadata quorum as `new_active_controllers`.
   int64_t metadata_errors = 0, new_active_controllers = 0, timed_out_broker_heartbeats = 0;
+  // These fields describe the last metadata record that this node has applied. The lag is the age of that
+  // record, and it is always 0 on the active controller.
   int64_t last_applied_offset = 0, last_applied_timestamp_ms = 0, last_applied_lag_ms = 0;
   int64_t last_committed_offset = 0;
   double idle_ratio = 1;
@@ -73,7 +77,8 @@ struct ControllerSample {
 
 // This node's view of the metadata quorum. Rates are in records per second. BrokerMetricsSource does not
 // measure every field. It leaves `fetch_records_rate` and `unknown_voter_connections` at 0, and it reports
-// the election latencies as NaN.
+// the election latencies as NaN. It measures `append_records_rate` only on the leader, as the average since
+// the previous scrape. The commit latencies are NaN if there were no recent writes.
 struct RaftSample {
   std::string state;  // One of leader, follower, unattached and observer.
   int64_t leader = -1, epoch = 0, vote = -1;
@@ -122,16 +127,18 @@ struct ServerSample {
   int64_t fetch_sessions = 0, fetch_session_partitions = 0;
   int64_t waiting_produces = 0, waiting_fetches = 0;
   int64_t partitions_with_late_transactions = 0;  // BrokerMetricsSource leaves this at 0.
+  // The highest dirty ratio of any compacted log at the log cleaner's last check, between 0 and 100.
   double max_dirty_percent = 0;
+  // The time since the log cleaner last looked for a log to compact, even if it found none.
   int64_t time_since_last_compaction_ms = 0;
   std::vector<ListenerSample> listeners;
   std::vector<MemoryPoolSample> memory_pools;
   std::vector<FetcherSample> fetchers;
   // The number of follower replicas that cannot be fetched until their leader changes.
   int64_t failed_fetch_partitions = 0;
-  int64_t dead_fetchers = 0;   // This is always 0 in Dohle.
-  int64_t max_fetch_lag = 0;   // The largest lag of any follower replica on this broker, in records.
-  int64_t storage_errors = 0;  // The number of requests that have failed in the storage layer since startup.
+  int64_t dead_fetchers = 0;     // This is always 0 in Dohle.
+  int64_t max_fetch_lag = 0;     // The largest lag of any follower replica on this broker, in records.
+  int64_t storage_errors = 0;    // The number of storage failures since the broker started.
   int64_t damaged_replicas = 0;  // The number of replicas with damage that has not been repaired.
   int64_t damage_found = 0;      // The number of damaged ranges that have been found in the logs.
   int64_t repairs = 0;           // The number of segments that have been repaired from other replicas.

@@ -33,8 +33,9 @@ using ServeFunction = std::function<env::Task<std::optional<kafka::EncodedMessag
 // metadata quorum and the requests that brokers send to the active controller.
 enum class ListenerRole { kBroker, kController };
 
-// Returns whether requests of this API keep replication, the quorum or the cluster's membership alive. The
-// result is true for Fetch, even though consumers send that API too.
+// Returns whether requests of this API keep replication, the quorum or the cluster's membership alive. These
+// APIs are Fetch, FetchSnapshot, Vote, BeginQuorumEpoch, BrokerHeartbeat and AlterPartition. Consumers send
+// Fetch too, so the result does not prove that the sender is a node.
 bool IsNodeTraffic(kafka::ApiKey key);
 
 struct ServedApi {
@@ -50,7 +51,7 @@ struct ServedApi {
 class Dispatcher {
  public:
   // `apis` must have at most one entry for each key. `metrics` may be null. Otherwise it must outlive this
-  // object. `count_replicas` implements CountReplicas(), and may be empty.
+  // object. `count_replicas` implements CountReplicas(). It may be empty, and it is called on any thread.
   explicit Dispatcher(std::vector<ServedApi> apis, RequestMetricsTable* metrics = nullptr,
                       ListenerRole role = ListenerRole::kBroker,
                       std::function<size_t()> count_replicas = nullptr);
@@ -68,6 +69,9 @@ class Dispatcher {
   // if there is none. If the request is malformed or unsupported, the function marks the connection for
   // closing in `context`, as Apache Kafka does. The exception is an unsupported version of ApiVersions, which
   // gets an UNSUPPORTED_VERSION response (KIP-511). `context` and the bytes of `frame` must outlive the task.
+  //
+  // On a controller listener, a request for which IsNodeTraffic() is true also calls
+  // ConnectionInfo::mark_as_node.
   env::Task<std::optional<kafka::EncodedMessage>> Dispatch(RequestContext& context,
                                                            std::string_view frame) const;
 

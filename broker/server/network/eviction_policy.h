@@ -23,7 +23,9 @@ struct MemoryHolder {
 };
 
 // Chooses holders that have been stalled for at least `grace`, until they hold `needed_bytes` together. The
-// holders with the largest product of bytes and stall time come first.
+// holders with the largest product of bytes and stall time come first. A stalled holder that blocks others is
+// always chosen, even if the other victims already hold `needed_bytes`. The victims may hold less than
+// `needed_bytes` if too few holders qualify.
 //
 // A holder of less than half the average is spared unless it blocks others. Such holders own less than half
 // of the memory together, and they are typically ordinary consumers that wait for records.
@@ -43,7 +45,8 @@ struct OpenConnection {
   env::MonotonicTime last_active;
 };
 
-// Chooses up to `count` of the least recently used connections of the address with the most connections.
+// Chooses up to `count` of the least recently used connections of the address with the most connections. If
+// several addresses have that many, the connections of all of them are candidates.
 //
 // If at least a quarter of those connections are silent, only silent ones are chosen. Fewer silent ones are
 // not preferred, because they are probably new. Connections of nodes are spared unless they are the majority,

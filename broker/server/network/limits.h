@@ -64,8 +64,8 @@ inline constexpr size_t kMaxMediumRequestBytes = size_t{2} << 20;
 // The arrays of one decoded request may take this much memory, as kafka::DecodeLimit counts it.
 inline constexpr size_t kMaxDecodedRequestBytes = size_t{32} << 20;
 
-// A larger response closes the connection. The records of a Fetch response are not counted, because they are
-// sent from their files and fetch.max.bytes limits them.
+// A larger response closes the connection. This limit does not apply to Fetch responses, because their
+// records are sent from their files and fetch.max.bytes limits them.
 inline constexpr size_t kMaxEncodedResponseBytes = size_t{100} << 20;
 
 // A connection makes progress each time it has transferred the larger of two amounts. One is

@@ -94,7 +94,8 @@ class RequestContext {
 
   // Charges memory that the request needs besides its frame to the connection, until the request is answered.
   // If memory is exhausted, the function closes the connection and returns false. The handler must then
-  // return at once.
+  // return at once. An amount of at most kMemoryAllowanceBytes is never refused, so a series of small charges
+  // does not detect that memory is exhausted. ResponseCharge combines such charges.
   [[nodiscard]] bool ChargeMemory(size_t bytes);
   // Releases everything that ChargeMemory() has charged.
   void ReleaseMemory();

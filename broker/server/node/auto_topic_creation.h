@@ -13,9 +13,13 @@ namespace dohle::server {
 
 // Creates the topics, and waits for the active controller's response. The function uses num.partitions and
 // default.replication.factor from `startup_config` only if they are set there. Otherwise the controller's
-// defaults apply. __consumer_offsets is created with its own settings. The caller finds out from the metadata
-// which topics exist afterwards. The function logs the reason for the first topic that the controller
-// rejects. If there is no active controller, it gives up after five seconds without logging.
+// defaults apply. __consumer_offsets is created with its own settings. The function does not check
+// auto.create.topics.enable, so the caller must do that.
+//
+// The caller finds out from the metadata which topics exist afterwards. If the active controller is another
+// node, a new topic may reach this node's metadata only after the function has returned. The function logs
+// the reason for the first topic that the controller rejects. It logs nothing if the call itself fails, for
+// example because no controller became active within five seconds.
 //
 // One call creates a limited number of partitions, but it always attempts the first topic. A later call can
 // create the topics that it leaves out. The references must outlive the task.

@@ -73,6 +73,8 @@ class ControllerChannel : public metadata::QuorumListener {
   //  - kResourceExhausted, without waiting, if the request is on behalf of a client and
   //    kMaxWaitingClientRequests such requests are already waiting.
   //
+  // If this node is the active controller, the function can also return any error of the local controller.
+  //
   // The template is only instantiated for the request types that controller_channel.cc lists.
   template <typename Response, typename Request>
   env::Task<StatusOr<kafka::client::DecodedResponse<Response>>> Call(
@@ -80,7 +82,8 @@ class ControllerChannel : public metadata::QuorumListener {
       absl::Duration attempt_timeout = absl::InfiniteDuration());
 
   // Waits until the quorum's leader changes, Wake() or Stop() is called, or `timeout` has elapsed. Returns
-  // false if the channel has been stopped.
+  // false if the channel has been stopped. Only events during the wait end it early. If the channel was
+  // stopped before the call, the function therefore waits for the whole `timeout`.
   env::Task<bool> WaitForChange(absl::Duration timeout);
   // Wakes all callers that are blocked in WaitForChange(). May be called on any thread.
   void Wake();
