@@ -8,9 +8,12 @@
 
 namespace dohle::controller {
 
-// Accepts or rejects each partition independently. The response contains the new state of every accepted
-// partition. `version` is the API version of the request. Versions below 3 list the ISR without broker
-// epochs.
+// Rejects the whole request if the sender's broker epoch is not the registered one. Otherwise, it accepts or
+// rejects each partition independently. The response contains the new state of every accepted partition.
+// `version` is the API version of the request. Versions below 3 list the ISR without broker epochs.
+//
+// NEW_LEADER_ELECTED is not a rejection. The change is stored, but it has replaced the sender as the leader,
+// so the sender must take the new state from the metadata.
 Decision<kafka::AlterPartitionResponse> AlterPartition(const DecisionContext& context,
                                                        const kafka::AlterPartitionRequest& request,
                                                        int16_t version);

@@ -14,7 +14,10 @@ namespace dohle::controller {
 // rejected. With `validate_only`, the decision has a response but no records. The limits on the number of
 // partitions, replicas and records apply to the request as a whole. If it exceeds one of them, CreateTopics()
 // rejects all topics with POLICY_VIOLATION, whereas CreatePartitions() rejects only the topics that no longer
-// fit.
+// fit. As in Apache Kafka, a topic that would gain more than 10,000 partitions at once gets
+// UNKNOWN_SERVER_ERROR from CreatePartitions().
+//
+// The results are not necessarily in the order of the request. The decision borrows from `request`.
 Decision<kafka::CreateTopicsResponse> CreateTopics(const DecisionContext& context,
                                                    const kafka::CreateTopicsRequest& request);
 Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext& context,

@@ -8,6 +8,9 @@
 
 namespace dohle::controller {
 
+// Rejects the whole request if the sender's broker epoch is not the registered one, or if metadata.version
+// does not support directories. Otherwise, each partition gets its own result. A replica that is assigned to
+// an offline directory also leaves the ISR and loses its leadership (see BrokerChange::removed).
 Decision<kafka::AssignReplicasToDirsResponse> AssignReplicasToDirs(
     const DecisionContext& context, const kafka::AssignReplicasToDirsRequest& request);
 

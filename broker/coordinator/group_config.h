@@ -17,7 +17,8 @@ struct GroupConfig {
   int64_t offsets_retention_check_interval_ms = 600'000;               // offsets.retention.check.interval.ms
   // offsets.commit.timeout.ms, the longest time that a request waits for its write.
   int32_t offsets_commit_timeout_ms = 5'000;
-  // offsets.load.buffer.size, the number of bytes per read while a partition is loaded.
+  // offsets.load.buffer.size, the number of bytes per read while a partition is loaded. The broker accepts
+  // this property but does not apply it, so only tests change the value.
   int32_t offsets_load_buffer_size = 5 * 1024 * 1024;
   int32_t group_min_session_timeout_ms = 6'000;      // group.min.session.timeout.ms
   int32_t group_max_session_timeout_ms = 1'800'000;  // group.max.session.timeout.ms

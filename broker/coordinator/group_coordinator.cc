@@ -64,8 +64,8 @@ R Unwrap(GroupDriver::OperationResult outcome, R otherwise) {
 
 env::Task<void> DeleteTopics(std::shared_ptr<GroupDriver> shard,
                              std::shared_ptr<const std::vector<DeletedTopic>> topics) {
-  // The turns suffice for more offsets than the budget admits. They are limited because a failed write
-  // restores its offsets, and the next turn then finds them again.
+  // This number of turns can delete more offsets than fit into the memory budget. A limit is needed because a
+  // failed write restores its offsets, and the next turn then finds them again.
   constexpr int kMaxTurns = 1000;
   for (int turn = 0; turn < kMaxTurns; ++turn) {
     bool finished = true;

@@ -8,7 +8,8 @@
 //
 // The methods may be called on any executor, but not from inside a lane. A request and the buffers that it
 // refers to must outlive the returned task. Every request gets a response, which owns its data and reports
-// any errors.
+// any errors. The exception is a response that the argument `may_hold` has refused. That response is empty,
+// has no error code and must not be sent (see ResponseGate).
 #pragma once
 
 #include <cstdint>
@@ -89,8 +90,8 @@ class GroupCoordinator {
   void OnTopicFound(int32_t partitions);
   // These methods report leadership changes, and must be called in the order of the metadata log. They return
   // immediately. After OnElected(), the shard loads in the background, and requests get
-  // COORDINATOR_LOAD_IN_PROGRESS until it is done. OnResigned() fails all waiting requests with
-  // NOT_COORDINATOR.
+  // COORDINATOR_LOAD_IN_PROGRESS until it is done. Heartbeats succeed during that time. OnResigned() fails
+  // all waiting requests with NOT_COORDINATOR.
   void OnElected(PartitionIndex partition, LeaderEpoch leader_epoch);
   void OnResigned(PartitionIndex partition, LeaderEpoch leader_epoch);
   // Unloads the shard because __consumer_offsets was deleted. If the topic is recreated, its leader epochs
@@ -109,7 +110,8 @@ class GroupCoordinator {
   // The caller must authorize access to the group. The coordinator authorizes topics by calling `may_read`.
   //
   // JoinGroup and SyncGroup call `on_consumed`, if it is set, before they wait for other members. They do not
-  // use `origin` and `request` afterwards, so the caller may free them.
+  // use `origin` and `request` afterwards, so the caller may free them. `on_consumed` runs in the shard's
+  // lane. It is not called if the request is rejected before it reaches the shard.
   env::Task<kafka::JoinGroupResponse> JoinGroup(RequestOrigin origin, const kafka::JoinGroupRequest& request,
                                                 int16_t version, std::function<void()> on_consumed = nullptr);
   env::Task<kafka::SyncGroupResponse> SyncGroup(const kafka::SyncGroupRequest& request, int16_t version,
@@ -128,7 +130,8 @@ class GroupCoordinator {
   env::Task<kafka::OffsetDeleteResponse> OffsetDelete(const kafka::OffsetDeleteRequest& request,
                                                       TopicFilter may_read);
   // Describes each distinct group once, in no particular order. The caller must fill in
-  // authorized_operations.
+  // authorized_operations. Once the response has reached its size limit, the remaining groups get
+  // COORDINATOR_LOAD_IN_PROGRESS, so that the client requests them again.
   env::Task<kafka::DescribeGroupsResponse> DescribeGroups(std::vector<std::string_view> group_ids,
                                                           int16_t version, ResponseGate may_hold = nullptr);
   env::Task<kafka::ListGroupsResponse> ListGroups(const kafka::ListGroupsRequest& request,

@@ -35,6 +35,7 @@ class GroupOffsets {
   void Commit(const Call& call, const kafka::OffsetCommitRequest& request);
   // Topics must be resolved as for Commit(). Responds with the offsets whose records are replicated. If
   // `require_stable` is true, it responds with the newest offsets instead, once their records are replicated.
+  // A partition that has an offset in an open transaction then gets UNSTABLE_OFFSET_COMMIT.
   void Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable);
   void Delete(const Call& call, const kafka::OffsetDeleteRequest& request);
   // Stops after about kMaxBytesPerTurn of records. The response has results for the groups that were handled,

@@ -52,7 +52,8 @@ class GroupShard final : public ReplayTarget {
              std::shared_ptr<GroupBudget> budget = nullptr);
 
   // To load the shard, call StartLoading(), then Replay() for every record of the partition in order, and
-  // then OnLoaded() once. group_replay.h describes what happens to unreadable records.
+  // then OnLoaded() once. group_replay.h describes what happens to unreadable records. OnLoaded() discards
+  // the offsets of all transactions that are still open.
   void StartLoading(Instant now);
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value) override;

@@ -42,10 +42,11 @@ class GrowthAnnouncements {
   void Announce(const Call& call, const kafka::OffsetCommitRequest& request);
 
   // These calls add the offsets for a group that consumes a topic whose growth is in progress. They do
-  // nothing if the group does not exist. Call OnSync and OnCommit before the request's own record is
-  // appended, so that the request cannot succeed if the write of the offsets fails. Offsets that exceed a
-  // limit are left out and the request still succeeds, because any client can send an announcement and must
-  // not be able to stop other groups that way.
+  // nothing if the group does not exist. Call OnJoin after the join has been handled, because the join may
+  // create the group. Call OnSync and OnCommit before the request's own record is appended, so that the
+  // request cannot succeed if the write of the offsets fails. Offsets that exceed a limit are left out and
+  // the request still succeeds, because any client can send an announcement and must not be able to stop
+  // other groups that way.
   void OnJoin(const Call& call, const kafka::JoinGroupRequest& request);
   void OnSync(const Call& call, const kafka::SyncGroupRequest& request);
   void OnCommit(const Call& call, const kafka::OffsetCommitRequest& request);

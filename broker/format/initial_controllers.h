@@ -12,8 +12,8 @@
 namespace dohle {
 
 // Parses a comma-separated list of "id@host:port:directory-id". An IPv6 address must be in brackets.
-// `listener` becomes the listener name of every endpoint. Returns kInvalidArgument if the text is malformed
-// or lists a node twice.
+// `listener` becomes the listener name of every endpoint. The voters are returned in the order of the text,
+// and are not sorted by id. Returns kInvalidArgument if the text is malformed or lists a node twice.
 StatusOr<std::vector<raft::Voter>> ParseInitialControllers(std::string_view text,
                                                            const std::string& listener);
 

@@ -44,9 +44,11 @@ class MetadataPublisher {
  public:
   virtual ~MetadataPublisher() = default;
   virtual std::string_view name() const = 0;
-  // Applies `update`, which outlives the returned task.
+  // Applies `update`, which outlives the returned task. It is not called for an update whose `changes` are
+  // empty, such as one that has only NoOp records.
   virtual env::Task<void> Publish(const MetadataUpdate& update) = 0;
-  // Called after all publishers have processed an update and MetadataLog::applied_offset() has advanced.
+  // Called after all publishers have processed an update and MetadataLog::applied_offset() has advanced. It
+  // is also called for an update without changes.
   virtual void OnApplied() {}
 };
 

@@ -31,8 +31,9 @@ StatusOr<std::vector<SnapshotFile>> ListSnapshots(env::FileSystem& file_system, 
 // No such operation may be in progress.
 Status RemoveUnfinishedSnapshots(env::FileSystem& file_system, const std::string& directory);
 
-// Reads the whole snapshot into the unused `replay`, and sets the replay's provenance to the snapshot's position. Returns
-// kDataLoss if the file is damaged or incomplete.
+// Reads the whole snapshot into the unused `replay`, and sets the replay's provenance to the snapshot's
+// position. Returns kDataLoss if the file is damaged or incomplete, and kUnimplemented if a record has an
+// unknown type.
 Status ReadSnapshot(env::FileSystem& file_system, const SnapshotFile& file, LogReplay* replay);
 
 // Writes `image` as the snapshot of the log up to `id`. The file appears atomically. Does nothing and returns

@@ -22,8 +22,8 @@ struct JsonObject {
   std::optional<int64_t> Int(const std::string& name) const;
 };
 
-// Returns kDataLoss if `text` is not exactly one JSON object, is longer than 64 KiB, or has more than 16 levels
-// of nesting.
+// Returns kDataLoss if `text` is not exactly one JSON object, is longer than 64 KiB, or has more than 16
+// levels of nesting.
 StatusOr<JsonObject> ParseJsonObject(std::string_view text);
 
 }  // namespace dohle::raft

@@ -1,6 +1,6 @@
 // MessageValidator decides whether a message from another node is plausible enough to change this node's
-// epoch, vote or leader. Anyone who can connect can send a request, so a request from outside the voter set is
-// believed only if there is no leader, and no message may raise the epoch too fast (see epoch_limit.h).
+// epoch, vote or leader. Anyone who can connect can send a request, so a request from outside the voter set
+// is believed only if there is no leader, and no message may raise the epoch too fast (see epoch_limit.h).
 //
 // The class is not thread-safe. Times are milliseconds on a monotonic clock.
 #pragma once
@@ -27,8 +27,9 @@ class MessageValidator {
 
   // Checks a Vote request that arrives while this node is in `epoch`.
   VoteCheck CheckVote(const VoteRequest& request, LeaderEpoch epoch, int64_t now_ms);
-  // Checks the leader that a BeginQuorumEpoch or EndQuorumEpoch request for `recipient` names. Clears the
-  // endpoints of `leader` if they must not be used.
+  // Checks the leader that a BeginQuorumEpoch or EndQuorumEpoch request for `recipient` names. Returns kNone
+  // if this node may follow that leader, and otherwise the error for the response. Clears the endpoints of
+  // `leader` if they must not be used.
   RaftError CheckLeader(KnownLeader* leader, const std::optional<ReplicaKey>& recipient,
                         const ElectionState& election, int64_t now_ms);
   // Returns whether the fields of a fetch are consistent with each other, and the sender is another node.

@@ -11,7 +11,8 @@
 namespace dohle::raft {
 
 // The reasons for which a request of the quorum protocol can fail. Each value stands for the Kafka error code
-// with the same name. The table in broker/metadata/quorum/wire_format.cc is the only place that converts them.
+// with the same name. The table in broker/metadata/quorum/wire_format.cc is the only place that converts
+// them.
 enum class RaftError : uint8_t {
   kNone,
   kFencedLeaderEpoch,
@@ -79,8 +80,8 @@ struct FetchRequest {
   LeaderEpoch last_fetched_epoch{0};
 };
 // The response to a fetch, without its records. A leader sets at most one of `diverging` and `snapshot`. If
-// neither is set and there is no error, the driver adds the records from the fetch offset on. Replicas may read
-// up to the log end offset.
+// neither is set and there is no error, the driver adds the records from the fetch offset on. Replicas may
+// read up to the log end offset.
 struct FetchResponse {
   RaftError error = RaftError::kNone;
   KnownLeader leader;
@@ -95,15 +96,16 @@ struct FetchSnapshotRequest {
   OffsetAndEpoch snapshot;
 };
 
-// Adds a voter, which must be an observer that has caught up. The driver must first check that it is reachable.
+// Adds a voter, which must be an observer that has caught up. The driver must first check that it is
+// reachable.
 struct AddVoterRequest {
   Voter voter;
 };
 struct RemoveVoterRequest {
   ReplicaKey voter;
 };
-// Updates the endpoints and supported versions of a voter. With kraft.version 0 nothing is written to the log,
-// and the leader only remembers the details for a RaiseKraftVersionRequest.
+// Updates the endpoints and supported versions of a voter. With kraft.version 0 nothing is written to the
+// log, and the leader only remembers the details for a RaiseKraftVersionRequest.
 struct UpdateVoterRequest {
   Voter voter;
 };

@@ -2,8 +2,8 @@
 // (KIP-853):
 //   - A voter requests an update if its endpoints or supported versions differ from the stored ones. With
 //     kraft.version 0, it sends this request to every new leader.
-//   - An observer with `auto_join` asks to be added. If a voter has the same node id but another directory id,
-//     that directory is lost, and the observer first asks for the removal of that voter.
+//   - An observer with `auto_join` asks to be added. If a voter has the same node id but another directory
+//     id, that directory is lost, and the observer first asks for the removal of that voter.
 //
 // The class is not thread-safe. Times are milliseconds on a monotonic clock.
 #pragma once

@@ -32,10 +32,16 @@ kafka::ListOffsetsRequest MakeBoundsRequest(NodeId self, const std::vector<Pendi
 void ApplyBoundsResponse(const kafka::ListOffsetsResponse& response, LogBound bound,
                          std::vector<PendingTruncation>& truncations);
 
-// Performs the truncation. If needs_offsets() is true, both of the leader's offsets must be known. The
-// function then succeeds without a change if the fetch offset is within the leader's log again. If the leader
-// has nevertheless reported that offset as out of range more than three times, the logs have nothing in
-// common, and this log is discarded and restarts at the leader's log start offset.
+// Performs the truncation, and returns the errors of ReplicaFollower. `pending` must outlive the task. If
+// needs_offsets() is false, the log is truncated to the point at which it diverges from the leader's log.
+//
+// If needs_offsets() is true, both of the leader's offsets must be known. A log that ends after the leader's
+// log is truncated to the leader's log end offset. A log that ends before the leader's log start offset is
+// discarded and restarts at that offset.
+//
+// Otherwise, the fetch offset is within the leader's log again, and the function succeeds without a change.
+// If the leader has nevertheless reported that offset as out of range more than three times in a row, the
+// logs have nothing in common, and this log also restarts at the leader's log start offset.
 env::Task<Status> TruncateLog(const PendingTruncation& pending);
 
 // Restarts the log at the base offset of the first batch in `records`. This is needed if the leader's log

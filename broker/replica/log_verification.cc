@@ -11,7 +11,8 @@ constexpr uint64_t kStepBytes = 1 << 20;
 // Opening a segment costs a seek, so even a tiny one is charged to the throttle with this size.
 constexpr uint64_t kMinChargedBytes = 32 << 10;
 
-// Runs the steps of one segment, and subtracts the bytes behind `options.from` from `options.max_bytes`.
+// Runs the steps of one segment, and subtracts from `options.max_bytes` the bytes that were read at or after
+// `options.from`.
 env::Task<Status> RunSteps(SegmentVerifier& verifier, env::BlockingPool& pool, VerificationOptions& options) {
   uint64_t min_charge = kMinChargedBytes;
   while (!verifier.done() && options.max_bytes > 0) {

@@ -17,7 +17,8 @@ namespace dohle::replica {
 
 struct VerificationOptions {
   Offset from{0};
-  // The verification ends after about this many bytes behind `from`, or at the current end of the log.
+  // The verification ends when it has read about this many bytes from `from` onwards, or at the current end
+  // of the log.
   uint64_t max_bytes = UINT64_MAX;
   bool check_indexes = false;      // Also verifies and rebuilds the indexes of closed segments.
   IoThrottle* throttle = nullptr;  // May be null. A stopped throttle ends the verification.

@@ -134,6 +134,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // WaitUntilCommitted()). A batch that is out of order only because the producer's previous batch was
   // rejected fails with the same error as that batch (see RejectedProducers). An OK status does not mean that
   // the batch was accepted: the caller must also check `rejection` in the result.
+  //
+  // An error does not prove that the batch is absent from the log. The flush can fail after the append, and
+  // the leadership can end during the flush. A new leader also returns kFailedPrecondition for a batch of an
+  // unknown producer while an earlier batch of that producer may still arrive.
   env::Task<StatusOr<Appended>> Append(std::span<char> batches, AppendOptions options);
   // Waits until the high watermark reaches `end`, which is the exclusive end of an append in the leader epoch
   // `appended_under`. It can fail with the following codes:

@@ -32,6 +32,7 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   void PostChanges(std::vector<Change> changes);
   // Stops the fetcher and waits until all its work has ended.
   env::Task<void> Stop();
+  // Returns a snapshot of the fetcher's counters and of the lag of its partitions, for the metrics.
   env::Task<FetcherView> View();
 
  private:

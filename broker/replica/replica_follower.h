@@ -32,12 +32,13 @@ class ReplicaFollower {
   env::Task<FetchPosition> Position();
 
   // The next three methods apply the leader's responses on a follower. `leader_epoch` is the epoch of the
-  // fetch. If the replica is not a follower in that epoch, they return kFailedPrecondition and do nothing.
-  // A truncation to a negative offset fails with kInvalidArgument and keeps the log.
+  // fetch. If the replica is not a follower in that epoch, they return kFailedPrecondition and do nothing. A
+  // truncation to a negative offset fails with kInvalidArgument and keeps the log. The exception is the end
+  // offset -1 in TruncateToDiverging(), which truncates the log to its high watermark.
 
-  // Appends `batches` exactly as the leader stored them, and adopts the leader's high watermark and log start
-  // offset as far as the log reaches. `batches` may be empty. It returns when the records are as durable as
-  // flush.messages requires.
+  // Appends `batches` exactly as the leader stored them, and adopts the leader's high watermark as far as the
+  // log reaches. It adopts the leader's log start offset only if that offset is not beyond the log end.
+  // `batches` may be empty. It returns when the records are as durable as flush.messages requires.
   //
   // Returns kInvalidArgument if the batches overlap the log end. Returns kDataLoss if they are corrupt, or if
   // the log directory has failed, which takes the partition offline. After any other error, the caller may

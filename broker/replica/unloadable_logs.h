@@ -29,7 +29,9 @@ class UnloadableLogs {
   // registration of this process, because older metadata may not show yet that the replica was in sync.
   std::vector<storage::LoadFailure> FindReplaceable(const std::vector<AssignedPartition>& changed) const;
   // Renames the logs in `failures`, so that new logs can be created for their partitions, and schedules their
-  // removal after `delay_ms`. A log that cannot be renamed stays in this object.
+  // removal after `delay_ms`. Each log must be in this object, and the caller must not be in a lane. A log in
+  // an offline directory is forgotten without being renamed. Any other log that cannot be renamed stays in
+  // this object.
   env::Task<void> Remove(std::vector<storage::LoadFailure> failures, int64_t delay_ms);
 
  private:

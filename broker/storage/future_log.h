@@ -80,8 +80,8 @@ class FutureLog {
   // the partition's regular name to the future log's directory. On success, `current` points to the new log.
   //
   // On failure, the renames are undone and `current` is unchanged. If they cannot be undone, the result
-  // contains a device failure of the current log. `future` in the result is kAborted if too much remained to
-  // be copied.
+  // contains a device failure of the current log. `future` in the result is kAborted if the copy could not
+  // reach the end of the current log in one step. The caller may then continue to copy and try again.
   Outcome Replace(std::unique_ptr<Log>& current, const Uuid& unique, int64_t now_ms);
 
   Log& log() { return *log_; }

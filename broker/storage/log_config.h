@@ -71,7 +71,8 @@ struct LogConfig {
 int CompressionLevel(const LogConfig& config, kafka::Codec codec);
 
 // Returns the age in milliseconds at which the segment of `partition` that starts at `base_offset` is rolled.
-// That is segment.ms minus a jitter, which differs between segments but is constant for each segment.
+// That is segment.ms minus a jitter, which differs between segments but is constant for each segment. For a
+// compacted topic, max.compaction.lag.ms replaces segment.ms if it is lower (KIP-354).
 int64_t SegmentMs(const LogConfig& config, const TopicPartition& partition, Offset base_offset);
 
 }  // namespace dohle::storage

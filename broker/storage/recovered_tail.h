@@ -25,9 +25,9 @@ inline Offset SafeEndOffset(const Log& log) {
 // Flushes each of `logs` for which flush.messages requires it. Returns one status for each log, which is OK
 // if no flush was needed.
 //
-// All logs must be on the same file system. `whole_file_system` syncs that file system as a whole, which can replace
-// thousands of individual syncs. It is null if that is not supported. The function must run on an I/O thread,
-// and the logs must not be used during the call.
+// All logs must be on the same file system. `whole_file_system` syncs that file system as a whole, which can
+// replace thousands of individual syncs. It is null if that is not supported. The function must run on an I/O
+// thread, and the logs must not be used during the call.
 std::vector<Status> FlushRecoveredTails(std::span<Log* const> logs, env::FileSystemSyncer* whole_file_system,
                                         int64_t now_ms);
 

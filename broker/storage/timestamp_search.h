@@ -24,8 +24,9 @@ class TimestampSearch {
  public:
   using Result = StatusOr<std::optional<TimestampedOffset>>;
 
-  // If `deferred` is not null, expensive batches are left to the caller. It and `segments` must outlive the
-  // search.
+  // If `deferred` is not null, a search fails with kUnavailable when it reaches a batch that is expensive to
+  // decompress. The caller then searches that batch outside the lane and repeats the search (see
+  // DeferredRecordSearch). `deferred` and `segments` must outlive the search.
   TimestampSearch(const SegmentList& segments, Offset start, Offset upper_bound,
                   DeferredRecordSearch* deferred)
       : segments_(segments), start_(start), upper_bound_(upper_bound), deferred_(deferred) {}

@@ -36,7 +36,9 @@ class WriteQueue {
   WriteQueue(PartitionIndex partition, const ShardParts& parts) : partition_(partition), parts_(parts) {}
 
   // Queues `write` and returns kNone. Returns RECORD_LIST_TOO_LARGE if the write can never be appended, and
-  // COORDINATOR_NOT_AVAILABLE if it is large and the queue is half full. Positions must increase.
+  // COORDINATOR_NOT_AVAILABLE if it is larger than 64 KiB and the queue is half full. Smaller writes are
+  // queued even if full() is true, so the caller must check full() before it starts an operation. Positions
+  // must increase.
   kafka::ErrorCode Push(Write write);
   // Removes as many of the oldest writes as fit into one batch, but at least one. The queue must not be
   // empty.

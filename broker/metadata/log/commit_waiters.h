@@ -26,8 +26,8 @@ class CommitWaiters {
   explicit CommitWaiters(const env::Clock& clock) : clock_(clock) {}
 
   // Registers a write that waits until the records below `end` are published. They must not be published yet,
-  // and `end` must not be below that of a waiting write. `appended` is false if the write added no records, and
-  // its latency is then not measured.
+  // and `end` must not be below that of a waiting write. `appended` is false if the write added no records,
+  // and its latency is then not measured.
   Result AddWrite(Offset end, bool appended);
   // Records the latency of the writes that `high_watermark` commits.
   void OnCommitted(Offset high_watermark);

@@ -26,7 +26,10 @@ class ImageBuilder {
   // restores the log's control state, which takes effect before it is committed. It must run on an I/O
   // thread. Unless this node is the only voter, the caller must then call Rewind().
   Status Load();
-  // Returns to the last update that Next() returned, because the later records may be truncated.
+  // Resets image() to the end of the last update that Next() returned, and discards the sealed updates,
+  // because the later records may be truncated. If Next() has returned no update since Load() or
+  // InstallSnapshot(), it resets image() to the snapshot instead. It must be called whenever this node stops
+  // leading.
   void Rewind();
   // Continues from a fetched snapshot, whose state is in `replay`. The next update is a complete image.
   void InstallSnapshot(LogReplay replay);
@@ -38,7 +41,8 @@ class ImageBuilder {
   Status ApplyAppended(const EncodedRecords& records, uint64_t bytes, LeaderEpoch epoch, int64_t now_ms);
   // Applies the control batch that was just appended.
   void ApplyAppendedControl(LeaderEpoch epoch, int64_t now_ms);
-  // Ends the current update, so that later records belong to the next one. No transaction may be open.
+  // Ends the current update, so that later records belong to the next one. No transaction may be open. Does
+  // nothing if there are no new records, unless the update is a complete image.
   void Seal();
 
   // Returns the next update if it ends at or below `high_watermark`, and nullopt otherwise. Unless

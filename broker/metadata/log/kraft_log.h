@@ -6,7 +6,8 @@
 //   LeaderNotifier reports leader changes.
 //   SnapshotSchedule decides when to write a snapshot.
 //
-// This header is internal to its directory. Other code uses metadata_log.h, which documents the public methods.
+// This header is internal to its directory. Other code uses metadata_log.h, which documents the public
+// methods.
 #pragma once
 
 #include <atomic>

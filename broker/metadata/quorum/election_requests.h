@@ -13,7 +13,7 @@ namespace dohle::metadata {
 
 struct ElectionOutcome {
   raft::Input input;       // The response, or raft::RequestFailed.
-  bool peer_died = false;  // True if nothing listens at the peer's address.
+  bool peer_died = false;  // True if no connection could be opened, or if `peers` was already closed.
 };
 
 env::Task<ElectionOutcome> SendElectionRequest(QuorumPeers& peers, const QuorumNames& names, env::Endpoint to,

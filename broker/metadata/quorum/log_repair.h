@@ -46,8 +46,8 @@ class LogRepair {
   // Ends the repair. The node must have synced all records that the current leader reported as committed.
   Status Finish();
 
-  // Returns kDataLoss, with instructions for the administrator, if truncating the log to `offset` would remove
-  // records that are known to be committed. Only a quorum that has lost its log can ask for that.
+  // Returns kDataLoss, with instructions for the administrator, if truncating the log to `offset` would
+  // remove records that are known to be committed. Only a quorum that has lost its log can ask for that.
   Status CheckTruncation(Offset offset) const;
 
   // Replaces the file `committed-offset` durably with `checkpoint`, which the next start verifies the log

@@ -34,11 +34,12 @@ class QuorumLog {
   StatusOr<uint64_t> AppendRecords(const EncodedRecords& records, LeaderEpoch epoch, int64_t now_ms);
   Status AppendLeaderChange(const raft::AppendLeaderChange& change, const raft::VoterSet& voters);
   Status AppendVoters(const raft::AppendVoters& change, LeaderEpoch epoch);
-  // Appends the `records` of a Fetch response from the leader of `epoch`, and returns the voter sets among them
-  // in order. Returns kInvalidArgument if the records are malformed or do not continue the log.
+  // Appends the `records` of a Fetch response from the leader of `epoch`, and returns the voter sets among
+  // them in order. Returns kInvalidArgument if the records are malformed or do not continue the log.
   StatusOr<std::vector<raft::VotersChanged>> AppendFetched(std::string_view records, LeaderEpoch epoch);
-  // Removes the batch that contains `offset` and all later ones. Returns kDataLoss if these records are known to
-  // be committed. The records may be gone even after a disk error. control() matches the log in every case.
+  // Removes the batch that contains `offset` and all later ones. Returns kDataLoss if these records are known
+  // to be committed. The records may be gone even after a disk error. control() matches the log in every
+  // case.
   env::Task<Status> TruncateTo(Offset offset);
 
   // Executes `plan` on an I/O thread. The caller need not hold the lane.

@@ -1,5 +1,5 @@
-// QuorumServer implements QuorumApi on top of a QuorumMember, which must outlive it. It handles the requests of
-// elections itself, and routes the others to their handlers. See quorum_api.h.
+// QuorumServer implements QuorumApi on top of a QuorumMember, which must outlive it. It handles the requests
+// of elections itself, and routes the others to their handlers. See quorum_api.h.
 #pragma once
 
 #include "broker/metadata/quorum/fetch_handlers.h"

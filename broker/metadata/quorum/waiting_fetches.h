@@ -17,8 +17,8 @@ class WaitingFetches {
  public:
   using Signal = std::shared_ptr<env::OneShot<bool>>;
 
-  // Registers a fetch at `fetch_offset` whose sender knows the high watermark `known`. The caller waits on the
-  // result after it has left the lane.
+  // Registers a fetch at `fetch_offset` whose sender knows the high watermark `known`. The caller waits on
+  // the result after it has left the lane.
   Signal Add(Offset fetch_offset, Offset known);
   // Reports that the leader has appended a batch at `offset`. `idle` is true if it has only a NoOp record.
   void RecordAppend(Offset offset, bool idle) { idle_from_ = idle ? std::min(idle_from_, offset) : kNotIdle; }

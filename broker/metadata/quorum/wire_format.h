@@ -75,10 +75,12 @@ Response ToWire(const raft::QuorumEpochResponse& response, int16_t version, cons
 template <typename Response>
 std::optional<raft::QuorumEpochResponse> EpochFromWire(const Response& response, const QuorumNames& names);
 
-// ---- Fetch
+// ---- Fetch `high_watermark` is the high watermark that the sender knows. The leader uses it to decide
+// whether to respond immediately with a higher one (KIP-1166).
 kafka::FetchRequest ToWire(const raft::FetchRequest& request, Offset high_watermark, int32_t max_wait_ms,
                            const QuorumNames& names);
-// Also returns nullopt if the offset or the epochs of the request are impossible.
+// Also returns nullopt if the wait time, the fetch offset or the last fetched epoch is negative, or if the
+// last fetched epoch is above the current leader epoch. A current leader epoch of -1 is therefore rejected.
 std::optional<raft::FetchRequest> FromWire(const kafka::FetchRequest& request);
 kafka::FetchResponse ToWire(const raft::FetchResponse& response, Offset log_start_offset, std::string records,
                             int16_t version, const QuorumNames& names);
