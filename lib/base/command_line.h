@@ -25,7 +25,8 @@ namespace dohle::cli {
 struct Option {
   std::string names;  // A comma-separated list, such as "-n,--namespace".
   // An option with a bool takes no value and sets the bool to true. The other options take a value, either as
-  // the next argument or after '='. If an option is repeated, a vector gets all values and a string the last.
+  // the next argument or after '='. Each value is appended to a vector, which keeps its earlier elements. A
+  // string gets the last value.
   std::variant<bool*, std::string*, std::optional<std::string>*, std::vector<std::string>*> target;
 };
 

@@ -142,7 +142,8 @@ enum class HistogramForm {
   // 0.75, 0.95, 0.98, 0.99 and 0.999 of the last one to two minutes. The counters are `name`_count and
   // `name`_sum.
   kQuantiles,
-  // A Prometheus histogram with the series `name`_bucket, `name`_sum and `name`_count.
+  // A Prometheus histogram with the series `name`_bucket, `name`_sum and `name`_count. The exported bounds
+  // are the powers of four from 16 to 2^28, multiplied by the scale, and +Inf.
   kBuckets,
 };
 
@@ -177,8 +178,12 @@ class Registry {
   ~Registry();
   Registry(const Registry&) = delete;
 
-  // Returns a handle for a counter. The same name and labels always refer to the same series. Metric names
-  // and label names must match [a-z_][a-z0-9_]*. Label values may be any UTF-8 text.
+  // Returns a handle for a counter. The same name and the same labels in the same order always refer to the
+  // same series. Metric names and label names must match [a-z_][a-z0-9_]*, which is not checked. Label values
+  // may be any UTF-8 text.
+  //
+  // In all three Add methods, the first use of a name determines its help text and its type. The process
+  // aborts if the name is used again with another type or another HistogramForm.
   Counter AddCounter(std::string_view name, std::string_view help, Labels labels = {});
   // Registers a gauge. `read` is called on the scraping thread while the registry is locked, so it must be
   // fast and must not use the registry.

@@ -38,7 +38,8 @@ class File {
   // the file.
   virtual StatusOr<size_t> ReadAt(uint64_t position, char* buffer, size_t n) const = 0;
   // Reads like ReadAt(), but never waits for the device. Returns kUnavailable if the data is not in the page
-  // cache, and also at the end of the file. May return fewer bytes than the file contains.
+  // cache. At the end of the file it usually returns kUnavailable too, but it may return 0 on an in-memory
+  // file system. May return fewer bytes than the file contains.
   virtual StatusOr<size_t> ReadAtIfCached(uint64_t position, char* buffer, size_t n) const = 0;
   // Writes the concatenation of `parts` at `position` with a gathered write. After an error, an unspecified
   // part of the data has been written, and the caller should truncate the file.
@@ -98,10 +99,13 @@ class FileSystem {
   virtual StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) = 0;
   // Returns the entries of a directory, sorted by name.
   virtual StatusOr<std::vector<DirectoryEntry>> List(const std::string& path) = 0;
+  // Returns whether `path` exists. Also returns false if that cannot be determined, for example after an I/O
+  // error.
   virtual bool Exists(const std::string& path) = 0;
   virtual StatusOr<int64_t> ModifiedTimeMs(const std::string& path) = 0;
   virtual Status CreateDirectories(const std::string& path) = 0;
-  // Renames `from` to `to`, and replaces `to` if it exists.
+  // Renames `from` to `to`, and replaces `to` if it exists. The change may be lost in a power failure until
+  // SyncDirectory() has been called.
   virtual Status Rename(const std::string& from, const std::string& to) = 0;
   // Removes a file or an empty directory. Succeeds if `path` does not exist.
   virtual Status Remove(const std::string& path) = 0;
@@ -109,11 +113,14 @@ class FileSystem {
   virtual Status RemoveRecursively(const std::string& path) = 0;
   // Changes the file's permissions so that only the owner can read it and no user can write it.
   virtual Status MakeReadOnly(const std::string& path) = 0;
+  // Makes the creations, renames and removals in the directory `path` durable. It does not flush the content
+  // of the files. This call blocks, so use it only on I/O threads.
   virtual Status SyncDirectory(const std::string& path) = 0;
   // Opens the file system that contains the directory `path`. Returns kUnimplemented on systems where
   // FileSystemSyncer::Sync() would not report write errors.
   virtual StatusOr<std::unique_ptr<FileSystemSyncer>> OpenSyncer(const std::string& path);
-  // Locks the file `path` exclusively. Returns kFailedPrecondition if it is already locked.
+  // Locks the file `path` exclusively, and creates it if it is missing. Returns kFailedPrecondition if it is
+  // already locked.
   virtual StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
   virtual StatusOr<SpaceInfo> Space(const std::string& path) = 0;
 
@@ -121,6 +128,7 @@ class FileSystem {
   StatusOr<std::string> ReadFileToString(const std::string& path, uint64_t max_bytes = uint64_t{64} << 20);
   // Replaces the file atomically. It writes and syncs `path`.tmp, renames that to `path`, and syncs the
   // directory. After a crash, the file has either its complete old content or its complete new content.
+  // Calls for the same path must not overlap, because they share the temporary file.
   Status WriteFileAtomically(const std::string& path, std::string_view content);
 };
 

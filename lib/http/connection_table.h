@@ -1,8 +1,11 @@
 // Tracks the connections of an HttpServer and the expensive pages that they wait for or send. The table
 // enforces HttpLimits::connections and HttpLimits::unsent_page_bytes by closing connections.
 //
-// The oldest connection is closed first, whatever it is doing. A client can make its connections look busy,
-// but it cannot make them younger than a health probe that has just connected.
+// If there are too many connections, the oldest one is closed first, whatever it is doing. A client can make
+// its connections look busy, but it cannot make them younger than a health probe that has just connected. If
+// the pages take too much memory, the connections that hold the oldest pages are closed.
+//
+// An evicted connection leaves the table immediately, and is closed later on its own executor.
 //
 // The table is thread-safe. A Slot belongs to the executor of its connection.
 #pragma once
@@ -43,11 +46,14 @@ class ConnectionTable {
     Slot& operator=(const Slot&) = delete;
     ~Slot();
 
-    // Asks for the next page that is rendered for `route`.
+    // Asks for the next page that is rendered for `route`. A slot can wait for only one page at a time. Call
+    // ReleasePage() for the previous page first.
     Ticket RequestPage(const HttpRoute* route);
-    // Returns the delivered page, or null if the connection has been evicted.
+    // Returns the delivered page, or null if the connection has been evicted. Call it only after
+    // Ticket::ready has been set, because it also returns null before the delivery and after ReleasePage().
     Page page() const;
-    // Reports that the page has been sent.
+    // Reports that the page has been sent. Until then, the page counts towards HttpLimits::unsent_page_bytes,
+    // and the connection may be evicted for holding it.
     void ReleasePage();
 
    private:
@@ -62,7 +68,8 @@ class ConnectionTable {
   // Assigns the requests that wait for `route` to the page that the caller renders next. Returns false if
   // there are none, and the rendering task must then end.
   bool BeginRendering(const HttpRoute* route);
-  // Passes `response` to the requests that BeginRendering() has assigned to it.
+  // Passes `response` to the requests that BeginRendering() has assigned to it. Then evicts the connections
+  // that hold the oldest pages, if the pages exceed HttpLimits::unsent_page_bytes.
   void Deliver(const HttpRoute* route, HttpResponse response);
 
  private:

@@ -29,16 +29,19 @@ struct HttpResponse {
 
 inline constexpr std::string_view kMetricsContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-// Produces the response to a GET or HEAD request. It is called on the executor of the connection. The server
-// keeps the function object alive until the task has finished. The objects that it refers to must stay alive
-// until the environment has stopped.
+// Produces the response to a GET or HEAD request. For a cheap route, it is called on the executor of the
+// connection, so calls may run concurrently on several threads. The server keeps the function object alive
+// until the task has finished. The objects that it refers to must stay alive until the environment has
+// stopped.
 using HttpHandler = std::function<env::Task<HttpResponse>()>;
 
 enum class RouteCost {
   // The handler is called once for each request.
   kCheap,
   // The page is large or slow to render. The handler is never called concurrently, and all requests that
-  // arrive before a call share its page. The handler runs on the executor of one of those requests.
+  // arrive before a call share its page. The handler may run on any of the server's executors. After each
+  // call, the server pauses for as long as the call took, but at most 500 ms, before it calls the handler
+  // again.
   kExpensive,
 };
 

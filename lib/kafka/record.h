@@ -31,7 +31,8 @@ struct EncodedHeaders {
   int32_t count = 0;
   std::string_view bytes;
 
-  // Returns the headers, which borrow from `bytes`. The broker must not call this for records from clients.
+  // Returns the headers, which borrow from `bytes`. The broker must not call this for records from clients,
+  // because the memory for the result can far exceed the size of the request.
   std::vector<RecordHeader> Decode() const;
 
   friend bool operator==(const EncodedHeaders&, const EncodedHeaders&) = default;
@@ -62,9 +63,9 @@ struct RecordOutline {
 //   DOHLE_RETURN_IF_ERROR(reader.status());
 //
 // A compressed batch is decompressed incrementally, so the reader needs memory only for the codec's window
-// and the largest record. The decompressed records may take at most `max_size` bytes in total. The reader
-// validates the lengths and the offset of each record, and rejects bytes after the last record. It does not
-// check the CRC. The class is not thread-safe.
+// and the largest record. The decompressed records may take at most `max_size` bytes in total. That limit
+// does not apply to an uncompressed batch. The reader validates the lengths and the offset of each record,
+// and rejects bytes after the last record. It does not check the CRC. The class is not thread-safe.
 class RecordReader {
  public:
   // The bytes of the batch must outlive the reader. Returns kInvalidArgument for an unknown codec or a

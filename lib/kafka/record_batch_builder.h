@@ -43,14 +43,15 @@ class RecordBatchBuilder {
   // Appends a record at the next offset.
   void Append(int64_t timestamp_ms, std::optional<std::string_view> key,
               std::optional<std::string_view> value, std::span<const RecordHeader> headers = {});
-  // Appends a record at `offset`, which must be greater than the previous record's offset and less than 2^31
-  // above the base offset.
+  // Appends a record at `offset`, which must be at least next_offset() and less than 2^31 above the base
+  // offset. The process aborts otherwise.
   void AppendAt(Offset offset, int64_t timestamp_ms, std::optional<std::string_view> key,
                 std::optional<std::string_view> value, std::span<const RecordHeader> headers = {});
   // Appends a record that was read from another batch. Its offset must satisfy the conditions of AppendAt().
   void AppendCopy(const Record& record);
   // Extends the batch's offset range to `last_offset` without adding a record. Compaction uses this to
-  // preserve the range of a batch whose last records were removed.
+  // preserve the range of a batch whose last records were removed. The process aborts if the range would
+  // shrink, or if `last_offset` is 2^31 or more above the base offset.
   void ExtendTo(Offset last_offset);
 
   int32_t count() const { return count_; }
@@ -60,7 +61,8 @@ class RecordBatchBuilder {
   size_t size() const { return kBatchHeaderSize + records_bytes_; }
 
   // Returns the whole batch. Fails if the codec fails or if the records exceed 1 GiB. The builder cannot be
-  // used afterwards.
+  // used afterwards. A batch without records still covers at least its base offset, and its base timestamp is
+  // kNoTimestamp even if `delete_horizon_ms` is set.
   absl::StatusOr<std::string> Build();
 
  private:

@@ -50,10 +50,12 @@ struct EncodedMessage {
 };
 
 // Returns the whole message in memory, with its file slices read. Returns kInvalidArgument if the message
-// could not be encoded. Use it only for small messages.
+// could not be encoded, and the error of the read if a file slice cannot be read. The reads may block. Use it
+// only for small messages.
 absl::StatusOr<std::string> Flatten(const EncodedMessage& message);
 
-// Returns the bytes of a message that has no splices, or kInvalidArgument if it could not be encoded.
+// Returns the bytes of a message, or kInvalidArgument if it could not be encoded. Aborts the process if the
+// message has splices.
 absl::StatusOr<std::string> TakeBytes(EncodedMessage message);
 
 // Returns the bytes that a checked encoder has produced, and aborts the process if the encoder has failed.
@@ -204,8 +206,8 @@ class Writer : public Sink<Writer> {
   using Sink::Raw;
   size_t size() const { return used_; }  // The splices are not included.
 
-  // Returns the message and leaves the Writer empty. The result has only an error if a value did not fit, or
-  // if the whole message is too long for the 32-bit length of a frame.
+  // Returns the message and leaves the Writer empty. If a value did not fit, or if the whole message is too
+  // long for the 32-bit length of a frame, the result has its `error` set and contains no data.
   EncodedMessage Finish();
 
   template <typename T>

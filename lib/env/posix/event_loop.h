@@ -31,8 +31,10 @@ class EventLoop : public Executor {
     ~Handler() = default;
   };
 
-  // `clock` must outlive the loop. `index` appears only in the name of the thread.
+  // `clock` must outlive the loop. `index` appears only in the name of the thread. Aborts the process if the
+  // epoll instance or the eventfd cannot be created.
   EventLoop(const Clock& clock, int index);
+  // Calls Stop() and DiscardPendingWork().
   ~EventLoop() override;
 
   void Post(absl::AnyInvocable<void()> work) override;
@@ -44,13 +46,17 @@ class EventLoop : public Executor {
 
   // Reports the events of `fd` to `handler` until Unwatch() is called. Returns false and sets errno on
   // failure. While the loop is running, both methods must be called on its thread.
+  //
+  // The loop owns neither `fd` nor `handler`. Call Unwatch() before closing the descriptor or destroying the
+  // handler. Each descriptor needs its own handler, because Unwatch() discards all undelivered events of
+  // `handler`.
   bool Watch(int fd, Handler* handler);
   void Unwatch(int fd, Handler* handler);
 
   // Starts the loop's thread. It may be called only once.
   void Start();
-  // Ends the loop after the current iteration and joins its thread. Work that is posted later never runs.
-  // Must not be called on the loop's own thread.
+  // Ends the loop after the current iteration and joins its thread. Work that is still queued at that point,
+  // or is posted later, never runs. Must not be called on the loop's own thread.
   void Stop();
   // Discards all pending work and timers, and destroys the suspended coroutines. Call it only after all loops
   // have been stopped.

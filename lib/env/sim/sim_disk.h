@@ -35,7 +35,11 @@ enum class DiskFaultKind {
 };
 
 // A rule that makes operations fail. `pattern` must match the whole path, and '*' matches any sequence of
-// characters.
+// characters, including '/'. A rename is matched by its source path. An open file is matched by the path with
+// which it was opened, even after a rename.
+//
+// With DiskOp::kAny, a fault also makes reads fail, unless its kind is kReadOnly or kMisdirected.
+// DiskOp::kRead includes ModifiedTimeMs() and Space(). No fault affects Exists() or File::Size().
 struct DiskFault {
   std::string pattern = "*";
   DiskOp op = DiskOp::kAny;
@@ -74,9 +78,12 @@ class SimDisk {
 
   // --- Methods for SimFileSystem
   // Returns the error that an installed fault causes for `op`, or OK. `writes` states whether the operation
-  // fails on a read-only file system. Each call counts towards the `skip` and `times` of the matching faults.
+  // fails on a read-only file system. The matching faults are tried in the order of their installation, until
+  // one of them fails the operation. The call counts towards the `skip` and `times` of each fault that was
+  // tried. The methods below do not call Check(), so the caller must do that first.
   Status Check(DiskOp op, const std::string& path, bool writes);
-  // Returns whether this write to `path` should be misdirected.
+  // Returns whether this write to `path` should be misdirected, and counts the write towards the first
+  // matching fault. Write() already calls this method.
   bool Misdirects(const std::string& path);
   // Decides randomly whether a read misses the page cache.
   bool ReadIsCold();

@@ -33,6 +33,7 @@ class SimFileSystem : public FileSystem {
   Status Rename(const std::string& from, const std::string& to) override;
   Status Remove(const std::string& path) override;
   Status RemoveRecursively(const std::string& path) override;
+  // The simulation has no permissions, so the file stays writable.
   Status MakeReadOnly(const std::string& path) override;
   Status SyncDirectory(const std::string& path) override;
   StatusOr<std::unique_ptr<FileSystemSyncer>> OpenSyncer(const std::string& path) override;

@@ -24,7 +24,8 @@ class SimEnd {
   ~SimEnd() = default;
 };
 
-// Side 0 is the end that connects, and side 1 is the end that accepts.
+// Side 0 is the end that connects, and side 1 is the end that accepts. A link must be owned by a shared_ptr,
+// and `network` must outlive it. The class is not thread-safe.
 class SimLink : public std::enable_shared_from_this<SimLink> {
  public:
   SimLink(SimNetwork& network, Endpoint client, Endpoint server);
@@ -33,15 +34,18 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   // Returns whether the link connects the hosts `a` and `b`, in either direction.
   bool Joins(const std::string& a, const std::string& b) const;
 
-  // Registers the object that is notified about changes on `side`.
+  // Registers the object that is notified about changes on `side`. The link does not own `end`, which must
+  // stay alive until Detach(), Abort() or Vanish() is called for that side.
   void Attach(int side, SimEnd* end);
   // Sets the connection number that SimNetwork's tap receives. With the number 0, the link is not tapped.
   void set_number(uint64_t number) { number_ = number; }
-  // Sends all of `data` as one segment, ignoring the window.
+  // Sends all of `data` as one segment, ignoring the window. Do not also call Write() for the same side,
+  // because the peer's acknowledgements of these bytes would corrupt the count of unacknowledged bytes.
   void SendWhole(int side, std::string data);
   // Closes one end. The peer receives the data that was already written, and then the end of the stream.
   void Detach(int side);
-  // Simulates the death of the process, whose kernel resets the connection.
+  // Simulates the death of the process on `side`, whose kernel resets the connection. Once the reset arrives,
+  // the peer's reads and writes fail, and data that the peer has not read yet is lost.
   void Abort(int side);
   // Simulates a power failure. The peer is not notified, but data that is in flight still arrives.
   void Vanish(int side);

@@ -20,7 +20,8 @@ class SimTransport : public Transport {
   SimTransport(SimNetwork& network, std::string host);
   ~SimTransport() override;
 
-  // Stops all traffic of this incarnation, and ends its connections as `crash_kind` specifies.
+  // Stops all traffic of this incarnation, and ends its connections as `crash_kind` specifies. Its ports stay
+  // bound until the caller marks the host as down with SimNetwork::SetHostUp().
   void Kill(CrashKind crash_kind);
 
   // Accepted connections are assigned to `executors` round-robin.

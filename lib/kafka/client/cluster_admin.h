@@ -107,8 +107,10 @@ class ClusterAdmin {
   env::Task<StatusOr<std::map<std::string, std::string>>> DescribeBrokerValues(NodeId broker,
                                                                                std::vector<std::string> keys);
 
-  // Starts or cancels reassignments, and returns the first error. The other reassignments may have been
-  // applied anyway. Cancelling a reassignment that is not in progress is not an error.
+  // Starts or cancels reassignments, and returns the first Kafka error. The other reassignments may have been
+  // applied anyway. A long list takes several requests. If one of them gets no valid response, its error is
+  // returned instead, and the remaining requests are not sent. Cancelling a reassignment that is not in
+  // progress is not an error.
   env::Task<Status> AlterReassignments(std::vector<Reassignment> reassignments);
   // Moves the leadership of `partitions` to their preferred replicas. An empty list means all partitions. It
   // is not an error if the preferred replica is already the leader, or is unavailable so that the current
@@ -118,7 +120,8 @@ class ClusterAdmin {
   env::Task<Status> AlterConfigs(std::vector<ConfigChange> changes);
   // Adds a voter to the metadata quorum (KIP-853). Succeeds if a voter with this node id already exists.
   env::Task<Status> AddVoter(VoterEndpoint voter);
-  // Removes a voter from the metadata quorum. Succeeds if there is no such voter.
+  // Removes a voter from the metadata quorum. Succeeds without a change if no voter has both this node id and
+  // this directory id.
   env::Task<Status> RemoveVoter(NodeId id, DirectoryId directory);
   // Removes a broker's registration. Succeeds if the broker is not registered.
   env::Task<Status> UnregisterBroker(NodeId id);

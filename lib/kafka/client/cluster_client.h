@@ -37,7 +37,8 @@ StatusOr<std::vector<env::Endpoint>> ParseBootstrapServers(std::string_view text
 
 struct ClusterClientOptions {
   ConnectionOptions connection;
-  // The maximum number of requests in flight on one connection. Further requests wait.
+  // The maximum number of requests in flight on one connection. Further requests wait, and the request
+  // timeout does not include that wait.
   size_t max_in_flight = 5;
   // The initial and the maximum backoff between connection attempts.
   absl::Duration initial_backoff = absl::Milliseconds(100);
@@ -89,7 +90,8 @@ class ClusterClient {
   //   kUnavailable, kDeadlineExceeded  No broker was reachable, or the request's outcome is unknown.
   //   kUnimplemented                   The broker supports none of `versions`.
   //   kCancelled                       Close() was called before this call.
-  //   kInvalidArgument                 The response is malformed.
+  //   kInvalidArgument                 The request cannot be encoded, or the response is malformed.
+  // The method also returns the Kafka error of a failed coordinator lookup, as kafka_status.h describes.
   template <typename Response, typename Request>
   env::Task<StatusOr<DecodedResponse<Response>>> Call(Route route, Request request, VersionRange versions) {
     return AwaitResponse<Response>(CallRaw(std::move(route), AnyRequest(std::move(request)), versions));

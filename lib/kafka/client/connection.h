@@ -1,7 +1,7 @@
-// BrokerConnection is a client connection to one broker. Requests are sent in the order of the calls, and
-// responses are matched by correlation id, so any number of requests may be in flight. The caller chooses the
-// API versions and interprets the responses. The connection sends no requests of its own, not even
-// ApiVersions.
+// BrokerConnection is a client connection to one broker. A request is sent when the task of its call is
+// awaited, not when Call() returns. Requests are sent in that order, and responses are matched by correlation
+// id, so any number of requests may be in flight. The caller chooses the API versions and interprets the
+// responses. The connection sends no requests of its own, not even ApiVersions.
 //
 //   auto connection = co_await client::BrokerConnection::Open(transport, executor, endpoint, options);
 //   MetadataRequest request;
@@ -46,19 +46,23 @@ class BrokerConnection {
                                                                      ConnectionOptions options);
   ~BrokerConnection();  // Closes the connection, so that requests in flight fail.
 
-  // Sends `request` and waits for its response. Returns kUnavailable if the connection has failed, and
-  // kDeadlineExceeded after a timeout. In both cases the connection is closed, and the broker may or may not
-  // have processed the request. Returns kInvalidArgument if the response is malformed.
+  // Sends `request` and waits for its response. `version` must be within Request::kVersions. The request must
+  // be one that gets a response, so a Produce request with acks=0 would time out.
+  //
+  // Returns kUnavailable if the connection has failed, and kDeadlineExceeded after a timeout. In both cases
+  // the connection is closed, and the broker may or may not have processed the request. Returns
+  // kInvalidArgument if the request cannot be encoded or the response is malformed. The connection then stays
+  // open, unless the response had an invalid size or an unknown correlation id. Once the connection is
+  // closed, all requests in flight and all later calls return the error that closed it.
   template <typename Response, typename Request>
-  // Once the connection is closed, all later calls return the error that closed it. `version` must be within
-  // Request::kVersions.
   env::Task<StatusOr<DecodedResponse<Response>>> Call(Request request, int16_t version) {
     return AwaitResponse<Response>(CallRaw(AnyRequest(std::move(request)), version));
   }
   // Does the same as Call(), but leaves the response undecoded.
   env::Task<StatusOr<RawResponse>> CallRaw(AnyRequest request, int16_t version);
 
-  // Closes the connection. Requests in flight and all later requests fail.
+  // Closes the connection. Requests in flight and all later requests fail with kUnavailable, unless an
+  // earlier error has already closed the connection. Safe to call more than once.
   void Close();
   bool closed() const;
 

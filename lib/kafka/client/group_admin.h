@@ -43,7 +43,8 @@ class GroupAdmin {
 
   // Refreshes the list of brokers, and returns the groups of all of them.
   env::Task<GroupListings> ListGroups();
-  // Describes classic groups. From Kafka 4.0 on, other groups are kNotFound.
+  // Describes classic groups. From Kafka 4.0 on, other groups and unknown groups are kNotFound. Earlier
+  // versions describe an unknown group successfully, with the state "Dead".
   env::Task<std::vector<StatusOr<GroupDescription>>> DescribeGroups(std::vector<std::string> groups);
   // Describes groups that use the consumer rebalance protocol of KIP-848. Other groups are kNotFound.
   env::Task<std::vector<StatusOr<GroupDescription>>> DescribeConsumerGroups(std::vector<std::string> groups);

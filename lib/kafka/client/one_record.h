@@ -20,7 +20,8 @@ env::Task<StatusOr<int64_t>> ProduceOne(ClusterClient& client, NodeId leader, To
 
 // Returns the value of the record at `offset`. Returns kNotFound if no such record becomes visible to
 // consumers within `timeout_ms`. An offset outside the log fails with Kafka's OFFSET_OUT_OF_RANGE instead. A
-// null value is returned as an empty string.
+// null value is returned as an empty string. The call may fail with kResourceExhausted if the record is in a
+// compressed batch that holds more than 64 KiB of records.
 env::Task<StatusOr<std::string>> FetchOne(ClusterClient& client, NodeId leader, TopicPartition partition,
                                           int64_t offset, int32_t timeout_ms);
 

@@ -13,7 +13,7 @@ namespace dohle::kafka::generator {
 std::string SnakeCase(const std::string& name);  // Converts "ProduceRequest" to "produce_request".
 std::string ApiName(const Message& request);     // Returns "Produce" for ProduceRequest.
 
-// Returns the #include directive for the message's header.
+// Returns the #include directive for the message's header, without a newline.
 std::string Include(const Message& message);
 
 // Returns a lower bound, over all versions, for the encoded size of `message_struct`. It is at least 1.
@@ -29,7 +29,8 @@ using Messages = std::vector<Message>;
 // Returns the messages that still have a version. No code is generated for the others.
 Messages WithoutRemoved(Messages messages);
 
-// The functions below take all messages, sorted by name, and each returns the text of one file.
+// The functions below take all messages, sorted by name, and each returns the text of one file. The list must
+// include the removed APIs, because they keep their API keys.
 
 // Return api_keys.h and api_keys.cc, which define ApiKey and the table of all APIs.
 std::string ApiKeysHeader(const Messages& messages);
@@ -48,7 +49,8 @@ std::string Fill(std::string_view text, const std::vector<std::pair<std::string,
 // Accumulates lines of code and indents them according to the open braces.
 class Lines {
  public:
-  // Appends a line. A leading '}' reduces the indentation, and a trailing '{' increases it.
+  // Appends a line and a newline. A leading '}' reduces the indentation, and a trailing '{' increases it.
+  // Lines that start with "namespace " or "}  // namespace" do not change the indentation.
   void Add(const std::string& line);
   std::string Take() { return std::move(text_); }
 

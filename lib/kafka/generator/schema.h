@@ -8,7 +8,8 @@
 
 namespace dohle::kafka::generator {
 
-// An inclusive range of versions. It is empty if min > max.
+// An inclusive range of versions. It is empty if min > max. An open range such as "3+" ends at the highest
+// version of the enclosing element.
 struct Range {
   int min = 0;
   int max = -1;
@@ -72,8 +73,9 @@ struct Message {
   const Struct& FindStruct(std::string_view struct_name) const;
 };
 
-// Parses a schema. On a syntax error, prints the file, the line and a message, and exits the process. That is
-// acceptable because only the build runs the generator.
+// Parses the schema `text`. `file` is used only in error messages. For a removed API, the parser stops at
+// "versions none", so the message has no fields. On a syntax error, prints the file, the line and a message,
+// and exits the process. That is acceptable because only the build runs the generator.
 Message ParseSchema(const std::string& file, const std::string& text);
 
 }  // namespace dohle::kafka::generator

@@ -37,14 +37,15 @@ struct LagFamily {
 
 std::span<const LagFamily> LagFamilies();
 
-// The labels are valid only during the call.
+// The labels that a SampleVisitor receives are valid only until it returns.
 using SampleLabels = std::vector<std::pair<std::string_view, std::string_view>>;
 using SampleVisitor = std::function<void(const SampleLabels& labels, double value)>;
 
-// Calls `visit` for each sample of `series`. The labels of each sample start with `common_labels`. An unknown
-// lag is NaN, so that a sum which includes it is NaN as well and is not silently too small. A group has no
-// samples at all if its id is longer than 512 bytes or is not valid UTF-8. Samples are also omitted once the
-// labels of the family reach about 16 MiB.
+// Calls `visit` for each sample of `series`. The labels of each sample start with `common_labels`, followed
+// by "consumergroup", "topic" and "partition" as far as the series has them. An unknown lag is NaN, so that a
+// sum which includes it is NaN as well and is not silently too small. A group has no samples at all if its id
+// is longer than 512 bytes or is not valid UTF-8. Samples are also omitted once the labels of the family
+// reach about 16 MiB.
 void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels common_labels,
                   const SampleVisitor& visit);
 

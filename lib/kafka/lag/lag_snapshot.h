@@ -29,9 +29,12 @@ struct PartitionLag {
   int64_t position = 0;
   // The number of offsets from `position` to the high watermark. Empty if no leader has ever responded.
   std::optional<int64_t> records;
-  // The age of the oldest unread record, or 0 if there is none. Empty if the timestamp is unknown.
+  // The age of the oldest unread record, or 0 if there is none. If the record has not been read yet, this is
+  // an estimate from the previous measurement. Empty if there is no estimate, or if the record has no
+  // timestamp.
   std::optional<double> seconds;
-  // True if a value is unknown, or was carried over from an earlier measurement.
+  // True if a value could not be read in this measurement, so that it is unknown or was carried over from an
+  // earlier one. A record without a timestamp leaves `seconds` empty, but does not make the lag stale.
   bool stale = false;
 };
 

@@ -22,9 +22,10 @@ struct BatchRequest {
   int32_t max_bytes = 0;
 };
 
-// Both functions return one result for each element of their argument, in the same order. A result is empty
-// if the read failed, for example because `leader` is unreachable or no longer leads the partition. A
-// partition may appear only once in a call. All calls are made on one executor.
+// Both functions return one result for each element of their argument, in the same order. A result is nullopt
+// if the read failed, for example because `leader` is unreachable or no longer leads the partition. An empty
+// string from ReadBatches() means that the read succeeded and returned no data. A partition may appear only
+// once in a call. All calls are made on one executor.
 class LogReader {
  public:
   virtual ~LogReader() = default;
