@@ -35,7 +35,8 @@ class BrokerVersions {
   explicit BrokerVersions(VersionFetcher fetch) : fetch_(std::move(fetch)) {}
 
   // Returns the version of each Pod in `pods`, in the same order, with "" for an unknown version. It queries
-  // the ready Pods whose version is not cached.
+  // the ready Pods whose version is not cached, one after the other. Pass all Pods of the Cluster, because
+  // the cached versions of the others are discarded.
   env::Task<std::vector<std::string>> Get(k8s::ObjectName cluster, std::vector<PodState> pods);
   void Forget(const k8s::ObjectName& cluster) { known_.erase(cluster); }
 

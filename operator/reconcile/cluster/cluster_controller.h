@@ -36,7 +36,9 @@ class ClusterController {
     runtime::ReconcileObserver observer;
     VersionFetcher fetch_version = nullptr;  // If it is not set, the brokers' versions stay unknown.
     TrafficFetcher fetch_traffic = nullptr;  // If it is not set, all partitions count as idle.
-    CopyPermits* copies = nullptr;           // It may be null.
+    // Lets the Topic reconciler copy replicas once the replication throttle covers them. It may be null if
+    // the copies of Topics need no permits.
+    CopyPermits* copies = nullptr;
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
     std::function<bool()> is_leader = nullptr;
   };

@@ -48,7 +48,8 @@ class ClusterObserver {
   // cluster. Calls for one Cluster must not overlap.
   env::Task<ClusterSnapshot> Observe(std::shared_ptr<const ClusterResource> cluster);
 
-  // Discards the history of a Cluster that no longer exists.
+  // Discards the history of a Cluster that no longer exists. It must not be called while Observe() is in
+  // progress for that Cluster.
   void Forget(const k8s::ObjectName& cluster);
 
  private:

@@ -27,7 +27,8 @@ struct LiveConfigPlan {
 // changes, and no key is dropped from the record.
 //
 // A key that is no longer desired is reset only if it still has the value that the operator set. It is reset
-// to its value in `fallback`, which lists the keys that must always be set, or otherwise to Kafka's default.
+// to its value in `fallback`, which lists the keys that Kafka does not allow to be removed, or otherwise to
+// Kafka's default. `fallback` has no effect on a key that is not in `remembered`.
 LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& remembered,
                               const std::optional<ConfigValues>& observed, const ConfigValues& fallback);
 

@@ -89,7 +89,8 @@ ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& 
   for (const PodState& pod : input.pods) {
     const std::optional<int32_t> started_with = pod.ready ? StartedWithReplicas(input, pod) : std::nullopt;
     if (started_with.value_or(replicas) == replicas) continue;
-    // After several quick changes of size, the oldest broker knows the default that is still in force.
+    // After several quick changes of size, the Pod of the oldest broker records the default that is still in
+    // force.
     if (outdated.empty()) old_replicas = *started_with;
     outdated.push_back(pod.id);
   }

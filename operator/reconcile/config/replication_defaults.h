@@ -44,8 +44,14 @@ struct ReplicationDefaultSteps {
   std::vector<PendingRestart> due_restarts;  // All other restarts.
 };
 
-// Plans step 2 and divides `restarts` into delayed and due ones. While steps 1 and 2 are incomplete, it
-// delays the restarts of the ready brokers that were started for a cluster of another size.
+// Plans step 2 and divides `restarts` into delayed and due ones. Only the restarts of ready brokers that were
+// started with another default replication factor can be delayed. They are delayed in two cases:
+// - Step 1 is in progress or about to start, and the rolling restart has not begun.
+// - The result contains the change of min.insync.replicas.
+//
+// A step 2 that is not possible therefore delays no restart. That is the case if spec.config sets
+// min.insync.replicas, if a broker is not ready, or if a partition has exactly two replicas. Nothing is
+// delayed without a topology either.
 ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& input,
                                                 std::vector<PendingRestart> restarts);
 

@@ -62,7 +62,8 @@ std::vector<kafka::client::ConfigChange> ToConfigChanges(const AlterConfigs& act
 bool HasThrottle(const Topology& topology);
 
 // Sets Topology::throttled_topics, or leaves it unset if the configuration of some topic cannot be fetched.
-// `admin` and `topology` must outlive the returned task.
+// A topic that no longer exists, or that the operator may not describe, counts as not throttled. `admin` and
+// `topology` must outlive the returned task.
 env::Task<void> AddThrottledTopics(kafka::client::ClusterAdmin& admin, Topology* topology);
 
 // Returns true if planners need the topic configurations. With a single broker they do not, because there is

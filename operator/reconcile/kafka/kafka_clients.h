@@ -1,6 +1,7 @@
 // A cache with one client for each Kafka cluster that the operator talks to. A client is created on the first
-// use of its bootstrap string, so two different strings for one cluster get two clients. It is dropped after
-// a minute without use, because brokers can come back under new addresses.
+// use of its bootstrap string, so two different strings for one cluster get two clients. Each call of Get()
+// drops the clients that have not been requested for a minute, because brokers can come back under new
+// addresses.
 //
 // These classes are not thread-safe. They must be used on one executor.
 #pragma once
@@ -39,7 +40,8 @@ class KafkaClients {
   // Returns the client for `bootstrap`, which has the form "host:port,...". Returns kInvalidArgument if
   // `bootstrap` is malformed.
   StatusOr<std::shared_ptr<KafkaClient>> Get(const std::string& bootstrap);
-  // Closes all cached clients, which aborts their requests in progress.
+  // Closes all cached clients, which aborts their requests in progress. A client that the cache has already
+  // dropped is not closed, even if a caller still uses it. A later Get() creates a new client.
   void Close();
 
  private:

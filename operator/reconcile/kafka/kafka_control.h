@@ -21,7 +21,9 @@ class KafkaControl {
   virtual ~KafkaControl() = default;
   // Returns a snapshot of the cluster. Returns kUnavailable or kDeadlineExceeded if no broker responds.
   // Returns the error of the request if the brokers, reassignments, topics or quorum cannot be described.
-  // Sizes and rates that are not reported are marked as unknown and do not cause an error.
+  // Other failures do not cause an error, and the affected fields keep their defaults. For example, a broker
+  // that does not describe its log directories appears with 0 bytes and as not cordoned. The traffic of the
+  // partitions is not measured here (see PartitionInfo::steady_traffic).
   virtual env::Task<StatusOr<Topology>> Observe(std::string bootstrap) = 0;
   // Executes `action` and returns the cluster's error if it fails. A partially applied action is not rolled
   // back.

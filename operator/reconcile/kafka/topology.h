@@ -34,14 +34,15 @@ struct LogDirInfo {
   int64_t total_bytes = -1, free_bytes = -1;
 };
 
-// One registered broker.
+// One registered broker. `cordoned` and the fields after it come from the broker's own description of its log
+// directories. They keep their defaults if the broker did not respond.
 struct BrokerInfo {
   NodeId id = kNoNode;
   std::string rack;                               // The value of broker.rack, or "" if it is not set.
   bool fenced = false;                            // True if the broker is registered but does not serve.
   bool cordoned = false;                          // True if the broker accepts no new replicas (KIP-1066).
   int64_t bytes = 0;                              // The total size of the broker's replicas.
-  int64_t disk_bytes = -1, disk_free_bytes = -1;  // The sums over all log directories, or -1 if unknown.
+  int64_t disk_bytes = -1, disk_free_bytes = -1;  // The sums over the online directories, or -1 if unknown.
   std::vector<LogDirInfo> log_dirs;               // The log directories that the broker reported.
   std::vector<std::string> failed_directories;    // The paths of the offline log directories (KIP-112).
 };

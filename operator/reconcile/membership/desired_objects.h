@@ -15,7 +15,9 @@
 
 namespace dohle::reconcile {
 
-// Returns the objects that the Cluster should have, in the order in which they must be created.
+// Returns the objects that the Cluster should have, in the order in which they must be created. The result is
+// not ready for PlanObjects() yet. The caller completes it with AddRacks(), SizeClaims(), HoldEvictions() and
+// ApplyLiveConfig().
 std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
                                                      const Membership& membership, const LiveObjects& live,
                                                      const resources::Options& options);
@@ -23,7 +25,7 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
 // Tightens the PodDisruptionBudget in `desired` while a partition is under-replicated, so that no ready
 // broker can be evicted. Otherwise a Node drain could take down more replicas. Replicas that a reassignment
 // is adding do not count as missing. The budget of the dedicated controllers, and a budget whose minAvailable
-// is 0, are not changed.
+// is 0, are not changed. Each call raises minAvailable by one, so call it only once for the same `desired`.
 void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
                    std::vector<resources::DesiredObject>* desired);
 

@@ -10,10 +10,12 @@
 // continues after a restart of the operator, and it is undone if the broker is wanted again. The transitions
 // are:
 // - none -> draining: The broker should be removed, and nothing forbids that.
-// - draining -> stopping: The broker is cordoned, holds no replicas and is not a voter.
+// - draining -> stopping: The broker holds no replicas, is not a voter, and accepts no new replicas because
+//   it is cordoned, fenced by the controller or unregistered.
 // - stopping -> done: Its Pod is gone, and it has been unregistered.
 // - stopping -> draining: The removal was cancelled, or the broker has received a replica after all.
 // - draining -> none: The removal was cancelled, and the broker accepts replicas again.
+// - done -> none: The broker's ID is needed again, so its retained claims are reused.
 //
 // Dedicated controllers are numbered consecutively from kFirstControllerId, and those with the highest IDs
 // are removed first. They hold no replicas, so they go from none to done as soon as they are no longer voters
@@ -74,7 +76,8 @@ struct Membership {
 };
 
 // Returns the membership of `cluster`. `topology` is null if the cluster could not be observed. In that case
-// no removal of a running node starts or advances.
+// no removal of a running node starts or advances. If there are more brokers than the spec asks for,
+// Membership::refusal is then set, and Membership::leaving omits the brokers that are still draining.
 Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& live,
                              const Topology* topology);
 

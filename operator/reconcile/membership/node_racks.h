@@ -34,7 +34,8 @@ env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const Clu
                                   LiveObjects live);
 
 // Adds the rack annotations to the Pods in `desired`, unless a Pod was replaced after FindRacks() examined
-// it.
+// it. If a broker started without a rack and its rack is now known, the function also changes the Pod's
+// desired revision, which causes a restart.
 void AddRacks(const RackFindings& findings, const LiveObjects& live, std::vector<DesiredObject>* desired);
 
 // Returns the first problem in `findings`, or "" if there is none.

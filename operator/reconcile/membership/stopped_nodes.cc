@@ -49,7 +49,7 @@ Fencing ChooseFencedNodes(const ClusterResource& cluster, const LiveObjects& liv
         "only {} of {} controllers would keep running, which is not a majority, so the quorum would have no "
         "leader; fence at most {} of them",
         all - controllers.size(), all, max_fenced);
-    // Those that are already stopped stay stopped.
+    // The controllers that are already stopped stay stopped.
     std::erase_if(controllers, [&](int32_t id) { return HasPod(cluster, live, id); });
     controllers.resize(std::min(controllers.size(), max_fenced));
   }

@@ -50,8 +50,9 @@ struct VoterChange {
 };
 
 // Returns the next change towards `wanted` voters. `candidates` maps the nodes that may be voters to their
-// racks, over which the voters are spread. Returns kNone for a static quorum or one without a leader. It also
-// returns kNone, not kWait, if a voter is missing but no candidate has caught up. The function is pure.
+// racks, over which the voters are spread. It must include the current voters that should stay, because all
+// others are removed. Returns kNone for a static quorum or one without a leader. It also returns kNone, not
+// kWait, if a voter is missing but no candidate has caught up. The function is pure.
 VoterChange NextVoterChange(const QuorumInfo& quorum, const std::map<NodeId, std::string>& candidates,
                             int32_t wanted);
 

@@ -30,6 +30,7 @@ ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<Desire
                         const LiveObjects& live, const std::map<int32_t, std::string>& removal_reasons = {});
 
 // Returns the step that applies `desired`. The step is blocked and waiting if `desired.blocked_by` is set.
+// ApplyObject::creates is false, so the caller must set it if the object does not exist yet.
 PlannedStep ApplyStep(const DesiredObject& desired, std::string reason);
 
 }  // namespace dohle::reconcile

@@ -32,7 +32,9 @@ ObjectKey KeyOf(const resources::DesiredObject& object);
 struct ApplyObject {
   ObjectKey key;
   std::shared_ptr<const k8s::Json> body;
-  bool creates = false;  // True if the object does not exist yet.
+  // True if the object does not exist yet. The executor then checks first that no foreign object has its
+  // name. Without that check, the apply would take over such an object.
+  bool creates = false;
 };
 
 struct DeleteObject {
@@ -47,10 +49,12 @@ struct DeleteObject {
 struct RestartNode {
   NodeId node = kNoNode;
   DeleteObject pod;
-  // The Pod that will replace the deleted one, or null. The old Pod stays if Kubernetes rejects the new one
-  // in a dry run.
+  // The Pod that will replace the deleted one, or null. This step only validates it in a dry run, and a later
+  // pass creates it. The old Pod stays if Kubernetes rejects the new one.
   std::shared_ptr<const k8s::Json> replacement;
-  // The request for a restart permit. It is sent first, and the Pod is not deleted if it is refused.
+  // The request for a restart permit. It is sent after the dry run, and the Pod is not deleted if the request
+  // fails. As an exception, a dedicated controller stops without a permit if the brokers are too old to
+  // forward the request.
   std::optional<AlterConfigs> permit;
 };
 

@@ -41,10 +41,14 @@ struct OrderContext {
 
 // Returns the plan. Conflicts are resolved by these rules:
 // - The growth of a claim replaces its update, and the stop of a node replaces the pruning of its Pod.
-// - Healing does not delete an object that another step deletes now.
+// - Healing does not delete an object that another step deletes, unless that step is blocked.
 // - Reassignments and elections in `moves` are left out while `restarts` or `stops` contain a RestartNode,
 //   unless a broker is being drained. Elections in `moves` are also left out if `elections` is not empty.
-// - A step waits while an earlier write to its object is pending, and settings wait for their record.
+// - A step waits while an earlier write to its object is pending. If that holds back the update of
+//   OrderContext::settings_record, all `settings` wait too.
+//
+// Each step in `updates` must change a Kubernetes object, each step in `restarts` must delete a Pod, and each
+// step in `prunes` must delete an object other than a claim. Otherwise the process may abort.
 PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context);
 
 }  // namespace dohle::reconcile

@@ -26,9 +26,9 @@ struct ClaimState {
 // node has a Pod that is not being deleted.
 ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live);
 
-// Removes the observers from `quorum` that were last caught up before their node's first claim was created.
-// The quorum leader keeps reporting a node's previous disk for minutes, and if that disk were added as a
-// voter, it would never vote. `now_ms` is the wall-clock time.
+// Removes the observers from `quorum` that were last caught up before the claim of their node's first volume
+// was created. That volume holds the metadata log. The quorum leader keeps reporting a node's previous disk
+// for minutes, and if that disk were added as a voter, it would never vote. `now_ms` is the wall-clock time.
 void DropStaleObservers(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
                         QuorumInfo* quorum);
 

@@ -29,8 +29,9 @@ struct PodState {
   bool crash_looping = false;    // True if a container is in CrashLoopBackOff.
   int64_t exit_code = 0;         // The last exit code of the broker container.
   bool volume_affinity_conflict = false;  // True if the Pod cannot be scheduled because of its volumes.
-  // The reason why the Pod will not become ready without help, as a CamelCase reason and a message. Both are
-  // "" if no problem is known.
+  // The reason why the Pod cannot become ready, as a CamelCase reason and a message. Both are "" if no
+  // problem is known. The problem may be temporary. For example, a new Pod is "Unschedulable" until its
+  // volumes have been provisioned.
   std::string problem_reason, problem_message;
 
   resources::Role role() const { return resources::RoleOf(id.value()); }

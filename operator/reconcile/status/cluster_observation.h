@@ -39,9 +39,9 @@ struct ClusterObservation {
   std::vector<NodeProblem> node_problems;  // The failures that healing has detected.
   api::BalanceStatus balance;
   RemainingMoves moves;
-  int64_t throttle_bytes_per_second = 0;  // The replication throttle that the operator has set, or 0.
+  int64_t throttle_bytes_per_second = 0;  // The replication throttle that the operator wants, or 0.
   std::optional<Operation> operation;     // The long operation that is in progress.
-  // True until a new or resumed cluster has been Ready for the first time.
+  // True while a new or resumed cluster is starting. IsStarting() derives it from the previous status.
   bool starting = false;
   bool was_ready = false;  // The previous value of the Ready condition.
   // True while a problem that usually clears without intervention is too recent to be reported as Degraded.

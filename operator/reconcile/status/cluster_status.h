@@ -38,7 +38,9 @@ std::string_view DegradedReason(const api::ClusterStatus& status);
 // such as those that need approval. Other blocked steps are counted.
 int64_t CountDue(const std::vector<PlannedStep>& steps);
 
-// Returns true if the Cluster that has `status` is new, or was stopped and has not been Ready since.
+// Returns true if the Cluster that has `status` is not Ready because it is new, stopped or starting after a
+// stop. Once the cluster ID is known, the start also ends when the Ready condition reports a problem as its
+// reason.
 bool IsStarting(const api::ClusterStatus& status);
 
 // Returns true if the Cluster has a problem that routine operations cause for a moment, such as a failed
@@ -49,6 +51,8 @@ bool HasTransientProblem(const ClusterObservation& observation, int64_t now_ms);
 inline constexpr int64_t kTransientProblemGraceMs = 10'000;
 
 // Returns the status for the wall clock time `now_ms`. docs/reference/conditions.md explains the conditions.
+// The fields of `observation` that depend on history must be set (see StatusReporter::Report()). status.plan
+// lists only the first api::kMaxPlanSteps steps.
 api::ClusterStatus StatusOf(const ClusterObservation& observation, int64_t now_ms);
 
 }  // namespace dohle::reconcile
