@@ -76,7 +76,7 @@ inline constexpr std::string_view kBusy = "ClusterIsBusy";
 
 struct BrokerDecision {
   bool scale = false;  // True if the cluster should scale to `wanted`. A dry run sets it too.
-  int32_t wanted = 0;
+  int32_t wanted = 0;  // The new number of brokers. It is the current number if `scale` is false.
   std::string reason;
   std::string note;  // A sentence that explains the decision with the measured figures.
 };
@@ -104,7 +104,8 @@ struct BrokerScalingState {
 // observation, in chronological order. The caller need not report that it has scaled, because any change of
 // the number of brokers is detected in the next observation. A scale-in waits for the cooldown after any
 // change, but a scale-out waits only after another scale-out. A cluster outside minBrokers and maxBrokers is
-// scaled without stabilization or cooldown.
+// scaled without stabilization or cooldown. A scale-in to maxBrokers still waits for `scale_in_blocker`, but
+// it ignores `max_replication_factor`.
 BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& observed,
                              BrokerScalingState& state);
 

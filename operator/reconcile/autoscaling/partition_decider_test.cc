@@ -250,8 +250,8 @@ class LagTest : public testing::Test {
     limits_.lag_seconds = 30;
     limits_.key_order = api::KeyOrder::kRelaxed;
   }
-  // Simulates two minutes in which each partition receives `produce_rate` records per second, of which the group
-  // consumes `consume_rate`.
+  // Simulates two minutes in which each partition receives `produce_rate` records per second, of which the
+  // group consumes `consume_rate`.
   PartitionDecision Run(int32_t partitions, std::optional<int> members, int64_t produce_rate,
                         int64_t consume_rate) {
     PartitionDecision last;

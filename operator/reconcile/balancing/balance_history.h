@@ -1,9 +1,9 @@
 // Remembers the replicas that the current balance operation has copied. The planner runs again and again
 // while loads change and replicas lag, and this history keeps it from moving a replica twice just to even out
-// load. The history is cleared when nothing has been copied for an hour.
+// load. The history is cleared when Observe() has not seen a copy in progress for an hour.
 //
-// The state is only in memory, so a replica may move once more after a restart of the operator. BalanceHistory
-// is not thread-safe.
+// The state is only in memory, so a replica may move once more after a restart of the operator.
+// BalanceHistory is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,9 @@ class BalanceHistory {
   // Records the copies in progress. A change of the desired or drained brokers starts a new balance
   // operation. `now_ms` may come from any monotonic clock.
   void Observe(const Topology& topology, const BalanceGoals& goals, int64_t now_ms);
-  // Records the copies that are about to start, because they may finish before the next observation.
+  // Records the copies that are about to start, because they may finish before the next observation. They
+  // count as started at the time of the last call to Observe(), and they do not postpone the clearing of the
+  // history.
   void RecordStarted(const Topology& topology, const ReassignPartitions& moves);
   // Keeps the moves of the latest plan for BalanceGoals::pending, until the set of brokers changes.
   void set_pending(PendingMoves pending) { pending_ = std::move(pending); }

@@ -60,7 +60,9 @@ struct BalanceSteps {
 
 // Returns the balance goals for `membership`. Brokers that stay hold the replicas. Brokers that leave or get
 // new volumes are drained once they are cordoned or down. Load is balanced only while no broker needs a
-// drain.
+// drain. During a volume replacement, BalanceGoals::brokers is empty, so that any registered broker may take
+// the replicas. BalanceGoals::drained lacks the replaced broker until it is cordoned or down, and the goals
+// must not be passed to PlanBalance() before then.
 BalanceGoals GoalsOf(const Membership& membership, const Topology& topology);
 
 // Plans the balancing steps and the throttle. `goals` supplies the brokers and the replication factors, while

@@ -1,6 +1,6 @@
-// Decides in each reconcile pass whether the replicas of a Cluster may move, and with which goals. This is the
-// only planner that moves replicas for a Cluster. It drains brokers in every balance mode, and it balances load
-// only while the set of brokers is stable.
+// Decides in each reconcile pass whether the replicas of a Cluster may move, and with which goals. This is
+// the only planner that moves replicas for a Cluster. It drains brokers in every balance mode, and it
+// balances load only while the set of brokers is stable.
 //
 // Use one Balancer for each Cluster. It is not thread-safe and must be used on one executor.
 #pragma once

@@ -13,7 +13,8 @@ namespace dohle::reconcile {
 
 // Makes the changes to `placement` that the hard goals require. Goals that cannot be met are appended to
 // `blocks`. Running brokers are drained completely or not at all, except for partitions without a leader.
-// Brokers that are down or will return are drained as far as possible.
+// Brokers that are down or will return are drained as far as possible. With BalanceGoals::temporary_drain,
+// only the drain is planned. Otherwise, with BalanceGoals::only_factors, only the replication factors are.
 void SatisfyHardGoals(const Topology& topology, const BalanceGoals& goals, Placement& placement,
                       std::vector<BalanceBlock>& blocks);
 

@@ -34,7 +34,7 @@ struct LeaderTransfer {
 enum class Copying : uint8_t {
   kNone,        // The new leader must already have a replica.
   kFirstTime,   // A replica may be moved, unless the current balance has moved it before.
-  kAnyReplica,  // Any replica may be moved, provided that BalanceGoals::moves_settled is true.
+  kAnyReplica,  // Any replica may be moved. It acts as kFirstTime unless BalanceGoals::moves_settled is set.
 };
 
 // A view of a Placement in which all replicas are on usable brokers. At least one broker must be usable, and
@@ -42,7 +42,8 @@ enum class Copying : uint8_t {
 class Leadership {
  public:
   // `placement` and `bands` must outlive this object. `bands` decides which replica makes room for a new
-  // leader.
+  // leader. The mean traffic, busy() and the ranges are computed once, here. The other functions read the
+  // current state of `placement`.
   Leadership(Placement& placement, const LoadBands& bands, const BalanceGoals& goals);
 
   const Placement& placement() const { return placement_; }
@@ -53,10 +54,11 @@ class Leadership {
   ScaledTraffic TrafficOf(uint32_t p) const;
   // Returns how far a broker's traffic is above the mean. Negative values are below the mean.
   ScaledTraffic Deviation(BrokerIndex broker) const;
-  // Returns the largest absolute deviation of any broker.
+  // Returns the largest absolute deviation of any usable broker, in either bytes in or bytes out.
   double WorstDeviation() const;
-  // Returns whether the transfers, taken together, take no broker's traffic outside kBalanceAim, or further
-  // outside than it is. Each partition may appear once.
+  // Returns whether the transfers, taken together, keep the absolute deviation of every broker within
+  // kBalanceAim. A broker that already exceeds kBalanceAim must not get worse. Each partition may appear
+  // once.
   bool KeepsTraffic(absl::Span<const LeaderTransfer> transfers) const;
 
   // The number of partitions of one topic that each broker should lead.
@@ -65,14 +67,16 @@ class Leadership {
     int32_t Excess(int32_t leaders) const { return std::max({leaders - max, min - leaders, 0}); }
   };
   const Range& SpreadRange(uint32_t topic) const { return ranges_[topic]; }
+  // Returns true if the number of leaders of `topic` is within SpreadRange() on every usable broker.
   bool IsSpread(uint32_t topic) const;
   // Returns by how many leaders the partition's topic gets closer to its range. A negative value is a loss.
   int SpreadGain(const LeaderTransfer& transfer) const;
   // Returns the same for two partitions that exchange their leaders.
   int SpreadGainOfExchange(uint32_t p, uint32_t q) const;
 
-  // Returns whether a goal of lower rank may make this transfer. It may if the transfer keeps the traffic,
-  // and takes neither broker out of the topic's range or further away from it.
+  // Returns whether a goal of lower rank may make this transfer. It may if KeepsTraffic() accepts the
+  // transfer, and neither broker leaves the topic's range or moves further away from it. This does not imply
+  // CanTransfer().
   bool Allows(const LeaderTransfer& transfer) const;
 
   // Returns whether the transfer is possible. The partition must be movable. If the new leader needs a

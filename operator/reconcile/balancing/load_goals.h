@@ -1,7 +1,8 @@
 // Evens out the replicas, their bytes and the number of leaders, with as few moves as possible. Pure.
 //
 // These goals rank below client traffic and the spreading of each topic's leaders. A leader changes only
-// where `leadership` allows it. `leadership` must be a view of `placement`.
+// where `leadership` allows it. `leadership` must be a view of `placement`. The functions do not check
+// whether a destination is down or cordoned, so all usable brokers must be running and not cordoned.
 #pragma once
 
 #include "operator/reconcile/balancing/leadership.h"

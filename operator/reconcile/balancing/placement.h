@@ -43,14 +43,16 @@ struct PlacedBroker {
 
 struct PlacedPartition {
   // The moves that the load goals may make. kMovable allows any move, kReturnOnly only allows a move back to
-  // a broker that still holds the data, and kPinned allows none.
+  // a broker that still holds the data, and kPinned allows none. A partition is kReturnOnly while it is being
+  // reassigned, and otherwise kPinned while it is offline or under-replicated. The hard goals ignore the
+  // mobility.
   enum class Mobility : uint8_t { kMovable, kReturnOnly, kPinned };
 
   BrokerList assignment;
   uint32_t topic = 0;
   MoveReason reason = MoveReason::kNone;
   Mobility mobility = Mobility::kMovable;
-  BrokerList arrived;  // The brokers to which the current balance has moved it. Those replicas stay.
+  BrokerList arrived;  // The brokers to which the current balance has moved it (see BalanceGoals::moved).
   double bytes = 0;
   // The steady client traffic, in bytes per second. A negligible rate is stored as 0.
   double bytes_in = 0, bytes_out = 0;

@@ -1,5 +1,6 @@
 // Evens out the bytes that producers send to each broker and the bytes that consumers read from it. The
-// functions are deterministic and do no I/O. They only change the Placement behind `leadership`.
+// functions are deterministic and do no I/O. They only change the Placement behind `leadership`. They do not
+// check whether a new leader is down or cordoned, so all usable brokers must be running and not cordoned.
 #pragma once
 
 #include "operator/reconcile/balancing/leadership.h"

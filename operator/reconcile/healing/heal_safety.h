@@ -17,12 +17,12 @@ enum class WipeScope {
 //
 // Each partition that loses a replica must keep at least one in-sync replica on an unfenced broker. It must
 // also keep min.insync.replicas of them, or all remaining replicas if there are fewer. For
-// WipeScope::kDirectory, replicas of the broker that are still in sync are assumed to be in its other
-// directories.
+// WipeScope::kDirectory, the in-sync replicas of an unfenced broker are assumed to be in its other
+// directories if their partitions have a leader.
 //
-// The data of a voter may be discarded only if the other caught-up voters form a majority and the quorum is
-// dynamic (KIP-853). The node then returns as a new voter, and never as an old one that has forgotten its
-// votes.
+// With WipeScope::kBroker, the data of a voter may be discarded only if the other caught-up voters form a
+// majority and the quorum is dynamic (KIP-853). The node then returns as a new voter, and never as an old one
+// that has forgotten its votes.
 std::string WipeBlocker(const Topology& topology, NodeId broker, WipeScope scope);
 
 }  // namespace dohle::reconcile

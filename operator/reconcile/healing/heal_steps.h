@@ -19,14 +19,16 @@
 
 namespace dohle::reconcile {
 
-// Builds the input of the healing planner, without the fields that HealingTracker sets. `pods` must be the
-// result of NodePods() for the same `live`. `topology` is null if the cluster could not be observed, and
-// otherwise it must outlive the result. `now_ms` is the wall-clock time.
+// Builds the input of the healing planner, without the fields that HealingTracker::Observe() and
+// ReadWipeHistory() set. The caller must call both before PlanHealing(). `pods` must be the result of
+// NodePods() for the same `live`. `topology` is null if the cluster could not be observed, and otherwise it
+// must outlive the result. `now_ms` is the wall-clock time.
 HealingInput BuildHealingInput(const ClusterResource& cluster, const Membership& membership,
                                const std::vector<PodState>& pods, const LiveObjects& live,
                                const NodeStates& nodes, const Topology* topology, int64_t now_ms);
 
-// Returns the steps that carry out `plan`. Deleting the Pod of a broker that still serves requires a restart
+// Returns the steps that carry out `plan`. The caller must pass `plan` to RecordWipes() first, so that no
+// claim is deleted before that is recorded. Deleting the Pod of a broker that still serves requires a restart
 // permit. `now_ms` is the wall-clock time.
 PlannedSteps HealingSteps(const HealPlan& plan, const ClusterResource& cluster, int64_t now_ms);
 

@@ -107,8 +107,8 @@ class RollPlanner {
       if (!controllers_) down = NextWave(*topology_, down, down.size()).brokers;
       return SetWave(std::move(down), false, "the broker serves no clients");
     }
-    // Without a topology, it is unknown whether these nodes serve. Restart all of them if no node is ready, and
-    // otherwise one at a time.
+    // Without a topology, it is unknown whether these nodes serve. Restart all of them if no node is ready,
+    // and otherwise one at a time.
     if (std::ranges::any_of(nodes_, &RollNode::ready)) {
       if (std::ranges::any_of(nodes_, IsChanging)) return;
       down.resize(1);
@@ -225,8 +225,8 @@ class RollPlanner {
     return ids;
   }
 
-  // Returns why the quorum cannot spare the controller `id`, or "". A quorum of one or two voters never can, so
-  // its voters restart as soon as the others are caught up.
+  // Returns why the quorum cannot spare the controller `id`, or "". A quorum of one or two voters never can,
+  // so its voters restart as soon as the others are caught up.
   std::string QuorumBlocker(NodeId id) const {
     const std::vector<QuorumVoter>& voters = topology_->quorum.voters;
     if (voters.size() > 2) return RestartBlocker(*topology_, id);

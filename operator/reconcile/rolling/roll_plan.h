@@ -46,7 +46,8 @@ struct RollPlan {
   // The partitions (topic and index) whose preferred leader must be elected before the next wave starts. Such
   // elections also follow the last wave.
   std::vector<std::pair<std::string, int32_t>> preferred_elections;
-  // A problem that must be resolved before the rolling restart can continue, or "" if there is none.
+  // A problem that must be resolved before the rolling restart can continue, or "" if there is none. `wave`
+  // must be carried out even during a halt, because restarting an unready node may repair it.
   std::string halted;
 };
 

@@ -27,7 +27,8 @@ class TopicReassigner {
                                     TopicSnapshot* snapshot);
 
   // Updates the throttle and starts the next reassignments towards the targets in `changes`. Obstacles and
-  // failures are stored in the changes.
+  // failures are stored in the changes. ObserveReplicas() must have been called for `snapshot` first. If an
+  // external cluster denies the permission to read or set the throttle, the replicas are copied without one.
   env::Task<void> Reassign(KafkaClient* kafka, const TopicInputs* inputs, const TopicSnapshot* snapshot,
                            TopicChanges* changes);
 

@@ -25,7 +25,10 @@ class TopicRecord {
 
   // Compares the record with the cached Topic at the start of a pass, and returns true if the pass must
   // examine the Topic. That is the case if it is due, or if it is settled and `full_resync` is true.
-  // `scaling` is the autoscaler's latest decision.
+  // `scaling` is the autoscaler's latest decision. A settled Topic, which has no due time, becomes due when
+  // its generation changes or `scaling` has not been applied yet. Even for a due Topic, the result is false
+  // while the cached copy is outdated, for half a second after an action in Kafka, and once the finalizer of
+  // the deleted Topic has been removed.
   bool Refresh(const TopicResource& resource, const std::optional<TopicScaling>& scaling, bool full_resync);
 
   // Returns the latest status. The next write of the status invalidates the reference.

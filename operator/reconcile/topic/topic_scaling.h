@@ -10,7 +10,8 @@
 
 namespace dohle::reconcile {
 
-// The latest decision of the autoscaler, and the partition count that its decisions have requested so far.
+// The latest decision of the autoscaler, and the partition count that it has requested. The request is
+// withdrawn once the partitions exist, or if they have not been added within a minute.
 struct TopicScaling {
   int32_t partitions = 0;  // The minimum number of partitions, or 0 if no growth is pending.
   autoscaling::PartitionDecision decision;
@@ -20,10 +21,10 @@ struct TopicScaling {
 // never less than the number in the spec.
 int32_t DesiredPartitions(const api::TopicSpec& spec, const std::optional<TopicScaling>& scaling);
 
-// Returns the updated status.autoscaling, or nullopt if `spec` has no autoscaling. The reason for a growth
-// stays in the status until a different decision replaces it. The figures in the message are not refreshed
-// while the decision stays the same. The result is `stored` while the autoscaler has no data. `now_ms` is the
-// wall-clock time.
+// Returns the updated status.autoscaling, or nullopt if `spec` has no autoscaling. After a growth, the status
+// keeps the reason for it while the topic is within its targets at that size. The figures in the message are
+// not refreshed while the decision stays the same. The result is `stored` while the autoscaler has no data.
+// `now_ms` is the wall-clock time.
 std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
                                                     const std::optional<api::AutoscalingStatus>& stored,
                                                     const std::optional<TopicScaling>& scaling,

@@ -36,8 +36,8 @@ struct VolumeSize {
   int64_t grown = -1;     // The new value of kGrownAnnotation, or -1 for none.
   std::string reason;     // The reason why the claim must grow, or "" if it need not.
   std::string limit;      // The reason why the volume cannot grow although it is too full, or "".
-  // True if the spec asks for less than the claim has. A claim cannot shrink, so `bytes` is its current
-  // request.
+  // True if the size or autoGrow.maxSize in the spec was lowered, and the claim is now too large. It is false
+  // for a claim that was merely enlarged by hand. A claim cannot shrink, so `bytes` is its current request.
   bool shrinks = false;
 };
 
@@ -48,7 +48,8 @@ int64_t NewSize(const api::StorageVolume& volume, const std::optional<api::AutoG
 
 // Returns the desired size of an existing claim. `grow` is the effective autoGrow setting of the volume, and
 // `usage` is its current usage. `volume.size` must be a valid quantity. A full volume grows by as many steps
-// of autoGrow.stepPercent as it needs to get below the threshold, but not while an earlier resize is pending.
+// of autoGrow.stepPercent as it needs to get below the threshold, but not while an earlier resize is pending
+// or VolumeSize::shrinks is true.
 VolumeSize DesiredVolumeSize(const api::StorageVolume& volume, const std::optional<api::AutoGrow>& grow,
                              const Claim& claim, const VolumeUsage& usage);
 

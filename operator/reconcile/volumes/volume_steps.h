@@ -37,8 +37,8 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
 
 // Sets the requested sizes and the size annotations of the claims in `desired`. An existing claim keeps its
 // storage class and never shrinks, because Kubernetes allows neither change. A claim that is about to be
-// replaced keeps its size, unless it has to grow because it is full. A new claim is as large as the same
-// volume of other brokers has grown.
+// replaced keeps its size, except that a full claim still grows if only its storage class changes. A new
+// claim is as large as the same volume of other brokers has grown.
 void SizeClaims(const ClusterResource& cluster, const VolumeStates& volumes,
                 std::vector<DesiredObject>* desired);
 
