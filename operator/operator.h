@@ -43,6 +43,9 @@ class Operator {
   env::Task<Status> Start();
   // Stops the HTTP server, releases the Lease, and completes when the reconciliations in progress have
   // finished. `client` must remain usable until then. It is safe to call after a failed Start().
+  //
+  // Background tasks, such as measurements, may still refer to this object afterwards. The caller must
+  // therefore stop the executor before it destroys an Operator that was started.
   env::Task<void> Stop();
 
   // Returns the address that the HTTP server is bound to. Requires a successful Start().

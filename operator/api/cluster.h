@@ -117,10 +117,12 @@ struct ClusterAutoscaling {
   int32_t max_brokers = 0;
   // The target for the traffic of clients to and from each broker, as a Kubernetes quantity.
   std::optional<std::string> target_bytes_per_second;
+  // The targets for the average use of the brokers' CPU limit (or request, if there is no limit) and volumes.
   std::optional<int32_t> target_cpu_percent, target_disk_percent;
   // The time for which the load must require more brokers (out) or fewer brokers (in) before the autoscaler
   // acts.
   int32_t out_stabilization_seconds = 60, in_stabilization_seconds = 1800;
+  // The time to wait after a scaling before the next one. It does not delay adding brokers after a removal.
   int32_t cooldown_seconds = 300;
   // If true, the autoscaler reports its decisions but does not change `brokers`.
   bool dry_run = false;
@@ -137,6 +139,7 @@ struct Roll {
   int32_t ready_timeout_seconds = 600;
 };
 
+// Selects whether the operator carries out repairs, or only describes them in the Cluster's status.
 enum class HealingMode { kAuto, kReport };
 
 // Configures how the operator repairs brokers that do not recover on their own.
@@ -206,6 +209,7 @@ struct BrokerStatus {
   int32_t id = 0;
   std::string pod, node, version;
   bool ready = false;
+  // The number of partitions that the broker leads, the number of its replicas, and their total size.
   int64_t leaders = 0, replicas = 0, bytes = 0;
 };
 
@@ -278,6 +282,7 @@ struct ClusterStatus {
   // One of Pending, Creating, Ready, Updating, Degraded, Paused, Hibernated, Deleting and Invalid.
   std::string phase;
   std::vector<Condition> conditions;
+  // The number of brokers that have a Pod, and the number of brokers that serve clients.
   int32_t replicas = 0, ready_replicas = 0;
   std::string selector;  // The label selector of the broker Pods, for the scale subresource.
   std::string cluster_id;

@@ -51,7 +51,8 @@ struct ForbiddenKey {
   std::string reason;
 };
 
-// The description of one field. A maximum length or item count of 0 means that there is no limit.
+// The description of one field. A maximum length or item count of 0 means that the CRD has no limit. Decoding
+// still rejects such a list or map if it has more than 10,000 items.
 struct Field {
   std::string_view name;
   std::string_view doc;  // Complete sentences in Markdown.
@@ -61,11 +62,12 @@ struct Field {
   bool kept_if_omitted = false;
   // If true, `Off` means kDisabled. That includes the boolean false, to which YAML turns an unquoted `Off`.
   bool accepts_off = false;
-  std::optional<int64_t> minimum, maximum;  // The bounds of a number.
+  std::optional<int64_t> minimum, maximum;  // The bounds of an integer.
   size_t min_length = 0, max_length = 0;    // The bounds of a string, in bytes.
   const StringFormat* form = nullptr;       // The format of a string.
   size_t min_items = 0, max_items = 0;      // The bounds of a list or a map.
-  std::string_view list_key;                // The field that identifies the items of a list.
+  // The field that identifies the items of a list. Decoding reports duplicates only if `max_items` is set.
+  std::string_view list_key;
   // If true, the values of a map may also be unquoted numbers and booleans. CEL cannot read a map of untyped
   // values, so the CRD accepts only strings and integers if the map has `rules`.
   bool accepts_any_scalar = false;

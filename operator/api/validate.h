@@ -17,8 +17,8 @@ namespace dohle::api {
 inline constexpr std::array<std::string_view, 6> kAdvertisedPlaceholders = {
     "{id}", "{pod}", "{podIP}", "{nodeIP}", "{cluster}", "{namespace}"};
 
-// Append the errors in `spec` to `errors`, up to a total of kMaxFieldErrors. `name` is the object's metadata.name,
-// and it is not checked if it is empty. No error is added for a path that already has one.
+// Append the errors in `spec` to `errors`, up to a total of kMaxFieldErrors. `name` is the object's
+// metadata.name, and it is not checked if it is empty. No error is added for a path that already has one.
 void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldError>& errors);
 void Validate(std::string_view name, const TopicSpec& spec, std::vector<FieldError>& errors);
 

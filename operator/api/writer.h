@@ -8,7 +8,10 @@
 namespace dohle::api {
 
 // Sets the fields of `object`, which must outlive the writer. Unset values, empty maps and empty lists are
-// omitted. An empty string counts as unset, unless it is the value of a std::optional.
+// omitted. An empty string counts as unset, unless it is the value of a std::optional. A time of 0 and a
+// RawJson that is not valid JSON are omitted too. Zero, false and a nested object without fields are written.
+//
+// The writer never changes the visited values, and it never removes a key that `object` already has.
 class Writer : public FieldVisitor {
  public:
   explicit Writer(nlohmann::json& object) : object_(object) {}

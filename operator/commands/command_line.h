@@ -12,6 +12,9 @@
 namespace dohle {
 
 struct OperatorCommand {
+  // kServe runs the operator. kGet, kDescribe, kApply and kDelete require `local_directory` (see
+  // local_commands.h). kCheck waits for an operator or a cluster (see check.h). kRemoveFinalizers removes the
+  // operator's finalizer from the Topics on Kubernetes, so that they can be deleted without an operator.
   enum class Action { kServe, kGet, kDescribe, kApply, kDelete, kCheck, kRemoveFinalizers, kHelp, kVersion };
   Action action = Action::kServe;
 
@@ -19,17 +22,20 @@ struct OperatorCommand {
   std::optional<std::string> local_directory;
   std::string data_directory;  // If empty, it is the subdirectory .dohle of local_directory.
 
-  // The following options apply on Kubernetes. broker_image applies in local mode too.
+  // The next four options apply only on Kubernetes.
+  //
   // If empty, the operator uses its Pod's service account, or else $KUBECONFIG, or else ~/.kube/config.
   std::string kubeconfig;
   std::string watch_namespace;  // If empty, the operator watches all namespaces.
   std::string lease_namespace;  // If empty, the Lease is in the operator's own namespace.
   bool leader_election = true;
-  std::string broker_image = "dohle-broker:latest";
 
-  std::string metrics_host = "0.0.0.0";
-  uint16_t metrics_port = 9404;
-  bool partition_metrics = true;  // If false, the operator publishes no kafka_* series.
+  std::string broker_image = "dohle-broker:latest";  // The default image for Clusters without spec.image.
+  std::string metrics_host = "0.0.0.0";              // Local mode ignores it and listens on 127.0.0.1.
+  uint16_t metrics_port = 9404;                      // 0 selects a free port.
+  bool partition_metrics = true;                     // If false, the operator publishes no kafka_* series.
+  // The level is debug, info, warn or error, and the format is text or json. Neither is validated, and an
+  // unknown value has the effect of the default.
   std::string log_level = "info";
   std::string log_format = "text";
   bool plain = false;  // If true, local mode logs changes instead of drawing a table.

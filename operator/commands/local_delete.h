@@ -23,7 +23,9 @@ StatusOr<std::string> DeleteLocalResource(env::Env& env, const std::string& dire
                                           const std::string& name);
 
 // Deletes all resources that the manifest `file` describes, like `kubectl delete -f`. The file may be inside
-// or outside `directory`. Fails with kInvalidArgument if the file has an error, and otherwise as above.
+// or outside `directory`. Unlike DeleteLocalResource(), it does not check that the resources exist. Fails
+// with kInvalidArgument if the file has an error, with kNotFound if the file is missing or describes no
+// resource, and with kFailedPrecondition if a document cannot be removed from its file.
 StatusOr<std::string> DeleteLocalManifest(env::Env& env, const std::string& directory,
                                           const k8s::Json& stored, const std::string& file);
 

@@ -45,7 +45,8 @@ std::string StatusTable(const TableInput& input);
 class ChangedLines {
  public:
   // Returns one line for each new error and for each resource whose description has changed since the
-  // previous call, followed by one line for each resource that has disappeared.
+  // previous call, followed by one line for each resource that has disappeared. Resources are identified by
+  // their kind and name, without the namespace.
   std::vector<std::string> Update(const TableInput& input);
 
  private:

@@ -7,14 +7,14 @@
 //   kNotFound            HTTP 404.
 //   kAlreadyExists       HTTP 409 with the reason AlreadyExists.
 //   kAborted             HTTP 409 with the reason Conflict. The object has changed, so read it again.
-//   kInvalidArgument     HTTP 400 or 422. The object was rejected, and the message names the fields.
+//   kInvalidArgument     HTTP 400, 422 or a 4xx code that is not listed here. The request was rejected.
 //   kFailedPrecondition  HTTP 412, or HTTP 429 if a PodDisruptionBudget forbids an eviction.
 //   kOutOfRange          HTTP 410. The resource version is too old, so list again.
 //   kResourceExhausted   HTTP 429. RetryAfter() may return the delay that the server requested.
 //   kPermissionDenied    HTTP 403.
 //   kUnauthenticated     HTTP 401.
-//   kUnavailable         HTTP 5xx, a failed connection or a malformed response.
-//   kDeadlineExceeded    No response arrived in time.
+//   kUnavailable         HTTP 5xx, a failed connection, or a response that is malformed or too large.
+//   kDeadlineExceeded    HTTP 408, or no response arrived in time.
 //   kCancelled           The client was closed, or runtime/gated_client.h has blocked a write.
 //
 // After kUnavailable, kDeadlineExceeded or the closing of the client, the request may or may not have taken
@@ -62,7 +62,9 @@ struct ListPage {
 struct WatchOptions {
   std::string ns;
   Selector selector;
-  std::string resource_version;  // The watch delivers the events after this version, including bookmarks.
+  // The watch delivers the events after this version, including bookmarks. If it is empty, the watch starts
+  // with a kAdded event for each existing object.
+  std::string resource_version;
 };
 struct WatchEvent {
   enum class Type { kAdded, kModified, kDeleted, kBookmark };
@@ -74,15 +76,19 @@ class Watch {
  public:
   virtual ~Watch() = default;  // Closes the watch.
   // Returns the next event. Only one caller may wait at a time. The errors are:
-  // - kDeadlineExceeded: No event arrived within `timeout`. The watch is still open.
+  // - kDeadlineExceeded: No event arrived within `timeout`, and the watch is still open. However, if the
+  //   connection itself has timed out, every later call returns this error immediately. A caller that waits
+  //   in a loop should therefore open a new watch.
   // - kOutOfRange: The resource version is too old. The caller must list again.
   // - kUnavailable: The stream has ended. The caller can watch again from the last resource version.
-  // - kCancelled: Close() was called.
+  // - kCancelled: Close() was called, or the RestClient was destroyed.
   virtual env::Task<StatusOr<WatchEvent>> Next(absl::Duration timeout) = 0;
   // Closes the watch and wakes any caller that is blocked in Next(). Safe to call more than once.
   virtual void Close() = 0;
 };
 
+// Selects the part of an object that a write changes. Use kScale only with MergePatch(), and do not rely on
+// the returned object: a real API server returns a Scale, whereas local/api_store.h returns the whole object.
 enum class Subresource { kNone, kStatus, kScale };
 
 struct ApplyOptions {

@@ -19,7 +19,11 @@ namespace dohle::k8s {
 // cannot run programs, a user with `exec` is rejected. Its credentials expire and are never renewed, so
 // plugins are unsuitable for long-running processes.
 //
-// Errors (kNotFound, kInvalidArgument) are worded for the user and name the file.
+// The call blocks on the file system and on the plugin, which may wait for the user to log in.
+//
+// Returns kInvalidArgument if the content is invalid or has no such context. Errors from reading a file or
+// from running the plugin keep their code, such as kNotFound or kPermissionDenied. The messages are worded
+// for the user and name the file.
 StatusOr<ServerAccess> ReadKubeconfig(env::FileSystem& files, const std::string& path,
                                       const std::string& context = "", const PluginHost& plugins = {});
 

@@ -13,7 +13,8 @@ namespace dohle::k8s {
 
 using Query = std::vector<std::pair<std::string, std::string>>;
 
-// Returns a path such as "/api/v1/namespaces/NS/pods", or "/api/v1/pods" if `ns` is empty.
+// Returns a path such as "/api/v1/namespaces/NS/pods", or "/api/v1/pods" if `ns` is empty. The caller must
+// pass an empty `ns` for a cluster-scoped kind, because this function does not check the kind's scope.
 std::string CollectionPath(const Resource& resource, const std::string& ns);
 // Returns a path such as ".../NAME" or ".../NAME/status". Returns kInvalidArgument if the name is not a valid
 // path segment, or if the namespace is missing for a namespaced kind or present for a cluster-scoped kind.

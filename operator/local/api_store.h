@@ -15,6 +15,7 @@
 // - Later pages of a list show the current state, but carry the resource version of the first page. A watch
 //   from that version delivers the changes in between.
 // - A namespace does not have to exist before it is used.
+// - Only MergePatch() supports the scale subresource, and it returns the whole object instead of a Scale.
 #pragma once
 
 #include <memory>

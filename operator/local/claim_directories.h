@@ -26,9 +26,11 @@ class ClaimDirectories {
   ClaimDirectories(env::Env& env, env::Executor& executor, k8s::Client& client, std::string data_directory,
                    InUse in_use);
 
-  // Watches the claims until Stop(). Call it only once, on `executor`. This object must outlive the
-  // coroutine.
+  // Watches the claims until Stop(). Call it only once, on `executor`. The task starts other coroutines
+  // that refer to this object and may outlast the task, so the caller must stop the executor before it
+  // destroys this object.
   env::Task<void> Run();
+  // Ends Run() and the waits for claims that are in use. It does not wait for a removal in progress.
   void Stop();
 
  private:

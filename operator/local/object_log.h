@@ -16,6 +16,7 @@
 
 namespace dohle::local {
 
+// The size of the largest log that Open() accepts. Append() and Rewrite() do not enforce this limit.
 inline constexpr uint64_t kMaxLogBytes = uint64_t{512} << 20;
 
 class ObjectLog {

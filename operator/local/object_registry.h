@@ -61,6 +61,7 @@ class ObjectRegistry {
   StatusOr<k8s::Json> Create(const RequestTarget& target, k8s::Json object, k8s::Json applied, bool dry_run);
   // Works like Create(), but replaces the target, which must exist. `subresource` selects whether the status
   // or the rest of `object` is taken. An object that is being deleted disappears with its last finalizer.
+  // The caller must check the resource version and the uid of `object`, because this method ignores them.
   StatusOr<k8s::Json> Update(const RequestTarget& target, k8s::Json object, k8s::Subresource subresource,
                              k8s::Json applied, bool dry_run = false);
   // Removes the target, which must exist, or marks it as being deleted if a finalizer or a grace period

@@ -81,7 +81,8 @@ class ObjectStore {
   // Sets `*change` to the first change after `version`, or to null if there is none yet. Returns false if the
   // history no longer reaches back to `version`. The next Put() or Erase() may invalidate the pointer.
   bool NextChange(uint64_t version, const Change** change) const;
-  // Returns a signal that is set on the next change, or by Close().
+  // Returns a signal that is set on the next change, or by Close(). Check closed() first, because an earlier
+  // Close() does not set the signal.
   std::shared_ptr<env::OneShot<bool>> Wakeup();
   // Marks the store as closed and wakes all watches, which then end.
   void Close();

@@ -25,8 +25,9 @@ class ClusterMeter {
     StringMap<std::optional<api::TopicLag>> largest_lags;  // See reconcile::LargestLags().
     kafka::lag::LagSnapshot unpublished_lags;              // See reconcile::UnpublishedLags().
     reconcile::TopicThroughput throughput;
-    StringMap<int64_t> stored_bytes;  // The size of all replicas of each topic.
-    bool complete = false;            // False if the cluster or one of its coordinators did not respond.
+    // The size of all replicas of each topic. It keeps its previous content if the sizes cannot be read.
+    StringMap<int64_t> stored_bytes;
+    bool complete = false;  // False if the cluster or one of its coordinators did not respond.
     // False while some groups may never have been seen, so that the largest lags may be too small. It becomes
     // true with the first complete measurement, or after about a minute if a coordinator stays unavailable.
     bool groups_known = false;

@@ -37,15 +37,19 @@ class Measurements {
     std::string bootstrap;        // Empty while no broker is ready.
     bool managed = false;         // True for a Cluster resource. The fields below apply only to those.
     std::string cluster_id = {};  // Empty until the Cluster has started for the first time.
+    // The addresses at which the brokers serve /metrics. The rates in bytes are read from there.
     std::vector<env::Endpoint> metrics_pages = {};
   };
-  // The referenced objects must outlive the measurements.
+  // The referenced objects must outlive this object.
   struct Options {
     env::Env& env;
     env::Executor& executor;
     reconcile::KafkaClients& kafka;
+    // Returns the current targets. It is called before each round of measurements.
     std::function<std::vector<Target>()> targets;
-    std::function<bool()> active;   // Returns true while this operator leads and knows all resources.
+    // Returns true while this operator leads and knows all resources. When Run() sees false, it discards all
+    // measurements and pauses.
+    std::function<bool()> active;
     bool partition_metrics = true;  // If false, no kafka_* series is published.
   };
   explicit Measurements(Options options) : options_(std::move(options)) {}
@@ -55,10 +59,11 @@ class Measurements {
   // valid until the executor has stopped.
   env::Task<void> Run(env::StopSignal* stop);
 
-  // Returns the measurements of a topic in the cluster of the target `key`, or nothing if they are not known
-  // yet.
+  // Returns the measurements of a topic in the cluster of the target `key`, or nothing if they are unknown
+  // or incomplete. While a cluster is unreachable, the last known lag and size remain in the result.
   std::optional<reconcile::TopicMetrics> Of(const std::string& key, const std::string& topic) const;
-  // Returns the latest lag in the cluster of the target `key`, or null before the first measurement.
+  // Returns the latest lag in the cluster of the target `key`, or null if there is no measurement. The
+  // snapshot may be old, because it is kept while the cluster is unreachable.
   std::shared_ptr<const kafka::lag::LagSnapshot> Lag(const std::string& key) const;
 
   // Writes the latest measurements to `sink` as metrics. Writes nothing while Options::active returns false.

@@ -23,7 +23,8 @@ struct ClusterContext {
   const api::ClusterSpec& spec;  // The spec must have been decoded without errors.
   const Options& options;
   Quorum quorum = {};
-  // The brokers and the dedicated controllers, sorted by id. If empty, MembersOf() derives them from the spec.
+  // The brokers and the dedicated controllers, sorted by id. If empty, MembersOf() derives them from the
+  // spec.
   std::vector<Member> members = {};
 
   // Returns true if brokers get a rack. Racks come from node labels, so local mode has none.

@@ -90,8 +90,8 @@ inline std::string HeadlessServiceName(std::string_view cluster) {
 inline std::string ControllerServiceName(std::string_view cluster) {
   return fmt::format("{}-controllers", cluster);
 }
-// The brokers' budget is named after the Cluster. The dot prevents a collision with the budget of another
-// Cluster, because no Cluster's name contains a dot.
+// Returns the name of the dedicated controllers' PodDisruptionBudget. The dot prevents a collision with the
+// brokers' budget of another Cluster. That budget is named after its Cluster, whose name contains no dot.
 inline std::string ControllerBudgetName(std::string_view cluster) {
   return fmt::format("{}.controllers", cluster);
 }
@@ -114,6 +114,8 @@ inline std::string ExternalBootstrapName(std::string_view cluster, std::string_v
 inline std::string ExternalBrokerName(std::string_view cluster, std::string_view listener, int32_t id) {
   return fmt::format("{}-{}-{}", cluster, listener, id);
 }
+// Returns the name of the ConfigMap that shows users the current server.properties. New Pods do not mount it.
+// They mount an immutable copy (see PropertiesMapName() in pod_parts.h).
 inline std::string ConfigMapName(std::string_view cluster) { return fmt::format("{}-config", cluster); }
 // Returns the name of the ConfigMap that records which volumes the operator has wiped.
 inline std::string WipeHistoryName(std::string_view cluster) { return fmt::format("{}-healing", cluster); }

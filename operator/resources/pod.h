@@ -26,8 +26,8 @@
 namespace dohle::resources {
 
 // Builds the Pod with two annotations. kPodSettingsAnnotation records its settings and determines when it is
-// restarted (see pod_settings.h). kRevisionAnnotation is a digest of the Pod's spec and of server.properties, and
-// identifies Pods that were built from an older template. Neither covers labels and annotations, because
+// restarted (see pod_settings.h). kRevisionAnnotation is a digest of the Pod's spec and of server.properties,
+// and identifies Pods that were built from an older template. Neither covers labels and annotations, because
 // those can change without a restart.
 //
 // Sets `blocked_by` in the result if an advertised address is not known yet.

@@ -23,7 +23,8 @@ k8s::Json ContainerSecurity();
 // Service `service`.
 k8s::Json BasePodSpec(const ClusterContext& subject, const std::string& name, const std::string& service);
 // Adds the affinity, the tolerations and the other scheduling fields to the Pod spec `pod`. By default, a Pod
-// prefers nodes that run no other Pod of the same `component`.
+// prefers nodes that run no other Pod of the same `component`, and those Pods are spread over the racks or
+// zones. The function also adds imagePullSecrets.
 void AddScheduling(const ClusterContext& subject, std::string_view component, k8s::Json& pod);
 // Returns the name of the ConfigMap with the server.properties for new Pods. Each version of the file has its
 // own ConfigMap, for three reasons. A restarted container sees the file that its Pod was created with. A bad
@@ -46,7 +47,7 @@ std::string Digest(std::string_view text);
 
 // Adds an annotation with a digest of `object`, so that the operator notices when a field is removed from the
 // desired object. A comparison alone would miss that. It ignores extra fields in the stored object, because
-// other controllers may have added them.
+// other controllers may have added them. The digest does not cover fields that are set after this call.
 void AddDesiredStateDigest(k8s::Json* object);
 
 }  // namespace dohle::resources

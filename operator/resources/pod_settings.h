@@ -25,20 +25,27 @@
 
 namespace dohle::resources {
 
-// Returns the record for a node's Pod, keyed by the fields of the spec. It contains only digests of the
-// values in `config`, because they may be secret. It omits the dynamic properties, which change without a
-// restart. For a dedicated controller, it omits the settings that affect only brokers, such as client
-// listeners, volumes and racks.
+// Returns the record for a node's Pod. Most of its keys are fields of the spec. The others record the
+// metadata quorum, the default replication factor and the Cluster's kRollAnnotation.
+//
+// The record contains only digests of the values in `config`, because they may be secret. It omits the
+// dynamic properties, which change without a restart. For a dedicated controller, it omits the settings that
+// affect only brokers, such as client listeners, volumes and racks.
 k8s::Json PodSettings(const ClusterContext& subject, const Member& member,
                       const ServiceAddressesByName& services);
 
 // Compares `recorded`, the annotation of a Pod, with the record `wanted`. Returns the changes that require a
 // restart as a text such as "config KEY, image OLD to NEW", or an empty string if there are none. Returns
 // nothing if `recorded` is not a JSON object.
+//
+// `wanted` must be a result of PodSettings(). Equivalent spellings of a value (see canonical_spec.h) and
+// properties that the brokers do not know are not reported as changes.
 std::optional<std::string> ChangesSince(std::string_view recorded, const k8s::Json& wanted);
 
 // Returns the default replication factor in `recorded`, which is the value of a Pod's kPodSettingsAnnotation.
-// Returns nothing if the annotation does not contain one.
+// That is the value of DefaultReplicas() (broker_config.h) when the Pod was created. It depends only on the
+// number of brokers, and ignores default.replication.factor in spec.config. Returns nothing if the annotation
+// does not contain the value.
 std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded);
 
 }  // namespace dohle::resources

@@ -36,11 +36,13 @@ namespace dohle::resources {
 struct Quorum {
   int32_t controllers = 0;  // In a static quorum, brokers 0 to controllers - 1 vote. Otherwise 0.
   std::string cluster_id;   // Kafka's cluster id. Empty if a standalone broker chooses it.
-  std::vector<int32_t>
-      initial_voters;      // The sorted ids of the initial voters. Empty unless the quorum is dynamic.
+  // The sorted ids of the initial voters. Empty unless the quorum is dynamic.
+  std::vector<int32_t> initial_voters;
   bool formed = false;     // True once the dynamic quorum has responded.
   bool dedicated = false;  // True if the brokers have no controller role.
-  bool dedicated_recorded = false;  // True if the claims record `dedicated` even when it is false.
+  // True if the claims carry kDedicatedAnnotation, with either value. If `dedicated` is false,
+  // QuorumAnnotations() then sets that annotation to "false" instead of omitting it.
+  bool dedicated_recorded = false;
 
   bool dynamic() const { return !initial_voters.empty(); }
   bool standalone() const { return controllers == 0 && !dynamic(); }

@@ -35,8 +35,8 @@ using ServiceAddressesByName = std::map<std::string, ServiceAddresses>;
 // Reads the assigned addresses from a stored Service. Missing or malformed fields are treated as unassigned.
 ServiceAddresses ReadServiceAddresses(const k8s::Json& service);
 
-// Builds the Service that gives the nodes with `role` their DNS names. Clients do not use that of the dedicated
-// controllers.
+// Builds the Service that gives the nodes with `role` their DNS names. Clients do not use the Service of the
+// dedicated controllers.
 DesiredObject BuildHeadlessService(const ClusterContext& subject, Role role);
 
 // Builds all Services of the brokers.
