@@ -73,13 +73,10 @@ std::optional<uint32_t> TakeCells(uint32_t count) {
     return first;
   }
   // The cells of one series must not span two chunks.
-  uint32_t first = shared.next;
-  const uint32_t room = kCellsPerChunk - first % kCellsPerChunk;
-  if (room < count) {
-    for (uint32_t i = 0; i < room; ++i) shared.free[1].push_back(first + i);
-    first += room;
-  }
+  const uint32_t room = kCellsPerChunk - shared.next % kCellsPerChunk;
+  const uint32_t first = room < count ? shared.next + room : shared.next;
   if (first + count > kMaxChunks * kCellsPerChunk) return std::nullopt;
+  for (uint32_t skipped = shared.next; skipped < first; ++skipped) shared.free[1].push_back(skipped);
   shared.next = first + count;
   return first;
 }

@@ -6,8 +6,12 @@
 #include <prometheus/text_serializer.h>
 
 #include <cmath>
+#include <cstdlib>
+#include <set>
 #include <sstream>
 #include <thread>
+
+#include "lib/base/metrics_cells.h"
 
 namespace dohle::metrics {
 namespace {
@@ -170,6 +174,24 @@ TEST(Exposition, MatchesPrometheusCppOutput) {
     }
     return text;
   }());
+}
+
+// Allocates all remaining cells, and returns whether each single cell was allocated only once.
+bool CellsStayDistinctAtTheLimit() {
+  constexpr uint32_t kRange = kCellsPerChunk - 1;  // Each range leaves one cell of its chunk unused.
+  for (int failures = 0; failures < 2;) {
+    if (!internal::TakeCells(kRange)) ++failures;
+  }
+  std::set<uint32_t> taken;
+  while (const std::optional<uint32_t> cell = internal::TakeCells(1)) {
+    if (!taken.insert(*cell).second) return false;
+  }
+  return true;
+}
+
+// The check runs in a child process, because it leaves no cells for other tests.
+TEST(MetricsDeathTest, FailedAllocationsDoNotDuplicateCells) {
+  EXPECT_EXIT(std::_Exit(CellsStayDistinctAtTheLimit() ? 0 : 1), ::testing::ExitedWithCode(0), "");
 }
 
 }  // namespace
