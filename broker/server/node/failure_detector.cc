@@ -69,6 +69,9 @@ env::Task<void> FailureDetector::Fence(NodeId broker, std::shared_ptr<env::OneSh
 }
 
 void FailureDetector::ProbeAllBrokers() {
+  // Brokers close their connections when another controller takes over, so a connection that closed before
+  // this activation does not show that its broker has died.
+  lost_.clear();
   const metadata::ImagePtr image = metadata_.Current();
   for (const auto& [id, registration] : image->cluster.brokers) {
     if (id != own_id_ && !registration.fenced) env::Spawn(*env_.executors.front(), ProbeBroker(id));

@@ -47,8 +47,8 @@ class FailureDetector {
   // call when it closes. Does nothing if `on_end` is already set. Must be called on the connection's
   // executor.
   void WatchConnection(NodeId broker, std::function<void()>& on_end);
-  // Probes all unfenced brokers in the background. Must be called on the first executor when the local
-  // controller has become active.
+  // Forgets earlier disconnections, and probes all unfenced brokers in the background. Must be called on the
+  // first executor when the local controller has become active.
   void ProbeAllBrokers();
   // Fences `broker` if all of its heartbeat connections have closed, and returns whether it did. The function
   // does not probe the broker. It returns false if this node has never seen a heartbeat connection of the

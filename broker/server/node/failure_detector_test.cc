@@ -151,5 +151,14 @@ TEST_F(FailureDetectorTest, NewActiveControllerProbesAllBrokers) {
   EXPECT_TRUE(Fenced(kTimeoutMs));
 }
 
+TEST_F(FailureDetectorTest, NewActiveControllerForgetsEarlierDisconnections) {
+  HeartbeatConnection connection;
+  node_.Await(Watch(detector_.get(), &connection));
+  node_.Await(End(&connection));
+  node_.Await(ProbeAllBrokers(detector_.get()));
+  EXPECT_FALSE(Fenced(500));  // This is long enough for the probes to finish.
+  EXPECT_FALSE(node_.Await(detector_->FenceIfDisconnected(kOther)));
+}
+
 }  // namespace
 }  // namespace dohle::server
