@@ -187,11 +187,13 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
   const std::optional<CommitOutcome> outcome = co_await waiter.outcome->WaitFor(timeout);
   env::LaneGuard in_lane_again = co_await local_.EnterLane();
   leader = role_.leader_state();
-  if (leader == nullptr) co_return local_.NotLeaderError();
+  if (leader == nullptr || outcome == CommitOutcome::kLost) co_return local_.NotLeaderError();
   leader->deletions().Remove(waiter);
   // The low watermark is checked again after a timeout, because a replica that has died during the wait no
   // longer counts.
-  if (const Offset low = leader->LowWatermark(); outcome || low >= target) co_return low;
+  if (const Offset low = leader->LowWatermark(); low >= target) co_return low;
+  // The low watermark reached the target and has dropped since, for example because a replica has returned.
+  if (outcome) co_return target;
   co_return MakeStatus(StatusCode::kDeadlineExceeded,
                        "not all replicas of {} have advanced their log start offset to {} yet",
                        ToString(name()), target.value());

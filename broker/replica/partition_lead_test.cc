@@ -310,6 +310,36 @@ TEST_F(PartitionLeadTest, DeadReplicaDoesNotBlockDeleteRecords) {
   EXPECT_TRUE((*waiting)->ok()) << (*waiting)->status();
 }
 
+// Moves the leadership to broker 2 and back, without letting a waiting request run in between.
+env::Task<bool> LoseAndRegainLeadership(Partition* partition) {
+  for (int32_t epoch = 1; epoch <= 2; ++epoch) {
+    Leadership leadership;
+    leadership.leader = NodeId(epoch == 1 ? 2 : 1);
+    leadership.leader_epoch = LeaderEpoch(epoch);
+    leadership.partition_epoch = PartitionEpoch(epoch);
+    for (int32_t id = 1; id <= 3; ++id) leadership.replicas.push_back(NodeId(id));
+    leadership.in_sync_replicas = leadership.replicas;
+    const auto change = co_await partition->SetLeadership(std::move(leadership));
+    if (!change.ok()) co_return false;
+  }
+  co_return true;
+}
+
+TEST_F(PartitionLeadTest, DeleteRecordsFailsIfLeadershipIsLostAndRegained) {
+  auto partition = Open(1);
+  Lead(*partition, {1, 2, 3});
+  ASSERT_TRUE(Run(AppendTo(partition, 5, false)).ok());
+  Fetch(*partition, 2, 5);
+  Fetch(*partition, 3, 5);
+  auto waiting = Begin(partition->DeleteRecordsBefore(Offset(4), absl::Seconds(30)));
+  Settle();
+  ASSERT_FALSE(*waiting);
+  ASSERT_TRUE(Run(LoseAndRegainLeadership(partition.get())));
+  Settle();
+  ASSERT_TRUE(*waiting);
+  EXPECT_FALSE((*waiting)->ok());
+}
+
 TEST_F(PartitionLeadTest, HandsOverLeadershipWhenDiskIsFull) {
   updates_.error = ErrorCode::kNewLeaderElected;
   auto partition = Open(1);
