@@ -245,12 +245,13 @@ env::Task<void> QuorumFollower::RequestVoterChange(const Plan& plan) {
   }
   if (!error) co_return;  // The next fetch will reveal the cause.
   const bool done = *error == ErrorCode::kNone;
+  env::LaneGuard in_lane = co_await member_.lane().Enter();
   const bool is_static = member_.log().KraftVersion() < 1;
   // Leaders before Kafka 4.1 reject updates from static voters, so a retry would be pointless.
   if (update != nullptr && (done || (is_static && *error == ErrorCode::kUnsupportedVersion))) {
-    const env::LaneGuard in_lane = co_await member_.lane().Enter();
     member_.raft().OnOwnUpdateAccepted(plan.target.epoch);
   }
+  in_lane.Leave();
   if (is_static) co_return;
   if (done) {
     log::Info(kLogModule, "The leader of the metadata quorum accepted the request to {}.", what);
