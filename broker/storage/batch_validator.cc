@@ -34,12 +34,14 @@ struct RecordChecks {
   size_t max_decompressed_bytes;
   int64_t max_timestamp = -1;
   bool wrong_timestamp = false;
+  size_t error_count = 0;  // Includes the errors that exceed kMaxRecordErrors.
 
   // The message is formatted only if it is reported, because a batch can have millions of invalid records.
   template <typename... Args>
   [[gnu::noinline]] void Reject(int32_t index, bool timestamp, fmt::format_string<Args...> format,
                                 Args&&... args) {
     wrong_timestamp = wrong_timestamp || timestamp;
+    ++error_count;
     if (result.record_errors.size() < kMaxRecordErrors)
       result.record_errors.push_back({index, fmt::format(format, std::forward<Args>(args)...)});
     result.error = wrong_timestamp ? ErrorCode::kInvalidTimestamp : ErrorCode::kInvalidRecord;
@@ -255,8 +257,9 @@ bool Recompress(const RecordBatchView& batch, kafka::Codec target, const LogConf
 }
 
 // Builds the error message with the wording of Kafka's LogValidator and RecordError.
-std::string RejectionSummary(const std::vector<RecordError>& errors, bool wrong_timestamp) {
-  if (wrong_timestamp) return "One or more records have been rejected due to invalid timestamp";
+std::string RejectionSummary(const RecordChecks& checks) {
+  const std::vector<RecordError>& errors = checks.result.record_errors;
+  if (checks.wrong_timestamp) return "One or more records have been rejected due to invalid timestamp";
   std::string shown;
   for (size_t i = 0; i < std::min(errors.size(), kShownRecordErrors); ++i) {
     shown += fmt::format("{}RecordError(batchIndex={}, message='{}')", i == 0 ? "" : ", ",
@@ -265,7 +268,7 @@ std::string RejectionSummary(const std::vector<RecordError>& errors, bool wrong_
   return fmt::format(
       "One or more records have been rejected due to {} record errors in total, and only showing the first "
       "three errors at most: [{}]",
-      errors.size(), shown);
+      checks.error_count, shown);
 }
 
 }  // namespace
@@ -293,7 +296,7 @@ ValidationResult ValidateProduced(std::span<char> records, const LogConfig& conf
   DOHLE_CHECK(result.ok() == (read && result.record_errors.empty()));
   if (!read) return result;
   if (!result.record_errors.empty()) {
-    result.message = RejectionSummary(result.record_errors, checks.wrong_timestamp);
+    result.message = RejectionSummary(checks);
     result.include_message_in_response = true;
     result.include_log_start_in_response = true;
     return result;

@@ -88,6 +88,16 @@ TEST_F(BatchValidatorTest, NeedsKeysOnCompactedTopics) {
   EXPECT_EQ(result.record_errors[0].batch_index, 1);
 }
 
+TEST_F(BatchValidatorTest, CountsRecordErrorsThatAreNotListed) {
+  config_.cleanup_compact = true;
+  TestBatch batch;
+  for (int i = 0; i < 150; ++i) batch.records.push_back({.value = "v", .timestamp_ms = kNow});
+  std::string bytes = Encode(batch);
+  const ValidationResult result = Validate(bytes);
+  EXPECT_EQ(result.record_errors.size(), 100u);
+  EXPECT_NE(result.message.find("due to 150 record errors"), std::string::npos) << result.message;
+}
+
 TEST_F(BatchValidatorTest, BoundsTimestamps) {
   config_.timestamp_before_max_ms = 1000;
   config_.timestamp_after_max_ms = 500;
