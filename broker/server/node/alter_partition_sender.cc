@@ -115,7 +115,8 @@ env::Task<void> AlterPartitionSender::SendAll() {
       break;
     }
     // STALE_BROKER_EPOCH is retried too, because the broker will register again and get a new epoch.
-    log::Warning("server", "AlterPartition: {}",
+    log::Warning("server",
+                 "The AlterPartition request to the active controller failed and will be retried: {}",
                  result.ok() ? kafka::Name(static_cast<kafka::ErrorCode>(result->message.error_code))
                              : Message(result.status()));
     co_await controller_.WaitForChange(kPause);

@@ -209,14 +209,16 @@ env::Task<absl::Duration> Registration::HeartbeatOrRegister() {
     co_return fenced_ ? kRegisterInterval : options_.heartbeat_interval;
   }
   if (stopped_) co_return absl::ZeroDuration();
-  log::Warning("server", "heartbeat: {}", Message(heartbeat_result.status()));
+  log::Warning("server", "The heartbeat to the active controller failed: {}",
+               Message(heartbeat_result.status()));
   if (absl::IsAborted(heartbeat_result.status())) co_await RegisterAgain();
   co_return kRegisterInterval;
 }
 
 env::Task<void> Registration::RegisterAgain() {
   const Status registered = co_await RegisterOnce();
-  if (!registered.ok()) log::Warning("server", "{}", Message(registered));
+  if (!registered.ok())
+    log::Warning("server", "Failed to register this broker again: {}", Message(registered));
 }
 
 // This follows Apache Kafka's BrokerRegistrationTracker. The controller ignores the failure of a directory
