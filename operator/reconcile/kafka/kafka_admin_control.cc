@@ -147,7 +147,10 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(std::string bootstrap) 
   // Log directory sizes are optional. The rest of the topology is valid without them.
   const client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
   Topology topology = TopologyOf(*description, *topics, *reassignments, *quorum, dirs);
-  if (WantsTopicConfigs(topology)) co_await AddTopicConfigs(kafka->cluster_admin, &topology);
+  if (WantsTopicConfigs(topology)) {
+    const Status added = co_await AddTopicConfigs(kafka->cluster_admin, &topology);
+    if (!added.ok()) co_return added;
+  }
   auto defaults = co_await kafka->cluster_admin.DescribeBrokerDefaults();
   if (defaults.ok()) topology.broker_defaults = *std::move(defaults);
   if (HasThrottle(topology)) co_await AddThrottledTopics(kafka->cluster_admin, &topology);
@@ -178,7 +181,29 @@ env::Task<void> AddThrottledTopics(client::ClusterAdmin& admin, Topology* topolo
 
 bool WantsTopicConfigs(const Topology& topology) { return topology.brokers.size() > 1; }
 
-env::Task<void> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin, Topology* topology) {
+Status CacheMinInSyncReplicas(const std::vector<std::string>& topics,
+                              const std::vector<StatusOr<std::string>>& values, StringMap<int32_t>* cache) {
+  Status result;
+  for (size_t i = 0; i < topics.size(); ++i) {
+    const Status& status = values[i].status();
+    if (status.ok()) {
+      int32_t value = 0;
+      const char* end = values[i]->data() + values[i]->size();
+      if (std::from_chars(values[i]->data(), end, value).ptr == end) (*cache)[topics[i]] = value;
+      continue;
+    }
+    // A deleted topic needs no protection. A missing permission is permanent, so reporting it would block all
+    // work on the cluster.
+    if (absl::IsNotFound(status) || absl::IsPermissionDenied(status)) continue;
+    if (result.ok() && !cache->contains(topics[i])) {
+      result = MakeStatus(status.code(), "cannot fetch {} of the topic {}: {}", kMinInSyncReplicas, topics[i],
+                          Message(status));
+    }
+  }
+  return result;
+}
+
+env::Task<Status> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin, Topology* topology) {
   TopicConfigs& known = configs_[topology->cluster_id];
   const bool fresh = clock_.Now() - known.fetched_at < kTopicConfigCacheTtl;
   std::vector<std::string> unknown;
@@ -190,12 +215,7 @@ env::Task<void> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin, 
   const auto values = co_await admin.DescribeTopicConfig(std::move(unknown), kMinInSyncReplicas);
   // Look up the cache entry again, because other tasks may have run during the request.
   StringMap<int32_t>& min_isr_by_topic = configs_[topology->cluster_id].min_in_sync_replicas;
-  for (size_t i = 0; i < names.size(); ++i) {
-    int32_t value = 0;
-    if (!values[i].ok()) continue;
-    const char* end = values[i]->data() + values[i]->size();
-    if (std::from_chars(values[i]->data(), end, value).ptr == end) min_isr_by_topic[names[i]] = value;
-  }
+  DOHLE_CO_RETURN_IF_ERROR(CacheMinInSyncReplicas(names, values, &min_isr_by_topic));
   StringMap<int32_t> current;
   for (TopicInfo& topic : topology->topics) {
     const auto it = min_isr_by_topic.find(std::string_view(topic.name));
@@ -204,6 +224,7 @@ env::Task<void> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin, 
     current.emplace(topic.name, it->second);
   }
   min_isr_by_topic = std::move(current);
+  co_return OkStatus();
 }
 
 std::vector<client::ConfigChange> ToConfigChanges(const AlterConfigs& action) {

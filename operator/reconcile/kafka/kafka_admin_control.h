@@ -36,7 +36,7 @@ class KafkaAdminControl : public KafkaControl {
   };
   // Sets min_in_sync_replicas for each topic in `topology`. Only values that are missing from the cache or
   // too old are fetched.
-  env::Task<void> AddTopicConfigs(kafka::client::ClusterAdmin& admin, Topology* topology);
+  env::Task<Status> AddTopicConfigs(kafka::client::ClusterAdmin& admin, Topology* topology);
 
   KafkaClients& clusters_;
   const env::Clock& clock_;
@@ -54,6 +54,12 @@ Topology TopologyOf(const kafka::client::ClusterDescription& cluster,
                     const std::vector<kafka::client::TopicDescription>& topics,
                     const std::vector<kafka::client::OngoingReassignment>& reassignments,
                     const kafka::client::QuorumDescription& quorum, const kafka::client::LogDirs& dirs);
+
+// Stores the fetched min.insync.replicas of `topics` in `cache`. `values` has one element for each topic.
+// Returns an error if a value could not be fetched and is not cached, because a guess could let a rolling
+// restart stop too many replicas. Deleted topics and topics that the operator may not describe are skipped.
+Status CacheMinInSyncReplicas(const std::vector<std::string>& topics,
+                              const std::vector<StatusOr<std::string>>& values, StringMap<int32_t>* cache);
 
 // Converts `action` to the types of the Kafka client.
 std::vector<kafka::client::ConfigChange> ToConfigChanges(const AlterConfigs& action);

@@ -83,6 +83,18 @@ TEST(TopologyOfTest, CombinesResponses) {
   EXPECT_EQ(topology.quorum.voters[2].ms_since_caught_up, -1) << "unknown";
 }
 
+TEST(CacheMinInSyncReplicasTest, FailsIfAValueIsNeitherFetchedNorCached) {
+  using Value = StatusOr<std::string>;
+  const Value unavailable = MakeStatus(StatusCode::kUnavailable, "no response");
+  const Value deleted = MakeStatus(StatusCode::kNotFound, "unknown topic");
+  StringMap<int32_t> cache;
+  EXPECT_TRUE(absl::IsUnavailable(CacheMinInSyncReplicas({"t"}, {unavailable}, &cache)));
+  EXPECT_TRUE(CacheMinInSyncReplicas({"t"}, {deleted}, &cache).ok());
+  EXPECT_TRUE(CacheMinInSyncReplicas({"t"}, {Value(std::string("2"))}, &cache).ok());
+  EXPECT_TRUE(CacheMinInSyncReplicas({"t"}, {unavailable}, &cache).ok());
+  EXPECT_EQ(cache.at("t"), 2);
+}
+
 TEST(TopologyOfTest, SkipsTopicConfigsForSingleBroker) {
   Topology topology;
   topology.brokers.resize(1);

@@ -21,6 +21,7 @@ class KafkaControl {
   virtual ~KafkaControl() = default;
   // Returns a snapshot of the cluster. Returns kUnavailable or kDeadlineExceeded if no broker responds.
   // Returns the error of the request if the brokers, reassignments, topics or quorum cannot be described.
+  // Also fails if the min.insync.replicas of a topic is needed but cannot be fetched and is not cached.
   // Other failures do not cause an error, and the affected fields keep their defaults. For example, a broker
   // that does not describe its log directories appears with 0 bytes and as not cordoned. The traffic of the
   // partitions is not measured here (see PartitionInfo::steady_traffic).

@@ -51,7 +51,7 @@ struct TopicInfo {
   std::string name;
   TopicId id;
   // The effective value, whether it is set on the topic or inherited. It may come from a cache. It stays 1 if
-  // it could not be fetched, or if the cluster has only one broker.
+  // the topic was just deleted, if the operator may not describe it, or if the cluster has only one broker.
   int32_t min_in_sync_replicas = 1;
 };
 
