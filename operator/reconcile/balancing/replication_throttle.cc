@@ -71,7 +71,7 @@ double MaxBrokerTraffic(const Topology& topology) {
   BrokerLoads brokers;
   for (const PartitionInfo& partition : topology.partitions) {
     const auto [in, out] = partition.recent_traffic;
-    const auto settled = static_cast<double>(partition.replicas.size() - partition.adding.size());
+    const auto settled = static_cast<double>(partition.replication_factor());
     for (const NodeId id : partition.replicas) {
       if (!Has(partition.adding, id)) brokers[id].in += in;
     }

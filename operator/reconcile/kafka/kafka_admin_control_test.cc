@@ -83,6 +83,12 @@ TEST(TopologyOfTest, CombinesResponses) {
   EXPECT_EQ(topology.quorum.voters[2].ms_since_caught_up, -1) << "unknown";
 }
 
+// The reassignment was cancelled between the requests, or the broker's metadata does not include it yet.
+TEST(TopologyOfTest, ReplicationFactorIgnoresAddedReplicasThatAreNotListed) {
+  const Topology topology = TopologyOf({}, {Topic("t", 1)}, {{"t", 0, {k2}, {}}}, {}, {});
+  EXPECT_EQ(topology.partitions[0].replication_factor(), 2);
+}
+
 TEST(CacheMinInSyncReplicasTest, FailsIfAValueIsNeitherFetchedNorCached) {
   using Value = StatusOr<std::string>;
   const Value unavailable = MakeStatus(StatusCode::kUnavailable, "no response");

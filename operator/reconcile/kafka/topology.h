@@ -78,7 +78,10 @@ struct PartitionInfo {
   ClientTraffic steady_traffic, recent_traffic;
 
   // Returns the number of replicas without those that a reassignment is still adding.
-  int32_t replication_factor() const { return static_cast<int32_t>(replicas.size() - adding.size()); }
+  int32_t replication_factor() const {
+    return static_cast<int32_t>(
+        std::count_if(replicas.begin(), replicas.end(), [this](NodeId id) { return !Has(adding, id); }));
+  }
   // Returns true while a reassignment is in progress.
   bool reassigned() const { return !adding.empty() || !removing.empty(); }
 };

@@ -70,7 +70,7 @@ void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
                    std::vector<resources::DesiredObject>* desired) {
   const bool under_replicated =
       std::any_of(topology.partitions.begin(), topology.partitions.end(),
-                  [](const auto& p) { return p.in_sync.size() + p.adding.size() < p.replicas.size(); });
+                  [](const auto& p) { return std::ssize(p.in_sync) < p.replication_factor(); });
   if (!under_replicated) return;
   const std::string name = resources::DisruptionBudgetName(cluster.meta.name.name);
   for (resources::DesiredObject& object : *desired) {

@@ -73,7 +73,7 @@ StringMap<ObservedReplication> ObserveReplication(const Topology& topology,
   for (const PartitionInfo& partition : topology.partitions) {
     const auto [it, first] = by_topic.try_emplace(topology.topics[partition.topic].name);
     ObservedReplication& replication = it->second;
-    const auto current = static_cast<int32_t>(partition.replicas.size() - partition.adding.size());
+    const int32_t current = partition.replication_factor();
     replication.brokers = brokers;
     ++replication.partitions;
     replication.copy_bytes += partition.bytes;
