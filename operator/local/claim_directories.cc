@@ -17,6 +17,7 @@ using k8s::ObjectName;
 
 constexpr const char* kProtection = "kubernetes.io/pvc-protection";
 constexpr absl::Duration kClaimRetryDelay = absl::Seconds(1);
+constexpr absl::Duration kRemovalRetryDelay = absl::Seconds(10);
 constexpr absl::Duration kUseInterval = absl::Milliseconds(100);
 
 bool IsProtected(const Json& claim) { return HasFinalizer(claim, kProtection); }
@@ -106,18 +107,27 @@ env::Task<bool> ClaimDirectories::WaitUntilFree(ObjectName name) {
   co_return false;
 }
 
-env::Task<void> ClaimDirectories::RemoveDirectory(ObjectName name) {
+env::Task<Status> ClaimDirectories::RemoveDirectory(ObjectName name) {
   const std::string directory = ClaimDirectory(data_directory_, name);
   env::FileSystem& files = env_.file_system;
   absl::AnyInvocable<Status()> remove = [&files, directory] { return files.RemoveRecursively(directory); };
   const Status removed = co_await env::RunBlocking<Status>(env_.blocking_pool, std::move(remove));
   if (!removed.ok()) log::Warning("pods", "Cannot remove the directory {}: {}", directory, Message(removed));
+  co_return removed;
 }
 
 env::Task<void> ClaimDirectories::Release(ObjectName name, std::string uid) {
   const bool stopped = co_await WaitUntilFree(name);
   if (stopped) co_return;
-  co_await RemoveDirectory(name);
+  for (;;) {
+    const Status removed = co_await RemoveDirectory(name);
+    if (removed.ok()) break;
+    const bool ended = co_await stop_.SleepFor(kRemovalRetryDelay);
+    if (ended) co_return;
+    // If a user has removed the finalizer in the meantime, the directory may belong to a new claim.
+    const auto current = follower_.objects().find(name);
+    if (current == follower_.objects().end() || UidOf(*current->second) != uid) break;
+  }
   for (;;) {
     const StatusOr<Json> claim = co_await client_.Get(k8s::kPersistentVolumeClaims, name);
     const bool there = claim.ok() && UidOf(*claim) == uid && IsProtected(*claim);
@@ -138,7 +148,10 @@ env::Task<void> ClaimDirectories::Forget(ObjectName name) {
   const bool stopped = co_await WaitUntilFree(name);
   if (stopped) co_return;
   // If a new claim with this name has appeared in the meantime, the directory belongs to that claim.
-  if (!follower_.objects().contains(name)) co_await RemoveDirectory(name);
+  if (follower_.objects().contains(name)) co_return;
+  // A failure is only logged, because there is no claim left to keep.
+  const Status removed = co_await RemoveDirectory(name);
+  removed.IgnoreError();
 }
 
 }  // namespace dohle::local

@@ -3,7 +3,7 @@
 //
 // As in Kubernetes, the finalizer kubernetes.io/pvc-protection keeps a deleted claim alive while a Pod uses
 // it. The directory is removed before the claim, so that a new claim with the same name does not see the old
-// data. If the removal fails, the class logs a warning and releases the claim anyway.
+// data. If the removal fails, the class logs a warning, keeps the claim and retries.
 #pragma once
 
 #include <functional>
@@ -41,7 +41,7 @@ class ClaimDirectories {
   // Removes the directory of a claim that has disappeared. That is necessary for claims of older operators,
   // which have no finalizer.
   env::Task<void> Forget(k8s::ObjectName name);
-  env::Task<void> RemoveDirectory(k8s::ObjectName name);
+  env::Task<Status> RemoveDirectory(k8s::ObjectName name);
   // Waits until no Pod uses the claim. Returns true if Stop() was called in the meantime.
   env::Task<bool> WaitUntilFree(k8s::ObjectName name);
 

@@ -250,6 +250,20 @@ TEST_F(PodRunnerTest, AClaimInUseKeepsItsData) {
   EXPECT_FALSE(node().env().file_system.Exists("/data/volumes/default/claim"));
 }
 
+TEST_F(PodRunnerTest, KeepsClaimUntilItsDirectoryIsRemoved) {
+  const ObjectName claim{"default", "claim"};
+  AddClaim();
+  world().RunFor(absl::Seconds(2));
+  const int fault = node().disk().AddFault({.pattern = "/data/volumes/*", .op = env::DiskOp::kRemove});
+  ASSERT_TRUE(Do(store().Delete(k8s::kPersistentVolumeClaims, claim, {})).ok());
+  world().RunFor(absl::Seconds(30));
+  EXPECT_TRUE(Do(store().Get(k8s::kPersistentVolumeClaims, claim)).ok());
+  node().disk().RemoveFault(fault);
+  world().RunFor(absl::Seconds(30));
+  EXPECT_TRUE(absl::IsNotFound(Do(store().Get(k8s::kPersistentVolumeClaims, claim)).status()));
+  EXPECT_FALSE(node().env().file_system.Exists("/data/volumes/default/claim"));
+}
+
 TEST_F(PodRunnerTest, AnotherClaimOfTheSameNameIsEmpty) {
   AddPod(Pod());
   const std::string file = "/data/volumes/default/claim/x";
