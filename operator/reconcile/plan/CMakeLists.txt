@@ -4,5 +4,5 @@ dohle_library(reconcile_plan
   DEPS reconcile_state)
 
 dohle_test(reconcile_plan_test
-  SRCS step_order_test.cc
+  SRCS drift_test.cc step_order_test.cc
   DEPS reconcile_plan)

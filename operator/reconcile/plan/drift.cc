@@ -41,10 +41,19 @@ const Json* FindNamed(const Json& list, const char* field, const std::string& na
   return nullptr;
 }
 
-bool SameScalar(const Json& desired, const Json& live) {
+// Returns true if the field at `path` has the Kubernetes type Quantity.
+bool IsQuantity(std::string_view path) {
+  if (!path.starts_with("spec.")) return false;
+  for (const std::string_view parent : {".resources.limits.", ".resources.requests.", ".overhead."}) {
+    if (path.find(parent) != std::string_view::npos) return true;
+  }
+  return path.ends_with(".emptyDir.sizeLimit") || path.ends_with(".resourceFieldRef.divisor");
+}
+
+bool SameScalar(const Json& desired, const Json& live, std::string_view path) {
   if (desired == live) return true;
   // The server writes quantities in its own form ("1000m" becomes "1").
-  if (!desired.is_string() || !live.is_string()) return false;
+  if (!desired.is_string() || !live.is_string() || !IsQuantity(path)) return false;
   const auto a = api::ParseQuantity(desired.get_ref<const std::string&>());
   const auto b = api::ParseQuantity(live.get_ref<const std::string&>());
   return a && b && *a == *b;
@@ -56,7 +65,7 @@ class Comparison {
   bool Covers(const Json& desired, const Json& live, const std::string& path) {
     if (desired.is_object() && live.is_object()) return ObjectCovers(desired, live, path);
     if (desired.is_array() && live.is_array()) return ListCovers(desired, live, path);
-    return SameScalar(desired, live) || (Empty(desired) && Empty(live)) || Differs(path);
+    return SameScalar(desired, live, path) || (Empty(desired) && Empty(live)) || Differs(path);
   }
   const std::string& path() const { return path_; }
 

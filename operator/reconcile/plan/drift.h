@@ -15,8 +15,8 @@ namespace dohle::reconcile {
 // Returns the path of the first field of `desired` that is missing from `live` or has another value, such as
 // "spec.ports[kafka].port". Returns nullopt if there is none. List elements are matched by `name`,
 // `mountPath`, `uid` or `key`, and otherwise by position. Lists that are matched by position must have the
-// same length. Any two strings that parse as quantities are compared by value after rounding up to whole
-// units, so "100m" and "200m" count as equal. A field that is empty in `desired` may be missing from `live`.
+// same length. Quantities, such as resource requests, are compared by value. A field that is empty in
+// `desired` may be missing from `live`.
 std::optional<std::string> FirstDifference(const k8s::Json& desired, const k8s::Json& live);
 
 }  // namespace dohle::reconcile
