@@ -317,6 +317,30 @@ TEST_P(ClusterControllerTest, RejectedServiceDoesNotBlockPodCreation) {
   EXPECT_TRUE(BecomesReady(1));
 }
 
+TEST_P(ClusterControllerTest, ForgetsFailureOfStepThatIsNoLongerNeeded) {
+  const auto select = [this](const char* cluster) {
+    Do(Patch(k8s::kServices, "quickstart-bootstrap",
+             {{"spec", {{"selector", {{"dohle.dev/cluster", cluster}}}}}}));
+    world_.RunFor(absl::Minutes(10));
+  };
+  const auto reports_failure = [this] {
+    return k8s::WriteJson(Cluster()["status"]).find("StepFailed") != std::string::npos;
+  };
+  StartOperator();
+  Do(ApplyCluster(Json::object()));
+  ASSERT_TRUE(BecomesReady(1));
+  faulty_->RejectApply("quickstart-bootstrap");
+  select("another");
+  ASSERT_TRUE(reports_failure());
+  select("quickstart");
+  ASSERT_TRUE(BecomesReady(1));
+  // The next plan is not executed while the Cluster is paused, so it cannot fail.
+  Do(ApplyCluster({{"paused", true}}));
+  world_.RunFor(absl::Minutes(1));
+  select("another");
+  EXPECT_FALSE(reports_failure());
+}
+
 // This happens, for example, if the CRDs of an earlier version are installed.
 TEST_P(ClusterControllerTest, ReportsRejectedStatusUpdate) {
   StartOperator();

@@ -72,7 +72,9 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   if (cluster->errors.empty()) state.planner.Plan(&observed);
   ClusterObservation& observation = observed.observation;
   // Keep reporting a failed step until it succeeds, so that the status does not flap with each attempt.
-  if (!observation.steps.empty()) observation.step_failure = state.step_failure;
+  // An empty plan means that the step is no longer needed.
+  if (observation.steps.empty()) state.step_failure = OkStatus();
+  observation.step_failure = state.step_failure;
   state.due_steps = CountDue(observation.steps);
   api::ClusterStatus status = reporter_.Report(observed_at, &observation);
   const Status written = co_await WriteStatus(cluster, status);
