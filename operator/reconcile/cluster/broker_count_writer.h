@@ -13,7 +13,7 @@ namespace dohle::reconcile {
 
 // Stores `cluster->spec.brokers` in the Cluster. Like a schema default, the field has no field manager
 // afterwards, so a later server-side apply can set it without a conflict. The field manager is removed in a
-// second request. If that request conflicts three times, the manager stays and the result is still OK.
+// second request. If that request conflicts three times, the manager stays and the result is kUnavailable.
 // Returns kAborted if the Cluster has changed since it was read, and otherwise the errors of k8s::Client.
 // Must be called on the client's executor, and `client` must outlive the task.
 env::Task<Status> WriteBrokerCount(k8s::Client* client, std::shared_ptr<const ClusterResource> cluster);

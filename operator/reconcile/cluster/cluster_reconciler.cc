@@ -61,7 +61,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     // In both cases the Cluster has a newer version, which is reconciled next.
     if (stored.ok() || absl::IsAborted(stored)) co_return std::optional(kRollPoll);
     if (!absl::IsCancelled(stored))
-      log::Warning("operator", "Cluster {}: Cannot write spec.brokers: {}", ToString(name), Message(stored));
+      log::Warning("operator", "Cluster {}: Cannot finish writing spec.brokers: {}", ToString(name),
+                   Message(stored));
   }
 
   const env::MonotonicTime observed_at = dependencies_.clock.Now();
