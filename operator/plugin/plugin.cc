@@ -20,6 +20,9 @@ namespace {
 using Action = PluginCommand::Action;
 using k8s::Json;
 
+// The number of times that a command is tried if it conflicts with other updates of the Cluster.
+constexpr int kMaxAttempts = 10;
+
 constexpr std::array<const k8s::Resource*, 6> kReported = {
     &k8s::kPods,       &k8s::kPersistentVolumeClaims, &k8s::kServices,
     &k8s::kConfigMaps, &k8s::kServiceAccounts,        &k8s::kPodDisruptionBudgets};
@@ -81,7 +84,11 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const k8s::ObjectMeta& 
   }
   DOHLE_ASSIGN_OR_RETURN(const std::set<std::string> fenced,
                          Fenced(command, cluster.Annotation(resources::kFenceAnnotation)));
-  return Change{Annotate(resources::kFenceAnnotation, Joined(fenced)),
+  Json patch = Annotate(resources::kFenceAnnotation, Joined(fenced));
+  // The new value depends on the old one, so the patch must fail if the Cluster has changed since it was
+  // read.
+  patch["metadata"]["resourceVersion"] = cluster.resource_version;
+  return Change{std::move(patch),
                 fmt::format("{}: fenced brokers: {}\n", name, fenced.empty() ? "none" : Joined(fenced))};
 }
 
@@ -130,10 +137,8 @@ env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::
   co_return ReportText(std::move(objects));
 }
 
-}  // namespace
-
-env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand command, std::string ns,
-                                           int64_t now_ms) {
+env::Task<StatusOr<std::string>> RunOnce(k8s::Client* client, PluginCommand command, std::string ns,
+                                         int64_t now_ms) {
   const k8s::ObjectName name{ns, command.cluster};
   StatusOr<Json> cluster = co_await client->Get(k8s::kClusters, name);
   if (absl::IsNotFound(cluster.status())) {
@@ -153,6 +158,16 @@ env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand co
       co_await client->MergePatch(k8s::kClusters, name, change->patch, k8s::Subresource::kNone);
   if (!changed.ok()) co_return changed.status();
   co_return change->message;
+}
+
+}  // namespace
+
+env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand command, std::string ns,
+                                           int64_t now_ms) {
+  for (int attempt = 1;; ++attempt) {
+    StatusOr<std::string> output = co_await RunOnce(client, command, ns, now_ms);
+    if (!absl::IsAborted(output.status()) || attempt == kMaxAttempts) co_return output;
+  }
 }
 
 std::vector<std::string> LogsArguments(const PluginCommand& command, const std::string& ns) {

@@ -7,6 +7,7 @@
 
 #include "operator/k8s/object.h"
 #include "operator/local/testing/store_fixture.h"
+#include "tests/operator/faulty_client.h"
 
 namespace dohle::plugin {
 namespace {
@@ -54,6 +55,33 @@ TEST_F(PluginTest, FencesAndUnfences) {
   EXPECT_THAT(Run({"unfence", "main", "1"}), HasSubstr("Unfence all"));
   EXPECT_EQ(Run({"unfence", "main", "all"}), "kafka/main: fenced brokers: none\n");
   EXPECT_EQ(Annotation("dohle.dev/fence"), "");
+}
+
+// Returns `stale` from the first Get(), as if another client had updated the object right after that read.
+class StaleReadClient : public tests::FaultyClient {
+ public:
+  using FaultyClient::FaultyClient;
+  env::Task<StatusOr<Json>> Get(k8s::Resource resource, k8s::ObjectName name) override {
+    if (stale.is_null()) return FaultyClient::Get(resource, std::move(name));
+    return TakeStale();
+  }
+  Json stale;
+
+ private:
+  env::Task<StatusOr<Json>> TakeStale() {
+    StatusOr<Json> object(absl::in_place, stale);
+    stale = nullptr;
+    co_return object;
+  }
+};
+
+TEST_F(PluginTest, FenceKeepsConcurrentUpdate) {
+  StaleReadClient client(store(), node().env().random);
+  client.stale = Do(store().Get(k8s::kClusters, kName)).value();
+  Run({"fence", "main", "0"});
+  const auto command = ParsePluginCommand(std::vector<const char*>{"fence", "main", "1"});
+  EXPECT_TRUE(Do(RunPlugin(&client, *command, "kafka", 0)).ok());
+  EXPECT_EQ(Annotation("dohle.dev/fence"), "0,1");
 }
 
 TEST_F(PluginTest, SetsAnnotationsAndShowsStatus) {
