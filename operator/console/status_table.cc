@@ -10,6 +10,11 @@
 namespace dohle {
 namespace {
 
+// Returns the name of a resource in log lines. It includes the namespace unless that is "default".
+std::string LoggedName(const std::string& ns, const std::string& name) {
+  return ns == "default" ? name : ns + "/" + name;
+}
+
 std::string Lag(const TopicRow& topic) {
   if (!topic.largest_lag) return "-";
   return fmt::format("{} records, {:.0f} s ({})", topic.largest_lag->records, topic.largest_lag->seconds,
@@ -47,6 +52,7 @@ std::string Bootstrap(const api::ClusterStatus& cluster) {
 
 TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status) {
   TopicRow row;
+  row.ns = name.ns;
   row.name = name.name;
   row.ready = Ready(status.conditions);
   row.message = AttentionMessage(status.conditions);
@@ -121,13 +127,13 @@ std::vector<std::string> ChangedLines::Update(const TableInput& input) {
   for (const std::string& error : input.errors) Add(error, "", lines);
   for (const auto& [name, status] : input.clusters) {
     const std::string message = AttentionMessage(status.conditions);
-    Add("Cluster " + name.name,
+    Add("Cluster " + LoggedName(name.ns, name.name),
         status.phase + (status.phase == "Ready" ? " and accepts clients at " + Bootstrap(status) : "") +
             (message.empty() ? "" : ": " + message),
         lines);
   }
   for (const TopicRow& topic : input.topics) {
-    Add("Topic " + topic.name,
+    Add("Topic " + LoggedName(topic.ns, topic.name),
         (topic.ready ? fmt::format("ready with {} partitions", topic.partitions) : "not ready") +
             (topic.message.empty() ? "" : ": " + topic.message),
         lines);

@@ -18,6 +18,7 @@ namespace dohle {
 // The displayed values of one Topic. The struct is small, because thousands of rows may be built twice a
 // second.
 struct TopicRow {
+  std::string ns;
   std::string name;
   bool ready = false;
   std::string message;  // The message of a condition that needs attention. It is usually empty.

@@ -98,6 +98,18 @@ TEST(StatusTable, ShowsTheBusiestOfManyTopics) {
   EXPECT_THAT(table, HasSubstr("... and 5 more topics\n"));
 }
 
+TEST(ChangedLines, DistinguishesNamespaces) {
+  ChangedLines changed;
+  TableInput input;
+  input.clusters[{"default", "main"}].phase = "Updating";
+  input.clusters[{"other", "main"}].phase = "Paused";
+  input.topics = {RowOf({"default", "orders"}, Topic(0)), RowOf({"other", "orders"}, api::TopicStatus())};
+  EXPECT_THAT(changed.Update(input),
+              ElementsAre("Cluster main is Updating", "Cluster other/main is Paused",
+                          "Topic orders is ready with 3 partitions", "Topic other/orders is not ready"));
+  EXPECT_THAT(changed.Update(input), IsEmpty());
+}
+
 TEST(ChangedLines, ReportsEachChangeOnce) {
   ChangedLines changed;
   TableInput input;
