@@ -49,21 +49,24 @@ bool FetchSessionCache::MakeRoomInMemory(bool privileged, int64_t bytes) {
   const env::MonotonicTime now = clock_.Now();
   // An evicted session keeps its memory until its current request has been answered.
   int64_t missing_bytes = used_bytes() + bytes - MaxBytesOfAllSessions(privileged);
-  while (missing_bytes > 0) {
-    const FetchSession* largest = nullptr;
-    for (const auto& [id, session] : sessions_) {
-      const bool unused = now - session->last_used >= kEvictableAfter;
-      const bool outranked =
-          privileged == session->privileged() ? session->used_bytes() > 2 * bytes : privileged;
-      if (!unused && !outranked) continue;
-      if (largest == nullptr ||
-          std::pair(session->used_bytes(), id) > std::pair(largest->used_bytes(), largest->id())) {
-        largest = session.get();
-      }
-    }
-    if (largest == nullptr) return false;
-    missing_bytes -= largest->used_bytes();
-    sessions_.erase(largest->id());
+  if (missing_bytes <= 0) return true;
+  // The sizes are copied, because other threads can change them during the sort.
+  std::vector<std::pair<int64_t, int32_t>> evictable;
+  int64_t evictable_bytes = 0;
+  for (const auto& [id, session] : sessions_) {
+    const int64_t session_bytes = session->used_bytes();
+    const bool unused = now - session->last_used >= kEvictableAfter;
+    const bool outranked = privileged == session->privileged() ? session_bytes > 2 * bytes : privileged;
+    if (!unused && !outranked) continue;
+    evictable.emplace_back(session_bytes, id);
+    evictable_bytes += session_bytes;
+  }
+  if (evictable_bytes < missing_bytes) return false;
+  std::sort(evictable.rbegin(), evictable.rend());
+  for (const auto& [session_bytes, id] : evictable) {
+    if (missing_bytes <= 0) break;
+    missing_bytes -= session_bytes;
+    sessions_.erase(id);
     evictions_.Increment();
   }
   return true;

@@ -29,8 +29,8 @@ class FetchSessionCache {
   // does not reserve it. The memory is counted when FetchSession::Update() adds the partitions.
   //
   // Returns null if `expected_bytes` exceeds kMaxFetchSessionBytes, or if the cache is full and too few
-  // sessions can be evicted. Some sessions may have been evicted even then. The client continues with full
-  // Fetch requests.
+  // sessions can be evicted. No session is evicted in that case. The client continues with full Fetch
+  // requests.
   env::Task<std::shared_ptr<FetchSession>> Create(bool uses_topic_ids, SessionOwner owner = {},
                                                   int64_t expected_bytes = 0);
   // Returns the estimated memory of all sessions.

@@ -61,5 +61,25 @@ TEST(FetchSessionCacheTest, EvictsLargeSessionsWhenMemoryIsExhausted) {
   EXPECT_EQ(cache.used_bytes(), bytes);
 }
 
+TEST(FetchSessionCacheTest, EvictsNothingIfEvictionCannotFreeEnoughMemory) {
+  env::SimWorld world(1);
+  env::Env& env = world.AddNode("node").env();
+  FetchSessionCache cache(1000, env.clock, env.random);
+  const auto create = [&](int64_t bytes) {
+    return env::RunInWorld(world, *env.executors.front(), cache.Create(false, {}, bytes)).value();
+  };
+  const int64_t expired_bytes = FetchSession::PartitionBytes("a");
+  create(expired_bytes)->Update({PartitionRequest("a", 0)});
+  world.RunFor(absl::Minutes(2));
+  const std::string topic(30'000, 't');
+  std::vector<FetchPartitionRequest> partitions;
+  for (int32_t i = 0; i < 500; ++i) partitions.push_back(PartitionRequest(topic, i));
+  const int64_t bytes = 500 * FetchSession::PartitionBytes(topic);
+  create(bytes)->Update(partitions);
+  create(bytes)->Update(partitions);
+  EXPECT_EQ(create(bytes), nullptr);
+  EXPECT_EQ(cache.used_bytes(), 2 * bytes + expired_bytes);
+}
+
 }  // namespace
 }  // namespace dohle::server
