@@ -1,6 +1,7 @@
 #include "lib/kafka/client/connection.h"
 
 #include <array>
+#include <cstdint>
 #include <map>
 #include <optional>
 
@@ -60,7 +61,9 @@ bool BrokerConnection::closed() const { return !state_->failure.ok(); }
 
 StatusOr<BrokerConnection::Frame> BrokerConnection::Prepare(const AnyRequest& request, int16_t version) {
   Frame frame;
-  frame.correlation_id = state_->next_correlation_id++;
+  frame.correlation_id = state_->next_correlation_id;
+  // The ID wraps to 0, as it does in Apache Kafka's client.
+  state_->next_correlation_id = frame.correlation_id == INT32_MAX ? 0 : frame.correlation_id + 1;
   RequestHeader header;
   header.request_api_key = static_cast<int16_t>(request.key());
   header.request_api_version = version;
