@@ -38,10 +38,11 @@ StatusOr<size_t> PosixFile::ReadAt(uint64_t position, char* buffer, size_t n) co
 }
 
 StatusOr<size_t> PosixFile::ReadAtIfCached(uint64_t position, char* buffer, size_t n) const {
+  if (n == 0) return size_t{0};
   const iovec part{buffer, n};
   for (;;) {
     const ssize_t got = ::preadv2(fd_.get(), &part, 1, static_cast<off_t>(position), RWF_NOWAIT);
-    if (got > 0 || n == 0) return static_cast<size_t>(got);
+    if (got > 0) return static_cast<size_t>(got);
     // Before Linux 5.11, a page that is marked for readahead returns 0 bytes instead of EAGAIN. Only a
     // blocking read can distinguish that from the end of the file.
     if (got == 0) errno = EAGAIN;

@@ -67,6 +67,15 @@ TEST_F(PosixFileSystemTest, WritesGatheredAndReadsBack) {
   EXPECT_EQ(*file->Size(), 5u);
 }
 
+TEST_F(PosixFileSystemTest, EmptyCachedReadReturnsZero) {
+  auto file = MustOpen("a", OpenMode::kCreate);
+  char byte = 0;
+  // preadv2() would reject this position, because it is negative as an off_t.
+  const StatusOr<size_t> got = file->ReadAtIfCached(uint64_t{1} << 63, &byte, 0);
+  ASSERT_TRUE(got.ok()) << got.status();
+  EXPECT_EQ(*got, 0u);
+}
+
 TEST_F(PosixFileSystemTest, WritesMorePartsThanOneCallTakes) {
   auto file = MustOpen("a", OpenMode::kCreate);
   std::vector<std::string> numbers;
