@@ -154,7 +154,7 @@ StatusOr<std::string> RecordBatchBuilder::Build() {
   out.Uint32(0);  // The CRC is filled in below.
   out.Int16(static_cast<int16_t>(attributes));
   out.Int32(static_cast<int32_t>(std::max<int64_t>(last_delta_, 0)));
-  out.Int64(base_timestamp_ms_);
+  out.Int64(options_.delete_horizon_ms.value_or(base_timestamp_ms_));
   out.Int64(options_.log_append_time_ms.value_or(max_timestamp_ms_));
   out.Int64(options_.producer_id.value());
   out.Int16(options_.producer_epoch.value());

@@ -62,7 +62,7 @@ class RecordBatchBuilder {
 
   // Returns the whole batch. Fails if the codec fails or if the records exceed 1 GiB. The builder cannot be
   // used afterwards. A batch without records still covers at least its base offset, and its base timestamp is
-  // kNoTimestamp even if `delete_horizon_ms` is set.
+  // kNoTimestamp unless `delete_horizon_ms` is set.
   absl::StatusOr<std::string> Build();
 
  private:

@@ -201,6 +201,14 @@ TEST(RecordBatchTest, CompactedBatchKeepsItsOffsets) {
   EXPECT_EQ(records[0].timestamp_ms, 1000);
 }
 
+TEST(RecordBatchTest, EmptyBatchKeepsItsDeleteHorizon) {
+  BatchOptions options;
+  options.delete_horizon_ms = 9000;
+  RecordBatchBuilder builder(options);
+  const std::string bytes = *builder.Build();
+  EXPECT_EQ(RecordBatchView(bytes).delete_horizon_ms(), 9000);
+}
+
 TEST(RecordBatchTest, SequencesWrap) {
   EXPECT_EQ(AddToSequence(INT32_MAX, 1), 0);
   EXPECT_EQ(AddToSequence(INT32_MAX - 2, 5), 2);
