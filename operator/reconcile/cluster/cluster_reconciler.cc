@@ -46,13 +46,15 @@ ClusterReconciler::ClusterReconciler(Dependencies dependencies)
 
 env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name) {
   Ref cluster = dependencies_.clusters.Get(name);
-  if (cluster == nullptr) {
+  // A Cluster that was deleted and recreated between two passes must not inherit the old state.
+  const auto known = states_.find(name);
+  if (cluster == nullptr || (known != states_.end() && known->second.uid != cluster->meta.uid)) {
     reporter_.Forget(name);
     observer_.Forget(name);
     rolls_.Forget(name);
     states_.erase(name);
-    co_return std::nullopt;
   }
+  if (cluster == nullptr) co_return std::nullopt;
   // The garbage collector deletes the owned objects, and the operator has no finalizer on Clusters.
   if (cluster->meta.deleting()) co_return std::nullopt;
   cluster = std::make_shared<const ClusterResource>(WithExistingSettings(*cluster, dependencies_.live(name)));
@@ -68,7 +70,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   const env::MonotonicTime observed_at = dependencies_.clock.Now();
   const ClusterPlanner::Dependencies for_planner{dependencies_.clock, dependencies_.options, expected_,
                                                  rolls_, dependencies_.copies};
-  State& state = states_.try_emplace(name, State{ClusterPlanner(for_planner)}).first->second;
+  State& state =
+      states_.try_emplace(name, State{cluster->meta.uid, ClusterPlanner(for_planner)}).first->second;
   ClusterSnapshot observed = co_await observer_.Observe(cluster);
   if (cluster->errors.empty()) state.planner.Plan(&observed);
   ClusterObservation& observation = observed.observation;

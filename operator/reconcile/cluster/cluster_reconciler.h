@@ -88,6 +88,7 @@ class ClusterReconciler {
 
   // What the reconciler keeps for each Cluster between passes.
   struct State {
+    std::string uid;  // The UID of the Cluster that this state belongs to.
     ClusterPlanner planner;
     Status step_failure;  // The result of the last attempt to execute steps.
     int64_t due_steps = 0;
