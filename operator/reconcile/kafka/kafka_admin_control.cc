@@ -181,6 +181,16 @@ env::Task<void> AddThrottledTopics(client::ClusterAdmin& admin, Topology* topolo
 
 bool WantsTopicConfigs(const Topology& topology) { return topology.brokers.size() > 1; }
 
+namespace {
+
+// Returns true if fetching min.insync.replicas failed and must be retried. A deleted topic needs
+// no protection. A missing permission is permanent, so reporting it would block all work on the cluster.
+bool IsFailedFetch(const StatusOr<std::string>& value) {
+  return !value.ok() && !absl::IsNotFound(value.status()) && !absl::IsPermissionDenied(value.status());
+}
+
+}  // namespace
+
 Status CacheMinInSyncReplicas(const std::vector<std::string>& topics,
                               const std::vector<StatusOr<std::string>>& values, StringMap<int32_t>* cache) {
   Status result;
@@ -192,10 +202,7 @@ Status CacheMinInSyncReplicas(const std::vector<std::string>& topics,
       if (std::from_chars(values[i]->data(), end, value).ptr == end) (*cache)[topics[i]] = value;
       continue;
     }
-    // A deleted topic needs no protection. A missing permission is permanent, so reporting it would block all
-    // work on the cluster.
-    if (absl::IsNotFound(status) || absl::IsPermissionDenied(status)) continue;
-    if (result.ok() && !cache->contains(topics[i])) {
+    if (IsFailedFetch(values[i]) && result.ok() && !cache->contains(topics[i])) {
       result = MakeStatus(status.code(), "cannot fetch {} of the topic {}: {}", kMinInSyncReplicas, topics[i],
                           Message(status));
     }
@@ -205,17 +212,20 @@ Status CacheMinInSyncReplicas(const std::vector<std::string>& topics,
 
 env::Task<Status> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin, Topology* topology) {
   TopicConfigs& known = configs_[topology->cluster_id];
-  const bool fresh = clock_.Now() - known.fetched_at < kTopicConfigCacheTtl;
+  const env::MonotonicTime now = clock_.Now();
+  const bool fresh = now - known.fetched_at < kTopicConfigCacheTtl;
   std::vector<std::string> unknown;
   for (const TopicInfo& topic : topology->topics) {
     if (!fresh || !known.min_in_sync_replicas.contains(topic.name)) unknown.push_back(topic.name);
   }
-  if (!fresh) known.fetched_at = clock_.Now();
   const std::vector<std::string> names = unknown;
   const auto values = co_await admin.DescribeTopicConfig(std::move(unknown), kMinInSyncReplicas);
   // Look up the cache entry again, because other tasks may have run during the request.
-  StringMap<int32_t>& min_isr_by_topic = configs_[topology->cluster_id].min_in_sync_replicas;
+  TopicConfigs& cached = configs_[topology->cluster_id];
+  StringMap<int32_t>& min_isr_by_topic = cached.min_in_sync_replicas;
   DOHLE_CO_RETURN_IF_ERROR(CacheMinInSyncReplicas(names, values, &min_isr_by_topic));
+  // After a failed refresh the cache stays expired, so that the next observation retries the request.
+  if (!fresh && std::none_of(values.begin(), values.end(), IsFailedFetch)) cached.fetched_at = now;
   StringMap<int32_t> current;
   for (TopicInfo& topic : topology->topics) {
     const auto it = min_isr_by_topic.find(std::string_view(topic.name));
