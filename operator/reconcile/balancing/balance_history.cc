@@ -9,7 +9,7 @@
 namespace dohle::reconcile {
 void BalanceHistory::Observe(const Topology& topology, const BalanceGoals& goals, int64_t now_ms) {
   seen_ms_ = now_ms;
-  const bool over = now_ms - copied_ms_ >= kBalanceHistoryRetentionMs;
+  const bool over = now_ms - active_ms_ >= kBalanceHistoryRetentionMs;
   const bool other_brokers = brokers_ != goals.brokers || drained_ != goals.drained;
   if (over || other_brokers) moved_.clear();
   if (other_brokers) pending_.clear();
@@ -17,7 +17,6 @@ void BalanceHistory::Observe(const Topology& topology, const BalanceGoals& goals
   drained_ = goals.drained;
   for (const PartitionInfo& info : topology.partitions) {
     if (info.adding.empty()) continue;
-    copied_ms_ = now_ms;
     Add(topology, info, info.adding);
   }
 }

@@ -1,6 +1,6 @@
 // Remembers the replicas that the current balance operation has copied. The planner runs again and again
 // while loads change and replicas lag, and this history keeps it from moving a replica twice just to even out
-// load. The history is cleared when Observe() has not seen a copy in progress for an hour.
+// load. The history is cleared when no copy has been started or seen in progress for an hour.
 //
 // The state is only in memory, so a replica may move once more after a restart of the operator.
 // BalanceHistory is not thread-safe.
@@ -27,8 +27,7 @@ class BalanceHistory {
   // operation. `now_ms` may come from any monotonic clock.
   void Observe(const Topology& topology, const BalanceGoals& goals, int64_t now_ms);
   // Records the copies that are about to start, because they may finish before the next observation. They
-  // count as started at the time of the last call to Observe(), and they do not postpone the clearing of the
-  // history.
+  // count as started at the time of the last call to Observe().
   void RecordStarted(const Topology& topology, const ReassignPartitions& moves);
   // Keeps the moves of the latest plan for BalanceGoals::pending, until the set of brokers changes.
   void set_pending(PendingMoves pending) { pending_ = std::move(pending); }
@@ -45,7 +44,6 @@ class BalanceHistory {
   PendingMoves pending_;
   int64_t seen_ms_ = 0;    // The time of the last call to Observe().
   int64_t active_ms_ = 0;  // The time when a copy was last started or seen.
-  int64_t copied_ms_ = 0;  // The time when a copy was last observed in progress.
 };
 
 }  // namespace dohle::reconcile

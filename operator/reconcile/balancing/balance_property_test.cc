@@ -429,6 +429,17 @@ TEST(BalancePropertyTest, CopiedReplicasMayMoveAgainAfterBalanceEnds) {
   EXPECT_TRUE(history.moved().empty());
 }
 
+TEST(BalancePropertyTest, HistoryKeepsCopiesThatFinishBetweenObservations) {
+  const TopologyText text("broker 0\nbroker 1\ntopic t\nt-0 0\n");
+  BalanceHistory history;
+  history.Observe(text.topology, text.goals, 2 * kBalanceHistoryRetentionMs);
+  ReassignPartitions reassign;
+  reassign.moves.push_back({"t", 0, {NodeId(1)}});
+  history.RecordStarted(text.topology, reassign);
+  history.Observe(text.topology, text.goals, 2 * kBalanceHistoryRetentionMs + 1);
+  EXPECT_EQ(history.moved().size(), 1U);
+}
+
 TEST(BalancePropertyTest, CancelledDrainIsUndoneWithLittleCopying) {
   RunSeeds(2, 100, [](Random& random) {
     Shape shape = FineGrainedShape(random);
