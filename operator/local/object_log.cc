@@ -19,6 +19,13 @@ constexpr size_t kPieceBytes = size_t{256} << 10;  // The size of one read or wr
 
 std::string Line(std::string_view record) { return fmt::format("{:08x} {}\n", Crc32c(record), record); }
 
+Status LogIsFull(const std::string& path) {
+  return MakeStatus(StatusCode::kResourceExhausted,
+                    "cannot write {}, because it would exceed the limit of {} bytes. Delete resources that "
+                    "are no longer needed",
+                    path, kMaxLogBytes);
+}
+
 // Reads the lines of a file without loading all of it.
 class LineReader {
  public:
@@ -121,7 +128,13 @@ StatusOr<std::unique_ptr<ObjectLog>> ObjectLog::Open(env::FileSystem& file_syste
   return log;
 }
 
+bool ObjectLog::HasRoomFor(std::string_view record) const {
+  // A line consists of the checksum, a space, the record and a newline.
+  return bytes_ + kChecksumCharacters + record.size() + 2 <= kMaxLogBytes;
+}
+
 Status ObjectLog::Append(std::string_view record) {
+  if (!HasRoomFor(record)) return LogIsFull(path_);
   const std::string line = Line(record);
   const Status written = file_->WriteAt(bytes_, line);
   if (!written.ok()) {
@@ -142,6 +155,7 @@ Status ObjectLog::Rewrite(
   std::string piece;
   Status written;
   const auto flush = [&] {
+    if (written.ok() && bytes + piece.size() > kMaxLogBytes) written = LogIsFull(path_);
     if (written.ok()) written = file->WriteAt(bytes, piece);
     bytes += piece.size();
     piece.clear();

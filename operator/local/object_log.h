@@ -16,7 +16,8 @@
 
 namespace dohle::local {
 
-// The size of the largest log that Open() accepts. Append() and Rewrite() do not enforce this limit.
+// The size of the largest log that Open() accepts. Append() and Rewrite() return kResourceExhausted instead
+// of exceeding it.
 inline constexpr uint64_t kMaxLogBytes = uint64_t{512} << 20;
 
 class ObjectLog {
@@ -27,6 +28,8 @@ class ObjectLog {
   static StatusOr<std::unique_ptr<ObjectLog>> Open(env::FileSystem& file_system, const std::string& directory,
                                                    const std::function<Status(const k8s::Json&)>& replay);
 
+  // Returns true if appending `record` keeps the log within kMaxLogBytes.
+  bool HasRoomFor(std::string_view record) const;
   // Appends `record`, which must be JSON without a newline.
   Status Append(std::string_view record);
   // Atomically and durably replaces the log with the records that `write` passes to `add`.

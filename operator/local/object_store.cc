@@ -148,11 +148,18 @@ void ObjectStore::Remove(const Kind& kind, const ObjectName& name) {
 }
 
 Status ObjectStore::Log(const std::string& record) {
-  return log_ == nullptr ? OkStatus() : log_->Append(record);
+  if (log_ == nullptr) return OkStatus();
+  // A large log reaches its limit before it has doubled, so RewriteLogIfLong() would never compact it.
+  if (!log_->HasRoomFor(record)) RewriteLog();
+  return log_->Append(record);
 }
 
 void ObjectStore::RewriteLogIfLong() {
   if (log_ == nullptr || log_->bytes() < 2 * log_->rewritten_bytes() + kLogSlackBytes) return;
+  RewriteLog();
+}
+
+void ObjectStore::RewriteLog() {
   const Status rewritten = log_->Rewrite([this](const auto& add) {
     add(fmt::format(R"({{"version":{}}})", version_));
     for (const auto& [kind, objects] : objects_) {

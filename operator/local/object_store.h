@@ -65,8 +65,8 @@ class ObjectStore {
   uint64_t version() const { return version_; }
 
   // Stores `object` under the next version, which it writes to metadata.resourceVersion. `applied` has the
-  // form of Record::Applied(). Fails on a disk error, or with kResourceExhausted at kMaxObjects. Nothing
-  // changes on failure.
+  // form of Record::Applied(). Fails on a disk error, or with kResourceExhausted at kMaxObjects or
+  // kMaxLogBytes. Nothing changes on failure.
   Status Put(const Kind& kind, const k8s::ObjectName& name, k8s::Json object, k8s::Json applied);
   // Updates only the ownership of fields. This creates neither a new version nor a watch event.
   Status PutApplied(const Kind& kind, const k8s::ObjectName& name, k8s::Json applied);
@@ -96,6 +96,7 @@ class ObjectStore {
   void AddToHistory(Change change);
   Status Log(const std::string& record);
   void RewriteLogIfLong();
+  void RewriteLog();
 
   std::unique_ptr<ObjectLog> log_;
   uint64_t version_ = 1;
