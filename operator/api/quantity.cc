@@ -70,6 +70,7 @@ absl::uint128 PowerOfTen(int exponent) {
 
 // Returns the quantity times 10^`exponent`, rounded up.
 std::optional<int64_t> ParseScaledQuantity(std::string_view text, int exponent) {
+  if (text.starts_with('+')) text.remove_prefix(1);
   const std::string_view whole = TakeDigits(text);
   std::string_view decimals;
   if (text.starts_with('.')) {
@@ -104,7 +105,6 @@ std::optional<int64_t> ParseScaledQuantity(std::string_view text, int exponent) 
 std::optional<int64_t> ParseQuantity(std::string_view text) { return ParseScaledQuantity(text, 0); }
 
 std::optional<int64_t> ParseMilliQuantity(std::string_view text) {
-  if (text.starts_with('+')) text.remove_prefix(1);
   // This bound also keeps the scaled arithmetic within 128 bits.
   if (ParseQuantity(text).value_or(INT64_MAX) > INT64_MAX / 1000) return std::nullopt;
   return ParseScaledQuantity(text, 3);

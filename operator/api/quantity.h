@@ -11,7 +11,7 @@
 namespace dohle::api {
 
 // Returns the quantity in whole units, rounded up and capped at INT64_MAX. Returns nothing if `text` is not a
-// quantity, starts with a sign (even "+"), or has more than 18 digits on either side of the decimal point.
+// quantity, starts with a minus sign, or has more than 18 digits on either side of the decimal point.
 std::optional<int64_t> ParseQuantity(std::string_view text);
 
 // Returns the quantity in thousandths of its unit, rounded up as the API server rounds a container's

@@ -89,13 +89,14 @@ TEST(QuantityTest, Parses) {
                                                               {"1n", 1},
                                                               {"0.0001Ki", 1},
                                                               {"1e+2", 100},
+                                                              {"+1Gi", int64_t{1} << 30},
                                                               {"9Ei", INT64_MAX},
                                                               {"999999999999999999Ei", INT64_MAX},
                                                               {"1.000000000000000001", 2},
                                                               {"7Ei", int64_t{7} << 60}};
   for (const auto& [text, value] : cases) EXPECT_EQ(ParseQuantity(text), value) << text;
-  for (const char* text :
-       {"", "-1", "Gi", "1gi", "1 Gi", "1e", "1e99", "x", ".", "1.2.3", "1234567890123456789", "1KiB"}) {
+  for (const char* text : {"", "-1", "+", "++1", "Gi", "1gi", "1 Gi", "1e", "1e99", "x", ".", "1.2.3",
+                           "1234567890123456789", "1KiB"}) {
     EXPECT_EQ(ParseQuantity(text), std::nullopt) << text;
   }
 }
