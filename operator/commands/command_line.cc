@@ -36,6 +36,19 @@ StatusOr<bool> ParseSwitch(std::string_view flag, std::string_view text) {
   return MakeStatus(StatusCode::kInvalidArgument, "{} must be true or false, not \"{}\"", flag, text);
 }
 
+Status CheckLogOptions(const OperatorCommand& command) {
+  const std::string& level = command.log_level;
+  if (level != "debug" && level != "info" && level != "warn" && level != "warning" && level != "error") {
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "--log-level must be debug, info, warn or error, not \"{}\"", level);
+  }
+  if (command.log_format != "text" && command.log_format != "json") {
+    return MakeStatus(StatusCode::kInvalidArgument, "--log-format must be text or json, not \"{}\"",
+                      command.log_format);
+  }
+  return OkStatus();
+}
+
 // Stores the action that `words` name and its arguments in `command`, whose options must already be set.
 Status SetAction(const std::vector<std::string>& words, OperatorCommand& command) {
   DOHLE_ASSIGN_OR_RETURN(command.action, cli::FindCommand(kProgram, kCommands, words));
@@ -100,6 +113,7 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
     DOHLE_ASSIGN_OR_RETURN(command.metrics_port, ParsePort(*port));
   }
   DOHLE_ASSIGN_OR_RETURN(command.partition_metrics, ParseSwitch("--partition-metrics", partition_metrics));
+  DOHLE_RETURN_IF_ERROR(CheckLogOptions(command));
   if (!parsed.words.empty()) DOHLE_RETURN_IF_ERROR(SetAction(parsed.words, command));
   return command;
 }

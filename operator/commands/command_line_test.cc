@@ -39,6 +39,13 @@ TEST(OperatorCommandTest, PartitionMetricsCanBeDisabled) {
   EXPECT_EQ(Message(wrong.status()), "--partition-metrics must be true or false, not \"no\"");
 }
 
+TEST(OperatorCommandTest, RejectsUnknownLogLevelAndFormat) {
+  EXPECT_TRUE(Parse({"--log-level=warning", "--log-format=json"}).ok());
+  EXPECT_EQ(Message(Parse({"--log-level=loud"}).status()),
+            "--log-level must be debug, info, warn or error, not \"loud\"");
+  EXPECT_EQ(Message(Parse({"--log-format=xml"}).status()), "--log-format must be text or json, not \"xml\"");
+}
+
 TEST(OperatorCommandTest, ParsesPositionalArguments) {
   const auto get = Parse({"get", "topics", "--local", "d"});
   ASSERT_TRUE(get.ok());
