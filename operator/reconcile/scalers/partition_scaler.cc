@@ -70,6 +70,10 @@ void PartitionScaler::FindAutoscaledTopics(const TopicController& topics) {
 env::Task<void> PartitionScaler::Run(TopicController* topics, env::StopSignal* stop) {
   while (!stop->stopped()) {
     FindAutoscaledTopics(*topics);
+    // An evaluation in progress refers to its entry, so a busy entry is erased in a later round.
+    std::erase_if(clusters_, [topics](const auto& entry) {
+      return !entry.second.busy && !topics->groups().contains(entry.first);
+    });
     for (const auto& [key, group] : topics->groups()) {
       const auto known = clusters_.find(key);
       if (known != clusters_.end() && (known->second.busy || known->second.next_ms > NowMs())) continue;
