@@ -65,7 +65,6 @@ Status RunStorageInfo(env::Env& env, const server::BrokerConfig& config) {
   const metadata::StorageInfo info = metadata::DescribeStorage(env.file_system, StorageDirectories(config));
   for (const std::string& text : info.lines) std::printf("%s\n", text.c_str());
   if (info.problems.empty()) return OkStatus();
-  for (const std::string& problem : info.problems) std::printf("%s\n", problem.c_str());
   return MakeStatus(StatusCode::kFailedPrecondition, "the log directories are not ready for use");
 }
 

@@ -185,6 +185,16 @@ def test_separate_metadata_directory(new_node, tmp_path):
 
 
 @pytest.mark.quick
+def test_storage_info_prints_each_problem_once(new_node):
+    node = new_node().start()
+    node.stop()
+    (node.data / "meta.properties").unlink()
+    code, output, _ = node.run("storage", "info", "-c", node.write_properties())
+    equal(1, code, "the exit code")
+    equal(1, output.count("is not formatted."), "the number of reported problems")
+
+
+@pytest.mark.quick
 def test_metadata_log_is_not_left_behind(new_node, tmp_path):
     node = new_node().start()
     node.stop()
