@@ -45,9 +45,12 @@ class Forwarder {
   // Calls `serve` if this node is the active controller, and otherwise forwards the request. If no controller
   // becomes active within kForwardTimeout, `serve` is called and reports the error. If `serve` responds with
   // NOT_CONTROLLER, the request is retried until that timeout, so `serve` can run several times. `serve` must
-  // record its error codes in `context.errors`, as ServeApi() does. The request is not retried if this node
-  // is still the active controller. If too many requests are already waiting for the controller, `serve` is
-  // called without waiting, and its response is final.
+  // record its error codes in `context.errors`, as ServeApi() does.
+  //
+  // A NOT_CONTROLLER response is final if this node is still the active controller after `serve` has
+  // returned. The error then means that the node's metadata log has failed, so a retry would not help. The
+  // response is also final if too many requests are already waiting for the controller. In that case, `serve`
+  // is called without waiting.
   //
   // The function calls context.AllowNext() before it forwards the request, so later requests of the same
   // connection may take effect first.

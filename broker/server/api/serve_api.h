@@ -17,9 +17,10 @@ namespace dohle::server {
 // A handler is a function that turns a request into its response. Its further parameters are the components
 // of the broker that it uses.
 //
-// A handler runs on the executor of the connection, or on the background executor if the request is large
-// (background_dispatch.h). `context` and `request` stay valid until the response has been encoded, and
-// `request` borrows from the frame.
+// A handler runs on the executor of the connection, or on the background executor if BelongsInBackground()
+// selects the request. `context` and `request` stay valid until the response has been encoded, and `request`
+// borrows from the frame. The exception is a handler that frees its request early, with context.FreeFrame()
+// or context.discard_request. Such a handler must not use the request afterwards.
 template <typename Request, typename Response, typename... Components>
 using Handler = env::Task<Response> (*)(RequestContext& context, const Request& request, Components...);
 
@@ -46,6 +47,9 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context
   if (!decoded.ok()) RefuseMalformed(context, kKey, Message(decoded));
   if (!decoded.ok() || !context.ChargeMemory(decoded_bytes)) co_return std::nullopt;
   if constexpr (kKey == kafka::ApiKey::kJoinGroup || kKey == kafka::ApiKey::kSyncGroup) {
+    // These two requests can wait many minutes for other group members, and must not hold memory for that
+    // long. Their handlers pass this function to the group coordinator, which calls it after it has read the
+    // request and before it waits. The argument 0 means that no bytes of the frame remain charged.
     context.discard_request = [&context, &request] {
       request = Request();
       context.FreeFrame(0);

@@ -1,8 +1,11 @@
 // Decides whether a setting takes effect, and what happens to the records when a stored setting is invalid.
 //
-// The metadata can hold invalid values, because another version of Dohle or of Apache Kafka may have accepted
-// them, and because a controller does not validate broker settings. The functions are pure and may be called
-// on any thread.
+// The metadata can hold invalid values for two reasons. Another version of Dohle or of Apache Kafka may have
+// accepted them. Also, the values of broker settings are validated only by the broker that receives the
+// request. The active controller checks the number and the total size of those settings, but not their
+// values.
+//
+// The functions are pure and may be called on any thread.
 #pragma once
 
 #include <optional>

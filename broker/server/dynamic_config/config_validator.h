@@ -1,5 +1,6 @@
 // Implements the controller's ConfigValidator with the server's tables of configuration keys. The controller
-// uses it to check the names and values of a resource's settings.
+// uses it to check the keys and values of topic, group and client metrics settings. The keys and values of
+// broker settings are not checked here, but by the broker that receives the request.
 //
 // This class is thread-safe.
 #pragma once
@@ -19,7 +20,7 @@ class ServerConfigValidator : public controller::ConfigValidator {
 
   // Validates `configs`, the complete settings that `resource` would have, with ValidateOverrides().
   // `existing` holds the settings that are stored now, and unknown keys among them are accepted. For a
-  // broker, the function also limits the number and the total size of the settings.
+  // broker, the function checks only the resource name and the number and total size of the settings.
   controller::ApiError Validate(const metadata::ConfigResource& resource, const metadata::ConfigMap& configs,
                                 const metadata::ConfigMap& existing) const override;
   bool IsList(metadata::ConfigResourceType type, std::string_view name) const override;

@@ -72,6 +72,7 @@ struct ControllerSample {
   // record, and it is always 0 on the active controller.
   int64_t last_applied_offset = 0, last_applied_timestamp_ms = 0, last_applied_lag_ms = 0;
   int64_t last_committed_offset = 0;
+  // BrokerMetricsSource reports the idle ratio of the event loops here. See ServerSample::network_idle_ratio.
   double idle_ratio = 1;
 };
 
@@ -84,6 +85,8 @@ struct RaftSample {
   int64_t leader = -1, epoch = 0, vote = -1;
   int64_t high_watermark = 0, log_end_offset = 0, log_end_epoch = 0;
   int64_t voters = 0, observers = 0, unknown_voter_connections = 0;
+  // BrokerMetricsSource reports the idle ratio of the event loops as `poll_idle_ratio`. See
+  // ServerSample::network_idle_ratio.
   double append_records_rate = 0, fetch_records_rate = 0, poll_idle_ratio = 1;
   double commit_latency_avg_ms = 0, commit_latency_max_ms = 0;
   double election_latency_avg_ms = 0, election_latency_max_ms = 0;
@@ -119,7 +122,10 @@ struct ServerSample {
   std::string broker_address;
   int64_t invalid_settings = 0;
   int64_t metadata_version = 0;
-  double network_idle_ratio = 1;  // The idle ratios are between 0 and 1.
+  // The fraction of time for which the event loops were idle since the previous scrape, between 0 and 1.
+  // Apache Kafka measures its network threads and its request handler threads separately. Dohle's event loops
+  // do the work of both, so BrokerMetricsSource reports the same value in both fields.
+  double network_idle_ratio = 1;
   double handler_idle_ratio = 1;
   // The numbers of requests that wait for memory and of completed responses that have not been sent.
   int64_t request_queue_size = 0, response_queue_size = 0;

@@ -66,8 +66,10 @@ class ConnectionQuotas {
 
   bool IsExempt(size_t listener) const { return listener == exempt_; }
   bool has_exempt_listener() const { return exempt_.has_value(); }
-  // Returns the number of connections of the exempt listener if that is `listener`, and otherwise the number
-  // of connections of all other listeners.
+  // Returns the number of connections in the group to which `listener` belongs. The exempt listener forms one
+  // group, and all other listeners form the other. KafkaServer limits the file descriptors of each group
+  // separately, so that clients cannot use up the descriptors that replication needs. It calls this function
+  // to decide whether a new connection must replace an existing one of the same group.
   int64_t ConnectionsInListenerGroup(size_t listener) const;
   // Returns whether the number of connections exceeds the server-wide max.connections.
   bool Exceeded(const ConnectionLimits& limits) const;

@@ -88,14 +88,18 @@ inline constexpr absl::Duration kLargeRequestStallGrace = absl::Seconds(3);
 // The server checks the progress of all connections at this interval.
 inline constexpr absl::Duration kProgressCheckInterval = absl::Seconds(5);
 
-// Unless max.connections is set, a group of listeners keeps at most this many connections. This bounds the
-// memory of the connections themselves and of their allowances.
+// Unless max.connections is set, the listeners of a server together keep at most this many connections. A
+// separate inter-broker listener is counted on its own, and may keep the same number again. Above the limit,
+// the server closes existing connections to make room for new ones. This bounds the memory of the connections
+// themselves and of their allowances.
 inline constexpr int64_t kDefaultMaxOpenConnections = 32'768;
 
 // A request of this size can have so many elements that decoding it takes about a millisecond. It is
-// therefore kept away from the event loops that serve connections.
+// therefore decoded on a worker thread, unless it is a Produce or Fetch request. Its handler runs on the
+// background executor, except for the APIs that BelongsInBackground() excludes.
 inline constexpr size_t kMinLargeRequestBytes = size_t{32} << 10;
-// A response counts as large if its handler has charged this much memory, however small the request was.
+// A response counts as large if its handler has charged this much memory, however small the request was. A
+// large response is encoded on a worker thread, unless it is a Produce or Fetch response.
 inline constexpr size_t kMinLargeResponseBytes = size_t{512} << 10;
 
 }  // namespace dohle::server

@@ -52,9 +52,10 @@ class MemoryAccount {
   }
 
   // Tries to charge the whole buffer of a request at once, possibly before its bytes have arrived. The
-  // function never waits. It succeeds if the bytes fit into the allowance or into the current charge, or
-  // if the budget stays within 3/8 of its limit and the address within its share of that. Otherwise it
-  // charges nothing and returns false, and the caller grows the buffer in steps with ChargeForRequest().
+  // function never waits. It succeeds if the bytes fit into the allowance or into the current charge. It also
+  // succeeds if the budget's usage stays within 3/8 of its limit, and the connections from this client
+  // address together stay within 7/8 of that amount. Otherwise it charges nothing and returns false, and the
+  // caller grows the buffer in steps with ChargeForRequest().
   bool TryChargeAhead(size_t bytes);
 
   // Charges `bytes` by which the buffer of a request is about to grow, and waits if memory is short.

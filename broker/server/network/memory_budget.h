@@ -3,11 +3,12 @@
 //
 // The budget reacts to a shortage in four steps:
 //  1. A request that is being received waits before its buffer grows. Large requests wait at a lower level of
-//     usage than small ones, and one address cannot use all of any level. The waiting request with the fewest
-//     missing bytes continues first.
+//     usage than small ones. The connections from one client address may together use 7/8 of each level,
+//     which is the share of that address. The waiting request with the fewest missing bytes continues first.
 //  2. One request of each size class may overdraw the budget until it is complete. Partly received requests
-//     therefore cannot deadlock each other. An address that is above its share gets this overdraft only if
-//     its waiting requests could not continue otherwise.
+//     therefore cannot deadlock each other. An address that is above its share normally gets no overdraft,
+//     because its complete requests and its responses will release memory. It does get the overdraft if the
+//     waiting connection holds all of the address's memory, or if waiting requests hold nearly all of it.
 //  3. While requests wait, the connections that hold much memory and make no progress are asked to free it.
 //  4. Responses do not wait for memory, so they can exceed the limit. Well above the limit,
 //     connections are asked to free memory without a grace period, and finally exhausted() becomes true.

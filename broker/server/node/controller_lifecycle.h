@@ -52,6 +52,8 @@ class ControllerLifecycle : public metadata::QuorumListener, public metadata::Me
   const Status& activated() const { return activated_; }
 
  private:
+  // The longest pause between two runs of the controller's periodic tasks. It is also the pause after a run
+  // that has failed.
   static constexpr absl::Duration kMaxWait = absl::Seconds(1);
 
   // Runs the controller's periodic tasks until `resigned` fires.
