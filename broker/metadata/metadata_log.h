@@ -140,7 +140,7 @@ struct WriteContext {
   const MetadataImage& image;  // Includes all appended records, whether or not they are committed.
   Offset next_offset;          // The offset that the first record of this write will get.
   LeaderEpoch epoch;
-  int64_t now_ms;
+  int64_t now_ms;  // The time on the wall clock, in milliseconds since the Unix epoch.
 };
 
 // The framed records of one write. They form one batch, so either all or none of them become part of the log.

@@ -27,8 +27,14 @@ struct ControlPlane {
   // Every node has a controller object. On a node that is only a broker, it never becomes active.
   controller::Controller controller;
   server::ControllerChannel channel;
+  // Triggers an immediate heartbeat of this broker when the active controller is waiting for this broker's
+  // metadata offset, either to unfence this broker or to let another broker shut down.
   server::AwaitedHeartbeats awaited_heartbeats;
+  // While this node is the active controller, this member detects brokers whose process has died, and fences
+  // them before their sessions time out.
   server::FailureDetector failures;
+  // Activates `controller` when this node becomes the leader of the metadata quorum, runs its periodic tasks,
+  // and makes it resign when the node loses the leadership.
   server::ControllerLifecycle lifecycle;
   server::OwnBrokerEpoch broker_epoch;
   server::AlterPartitionSender isr_updates;

@@ -34,7 +34,10 @@ struct FlushPlan {
   std::vector<std::shared_ptr<env::File>> files;
   std::vector<std::string> directories;  // The directories whose entries have changed.
   env::FileSystem* file_system = nullptr;
-  uint64_t generation = 0;  // The value of SegmentList::generation() when the plan was made.
+  // The number of truncations and repairs of the log when the plan was made (SegmentList::generation()). If
+  // the number has changed since then, the log may hold unsynced records below `offset`, so
+  // Log::MarkFlushed() does not advance the recovery point.
+  uint64_t generation = 0;
   // The change counts that the plan covers for the log's directory, its parent directory and the leader epoch
   // checkpoint.
   uint64_t directory_changes = 0;

@@ -126,8 +126,11 @@ class LogRegistry {
                                      std::optional<DirectoryId> only = std::nullopt);
   // Writes the checkpoints and then the clean shutdown file in every online directory. The caller must have
   // closed the logs first. `unclosed` lists the directories in which that failed, and those are skipped. A
-  // failure does not affect the other directories. Returns the first error. See
-  // LogDirectory::MarkCleanShutdown() for the other arguments.
+  // failure does not affect the other directories. Returns the first error.
+  //
+  // The file stores `broker_epoch` and `unacknowledged_incarnation`, which the next process reads with
+  // previous_broker_epoch() and unacknowledged_incarnation(). The second value is the incarnation id of this
+  // process if the process never received a response to its registration, and zero otherwise.
   Status ShutDown(const std::vector<PartitionCheckpoint>& partitions, BrokerEpoch broker_epoch,
                   const Uuid& unacknowledged_incarnation = Uuid(), const DirectoryFailures& unclosed = {});
   // Returns the checkpointed high watermarks of all directories. A directory whose checkpoint cannot be read
@@ -150,7 +153,11 @@ class LogRegistry {
   // records have disappeared. The controller then treats the shutdown as unclean and prefers other replicas
   // as leaders (KIP-966), so that those do not truncate their logs to match this broker.
   BrokerEpoch previous_broker_epoch() const;
-  // Returns the value of LogDirectory::unacknowledged_incarnation(), or zero if the directories disagree.
+  // Returns the incarnation id of the previous process if that process shut down cleanly before it received a
+  // response to its registration. An incarnation id is the random id with which a broker process registers
+  // with the controller. The new process reuses the id, because the controller may have registered it with a
+  // broker epoch that this node never received. Returns zero if there is no such id, or if the directories
+  // disagree.
   Uuid unacknowledged_incarnation() const;
 
  private:

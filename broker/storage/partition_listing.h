@@ -25,6 +25,8 @@ struct PartitionListing {
   std::vector<ListedFile> files;
   // True if a deletion or a compaction was interrupted. This leaves the same traces as a lost segment.
   bool removal_interrupted = false;
+  // True if the directory contains the file `dohle-damage-checkpoint`. That file lists the ranges of the log
+  // that are known to be damaged, so that a restarted broker checks them again (see damage.h).
   bool has_damage_checkpoint = false;
 };
 

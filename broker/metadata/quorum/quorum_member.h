@@ -102,7 +102,9 @@ class QuorumMember {
 
   // ---- Methods for the leader
   // Appends `records` as one batch, adds the resulting effects to `effects`, and returns the number of bytes
-  // appended. `idle` is true for a batch that contains only a NoOp record.
+  // appended. `idle` is true for a batch that contains only a NoOp record. The commit of such a batch does
+  // not end the fetches that are waiting, which saves a round trip while the cluster is idle. The fetching
+  // nodes learn the new high watermark from their next response instead.
   StatusOr<uint64_t> AppendRecords(const EncodedRecords& records, int64_t wall_time_ms, bool idle,
                                    raft::Effects* effects);
   WaitingFetches& waiting_fetches() { return waiting_fetches_; }
