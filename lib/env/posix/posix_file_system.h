@@ -18,7 +18,8 @@ class PosixFileSystem : public FileSystem {
   Status RemoveRecursively(const std::string& path) override;
   Status MakeReadOnly(const std::string& path) override;
   Status SyncDirectory(const std::string& path) override;
-  // Requires Linux 5.8 or newer, because syncfs does not report write errors on older kernels.
+  // Returns a syncer that uses syncfs. Fails with kUnimplemented on kernels older than Linux 5.8, because
+  // their syncfs does not report write errors.
   StatusOr<std::unique_ptr<FileSystemSyncer>> OpenSyncer(const std::string& path) override;
   // Takes a POSIX record lock on the whole file, like Java's FileChannel.tryLock(). Apache Kafka and Dohle
   // therefore cannot use the same log directory at the same time.

@@ -15,8 +15,9 @@ class PosixProcessLauncher : public ProcessLauncher {
   StatusOr<std::unique_ptr<Process>> Launch(Executor& executor, const ProcessSpec& spec) override;
 };
 
-// Implements CommandRunner (process.h). The program inherits standard error, and its output is limited to
-// 1 MiB. The function blocks, so call it from main() before a PosixEnv is started.
+// Implements CommandRunner (process.h). Runs the program and returns its complete standard output. If the
+// program writes more than 1 MiB, the call fails with kInvalidArgument and returns no output. The program
+// inherits standard error. The function blocks, so call it from main() before a PosixEnv is started.
 StatusOr<std::string> RunAndCaptureOutput(const CommandSpec& command);
 
 // Returns the path of this process's executable, or an empty string if it is unavailable.

@@ -1,5 +1,6 @@
-// SimFileSystem gives one incarnation of a simulated node access to its disk. After the node crashes, every
-// operation fails with kFailedPrecondition and has no effect, including operations on open files.
+// SimFileSystem gives one incarnation of a simulated node access to its disk. After the node crashes,
+// Exists() returns false. Every other operation then fails with kFailedPrecondition and has no effect,
+// including operations on open files.
 #pragma once
 
 #include <set>

@@ -38,7 +38,8 @@ class SimProcessLauncher : public ProcessLauncher {
 
   StatusOr<std::unique_ptr<Process>> Launch(Executor& executor, const ProcessSpec& spec) override;
 
-  // Returns all processes that were ever launched, in order.
+  // Returns the processes of all successful launches in order, including the processes that have exited. A
+  // launch that the OnLaunch callback rejected is not listed.
   const std::vector<std::shared_ptr<SimProcessState>>& launched() const { return launched_; }
   // Returns the most recent process whose program path ends with `name`, or null if there is none.
   std::shared_ptr<SimProcessState> Latest(const std::string& name) const;

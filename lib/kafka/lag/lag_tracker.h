@@ -47,8 +47,10 @@ struct RecordSearch {
 class LagTracker {
  public:
   // A measurement covers about this many pairs of group and partition. A subscription of a few bytes gives a
-  // group a lag in every partition of a topic, so clients could otherwise exhaust the memory. The pairs of
-  // group and topic that cost the most are left out first.
+  // group a lag in every partition of a topic, so clients could otherwise exhaust the memory. Above the
+  // limit, the tracker omits whole topics from a group's lag, never single partitions. It starts with the
+  // topics that cost the most memory, which depends on the number of partitions and on the length of the
+  // group id.
   static constexpr size_t kMaxMeasuredPartitions = 2'000'000;
   // PendingSearches() returns at most this many searches for one partition. Each of them needs its own Fetch
   // request.
