@@ -16,8 +16,11 @@
 namespace dohle::reconcile {
 
 // The time for which the min.insync.replicas of a topic is cached. Fetching it is expensive with many topics.
-// A stale value is acceptable, because the cluster checks a planner's assumption before any data could be
-// lost.
+//
+// With a stale value, a planner may wrongly conclude that a partition can spare a broker. The restart permit
+// guards against that: before the active controller grants a permit, it checks the broker's partitions
+// against their current min.insync.replicas (see RestartPermit() in plan/planned_step.h). A step that
+// requests no permit relies on the cached value.
 inline constexpr absl::Duration kTopicConfigCacheTtl = absl::Seconds(30);
 
 class KafkaAdminControl : public KafkaControl {

@@ -21,8 +21,12 @@ namespace dohle::reconcile {
 
 // Returns the steps that cordon or uncordon brokers, change one voter and unregister removed brokers, in that
 // order. Every serving broker that is not being drained is uncordoned, even if another tool cordoned it.
-// `pods` is the result of NodePods(). The result is empty without a topology, if the Cluster is hibernated,
-// or if it is a standalone broker of an older operator. The voters of a static quorum are never changed.
+// `pods` is the result of NodePods(). The voters of a static quorum are never changed.
+//
+// The result is empty without a topology, if the Cluster is hibernated, or if membership.quorum.standalone()
+// is true. A Cluster is standalone if it has broker claims but no claim records a quorum in its annotations.
+// Older versions of the operator created single-broker Clusters that way. Such a broker is its own controller
+// and has no controller address that other nodes could reach, so the Cluster cannot be scaled.
 PlannedSteps PlanScale(const ClusterResource& cluster, const Membership& membership,
                        std::span<const PodState> pods, const Topology* topology,
                        resources::Addressing addressing);
