@@ -35,7 +35,9 @@ struct BalanceGoals {
   absl::flat_hash_map<std::string, int32_t> replication_factors;
   // The replicas that must not move again just to even out load (see balance_history.h).
   MovedReplicas moved;
-  // True if the replicas in `moved` may move again for client traffic or to spread leaders.
+  // True if no replica has been copied for kBalanceSettledMs, so that the earlier moves count as finished.
+  // The caller takes the value from BalanceHistory::settled(). If it is true, the replicas in `moved` may
+  // move again to even out client traffic or to spread leaders.
   bool moves_settled = false;
   // The planner starts from these moves where they are still possible. A half-finished balance looks uneven
   // in new ways, and planning it from scratch would copy more data than finishing it. The moves are ignored

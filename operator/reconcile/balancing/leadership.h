@@ -37,7 +37,8 @@ enum class Copying : uint8_t {
   kAnyReplica,  // Any replica may be moved. It acts as kFirstTime unless BalanceGoals::moves_settled is set.
 };
 
-// A view of a Placement in which all replicas are on usable brokers. At least one broker must be usable, and
+// A view of a Placement in which all replicas are on usable brokers. A broker is usable if it is desired,
+// registered and not drained, even while it is down or cordoned. At least one broker must be usable, and
 // every partition must have a replica. The class is not thread-safe.
 class Leadership {
  public:
@@ -79,9 +80,11 @@ class Leadership {
   // CanTransfer().
   bool Allows(const LeaderTransfer& transfer) const;
 
-  // Returns whether the transfer is possible. The partition must be movable. If the new leader needs a
-  // replica, `copying` must allow that, and the move must neither lose a rack nor fill a disk beyond
-  // kDiskLimit. The caller must ensure that the new leader is usable, running and not cordoned.
+  // Returns whether the transfer is possible. The partition must be movable, which means that it has a
+  // leader, all its replicas are in sync, and it is not being reassigned
+  // (PlacedPartition::Mobility::kMovable). If the new leader needs a replica, `copying` must allow that, and
+  // the move must neither lose a rack nor fill a disk beyond kDiskLimit. The caller must ensure that the new
+  // leader is usable, running and not cordoned.
   bool CanTransfer(const LeaderTransfer& transfer, Copying copying) const {
     return PositionFor(transfer, copying).has_value();
   }

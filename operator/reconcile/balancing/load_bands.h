@@ -35,7 +35,9 @@ class LoadBands {
   double Total(Load load) const { return totals_[static_cast<size_t>(load)]; }
   double Scale(Load load) const { return scales_[static_cast<size_t>(load)]; }
 
-  // Returns the maximum number of replicas of `topic` that a usable broker should hold.
+  // Returns the maximum number of replicas of `topic` that a usable broker should hold. The limit depends on
+  // the broker's "kind". Brokers are of the same kind if their racks have the same number of usable brokers,
+  // because they then have the same fair share (see FairShares::KindOf()).
   double MaxReplicas(uint32_t topic, BrokerIndex broker) const {
     return max_replicas_[topic * shares_.kinds() + shares_.KindOf(broker)];
   }

@@ -57,9 +57,11 @@ class TrafficHistory {
   // busy topic that gains partitions becomes unknown again, because its traffic is about to be divided
   // differently.
   //
-  // A partition has no sample in a round in which its leader changes, so its rate follows a change of the
-  // load later than the others. The traffic is also pending during those few rounds. Otherwise the planner
-  // would act on a mixture of old and new rates.
+  // The traffic is also pending for up to three rounds after a large change of the steady rates (more than 2%
+  // of all traffic), as long as the latest samples show that another large change is about to follow.
+  // Otherwise the planner would act on a mixture of old and new rates. Some rates can follow later than
+  // others, because a partition has no sample in a round in which its leader changes. A leader change alone
+  // does not make the traffic pending.
   void Fill(Topology* topology);
 
  private:

@@ -55,9 +55,11 @@ class BrokerScaler {
   };
   explicit BrokerScaler(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  // Runs the autoscaler until `stop` is signalled. The task does not wait for evaluations in progress, which
-  // continue to use this object. Clusters that are paused, invalid or being deleted are skipped, and only the
-  // elected leader scales a Cluster.
+  // Runs the autoscaler until `stop` is signalled. Clusters that are paused, invalid or being deleted are
+  // skipped, and only the elected leader scales a Cluster.
+  //
+  // Evaluations in progress continue to use this object after the task has completed, and there is no way to
+  // wait for them. The caller must therefore stop the executor before it destroys this object.
   env::Task<void> Run(env::StopSignal* stop);
 
  private:

@@ -44,8 +44,10 @@ class PartitionScaler {
   };
   explicit PartitionScaler(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
-  // Runs the autoscaler until `stop` is signalled. `topics` must outlive the returned task. The task does not
-  // wait for evaluations in progress, which continue to use this object and `stop`.
+  // Runs the autoscaler until `stop` is signalled. `topics` must outlive the returned task.
+  //
+  // Evaluations in progress continue to use this object and `stop` after the task has completed, and there is
+  // no way to wait for them. The caller must therefore stop the executor before it destroys either object.
   env::Task<void> Run(TopicController* topics, env::StopSignal* stop);
 
   // Returns the latest decision for a topic, or nullopt if it has no autoscaling or was not evaluated yet.

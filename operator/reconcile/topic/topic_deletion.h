@@ -18,7 +18,9 @@ inline constexpr int64_t kDeletionDelayMs = 2'000;
 TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& observed);
 
 // Replaces the status and the events of `decision` with a report that the topic cannot be deleted because of
-// `cause`. Keeps the finalizer until the deletion has failed for kDeletionTimeoutMs, and then gives up.
+// `cause`. Keeps the finalizer until kDeletionTimeoutMs have passed, and then removes it and leaves the topic
+// behind. The timeout does not start at the first failure. It starts at the Topic's deletion timestamp or
+// when the operator first saw the deletion, whichever is later.
 void FailDeletion(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
                   const Status& cause);
 

@@ -22,7 +22,9 @@ inline constexpr size_t kMaxTopicsPerPass = 2000;
 struct TopicInputs {
   KafkaCluster cluster;
   std::vector<TopicRef> topics;  // All Topics that refer to the cluster, in any order.
-  size_t total_topics = 0;       // The number of Topics in all clusters together.
+  // The number of Topics in all clusters together. The interval between full resyncs grows with this number
+  // (see ResyncInterval()), which limits the total work of the operator.
+  size_t total_topics = 0;
   // Returns the measurements of a topic, if there are any.
   std::function<std::optional<TopicMetrics>(const std::string& topic)> metrics;
   // Returns the autoscaler's decision for a topic, if there is one.
@@ -37,7 +39,9 @@ struct TopicCandidate {
   const TopicResource* resource = nullptr;
   TopicRecord* record = nullptr;
   bool in_slice = false;  // True if it is this Topic's turn to refresh its configuration and measurements.
-  // Unset if the cluster was not observed, or if the Topic must not compete for its topic.
+  // Several Topics can name the same Kafka topic, and this field records which of them manages it (see
+  // topic_owners.h). It is unset if the cluster was not observed. It is also unset if the Topic has an
+  // invalid spec and is not being deleted, because such a Topic only reports its errors.
   std::optional<TopicOwnership> ownership;
 
   bool owns_topic() const { return ownership && !ownership->other_owner; }

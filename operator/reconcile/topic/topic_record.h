@@ -38,10 +38,13 @@ class TopicRecord {
   // Returns the part of the planner's input that does not come from Kafka.
   TopicInput InputOf(const TopicResource& resource) const;
 
-  // Returns true if `status` has to be written. Otherwise drops any status whose write has failed.
+  // Returns true if `status` differs from the stored status according to SameStatus(), and so has to be
+  // written. After a failed write, the stored status is the one in `resource`. If `status` matches that one,
+  // the failed write is obsolete. The record then forgets it, and StatusOf() returns the cached status again.
   bool BeginStatusWrite(const TopicResource& resource, const api::TopicStatus& status);
-  // Records an attempt to write `status`. `failed` is true if the write has to be repeated. StatusOf()
-  // returns `status` afterwards in either case, so that its events are not recorded again.
+  // Records an attempt to write `status`. If `failed` is true, the next BeginStatusWrite() decides whether a
+  // write is still needed. StatusOf() returns `status` afterwards in either case, so that its events are not
+  // recorded again.
   void OnStatusWrite(api::TopicStatus status, bool failed);
   void OnFinalizerWritten(const TopicResource& resource, bool present);
   // Records that the API server no longer has the Topic, so that any cached copy is stale.
