@@ -257,7 +257,8 @@ struct UpgradeStatus {
   // The operator's default image, if the brokers run another image and the spec names none.
   std::string available;
   StringPairs levels;  // The level that is in force for each feature.
-  // The version to which the feature levels were last raised, or were found to be raised.
+  // The most recent broker version for which no feature level remained to be raised. It holds the image
+  // instead if the version is unknown. While it matches the running brokers, the operator plans no raise.
   std::string levels_of;
   // The id of a pending raise of the feature levels, which waits for the end of the soak or for approval.
   std::string plan;
@@ -295,7 +296,10 @@ struct ClusterStatus {
   BalanceStatus balance;
   UpgradeStatus upgrade;
   std::optional<AutoscalingStatus> autoscaling;
-  // The values in effect for the fields that keep their value when they are omitted, in the shape of a spec.
+  // Records the settings in effect, in the shape of a spec, so that omitting a field from the spec later does
+  // not shrink the cluster. It covers brokers, controllers, dedicatedControllers, storage.volumes,
+  // autoscaling.minBrokers, and the keys of config that control retention or replication. See
+  // reconcile/state/omitted_fields.h.
   RawJson effective;
 };
 inline constexpr size_t kMaxPlanSteps = 50;

@@ -34,7 +34,9 @@ class ObjectStore {
   using Text = std::shared_ptr<const std::string>;
   struct Record {
     Text text;
-    // The ownership of fields as compacted JSON text. Read it with Applied().
+    // The fields that each field manager applied last, as JSON text. If a manager applied exactly the
+    // object's current status, its entry is `true` instead of a second copy of that status. Read the value
+    // with Applied(), which restores such entries from the object.
     std::string applied;
 
     // Parses `text`. The result is not cached.

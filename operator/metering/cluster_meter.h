@@ -23,7 +23,10 @@ class ClusterMeter {
   struct Results {
     std::shared_ptr<const kafka::lag::LagSnapshot> lag;    // Null until the cluster has responded once.
     StringMap<std::optional<api::TopicLag>> largest_lags;  // See reconcile::LargestLags().
-    kafka::lag::LagSnapshot unpublished_lags;              // See reconcile::UnpublishedLags().
+    // The part of `lag` that older brokers omit from their metrics, so that the operator must publish it. For
+    // the groups that it coordinates, such a broker publishes only the partitions that it leads and that have
+    // a committed offset. This snapshot holds the other partitions of those groups.
+    kafka::lag::LagSnapshot unpublished_lags;
     reconcile::TopicThroughput throughput;
     // The size of all replicas of each topic. It keeps its previous content if the sizes cannot be read.
     StringMap<int64_t> stored_bytes;
@@ -48,6 +51,7 @@ class ClusterMeter {
  private:
   struct Page {
     reconcile::BrokerCounters counters;
+    // The partitions of each group whose lag an older broker publishes. It is empty for a newer broker.
     reconcile::PartialLag partial_lag;
   };
 

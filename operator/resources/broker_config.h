@@ -50,8 +50,12 @@ std::string QuorumVoters(const ClusterContext& subject);
 // "0@POD.SERVICE.NAMESPACE.svc:9093:DIRECTORY,...".
 std::string InitialControllers(const ClusterContext& subject);
 // Returns controller.quorum.bootstrap.servers. New nodes use it to find the quorum, whereas other nodes know
-// the voters from their metadata log. The value does not depend on the number of brokers. It includes the
-// brokers for as long as they have the controller role.
+// the voters from their metadata log.
+//
+// The list contains addresses of the dedicated controllers if there are any, and addresses of the brokers for
+// as long as they have the controller role. For each of these two groups, it names the headless Service
+// (except in local mode) and the Pods with the first five ids, whether or not those Pods exist. The value
+// therefore does not change when the number of brokers changes.
 std::string QuorumBootstrap(const ClusterContext& subject);
 
 // Returns the line "key=value" and a newline, escaped for java.util.Properties. UTF-8 is not escaped.

@@ -47,7 +47,9 @@ struct Member {
   bool runs = true;            // True if the node should have a Pod.
   bool initial_voter = false;  // True if the node formats its storage as an initial voter (see quorum.h).
   Removal removal = Removal::kNone;
-  // True if the node's claims have kRemovalAnnotation. The annotation remains if a removal is cancelled.
+  // True if any of the node's claims already has kRemovalAnnotation. BuildObjects() then sets the annotation
+  // even if `removal` is kNone, so that cancelling a removal overwrites the recorded stage with "none".
+  // The claims of a node whose removal never started do not get the annotation.
   bool marked = false;
 
   Role role() const { return RoleOf(id); }
