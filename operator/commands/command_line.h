@@ -34,8 +34,7 @@ struct OperatorCommand {
   std::string metrics_host = "0.0.0.0";              // Local mode ignores it and listens on 127.0.0.1.
   uint16_t metrics_port = 9404;                      // 0 selects a free port.
   bool partition_metrics = true;                     // If false, the operator publishes no kafka_* series.
-  // The level is debug, info, warn or error, and the format is text or json. Neither is validated, and an
-  // unknown value has the effect of the default.
+  // The level is debug, info, warn or error, and the format is text or json.
   std::string log_level = "info";
   std::string log_format = "text";
   bool plain = false;  // If true, local mode logs changes instead of drawing a table.

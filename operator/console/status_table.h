@@ -47,7 +47,7 @@ class ChangedLines {
  public:
   // Returns one line for each new error and for each resource whose description has changed since the
   // previous call, followed by one line for each resource that has disappeared. Resources are identified by
-  // their kind and name, without the namespace.
+  // their kind, namespace and name.
   std::vector<std::string> Update(const TableInput& input);
 
  private:
