@@ -121,8 +121,9 @@ class QuorumMember {
   // Resets the control state and the state machine after the log has been restarted at the end of a snapshot.
   // `replay` holds the snapshot's state.
   env::Task<Status> OnSnapshotInstalled(LogReplay replay);
-  // Lets this node take part in elections again if a repair has restored all committed records. The log of a
-  // controller must be synced.
+  // A node that found its log damaged at start-up fetches the log again and does not vote meanwhile (see
+  // LogRepair). This method ends that repair if the node now has all committed records. On a controller, the
+  // caller must have synced the log first.
   env::Task<void> FinishRepairIfCaughtUp();
 
   // ---- Failures

@@ -36,9 +36,10 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
                          const LiveObjects& live, const Topology* topology, int64_t now_ms);
 
 // Sets the requested sizes and the size annotations of the claims in `desired`. An existing claim keeps its
-// storage class and never shrinks, because Kubernetes allows neither change. A claim that is about to be
-// replaced keeps its size, except that a full claim still grows if only its storage class changes. A new
-// claim is as large as the same volume of other brokers has grown.
+// storage class and never shrinks, because Kubernetes allows neither change. If the spec asks for one of them,
+// the claim is replaced later, and it keeps its size until then. As an exception, a full claim that waits only
+// for a new storage class still grows automatically. A new claim is as large as the same volume of other brokers
+// has grown.
 void SizeClaims(const ClusterResource& cluster, const VolumeStates& volumes,
                 std::vector<DesiredObject>* desired);
 
