@@ -136,9 +136,14 @@ MetadataResponse::MetadataResponseTopic FailedTopic(std::string_view name, Error
 
 void AddReachableBrokers(const RequestContext& context, const DepartedBrokers& departed_brokers,
                          const MetadataImage& image, MetadataResponse* response) {
+  // While a whole cluster shuts down, the last broker can respond although all brokers are fenced. librdkafka
+  // (observed with 2.16) forgets every broker that a response omits, and it never reconnects once it has forgotten
+  // all of them. Such a response therefore lists the fenced brokers.
+  bool all_fenced = true;
+  for (const auto& [id, registration] : image.cluster.brokers) all_fenced = all_fenced && registration.fenced;
   for (const auto& [id, registration] : image.cluster.brokers) {
     const metadata::ListenerEndpoint* endpoint = registration.Endpoint(context.connection.listener_name);
-    const bool listed = !registration.fenced || departed_brokers.DepartedRecently(id);
+    const bool listed = all_fenced || !registration.fenced || departed_brokers.DepartedRecently(id);
     if (!listed || endpoint == nullptr) continue;
     MetadataResponse::MetadataResponseBroker broker;
     broker.node_id = id.value();

@@ -179,5 +179,18 @@ TEST_F(MetadataHandlerTest, DoesNotWaitForTopicsOfOtherLeaders) {
   EXPECT_TRUE(RequestTopic("unknown")->response);
 }
 
+TEST_F(MetadataHandlerTest, ListsFencedBrokersIfAllAreFenced) {
+  auto image = std::make_shared<metadata::MetadataImage>(*metadata_log_.cache().Current());
+  for (const NodeId id : {kSelf, kDead, kNext}) {
+    metadata::BrokerRegistration broker = *image->cluster.Broker(id);
+    broker.fenced = true;
+    image->cluster.brokers.Set(id, broker);
+  }
+  metadata_log_.SetImage(image);
+  const auto call = RequestTopic("t");
+  ASSERT_TRUE(call->response.has_value());
+  EXPECT_EQ(call->response->brokers.size(), 3U);
+}
+
 }  // namespace
 }  // namespace dohle::server
