@@ -343,13 +343,23 @@ TEST_P(ClusterControllerTest, ForgetsFailureOfStepThatIsNoLongerNeeded) {
   EXPECT_FALSE(reports_failure());
 }
 
-// Rejects every merge patch with a conflict.
+// Rejects every merge patch with a conflict. Like a real API server, and unlike the in-memory one, it lists the field
+// manager of the last apply in the objects that it returns.
 class ConflictingClient : public FaultyClient {
  public:
   using FaultyClient::FaultyClient;
   env::Task<StatusOr<Json>> MergePatch(k8s::Resource, k8s::ObjectName, Json, k8s::Subresource) override {
     co_return MakeStatus(StatusCode::kAborted, "the object has been modified");
   }
+  env::Task<StatusOr<Json>> Apply(k8s::Resource, Json object, k8s::ApplyOptions options) override {
+    applied_ = std::move(object);
+    applied_["metadata"]["managedFields"][0]["manager"] = options.field_manager;
+    co_return applied_;
+  }
+  env::Task<StatusOr<Json>> Get(k8s::Resource, k8s::ObjectName) override { co_return applied_; }
+
+ private:
+  Json applied_;
 };
 
 TEST_P(ClusterControllerTest, WriteBrokerCountFailsIfItsFieldManagerRemains) {
