@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/server/config/broker_config.h"
+#include "broker/startup/safety_rules.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/task.h"
@@ -24,8 +25,10 @@ class Broker {
   // and not while the broker is stopping.
   using OnFailure = std::function<void(const Status&)>;
 
-  // `host_name` replaces an empty host in the listener configuration. `env` must outlive the broker.
-  Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure);
+  // `host_name` replaces an empty host in the listener configuration. `env` must outlive the broker. Only
+  // tests pass `rules`.
+  Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure,
+         SafetyRules rules = {});
   ~Broker();
 
   // Starts the node, and returns once it serves requests. If it returns an error, the caller must still call
@@ -33,7 +36,8 @@ class Broker {
   // run on the first executor.
   env::Task<Status> Start();
   // Stops serving, closes the logs and marks the shutdown as clean. It blocks until that is done. It may be
-  // called while Start() is in progress, which then returns kCancelled. Safe to call more than once.
+  // called while Start() is in progress, which then returns kCancelled or the error of the interrupted step.
+  // Safe to call more than once.
   //
   // Destroying a broker without stopping it is equivalent to a crash, and is only allowed after the
   // environment has stopped.

@@ -4,10 +4,10 @@
 #include <string>
 #include <utility>
 
-#include "broker/auto_format.h"
-#include "broker/initial_controllers.h"
+#include "broker/format/auto_format.h"
+#include "broker/format/initial_controllers.h"
+#include "broker/format/metadata_directory.h"
 #include "broker/metadata/format.h"
-#include "broker/metadata_directory.h"
 
 namespace dohle {
 namespace {
@@ -65,7 +65,6 @@ Status RunStorageInfo(env::Env& env, const server::BrokerConfig& config) {
   const metadata::StorageInfo info = metadata::DescribeStorage(env.file_system, StorageDirectories(config));
   for (const std::string& text : info.lines) std::printf("%s\n", text.c_str());
   if (info.problems.empty()) return OkStatus();
-  for (const std::string& problem : info.problems) std::printf("%s\n", problem.c_str());
   return MakeStatus(StatusCode::kFailedPrecondition, "the log directories are not ready for use");
 }
 

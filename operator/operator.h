@@ -13,9 +13,9 @@
 #include "lib/env/task.h"
 #include "lib/http/http_server.h"
 #include "operator/api/cluster.h"
+#include "operator/console/status_table.h"
 #include "operator/k8s/client.h"
 #include "operator/resources/options.h"
-#include "operator/status_table.h"
 
 namespace dohle {
 
@@ -41,8 +41,11 @@ class Operator {
   // Starts the HTTP server, the informers, the election and the controllers. Fails if the HTTP port cannot be
   // bound. An unreachable API server is not an error, because requests are retried in the background.
   env::Task<Status> Start();
-  // Releases the Lease, and completes when the reconciliations in progress have finished. `client` must
-  // remain usable until then.
+  // Stops the HTTP server, releases the Lease, and completes when the reconciliations in progress have
+  // finished. `client` must remain usable until then. It is safe to call after a failed Start().
+  //
+  // Background tasks, such as measurements, may still refer to this object afterwards. The caller must
+  // therefore stop the executor before it destroys an Operator that was started.
   env::Task<void> Stop();
 
   // Returns the address that the HTTP server is bound to. Requires a successful Start().

@@ -17,15 +17,13 @@ struct GroupConfig {
   int64_t offsets_retention_check_interval_ms = 600'000;               // offsets.retention.check.interval.ms
   // offsets.commit.timeout.ms, the longest time that a request waits for its write.
   int32_t offsets_commit_timeout_ms = 5'000;
-  // offsets.load.buffer.size, the number of bytes per read while a partition is loaded.
+  // offsets.load.buffer.size, the number of bytes per read while a partition is loaded. The broker accepts
+  // this property but does not apply it, so only tests change the value.
   int32_t offsets_load_buffer_size = 5 * 1024 * 1024;
   int32_t group_min_session_timeout_ms = 6'000;      // group.min.session.timeout.ms
   int32_t group_max_session_timeout_ms = 1'800'000;  // group.max.session.timeout.ms
   int32_t group_initial_rebalance_delay_ms = 3'000;  // group.initial.rebalance.delay.ms
   int32_t group_max_size = INT32_MAX;                // group.max.size
-  // The time that a new member may wait in JoinGroup before it is removed. Kafka has no property for it
-  // either.
-  int32_t new_member_join_timeout_ms = 5 * 60 * 1000;
 
   // The following limits on memory have no counterpart in Kafka and no configuration key. They apply to new
   // state only. State that is loaded from the log is always accepted.

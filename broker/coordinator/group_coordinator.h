@@ -8,18 +8,18 @@
 //
 // The methods may be called on any executor, but not from inside a lane. A request and the buffers that it
 // refers to must outlive the returned task. Every request gets a response, which owns its data and reports
-// any errors.
+// any errors. The exception is a response that the argument `may_hold` has refused. That response is empty,
+// has no error code and must not be sent (see ResponseGate).
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <string>
 #include <string_view>
 #include <vector>
 
 #include "broker/coordinator/group_config.h"
+#include "broker/coordinator/request_origin.h"
 #include "lib/base/ids.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/clock.h"
@@ -51,17 +51,13 @@ struct SyncGroupResponse;
 namespace dohle::coordinator {
 
 class GroupBudget;
+class GroupShard;
 class PartitionLog;
-class ShardDriver;
 class TopicLookup;
 struct DeletedTopic;
 struct GroupView;
-
-// Identifies the client that sent a request.
-struct RequestOrigin {
-  std::string_view client_id;    // Empty if the request has no client ID.
-  std::string_view client_host;  // The client's address in Java's format, such as "/127.0.0.1".
-};
+template <typename Shard>
+class ShardSet;
 
 // A snapshot of the coordinator's counters for metrics.
 struct CoordinatorStats {
@@ -70,15 +66,6 @@ struct CoordinatorStats {
   uint64_t memory_refusals = 0;     // The number of additions that a memory limit has refused.
   uint64_t unreadable_records = 0;  // The number of records that were skipped while shards were loaded.
 };
-
-// Returns whether the client is authorized for a topic. An empty function authorizes all topics.
-using TopicFilter = std::function<bool(std::string_view topic)>;
-
-// Decides whether a partly built response may stay in memory. The coordinator calls the function on the
-// caller's executor before it pauses, and passes the estimated memory of the response so far. If the result
-// is false, the coordinator returns an empty response that must not be sent. An empty function allows any
-// size.
-using ResponseGate = std::function<bool(size_t response_bytes)>;
 
 class GroupCoordinator {
  public:
@@ -103,8 +90,8 @@ class GroupCoordinator {
   void OnTopicFound(int32_t partitions);
   // These methods report leadership changes, and must be called in the order of the metadata log. They return
   // immediately. After OnElected(), the shard loads in the background, and requests get
-  // COORDINATOR_LOAD_IN_PROGRESS until it is done. OnResigned() fails all waiting requests with
-  // NOT_COORDINATOR.
+  // COORDINATOR_LOAD_IN_PROGRESS until it is done. Heartbeats succeed during that time. OnResigned() fails
+  // all waiting requests with NOT_COORDINATOR.
   void OnElected(PartitionIndex partition, LeaderEpoch leader_epoch);
   void OnResigned(PartitionIndex partition, LeaderEpoch leader_epoch);
   // Unloads the shard because __consumer_offsets was deleted. If the topic is recreated, its leader epochs
@@ -123,7 +110,8 @@ class GroupCoordinator {
   // The caller must authorize access to the group. The coordinator authorizes topics by calling `may_read`.
   //
   // JoinGroup and SyncGroup call `on_consumed`, if it is set, before they wait for other members. They do not
-  // use `origin` and `request` afterwards, so the caller may free them.
+  // use `origin` and `request` afterwards, so the caller may free them. `on_consumed` runs in the shard's
+  // lane. It is not called if the request is rejected before it reaches the shard.
   env::Task<kafka::JoinGroupResponse> JoinGroup(RequestOrigin origin, const kafka::JoinGroupRequest& request,
                                                 int16_t version, std::function<void()> on_consumed = nullptr);
   env::Task<kafka::SyncGroupResponse> SyncGroup(const kafka::SyncGroupRequest& request, int16_t version,
@@ -142,7 +130,8 @@ class GroupCoordinator {
   env::Task<kafka::OffsetDeleteResponse> OffsetDelete(const kafka::OffsetDeleteRequest& request,
                                                       TopicFilter may_read);
   // Describes each distinct group once, in no particular order. The caller must fill in
-  // authorized_operations.
+  // authorized_operations. Once the response has reached its size limit, the remaining groups get
+  // COORDINATOR_LOAD_IN_PROGRESS, so that the client requests them again.
   env::Task<kafka::DescribeGroupsResponse> DescribeGroups(std::vector<std::string_view> group_ids,
                                                           int16_t version, ResponseGate may_hold = nullptr);
   env::Task<kafka::ListGroupsResponse> ListGroups(const kafka::ListGroupsRequest& request,
@@ -157,22 +146,13 @@ class GroupCoordinator {
   // Any thread may call this.
   CoordinatorStats Stats() const;
 
-  int32_t partition_count() const { return static_cast<int32_t>(shards()->size()); }
+  int32_t partition_count() const;
 
  private:
-  using Shards = std::vector<ShardDriver*>;  // Indexed by partition.
-
-  std::shared_ptr<const Shards> shards() const { return shards_.load(std::memory_order_acquire); }
-  ShardDriver* Find(PartitionIndex partition) const;  // Returns null if there is no such partition.
-  ShardDriver& ShardFor(std::string_view group_id) const;
-
   const GroupConfig config_;
-  Parts parts_;
+  const TopicLookup& topics_;
   const std::shared_ptr<GroupBudget> budget_;
-  // All drivers that were ever created. A driver that is no longer in `shards_` may still have requests in
-  // progress.
-  std::vector<std::shared_ptr<ShardDriver>> drivers_;
-  std::atomic<std::shared_ptr<const Shards>> shards_;
+  const std::unique_ptr<ShardSet<GroupShard>> shards_;
 };
 
 }  // namespace dohle::coordinator

@@ -12,17 +12,17 @@
 // The class is part of a shard's state machine: it acts on a ShardCore and is not thread-safe.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/membership.h"
 #include "broker/coordinator/partition_log.h"
 #include "broker/coordinator/shard_core.h"
+#include "lib/kafka/messages/join_group_request.h"
 #include "lib/kafka/messages/offset_commit_request.h"
+#include "lib/kafka/messages/sync_group_request.h"
 
 namespace dohle::coordinator {
 
@@ -41,15 +41,18 @@ class GrowthAnnouncements {
   // continues with the missing offsets.
   void Announce(const Call& call, const kafka::OffsetCommitRequest& request);
 
-  // These calls add the offsets for a group that consumes a topic whose growth is in progress. The group must
-  // exist. Call OnSync and OnCommit before the request's own record is appended, so that the request cannot
-  // succeed if the write of the offsets fails. Offsets that exceed a limit are left out and the request still
-  // succeeds, because any client can send an announcement and must not be able to stop other groups that way.
+  // These calls add the offsets for a group that consumes a topic whose growth is in progress. They do
+  // nothing if the group does not exist. Call OnJoin after the join has been handled, because the join may
+  // create the group. Call OnSync and OnCommit before the request's own record is appended, so that the
+  // request cannot succeed if the write of the offsets fails. Offsets that exceed a limit are left out and
+  // the request still succeeds, because any client can send an announcement and must not be able to stop
+  // other groups that way.
   void OnJoin(const Call& call, const kafka::JoinGroupRequest& request);
   void OnSync(const Call& call, const kafka::SyncGroupRequest& request);
   void OnCommit(const Call& call, const kafka::OffsetCommitRequest& request);
 
-  // Deletes the announcements of topics that have reached the announced number of partitions.
+  // Deletes the announcements of topics that have reached the announced number of partitions or no longer
+  // exist.
   void RemoveCompleted();
 
  private:
@@ -62,8 +65,8 @@ class GrowthAnnouncements {
 
   using TopicNames = std::set<std::string_view>;
 
-  kafka::ErrorCode Store(const Call& call, const std::string& reserved_group, std::string_view topic,
-                         const Uuid& topic_id, int64_t partition_count);
+  ErrorCode Store(const Call& call, const std::string& reserved_group, std::string_view topic,
+                  const Uuid& topic_id, int64_t partition_count);
   // Returns a parser that collects only the topics whose growth is in progress.
   SubscriptionParser GrowingTopicsParser() const;
   std::optional<FuturePartitions> FindFuturePartitions(std::string_view topic) const;

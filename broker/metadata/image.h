@@ -11,11 +11,11 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
 #include "broker/metadata/persistent_map.h"
 #include "broker/raft/types.h"
@@ -47,8 +47,8 @@ struct PartitionRegistration {
   LeaderEpoch leader_epoch{0};
   PartitionEpoch partition_epoch{0};
 
-  bool HasReplica(NodeId broker) const;
-  bool InIsr(NodeId broker) const;
+  bool HasReplica(NodeId broker) const { return absl::c_linear_search(replicas, broker); }
+  bool InIsr(NodeId broker) const { return absl::c_linear_search(isr, broker); }
   // Returns the log directory of the replica on `broker`. Returns kUnassignedDirectory if the broker has no
   // replica or its directory is unknown.
   DirectoryId DirectoryOf(NodeId broker) const;
@@ -200,7 +200,6 @@ struct ConfigsImage {
 // A metadata record that is stored without interpretation. `value` is the framed record (KIP-631).
 struct RawRecord {
   int16_t type = 0;
-  int16_t version = 0;
   std::string value;
 };
 
@@ -224,7 +223,7 @@ struct MetadataImage {
   ProducerId next_producer_id{0};
   bool producer_ids_allocated = false;
   // The raw records for client quotas, ACLs, SCRAM credentials, delegation tokens and the ZooKeeper migration
-  // state. Each key is built from the record's type and its identifying fields (see delta.cc).
+  // state. Each key is built from the record's type and its identifying fields (see record_identity.h).
   PersistentMap<std::string, RawRecord> others;
 
   bool empty() const { return provenance.last_contained_offset < Offset(0) && features.finalized.empty(); }

@@ -14,9 +14,15 @@
 
 namespace dohle::metadata {
 
+// The limit on the decompressed size of a batch. Apache Kafka's batches have at most 8 MiB
+// (KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
+inline constexpr size_t kMaxBatchContentBytes = size_t{64} << 20;
+
 class LogReplay {
  public:
   explicit LogReplay(ImagePtr base) : delta_(std::move(base)) {}
+  // Returns a replay that starts from the empty image and does not list individual changes.
+  static LogReplay ForFullImage();
 
   // Verifies the checksum of `batch` and applies its records. The caller must have validated the batch's size
   // fields. Returns kDataLoss if the batch is damaged or contradicts the image, and kUnimplemented if a
@@ -31,6 +37,7 @@ class LogReplay {
   const MetadataImage& image() const { return delta_.image(); }
   bool in_transaction() const { return before_transaction_.has_value(); }
   const ControlState& control() const { return control_; }
+  // Replaces the control state, and sets the kraft.version of the image to match it.
   void set_control(ControlState control);
   const Provenance& provenance() const { return provenance_; }
   // These accessors report the snapshot header and footer that have been read, and the header's timestamp.

@@ -2,8 +2,9 @@
 // functions perform no I/O and are thread-safe.
 //
 // The checks and their errors are those of Kafka's LogValidator and ProduceRequest.validateRecords. The input
-// must be exactly one complete batch of format v2 with a valid size, CRC and record count. Its records must
-// be well-formed, have acceptable timestamps, and have keys if the topic is compacted.
+// must be exactly one complete batch of format v2 with a valid size, CRC and record count. Trailing bytes
+// that do not form a second batch are ignored. The records of the batch must be well-formed, have acceptable
+// timestamps, and have keys if the topic is compacted.
 //
 // A batch that can be stored as it arrived stays in the request's buffer. A batch whose codec differs from
 // the topic's is recompressed.
@@ -18,24 +19,13 @@
 #include "broker/storage/log_config.h"
 #include "lib/base/ids.h"
 #include "lib/kafka/compression.h"
+#include "lib/kafka/error_code.h"
 
 namespace dohle::storage {
 
 // The records of a produced batch may decompress to at most this many bytes. The limit bounds the time for
 // one batch, and the memory of the cleaner, which holds one whole record.
 inline constexpr size_t kMaxProducedBatchBytes = size_t{256} << 20;
-
-// Each value corresponds to the Kafka error code of the same name.
-enum class ValidationError : uint8_t {
-  kNone,
-  kCorruptMessage,
-  kInvalidRecord,
-  kMessageTooLarge,
-  kInvalidTimestamp,
-  kUnsupportedCompressionType,
-  // The codec cannot decompress the records. Kafka has no specific error code for this case.
-  kUnknownServerError,
-};
 
 // Describes one rejected record. `batch_index` is the record's position in its batch.
 struct RecordError {
@@ -49,7 +39,9 @@ struct ValidationResult {
   ValidationResult(ValidationResult&&) = default;
   ValidationResult& operator=(ValidationResult&&) = default;
 
-  ValidationError error = ValidationError::kNone;
+  // The error for the client. It is kCorruptMessage, kInvalidRecord, kMessageTooLarge, kInvalidTimestamp or
+  // kUnsupportedCompressionType. As in Kafka, it is kUnknownServerError if decompression fails.
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;
   std::string message;
   // True if the response should contain `message`. Kafka includes a message only for some errors.
   bool include_message_in_response = false;
@@ -67,15 +59,16 @@ struct ValidationResult {
   // If this is true, the error is kMessageTooLarge, and the records are unchanged.
   bool exceeded_decompression_limit = false;
 
-  bool ok() const { return error == ValidationError::kNone; }
+  bool ok() const { return error == kafka::ErrorCode::kNone; }
 };
 
 // Returns the codec in which a topic with `policy` stores a batch that was produced with `source`.
 kafka::Codec TargetCodec(CompressionPolicy policy, kafka::Codec source);
 
 // Validates `records`, and may change their maximum timestamp, timestamp type and CRC in place. `partition`
-// is used only in messages. Validation stops when it has decompressed more than `max_decompressed_bytes`.
-// Decompressed records are never held in memory, apart from the codec's window.
+// is used only in messages. `now_ms` is the time on the wall clock, which limits the acceptable timestamps.
+// Validation stops when it has decompressed more than `max_decompressed_bytes`. Decompressed records are
+// never held in memory, apart from the codec's window.
 ValidationResult ValidateProduced(std::span<char> records, const LogConfig& config, int16_t produce_version,
                                   int64_t now_ms, const TopicPartition& partition,
                                   size_t max_decompressed_bytes = kMaxProducedBatchBytes);

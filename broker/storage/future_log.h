@@ -21,9 +21,6 @@
 #include <utility>
 
 #include "broker/storage/log.h"
-#include "lib/base/ids.h"
-#include "lib/base/status.h"
-#include "lib/env/file_system.h"
 
 namespace dohle::storage {
 
@@ -83,8 +80,8 @@ class FutureLog {
   // the partition's regular name to the future log's directory. On success, `current` points to the new log.
   //
   // On failure, the renames are undone and `current` is unchanged. If they cannot be undone, the result
-  // contains a device failure of the current log. `future` in the result is kAborted if too much remained to
-  // be copied.
+  // contains a device failure of the current log. `future` in the result is kAborted if the copy could not
+  // reach the end of the current log in one step. The caller may then continue to copy and try again.
   Outcome Replace(std::unique_ptr<Log>& current, const Uuid& unique, int64_t now_ms);
 
   Log& log() { return *log_; }
@@ -95,8 +92,6 @@ class FutureLog {
   Outcome Write(const Chunk& chunk, int64_t now_ms);
   Status Append(std::string_view records, Offset current_start, int64_t now_ms);
   Outcome CopyRest(Log& current, int64_t now_ms);
-  Status CopyMetadataFrom(const Log& current, int64_t now_ms);
-  Status Flush(int64_t now_ms);
 
   const DirectoryId directory_id_;
   std::unique_ptr<Log> log_;

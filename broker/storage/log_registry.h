@@ -15,8 +15,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/storage/log.h"
-#include "broker/storage/log_directory.h"
+#include "broker/storage/stored_log.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/random.h"
 #include "lib/env/task.h"
@@ -76,7 +75,7 @@ class LogRegistry {
   // Opens all logs on `parallel` threads of `pool`, and recovers those that need it. `config_of` is called on
   // those threads. If two directories contain a log for the same partition, the one for which `belongs`
   // returns true is preferred, then the one with the newer leader epoch, and then the longer one. The other
-  // log is renamed to "-stray".
+  // log is renamed to "-stray". `parallel` must be positive.
   env::Task<LoadReport> Load(env::BlockingPool& pool, ConfigOf config_of, IsAssigned belongs, int64_t now_ms,
                              int parallel);
 
@@ -103,7 +102,7 @@ class LogRegistry {
   Status Restore(Log& replaced);
   // Renames the directory of `log` to "-delete" or "-stray", and unregisters the log. Reads that are in
   // progress can finish. Returns the new path. The caller should pass a "-delete" path to RemovePath() after
-  // file.delete.delay.ms.
+  // file.delete.delay.ms. If the rename fails, the log stays registered. The rename is not synced.
   StatusOr<std::string> Remove(Log& log, PartitionDirectoryKind kind = PartitionDirectoryKind::kDelete);
   // Does the same as Remove() for a log that could not be loaded. The caller must also call ForgetUnloaded()
   // before the checkpoints are written, so that the old entries are not applied to a new log of the same
@@ -127,8 +126,11 @@ class LogRegistry {
                                      std::optional<DirectoryId> only = std::nullopt);
   // Writes the checkpoints and then the clean shutdown file in every online directory. The caller must have
   // closed the logs first. `unclosed` lists the directories in which that failed, and those are skipped. A
-  // failure does not affect the other directories. Returns the first error. See
-  // LogDirectory::MarkCleanShutdown() for the other arguments.
+  // failure does not affect the other directories. Returns the first error.
+  //
+  // The file stores `broker_epoch` and `unacknowledged_incarnation`, which the next process reads with
+  // previous_broker_epoch() and unacknowledged_incarnation(). The second value is the incarnation id of this
+  // process if the process never received a response to its registration, and zero otherwise.
   Status ShutDown(const std::vector<PartitionCheckpoint>& partitions, BrokerEpoch broker_epoch,
                   const Uuid& unacknowledged_incarnation = Uuid(), const DirectoryFailures& unclosed = {});
   // Returns the checkpointed high watermarks of all directories. A directory whose checkpoint cannot be read
@@ -151,21 +153,23 @@ class LogRegistry {
   // records have disappeared. The controller then treats the shutdown as unclean and prefers other replicas
   // as leaders (KIP-966), so that those do not truncate their logs to match this broker.
   BrokerEpoch previous_broker_epoch() const;
-  // Returns the value of LogDirectory::unacknowledged_incarnation(), or zero if the directories disagree.
+  // Returns the incarnation id of the previous process if that process shut down cleanly before it received a
+  // response to its registration. An incarnation id is the random id with which a broker process registers
+  // with the controller. The new process reuses the id, because the controller may have registered it with a
+  // broker epoch that this node never received. Returns zero if there is no such id, or if the directories
+  // disagree.
   Uuid unacknowledged_incarnation() const;
 
  private:
-  struct LoadJob;
   LogRegistry(env::FileSystem& file_system, env::Random& random)
       : file_system_(file_system), random_(random) {}
-  void RunJob(LoadJob& job, const ConfigOf& config_of, int64_t now_ms);
   LogDirectory* EmptiestDirectory(const std::vector<std::string>& avoided);
   void Place(const TopicPartition& partition, const DirectoryId& directory);
-  std::vector<LoadJob> PlanLoad(LoadReport& report);
+  // Removes `partition` from the placement. Returns false if it was not there.
+  bool Unplace(const TopicPartition& partition);
+  std::vector<StoredLog> FindLogs(LoadReport& report);
   // Completes or discards the moves between directories that the previous process left unfinished.
-  void ResolveInterruptedMoves(std::vector<LoadJob>& jobs, LoadReport& report);
-  Status BecomeCurrent(LoadJob& job);
-  void DetectLostRecords(const std::vector<LoadJob>& jobs);
+  void ResolveInterruptedMoves(std::vector<StoredLog>& logs, LoadReport& report);
   void RegisterLoadedLog(LoadedLog loaded, const IsAssigned& belongs, LoadReport& report);
 
   env::FileSystem& file_system_;

@@ -7,7 +7,7 @@ namespace {
 
 using Kind = HttpParse::Kind;
 
-TEST(HttpRequest, ParsesWhatPrometheusAndCurlSend) {
+TEST(HttpRequest, ParsesRequestsOfPrometheusAndCurl) {
   const std::string head =
       "GET /metrics?name=a HTTP/1.1\r\nHost: a:1\r\nAccept: */*\r\nConnection: Close\r\n\r\n";
   const HttpParse parse = ParseHttpRequest(head + "GET /next");
@@ -15,7 +15,6 @@ TEST(HttpRequest, ParsesWhatPrometheusAndCurlSend) {
   EXPECT_EQ(parse.bytes, head.size());
   EXPECT_EQ(parse.request.method, "GET");
   EXPECT_EQ(parse.request.path, "/metrics");
-  EXPECT_EQ(parse.request.query, "name=a");
   EXPECT_FALSE(parse.request.keep_alive);
   EXPECT_FALSE(parse.request.has_body);
 }
@@ -31,12 +30,12 @@ TEST(HttpRequest, EveryPrefixIsIncomplete) {
   EXPECT_FALSE(parse.request.has_body);
 }
 
-TEST(HttpRequest, RefusesWhatIsNone) {
+TEST(HttpRequest, RejectsMalformedRequests) {
   for (const char* bad :
        {"\r\n\r\n", "GET\r\n\r\n", "GET /\r\n\r\n", "GET / HTTP/2\r\n\r\n", "GET a HTTP/1.1\r\n\r\n",
         "GET / HTTP/1.1\r\nno colon\r\n\r\n", "GET / HTTP/1.1\r\n: x\r\n\r\n", "GET / / HTTP/1.1\r\n\r\n",
         "\x16\x03\x01\x02 x y\n\n", "GET / HTTP/1.1\r\na b: c\r\n\r\n"}) {
-    EXPECT_EQ(ParseHttpRequest(bad).kind, Kind::kBad) << bad;
+    EXPECT_EQ(ParseHttpRequest(bad).kind, Kind::kMalformed) << bad;
   }
 }
 

@@ -29,16 +29,19 @@ struct HttpResponse {
 
 inline constexpr std::string_view kMetricsContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-// Produces the response to a GET or HEAD request. It is called on the executor of the connection. The server
-// keeps the function object alive until the task has finished. The objects that it refers to must stay alive
-// until the environment has stopped.
+// Produces the response to a GET or HEAD request. For a cheap route, it is called on the executor of the
+// connection, so calls may run concurrently on several threads. The server keeps the function object alive
+// until the task has finished. The objects that it refers to must stay alive until the environment has
+// stopped.
 using HttpHandler = std::function<env::Task<HttpResponse>()>;
 
 enum class RouteCost {
   // The handler is called once for each request.
   kCheap,
   // The page is large or slow to render. The handler is never called concurrently, and all requests that
-  // arrive before a call share its page. The handler runs on the executor of one of those requests.
+  // arrive before a call share its page. The handler may run on any of the server's executors. After each
+  // call, the server pauses for as long as the call took, but at most 500 ms, before it calls the handler
+  // again.
   kExpensive,
 };
 
@@ -55,7 +58,8 @@ struct HttpLimits {
   absl::Duration request_timeout = absl::Seconds(10);
   // The maximum time between requests. Scrapes typically arrive every 15 to 60 seconds.
   absl::Duration idle_timeout = absl::Seconds(120);
-  // The maximum time to produce and send a response.
+  // The maximum time to produce and send a response. When it expires, the connection is closed, but a running
+  // handler is not cancelled.
   absl::Duration response_timeout = absl::Seconds(60);
   // If the expensive pages that are being sent take more memory, the readers of the oldest pages are closed.
   // The two newest pages are always kept.
@@ -64,9 +68,12 @@ struct HttpLimits {
 
 class HttpServer {
  public:
-  // Binds to `endpoint` and starts serving. Connections are distributed over `env.executors`.
+  // Binds to `endpoint` and starts serving. Connections are distributed over `env.executors`. Returns the
+  // error of Transport::Listen() if binding fails. The server itself responds with 404 to an unknown path,
+  // with 405 to other methods, and with 413 to a request that has a body.
   static StatusOr<std::unique_ptr<HttpServer>> Listen(env::Env& env, const env::Endpoint& endpoint,
                                                       std::vector<HttpRoute> routes, HttpLimits limits = {});
+  // Calls Stop(). It does not wait for open connections, which may still call the handlers afterwards.
   ~HttpServer();
 
   env::Endpoint local() const;

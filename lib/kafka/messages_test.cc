@@ -136,7 +136,7 @@ TEST(MetadataRecordTest, FramedRoundTrip) {
   EXPECT_EQ(InfoOf(*decoded).name, "TopicRecord");
 }
 
-TEST(MetadataRecordTest, RefusesWhatItDoesNotKnow) {
+TEST(MetadataRecordTest, RejectsUnknownRecords) {
   EXPECT_EQ(DecodeMetadataRecord(std::string_view("\x01\x7f\x00", 3)).status().code(),
             absl::StatusCode::kUnimplemented);
   EXPECT_EQ(DecodeMetadataRecord(std::string_view("\x02\x02\x00", 3)).status().code(),
@@ -151,7 +151,7 @@ TEST(CoordinatorRecordTest, KeysHaveTheirTypeAndValuesTheirVersionInFront) {
   key.group = "g";
   key.topic = "t";
   key.partition = 2;
-  const std::string bytes = EncodeCoordinatorKey(key);
+  const std::string bytes = TryEncodeCoordinatorKey(key).value();
   EXPECT_EQ(bytes, std::string("\0\1\0\1g\0\1t\0\0\0\2", 12));
   EXPECT_EQ(CoordinatorRecordType(bytes), OffsetCommitKey::kCoordinatorRecordType);
   OffsetCommitKey decoded;

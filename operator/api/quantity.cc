@@ -37,8 +37,7 @@ constexpr std::array<Suffix, 16> kSuffixes = {{{"", 0, 0},
                                                {"Ei", 60, 0}}};
 
 std::optional<Suffix> ParseSuffix(std::string_view text) {
-  const auto known = std::find_if(kSuffixes.begin(), kSuffixes.end(),
-                                  [&](const Suffix& suffix) { return suffix.text == text; });
+  const auto known = std::ranges::find(kSuffixes, text, &Suffix::text);
   if (known != kSuffixes.end()) return *known;
   if (text.front() != 'e' && text.front() != 'E') return std::nullopt;
   text.remove_prefix(1);
@@ -71,6 +70,7 @@ absl::uint128 PowerOfTen(int exponent) {
 
 // Returns the quantity times 10^`exponent`, rounded up.
 std::optional<int64_t> ParseScaledQuantity(std::string_view text, int exponent) {
+  if (text.starts_with('+')) text.remove_prefix(1);
   const std::string_view whole = TakeDigits(text);
   std::string_view decimals;
   if (text.starts_with('.')) {
@@ -105,7 +105,6 @@ std::optional<int64_t> ParseScaledQuantity(std::string_view text, int exponent) 
 std::optional<int64_t> ParseQuantity(std::string_view text) { return ParseScaledQuantity(text, 0); }
 
 std::optional<int64_t> ParseMilliQuantity(std::string_view text) {
-  if (text.starts_with('+')) text.remove_prefix(1);
   // This bound also keeps the scaled arithmetic within 128 bits.
   if (ParseQuantity(text).value_or(INT64_MAX) > INT64_MAX / 1000) return std::nullopt;
   return ParseScaledQuantity(text, 3);

@@ -2,8 +2,8 @@
 // DATA/volumes/NAMESPACE/CLAIM. The class is not thread-safe and must be used on one executor.
 //
 // As in Kubernetes, the finalizer kubernetes.io/pvc-protection keeps a deleted claim alive while a Pod uses
-// it. The directory is removed before the claim, so that a new claim with the same name never sees the old
-// data.
+// it. The directory is removed before the claim, so that a new claim with the same name does not see the old
+// data. If the removal fails, the class logs a warning, keeps the claim and retries.
 #pragma once
 
 #include <functional>
@@ -26,9 +26,11 @@ class ClaimDirectories {
   ClaimDirectories(env::Env& env, env::Executor& executor, k8s::Client& client, std::string data_directory,
                    InUse in_use);
 
-  // Watches the claims until Stop(). Call it only once, on `executor`. This object must outlive the
-  // coroutine.
+  // Watches the claims until Stop(). Call it only once, on `executor`. The task starts other coroutines
+  // that refer to this object and may outlast the task, so the caller must stop the executor before it
+  // destroys this object.
   env::Task<void> Run();
+  // Ends Run() and the waits for claims that are in use. It does not wait for a removal in progress.
   void Stop();
 
  private:
@@ -39,7 +41,7 @@ class ClaimDirectories {
   // Removes the directory of a claim that has disappeared. That is necessary for claims of older operators,
   // which have no finalizer.
   env::Task<void> Forget(k8s::ObjectName name);
-  env::Task<void> RemoveDirectory(k8s::ObjectName name);
+  env::Task<Status> RemoveDirectory(k8s::ObjectName name);
   // Waits until no Pod uses the claim. Returns true if Stop() was called in the meantime.
   env::Task<bool> WaitUntilFree(k8s::ObjectName name);
 

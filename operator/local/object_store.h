@@ -34,8 +34,12 @@ class ObjectStore {
   using Text = std::shared_ptr<const std::string>;
   struct Record {
     Text text;
+    // The fields that each field manager applied last, as JSON text. If a manager applied exactly the
+    // object's current status, its entry is `true` instead of a second copy of that status. Read the value
+    // with Applied(), which restores such entries from the object.
     std::string applied;
 
+    // Parses `text`. The result is not cached.
     k8s::Json Object() const;
     // Returns a JSON object that maps each field manager to the fields that it applied last. The key for a
     // manager of the status is "NAME/status". `object` must be the result of Object().
@@ -53,7 +57,7 @@ class ObjectStore {
   using Objects = std::map<k8s::ObjectName, Record>;
 
   // Loads the objects from `directory`. If `directory` is empty, nothing is persisted. Returns the errors of
-  // ObjectLog::Open().
+  // ObjectLog::Open(). `file_system` must outlive the store.
   static StatusOr<std::unique_ptr<ObjectStore>> Open(env::FileSystem& file_system,
                                                      const std::string& directory);
 
@@ -61,14 +65,15 @@ class ObjectStore {
   const Record* Find(const Kind& kind, const k8s::ObjectName& name) const;
   const Objects& All(const Kind& kind) const;
   uint64_t version() const { return version_; }
-  size_t object_count() const { return count_; }
 
   // Stores `object` under the next version, which it writes to metadata.resourceVersion. `applied` has the
-  // form of Record::Applied(). Fails on a disk error, or with kResourceExhausted at kMaxObjects. Nothing
-  // changes on failure.
+  // form of Record::Applied(). Fails on a disk error, or with kResourceExhausted at kMaxObjects or
+  // kMaxLogBytes. Nothing changes on failure.
   Status Put(const Kind& kind, const k8s::ObjectName& name, k8s::Json object, k8s::Json applied);
   // Updates only the ownership of fields. This creates neither a new version nor a watch event.
   Status PutApplied(const Kind& kind, const k8s::ObjectName& name, k8s::Json applied);
+  // Removes the object under the next version. Does nothing if the object does not exist. Fails on a disk
+  // error, and nothing changes then.
   Status Erase(const Kind& kind, const k8s::ObjectName& name);
 
   bool HasUid(const std::string& uid) const { return uids_.contains(uid); }
@@ -76,9 +81,10 @@ class ObjectStore {
   std::vector<Key> DependentsOf(const std::string& uid) const;
 
   // Sets `*change` to the first change after `version`, or to null if there is none yet. Returns false if the
-  // history no longer reaches back to `version`.
+  // history no longer reaches back to `version`. The next Put() or Erase() may invalidate the pointer.
   bool NextChange(uint64_t version, const Change** change) const;
-  // Returns a signal that is set on the next change, or by Close().
+  // Returns a signal that is set on the next change, or by Close(). Check closed() first, because an earlier
+  // Close() does not set the signal.
   std::shared_ptr<env::OneShot<bool>> Wakeup();
   // Marks the store as closed and wakes all watches, which then end.
   void Close();
@@ -92,6 +98,7 @@ class ObjectStore {
   void AddToHistory(Change change);
   Status Log(const std::string& record);
   void RewriteLogIfLong();
+  void RewriteLog();
 
   std::unique_ptr<ObjectLog> log_;
   uint64_t version_ = 1;

@@ -23,7 +23,7 @@ std::string Address() {
   return ChooseLoopbackAddress("/data", kName, [](const std::string&) { return false; });
 }
 
-env::Task<http::HttpResponse> Answer(int status) {
+env::Task<http::HttpResponse> Respond(int status) {
   http::HttpResponse response;
   response.status = status;
   co_return response;
@@ -75,7 +75,7 @@ class PodRunnerTest : public StoreTest {
   // Starts a server that responds to the broker's probes with the HTTP status in `*status`.
   void Serve(int* status) {
     std::vector<http::HttpRoute> routes;
-    routes.push_back({"/readyz", [status] { return Answer(*status); }});
+    routes.push_back({"/readyz", [status] { return Respond(*status); }});
     server_ = http::HttpServer::Listen(host_.env(), {"", 9404}, std::move(routes)).value();
   }
 
@@ -247,6 +247,20 @@ TEST_F(PodRunnerTest, AClaimInUseKeepsItsData) {
   EXPECT_TRUE(node().env().file_system.Exists("/data/volumes/default/claim"));
   ASSERT_TRUE(Do(store().Delete(k8s::kPods, kName, {})).ok());
   world().RunFor(absl::Seconds(2));
+  EXPECT_FALSE(node().env().file_system.Exists("/data/volumes/default/claim"));
+}
+
+TEST_F(PodRunnerTest, KeepsClaimUntilItsDirectoryIsRemoved) {
+  const ObjectName claim{"default", "claim"};
+  AddClaim();
+  world().RunFor(absl::Seconds(2));
+  const int fault = node().disk().AddFault({.pattern = "/data/volumes/*", .op = env::DiskOp::kRemove});
+  ASSERT_TRUE(Do(store().Delete(k8s::kPersistentVolumeClaims, claim, {})).ok());
+  world().RunFor(absl::Seconds(30));
+  EXPECT_TRUE(Do(store().Get(k8s::kPersistentVolumeClaims, claim)).ok());
+  node().disk().RemoveFault(fault);
+  world().RunFor(absl::Seconds(30));
+  EXPECT_TRUE(absl::IsNotFound(Do(store().Get(k8s::kPersistentVolumeClaims, claim)).status()));
   EXPECT_FALSE(node().env().file_system.Exists("/data/volumes/default/claim"));
 }
 

@@ -1,4 +1,9 @@
 add_subdirectory(kafka)
+add_subdirectory(state)
+add_subdirectory(plan)
+add_subdirectory(membership)
+add_subdirectory(config)
+add_subdirectory(status)
 add_subdirectory(topic)
 add_subdirectory(balancing)
 add_subdirectory(rolling)
@@ -6,9 +11,6 @@ add_subdirectory(volumes)
 add_subdirectory(healing)
 add_subdirectory(upgrading)
 add_subdirectory(cluster)
-
-dohle_library(reconcile_topics
-  SRCS topic_controller.cc
-  DEPS reconcile_topic operator_runtime)
-
 add_subdirectory(autoscaling)
+add_subdirectory(scalers)
+add_subdirectory(scraping)

@@ -25,10 +25,17 @@ inline constexpr std::string_view kRevisionAnnotation = "dohle.dev/revision";
 // On Pods: the settings that the Pod was created with (see pod_settings.h).
 inline constexpr std::string_view kPodSettingsAnnotation = "dohle.dev/made-of";
 
-// On claims: the metadata quorum that the data belongs to (see quorum.h).
+// The next four annotations are on claims. They describe the metadata quorum that the data belongs to (see
+// quorum.h).
+//
+// The number of voters in a static quorum, such as "3" for brokers 0 to 2. A dynamic quorum does not set it.
 inline constexpr std::string_view kControllersAnnotation = "dohle.dev/controllers";
+// Kafka's cluster id.
 inline constexpr std::string_view kClusterIdAnnotation = "dohle.dev/cluster-id";
+// The node ids of the initial voters of a dynamic quorum, such as "0,1,2".
 inline constexpr std::string_view kInitialVotersAnnotation = "dohle.dev/founders";
+// The value is "true" once a dynamic quorum has responded to the operator for the first time. A node whose
+// claims are created after that never formats its storage as an initial voter.
 inline constexpr std::string_view kFormedAnnotation = "dohle.dev/formed";
 // On claims: "true" if the brokers lack the controller role, because the Cluster has dedicated controllers.
 inline constexpr std::string_view kDedicatedAnnotation = "dohle.dev/dedicated-controllers";
@@ -65,41 +72,43 @@ inline constexpr std::string_view kPodInfoMountPath = "/etc/dohle-pod";
 inline constexpr std::string_view kDataMountPath = "/var/lib/dohle";
 inline constexpr std::string_view kPropertiesFile = "server.properties";
 
+// Returns true if `id` belongs to a dedicated controller.
+inline bool IsDedicated(int32_t id) { return id >= api::kFirstControllerId; }
+
+// Returns "broker" or "controller", which is the value of kComponentLabel on the objects of node `id`.
+inline std::string_view ComponentOf(int32_t id) {
+  return IsDedicated(id) ? kControllerComponent : kBrokerComponent;
+}
+// Returns the label that carries the ID on the objects of node `id`.
+inline std::string IdLabelOf(int32_t id) {
+  return std::string(IsDedicated(id) ? kControllerIdLabel : kBrokerIdLabel);
+}
+
+// Return the names of the Pod and of a claim of a broker or dedicated controller.
 inline std::string PodName(std::string_view cluster, int32_t id) {
-  return fmt::format("{}-broker-{}", cluster, id);
+  return fmt::format("{}-{}-{}", cluster, ComponentOf(id), id);
 }
 inline std::string ClaimName(std::string_view volume, std::string_view cluster, int32_t id) {
-  return fmt::format("{}-{}-{}", volume, cluster, id);
+  return fmt::format("{}-{}{}-{}", volume, cluster, IsDedicated(id) ? "-controller" : "", id);
 }
 inline std::string HeadlessServiceName(std::string_view cluster) {
   return fmt::format("{}-brokers", cluster);
 }
-// The next functions name the objects of dedicated controllers. A controller's only volume has the same name
-// as a broker's default volume.
-inline std::string ControllerPodName(std::string_view cluster, int32_t id) {
-  return fmt::format("{}-controller-{}", cluster, id);
-}
-inline std::string ControllerClaimName(std::string_view cluster, int32_t id) {
-  return fmt::format("{}-{}-controller-{}", kControllerVolume, cluster, id);
-}
 inline std::string ControllerServiceName(std::string_view cluster) {
   return fmt::format("{}-controllers", cluster);
 }
-// The brokers' budget is named after the Cluster. The dot prevents a collision with the budget of another
-// Cluster, because no Cluster's name contains a dot.
+// Returns the name of the dedicated controllers' PodDisruptionBudget. The dot prevents a collision with the
+// brokers' budget of another Cluster. That budget is named after its Cluster, whose name contains no dot.
 inline std::string ControllerBudgetName(std::string_view cluster) {
   return fmt::format("{}.controllers", cluster);
 }
-// Returns true if `id` belongs to a dedicated controller.
-inline bool IsDedicated(int32_t id) { return id >= api::kFirstControllerId; }
-// Returns the name of the Pod of a broker or a dedicated controller.
-inline std::string NodePodName(std::string_view cluster, int32_t id) {
-  return IsDedicated(id) ? ControllerPodName(cluster, id) : PodName(cluster, id);
+// Returns the name of the headless Service that gives node `id` its DNS name.
+inline std::string SubdomainOf(std::string_view cluster, int32_t id) {
+  return IsDedicated(id) ? ControllerServiceName(cluster) : HeadlessServiceName(cluster);
 }
 // Returns the DNS name of a Pod in its headless Service.
 inline std::string PodHost(std::string_view cluster, std::string_view ns, int32_t id) {
-  return fmt::format("{}.{}.{}.svc", NodePodName(cluster, id),
-                     IsDedicated(id) ? ControllerServiceName(cluster) : HeadlessServiceName(cluster), ns);
+  return fmt::format("{}.{}.{}.svc", PodName(cluster, id), SubdomainOf(cluster, id), ns);
 }
 // Returns the name of the bootstrap Service that all internal listeners share.
 inline std::string BootstrapServiceName(std::string_view cluster) {
@@ -112,7 +121,11 @@ inline std::string ExternalBootstrapName(std::string_view cluster, std::string_v
 inline std::string ExternalBrokerName(std::string_view cluster, std::string_view listener, int32_t id) {
   return fmt::format("{}-{}-{}", cluster, listener, id);
 }
+// Returns the name of the ConfigMap that shows users the current server.properties. New Pods do not mount it.
+// They mount an immutable copy (see PropertiesMapName() in pod_parts.h).
 inline std::string ConfigMapName(std::string_view cluster) { return fmt::format("{}-config", cluster); }
+// Returns the name of the ConfigMap that records which volumes the operator has wiped.
+inline std::string WipeHistoryName(std::string_view cluster) { return fmt::format("{}-healing", cluster); }
 inline std::string ServiceAccountName(std::string_view cluster) { return fmt::format("{}-broker", cluster); }
 inline std::string DisruptionBudgetName(std::string_view cluster) { return std::string(cluster); }
 

@@ -1,5 +1,5 @@
-// The parts that the Pods of brokers and of dedicated controllers have in common. The functions are pure and
-// may be called on any thread.
+// The parts of a Pod that do not depend on its node's role. The functions are pure and may be called on any
+// thread.
 #pragma once
 
 #include <string>
@@ -16,12 +16,15 @@ k8s::Json FromField(std::string_view name, std::string_view path);
 std::string ImageOf(const ClusterContext& subject);
 // Adds the liveness, readiness and startup probes to `container`. They use its port "metrics".
 void AddProbes(const api::ClusterSpec& spec, k8s::Json& container);
+// Returns the securityContext of a container. It drops all capabilities, forbids privilege escalation, and
+// makes the root file system read-only.
 k8s::Json ContainerSecurity();
 // Returns a Pod spec without containers and volumes. The Pod gets the host name `name` in the headless
 // Service `service`.
 k8s::Json BasePodSpec(const ClusterContext& subject, const std::string& name, const std::string& service);
 // Adds the affinity, the tolerations and the other scheduling fields to the Pod spec `pod`. By default, a Pod
-// prefers nodes that run no other Pod of the same `component`.
+// prefers nodes that run no other Pod of the same `component`, and those Pods are spread over the racks or
+// zones. The function also adds imagePullSecrets.
 void AddScheduling(const ClusterContext& subject, std::string_view component, k8s::Json& pod);
 // Returns the name of the ConfigMap with the server.properties for new Pods. Each version of the file has its
 // own ConfigMap, for three reasons. A restarted container sees the file that its Pod was created with. A bad
@@ -33,7 +36,8 @@ k8s::Json ConfigVolume(const ClusterContext& subject);
 // Returns the name of the ConfigMap in the volume "config" of an existing Pod, or an empty string.
 std::string PropertiesMapOf(const k8s::Json& pod);
 // Sets the spec of `pod`. Also adds the user's labels and annotations, the revision, and the settings record
-// `pod_settings`.
+// `pod_settings`. The revision is a digest of `spec`, server.properties and the annotation that requests a
+// rolling restart. Any annotations that `pod` already has are discarded.
 void CompletePod(const ClusterContext& subject, k8s::Json spec, const k8s::Json& pod_settings,
                  k8s::Json* pod);
 
@@ -43,7 +47,7 @@ std::string Digest(std::string_view text);
 
 // Adds an annotation with a digest of `object`, so that the operator notices when a field is removed from the
 // desired object. A comparison alone would miss that. It ignores extra fields in the stored object, because
-// other controllers may have added them.
+// other controllers may have added them. The digest does not cover fields that are set after this call.
 void AddDesiredStateDigest(k8s::Json* object);
 
 }  // namespace dohle::resources

@@ -2,7 +2,7 @@
 // and may be called on any thread.
 //
 // A new Cluster has a dynamic quorum (KIP-853). Every broker also has the controller role. Some brokers are
-// voters, as chosen by reconcile/cluster/voters.h, and the others are observers.
+// voters, as chosen by reconcile/membership/voters.h, and the others are observers.
 //
 // The initial voters ("founders") are fixed when the first claims are created, and the nodes with those
 // claims format their storage as voters. Once the quorum has responded, the claims record that it is formed.
@@ -36,11 +36,13 @@ namespace dohle::resources {
 struct Quorum {
   int32_t controllers = 0;  // In a static quorum, brokers 0 to controllers - 1 vote. Otherwise 0.
   std::string cluster_id;   // Kafka's cluster id. Empty if a standalone broker chooses it.
-  std::vector<int32_t>
-      initial_voters;      // The sorted ids of the initial voters. Empty unless the quorum is dynamic.
+  // The sorted ids of the initial voters. Empty unless the quorum is dynamic.
+  std::vector<int32_t> initial_voters;
   bool formed = false;     // True once the dynamic quorum has responded.
   bool dedicated = false;  // True if the brokers have no controller role.
-  bool dedicated_recorded = false;  // True if the claims record `dedicated` even when it is false.
+  // True if the claims carry kDedicatedAnnotation, with either value. If `dedicated` is false,
+  // QuorumAnnotations() then sets that annotation to "false" instead of omitting it.
+  bool dedicated_recorded = false;
 
   bool dynamic() const { return !initial_voters.empty(); }
   bool standalone() const { return controllers == 0 && !dynamic(); }
@@ -56,7 +58,8 @@ struct Quorum {
 int32_t DefaultVoterCount(int32_t brokers);
 
 // Returns the dynamic quorum of a new Cluster. Its initial voters are `voters` consecutive node ids that
-// start at `first`. The cluster id is derived from the Cluster's uid.
+// start at `first`. The cluster id is derived from the Cluster's uid. If `first` is the id of a dedicated
+// controller, the result has `dedicated` set.
 Quorum NewQuorum(const std::string& cluster_uid, int32_t voters, int32_t first = 0);
 
 // Reads the quorum from the annotations of a claim. Returns nothing if they are missing or invalid.
@@ -69,7 +72,7 @@ k8s::Json QuorumAnnotations(const Quorum& quorum);
 std::string InitialVoterDirectoryId(const std::string& cluster_id, int32_t id);
 
 // Convert between node ids and a text such as "0,2,5". ParseIds() skips entries that are not valid ids of
-// brokers or dedicated controllers.
+// brokers (below api::kMaxBrokers) or dedicated controllers.
 std::vector<int32_t> ParseIds(std::string_view text);
 std::string IdsText(const std::vector<int32_t>& ids);
 

@@ -1,7 +1,7 @@
 // Tests the Cluster autoscaler against an in-memory API server, in simulated time. Each broker is only a
 // metrics endpoint, and one fake server answers all Kafka requests.
 
-#include "operator/reconcile/autoscaling/broker_scaler.h"
+#include "operator/reconcile/scalers/broker_scaler.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -22,7 +22,7 @@
 #include "lib/kafka/messages/list_partition_reassignments_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
-#include "operator/reconcile/cluster/testing/test_objects.h"
+#include "operator/reconcile/membership/testing/test_objects.h"
 #include "operator/resources/names.h"
 #include "tests/operator/api_fixture.h"
 

@@ -1,8 +1,11 @@
 // Decides whether a setting takes effect, and what happens to the records when a stored setting is invalid.
 //
-// The metadata can hold invalid values, because another version of Dohle or of Apache Kafka may have accepted
-// them, and because a controller does not validate broker settings. The functions are pure and may be called
-// on any thread.
+// The metadata can hold invalid values for two reasons. Another version of Dohle or of Apache Kafka may have
+// accepted them. Also, the values of broker settings are validated only by the broker that receives the
+// request. The active controller checks the number and the total size of those settings, but not their
+// values.
+//
+// The functions are pure and may be called on any thread.
 #pragma once
 
 #include <optional>
@@ -14,14 +17,14 @@
 namespace dohle::server {
 
 // Returns a sentence for the log if `name` is a known broker key that has no effect in server.properties.
-std::optional<std::string> WhyStaticSettingIsIgnored(std::string_view name);
+std::optional<std::string> IgnoredStaticSettingReason(std::string_view name);
 
 // Returns a sentence for the log if the key `name` has no effect when it is stored in the metadata.
-std::optional<std::string> WhyStoredSettingIsIgnored(ConfigResource resource, std::string_view name);
+std::optional<std::string> IgnoredStoredSettingReason(ConfigResource resource, std::string_view name);
 
 // Returns the reason if a stored value cannot be used. Unknown keys are ignored, but they are not invalid.
-std::optional<std::string> WhyStoredSettingIsInvalid(ConfigResource resource, std::string_view name,
-                                                     std::string_view value);
+std::optional<std::string> StoredSettingError(ConfigResource resource, std::string_view name,
+                                              std::string_view value);
 
 // Returns whether the topic or broker key `name` decides when records are deleted or compacted.
 bool IsRetentionKey(ConfigResource resource, std::string_view name);

@@ -6,13 +6,14 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "broker/server/close_reason.h"
 #include "broker/server/metrics/catalogue.h"
+#include "broker/server/metrics/close_reason.h"
 
 namespace dohle::server {
 
@@ -69,6 +70,12 @@ struct ListenerMetrics {
   void CountClose(CloseReason reason) const { closed_by_reason[static_cast<size_t>(reason)].Increment(); }
 };
 
+// The numbers of Fetch requests in a long poll and of Produce requests that wait for replication.
+struct WaitingRequests {
+  std::atomic<int64_t> fetches{0};
+  std::atomic<int64_t> produces{0};
+};
+
 struct ServerMetrics {
   // `registry` must outlive this object.
   explicit ServerMetrics(metrics::Registry& registry);
@@ -99,9 +106,11 @@ struct ServerMetrics {
   metrics::Counter unclean_leader_elections;
   metrics::Counter elections_from_eligible_leader_replicas;
   metrics::Counter fetch_session_evictions;
+  // These three counters count the requests that timed out in a long poll or in a wait for replication.
   metrics::Counter expired_consumer_fetches;
   metrics::Counter expired_follower_fetches;
   metrics::Counter expired_produces;
+  // The following five counters exist because Apache Kafka has them. Dohle never increments them.
   metrics::Counter expired_connections_killed;
   metrics::Counter raft_incoming_bytes;
   metrics::Counter raft_outgoing_bytes;

@@ -35,7 +35,11 @@ enum class DiskFaultKind {
 };
 
 // A rule that makes operations fail. `pattern` must match the whole path, and '*' matches any sequence of
-// characters.
+// characters, including '/'. A rename is matched by its source path. An open file is matched by the path with
+// which it was opened, even after a rename.
+//
+// With DiskOp::kAny, a fault also makes reads fail, unless its kind is kReadOnly or kMisdirected.
+// DiskOp::kRead includes ModifiedTimeMs() and Space(). No fault affects Exists() or File::Size().
 struct DiskFault {
   std::string pattern = "*";
   DiskOp op = DiskOp::kAny;
@@ -50,6 +54,8 @@ class SimDisk {
   ~SimDisk();
 
   // --- Methods for tests
+  // Sets the size of the disk. A write that does not fit fails with kResourceExhausted, and may leave part of
+  // its data in the file.
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
   uint64_t used_bytes() const { return *used_; }
   // Sets the probability that ReadAtIfCached() misses the page cache.
@@ -66,15 +72,20 @@ class SimDisk {
   void LoseUnsynced();
   // Makes all previous writes durable.
   void SyncAll();
-  // Replaces the disk with an empty one and removes all faults. The node must be down.
+  // Replaces the disk with an empty one of the default capacity, and removes all faults. The node must be
+  // down.
   void Replace();
 
   // --- Methods for SimFileSystem
   // Returns the error that an installed fault causes for `op`, or OK. `writes` states whether the operation
-  // fails on a read-only file system.
+  // fails on a read-only file system. The matching faults are tried in the order of their installation, until
+  // one of them fails the operation. The call counts towards the `skip` and `times` of each fault that was
+  // tried. The methods below do not call Check(), so the caller must do that first.
   Status Check(DiskOp op, const std::string& path, bool writes);
-  // Returns whether this write to `path` should be misdirected.
+  // Returns whether this write to `path` should be misdirected, and counts the write towards the first
+  // matching fault. Write() already calls this method.
   bool Misdirects(const std::string& path);
+  // Decides randomly whether a read misses the page cache.
   bool ReadIsCold();
   StatusOr<std::shared_ptr<SimInode>> Find(const std::string& path);
   StatusOr<std::shared_ptr<SimInode>> Open(const std::string& path, OpenMode mode, int64_t now_ms);
@@ -93,6 +104,7 @@ class SimDisk {
   StatusOr<Place> Locate(const std::string& path);
   std::shared_ptr<SimInode> NewInode(bool is_directory, int64_t now_ms);
   std::vector<std::shared_ptr<SimInode>> AllInodes();
+  // Counts an operation that matches `fault`, and returns whether the operation should fail.
   static bool Takes(DiskFault& fault);
   void WriteMisdirected(std::string_view data);
 

@@ -1,5 +1,6 @@
-// SimFileSystem gives one incarnation of a simulated node access to its disk. After the node crashes, every
-// operation fails with kFailedPrecondition and has no effect, including operations on open files.
+// SimFileSystem gives one incarnation of a simulated node access to its disk. After the node crashes,
+// Exists() returns false. Every other operation then fails with kFailedPrecondition and has no effect,
+// including operations on open files.
 #pragma once
 
 #include <set>
@@ -33,6 +34,7 @@ class SimFileSystem : public FileSystem {
   Status Rename(const std::string& from, const std::string& to) override;
   Status Remove(const std::string& path) override;
   Status RemoveRecursively(const std::string& path) override;
+  // The simulation has no permissions, so the file stays writable.
   Status MakeReadOnly(const std::string& path) override;
   Status SyncDirectory(const std::string& path) override;
   StatusOr<std::unique_ptr<FileSystemSyncer>> OpenSyncer(const std::string& path) override;

@@ -30,7 +30,8 @@ class SimScheduler {
   void Remove(SimExecutor* executor);
 
   // Runs one piece of work, and first advances the time if none is ready. Returns false if no work is due by
-  // `limit`.
+  // `limit`. The time does not advance in that case. Aborts after 20 million steps at the same time, because
+  // that indicates a busy loop.
   bool Step(MonotonicTime limit);
   // Runs all work that is due by `limit`, and then advances the time to `limit`.
   void RunUntil(MonotonicTime limit);
@@ -41,12 +42,14 @@ class SimScheduler {
   // Returns a hash of the scheduling decisions so far and of their times.
   uint64_t trace() const { return trace_; }
   Xoshiro& random() { return random_; }
+  // Discards the work that After() has scheduled. The work of the executors is kept.
   void Clear() { events_.Clear(); }
 
  private:
   // Returns the time of the next piece of work, and stores the executors that are ready at that time in
   // `ready_`.
   MonotonicTime FindReady();
+  // Mixes `word` into the hash that trace() returns.
   void Note(uint64_t word);
 
   Xoshiro random_;

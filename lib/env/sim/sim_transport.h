@@ -20,12 +20,15 @@ class SimTransport : public Transport {
   SimTransport(SimNetwork& network, std::string host);
   ~SimTransport() override;
 
-  // Stops all traffic of this incarnation, and ends its connections as `crash_kind` specifies.
+  // Stops all traffic of this incarnation, and ends its connections as `crash_kind` specifies. Its ports stay
+  // bound until the caller marks the host as down with SimNetwork::SetHostUp().
   void Kill(CrashKind crash_kind);
 
   // Accepted connections are assigned to `executors` round-robin.
   StatusOr<std::unique_ptr<Listener>> Listen(const Endpoint& endpoint, std::span<Executor* const> executors,
                                              AcceptHandler handler) override;
+  // Returns kUnavailable if the host is unknown or refuses the connection, and kDeadlineExceeded if the host
+  // has no power or the route stays cut.
   Task<StatusOr<std::unique_ptr<Connection>>> Connect(Executor& executor, Endpoint endpoint,
                                                       absl::Duration timeout) override;
 

@@ -37,12 +37,13 @@ StatusOr<std::vector<env::Endpoint>> ParseBootstrapServers(std::string_view text
 
 struct ClusterClientOptions {
   ConnectionOptions connection;
-  // The maximum number of requests in flight on one connection. Further requests wait.
+  // The maximum number of requests in flight on one connection. Further requests wait, and the request
+  // timeout does not include that wait.
   size_t max_in_flight = 5;
   // The initial and the maximum backoff between connection attempts.
   absl::Duration initial_backoff = absl::Milliseconds(100);
   absl::Duration max_backoff = absl::Seconds(5);
-  absl::Duration metadata_max_age = absl::Minutes(1);  // How long the list of brokers is cached.
+  absl::Duration metadata_max_age = absl::Minutes(1);  // The list of brokers is cached for this long.
 };
 
 // Selects the broker that receives a request.
@@ -53,7 +54,10 @@ struct Route {
   // Prefers the broker that the metadata names as the controller, and falls back to any other broker. With
   // KRaft, every broker forwards such requests to the active controller.
   static Route Controller() { return {.kind = Kind::kController}; }
+  // Selects only this broker. The call fails with kUnavailable if the refreshed metadata does not list it.
   static Route Broker(NodeId id) { return {.kind = Kind::kBroker, .broker = id}; }
+  // Selects the group's coordinator, which is cached. Call() does not notice that the coordinator has moved,
+  // so the caller must use ForgetCoordinator().
   static Route Coordinator(std::string group) {
     return {.kind = Kind::kCoordinator, .broker = kNoNode, .group = std::move(group)};
   }
@@ -86,7 +90,8 @@ class ClusterClient {
   //   kUnavailable, kDeadlineExceeded  No broker was reachable, or the request's outcome is unknown.
   //   kUnimplemented                   The broker supports none of `versions`.
   //   kCancelled                       Close() was called before this call.
-  //   kInvalidArgument                 The response is malformed.
+  //   kInvalidArgument                 The request cannot be encoded, or the response is malformed.
+  // The method also returns the Kafka error of a failed coordinator lookup, as kafka_status.h describes.
   template <typename Response, typename Request>
   env::Task<StatusOr<DecodedResponse<Response>>> Call(Route route, Request request, VersionRange versions) {
     return AwaitResponse<Response>(CallRaw(std::move(route), AnyRequest(std::move(request)), versions));

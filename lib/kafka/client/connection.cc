@@ -1,6 +1,7 @@
 #include "lib/kafka/client/connection.h"
 
 #include <array>
+#include <cstdint>
 #include <map>
 #include <optional>
 
@@ -60,7 +61,9 @@ bool BrokerConnection::closed() const { return !state_->failure.ok(); }
 
 StatusOr<BrokerConnection::Frame> BrokerConnection::Prepare(const AnyRequest& request, int16_t version) {
   Frame frame;
-  frame.correlation_id = state_->next_correlation_id++;
+  frame.correlation_id = state_->next_correlation_id;
+  // The ID wraps to 0, as it does in Apache Kafka's client.
+  state_->next_correlation_id = frame.correlation_id == INT32_MAX ? 0 : frame.correlation_id + 1;
   RequestHeader header;
   header.request_api_key = static_cast<int16_t>(request.key());
   header.request_api_version = version;
@@ -86,11 +89,11 @@ env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, i
   if (!prepared.ok()) co_return prepared.status();
   const std::shared_ptr<State> state = state_;
   if (!state->failure.ok()) co_return state->failure;
-  auto answered = std::make_shared<env::OneShot<State::Received>>();
-  state->waiting.emplace(prepared->correlation_id, answered);
+  auto pending = std::make_shared<env::OneShot<State::Received>>();
+  state->waiting.emplace(prepared->correlation_id, pending);
   Status sent = Send(std::move(prepared->bytes));
   if (!sent.ok()) co_return sent;
-  std::optional<State::Received> received = co_await answered->WaitFor(state->options.request_timeout);
+  std::optional<State::Received> received = co_await pending->WaitFor(state->options.request_timeout);
   if (!received) {
     Status late = MakeStatus(StatusCode::kDeadlineExceeded, "{} did not respond in time",
                              env::ToString(state->stream->peer()));

@@ -1,7 +1,6 @@
 // The in-memory model of a schema file, and its parser. lib/kafka/schema/README.md describes the syntax.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,7 +8,8 @@
 
 namespace dohle::kafka::generator {
 
-// An inclusive range of versions. It is empty if min > max.
+// An inclusive range of versions. It is empty if min > max. An open range such as "3+" ends at the highest
+// version of the enclosing element.
 struct Range {
   int min = 0;
   int max = -1;
@@ -44,10 +44,7 @@ struct Field {
   Range nullable;                            // The versions in which it may be null.
   std::optional<int> tag;                    // Set for a tagged field (KIP-482).
   std::optional<std::string> default_value;  // The default as it is written in the schema.
-  bool map_key = false;
-  bool ignorable = false;
-  bool inflexible = false;  // If true, the length is not compact even in flexible versions.
-  std::string entity;       // The kind of entity that the value names, such as topic_name or broker_id.
+  bool inflexible = false;                   // If true, the length is not compact even in flexible versions.
 
   bool can_be_null() const { return !nullable.empty(); }
   bool defaults_to_null() const { return default_value == "null"; }
@@ -60,23 +57,25 @@ struct Struct {
 };
 
 struct Message {
-  std::string file;
-  std::string comment;
-  std::string kind;  // For example, "request", "response", "header" or "metadata_record".
-  std::optional<int> key;
+  std::string file;        // The path of the schema, for error messages.
+  std::string comment;     // The schema's first comment line, which is copied to the generated header.
+  std::string kind;        // For example, "request", "response", "header" or "metadata_record".
+  std::optional<int> key;  // The API key of a request or response, or the type of a record.
   std::string name;
-  Range versions;  // Empty for an API that was removed.
-  bool latest_unstable = false;
-  Range flexible;  // Empty if no version is flexible.
-  std::vector<std::string> listeners;
-  Struct body;                  // The top-level fields of the message.
-  std::vector<Struct> structs;  // The nested structs. Each one precedes the structs that use it.
+  Range versions;                      // Empty for an API that was removed.
+  bool latest_unstable = false;        // True if the highest version has not been released yet.
+  Range flexible;                      // Empty if no version is flexible.
+  std::vector<std::string> listeners;  // The listeners that accept a request: "broker" or "controller".
+  Struct body;                         // The top-level fields of the message.
+  std::vector<Struct> structs;         // The nested structs. Each one precedes the structs that use it.
 
+  // Returns the nested struct with this name. Prints an error and exits the process if there is none.
   const Struct& FindStruct(std::string_view struct_name) const;
 };
 
-// Parses a schema. On a syntax error, prints the file, the line and a message, and exits the process. That is
-// acceptable because only the build runs the generator.
+// Parses the schema `text`. `file` is used only in error messages. For a removed API, the parser stops at
+// "versions none", so the message has no fields. On a syntax error, prints the file, the line and a message,
+// and exits the process. That is acceptable because only the build runs the generator.
 Message ParseSchema(const std::string& file, const std::string& text);
 
 }  // namespace dohle::kafka::generator

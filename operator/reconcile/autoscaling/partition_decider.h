@@ -31,6 +31,8 @@ struct PartitionLimits {
   int32_t max_partitions = 1;   // The maximum number of partitions.
   double bytes_per_second = 0;  // The target produce rate of each partition.
   double lag_seconds = 0;       // The target consumer lag.
+  // With kStrict, the topic grows only if it is known never to have had a record, because adding partitions
+  // changes the partition of a key.
   api::KeyOrder key_order = api::KeyOrder::kStrict;
 };
 PartitionLimits LimitsOf(const api::TopicAutoscaling& autoscaling);
@@ -54,8 +56,8 @@ struct PartitionObservation {
   // The produce rate since the previous observation, or nullopt if unknown.
   std::optional<double> bytes_in_per_second;
   std::optional<bool> has_records;  // True if the topic has ever had a record, or nullopt if unknown.
-  int32_t max_partitions_that_fit =
-      INT32_MAX;  // The most partitions that the brokers can hold for this topic.
+  // The largest number of partitions that the brokers can hold for this topic.
+  int32_t max_partitions_that_fit = INT32_MAX;
   // The consumer groups, or nullopt if there is no new measurement. Lag is measured only every few seconds.
   std::optional<std::vector<GroupLag>> groups;
 };
@@ -79,7 +81,9 @@ inline constexpr std::string_view kUneven = "FewPartitionsBehind";
 
 struct PartitionDecision {
   bool grow = false;
-  int32_t wanted = 0;  // The number of partitions that the load requires. It is at least the current number.
+  // The number of partitions that the load requires. It is never below the current number. If `grow` is
+  // true, it is within the limits.
+  int32_t wanted = 0;
   std::string reason;
   std::string note;  // A sentence that explains the decision with the measured figures.
 };
@@ -102,11 +106,13 @@ struct PartitionScalingState {
   };
   std::map<std::string, Group> groups;
   std::optional<PartitionDecision> lag;  // The result of the last complete evaluation window.
-  int64_t lag_ms = 0;
+  int64_t lag_ms = 0;                    // The time when that window ended.
+  int32_t lag_partitions = 0;            // The number of partitions at that time.
 };
 
 // Returns the decision for the observation `observed` and updates `state`. Call it for every observation, in
-// chronological order.
+// chronological order. A decision to grow is returned only once, so the caller must remember it until the
+// partitions exist. For the next 10 seconds, the result is kWithinTargets.
 PartitionDecision DecidePartitions(const PartitionLimits& limits, const PartitionObservation& observed,
                                    PartitionScalingState& state);
 

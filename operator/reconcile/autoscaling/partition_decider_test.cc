@@ -250,8 +250,8 @@ class LagTest : public testing::Test {
     limits_.lag_seconds = 30;
     limits_.key_order = api::KeyOrder::kRelaxed;
   }
-  // Simulates two minutes in which each partition receives `produce_rate` records per second, of which the group
-  // consumes `consume_rate`.
+  // Simulates two minutes in which each partition receives `produce_rate` records per second, of which the
+  // group consumes `consume_rate`.
   PartitionDecision Run(int32_t partitions, std::optional<int> members, int64_t produce_rate,
                         int64_t consume_rate) {
     PartitionDecision last;
@@ -343,6 +343,18 @@ TEST_F(LagTest, DoesNotGrowWhenLagIsWithinTarget) {
   const PartitionDecision decision = Run(4, 4, 1000, 1000);
   EXPECT_FALSE(decision.grow);
   EXPECT_EQ(decision.reason, partition_reason::kWithinTargets);
+}
+
+TEST_F(LagTest, DiscardsTheLagDecisionAfterTheTopicHasGrown) {
+  limits_.key_order = api::KeyOrder::kStrict;
+  ASSERT_EQ(Run(4, 4, 1000, 600).reason, partition_reason::kKeyOrder);
+  limits_.key_order = api::KeyOrder::kRelaxed;
+  PartitionObservation observed;
+  observed.time_ms = now_ms_ + 1000;
+  observed.partitions = 16;
+  const PartitionDecision decision = DecidePartitions(limits_, observed, state_);
+  EXPECT_FALSE(decision.grow);
+  EXPECT_EQ(decision.wanted, 16);
 }
 
 }  // namespace

@@ -1,9 +1,9 @@
 // Remembers the replicas that the current balance operation has copied. The planner runs again and again
 // while loads change and replicas lag, and this history keeps it from moving a replica twice just to even out
-// load. The history is cleared when nothing has been copied for an hour.
+// load. The history is cleared when no copy has been started or seen in progress for an hour.
 //
-// The state is only in memory, so a replica may move once more after a restart of the operator. BalanceHistory
-// is not thread-safe.
+// The state is only in memory, so a replica may move once more after a restart of the operator.
+// BalanceHistory is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,8 @@ class BalanceHistory {
   // Records the copies in progress. A change of the desired or drained brokers starts a new balance
   // operation. `now_ms` may come from any monotonic clock.
   void Observe(const Topology& topology, const BalanceGoals& goals, int64_t now_ms);
-  // Records the copies that are about to start, because they may finish before the next observation.
+  // Records the copies that are about to start, because they may finish before the next observation. They
+  // count as started at the time of the last call to Observe().
   void RecordStarted(const Topology& topology, const ReassignPartitions& moves);
   // Keeps the moves of the latest plan for BalanceGoals::pending, until the set of brokers changes.
   void set_pending(PendingMoves pending) { pending_ = std::move(pending); }
@@ -43,7 +44,6 @@ class BalanceHistory {
   PendingMoves pending_;
   int64_t seen_ms_ = 0;    // The time of the last call to Observe().
   int64_t active_ms_ = 0;  // The time when a copy was last started or seen.
-  int64_t copied_ms_ = 0;  // The time when a copy was last observed in progress.
 };
 
 }  // namespace dohle::reconcile

@@ -4,9 +4,13 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
+#include "absl/container/flat_hash_set.h"
+#include "lib/base/check.h"
 #include "operator/reconcile/balancing/hard_goals.h"
 #include "operator/reconcile/balancing/leader_spread.h"
+#include "operator/reconcile/balancing/leadership.h"
 #include "operator/reconcile/balancing/load_bands.h"
 #include "operator/reconcile/balancing/load_goals.h"
 #include "operator/reconcile/balancing/placement.h"
@@ -21,6 +25,14 @@ bool SameSet(const Replicas& a, const Replicas& b) {
   return a.size() == b.size() && std::all_of(a.begin(), a.end(), [&](NodeId id) { return Has(b, id); });
 }
 
+size_t CountBrokers(const Topology& topology) {
+  absl::flat_hash_set<NodeId> ids;
+  for (const BrokerInfo& broker : topology.brokers) ids.insert(broker.id);
+  for (const PartitionInfo& info : topology.partitions)
+    ids.insert(info.replicas.begin(), info.replicas.end());
+  return ids.size();
+}
+
 // Returns why loads cannot be compared at the moment, or "". Replicas that were moved while a broker is away
 // would be moved again when it is back.
 std::string LoadWaitReason(const Topology& topology, const Placement& placement) {
@@ -33,6 +45,10 @@ std::string LoadWaitReason(const Topology& topology, const Placement& placement)
     if (broker.cordoned)
       return fmt::format("balancing waits because broker {} accepts no new replicas", broker.id.value());
   }
+  // Every load goal assumes that each partition has a preferred leader.
+  if (std::ranges::any_of(placement.partitions(),
+                          [](const PlacedPartition& p) { return p.assignment.empty(); }))
+    return "balancing waits until the brokers report the replicas of all partitions";
   // The partitions of a broker that did not answer DescribeLogDirs would seem to be empty.
   const auto has_sizes = [](const BrokerInfo& broker) { return !broker.log_dirs.empty(); };
   if (std::none_of(topology.brokers.begin(), topology.brokers.end(), has_sizes)) return "";
@@ -63,7 +79,7 @@ void BalanceLoad(const BalanceGoals& goals, Placement& placement) {
 
 // Balances the loads if that is possible now. Otherwise returns why it has to wait.
 std::string BalanceLoadOrWait(const Topology& topology, const BalanceGoals& goals, Placement& placement) {
-  if (!goals.load || goals.only_factors || placement.usable().empty()) return "";
+  if (!goals.load || goals.only_factors || goals.temporary_drain || placement.usable().empty()) return "";
   std::string wait_reason = LoadWaitReason(topology, placement);
   if (!wait_reason.empty() || !AllReplicasOnUsableBrokers(placement)) return wait_reason;
   if (!topology.traffic_pending) {
@@ -115,6 +131,10 @@ class Differences {
 
   void FillPlan(BalancePlan& plan) const {
     for (uint32_t p = 0; p < topology_.partitions.size(); ++p) {
+      // The replicas and the reassignments come from separate requests. If the replicas do not include the
+      // new ones, the placement lacks them too, and a move would lower the replication factor.
+      const PartitionInfo& info = topology_.partitions[p];
+      if (std::ranges::any_of(info.adding, [&](NodeId id) { return !Has(info.replicas, id); })) continue;
       BalanceMove move = MoveOf(p);
       if (move.from == move.to) {
         if (WantsElection(p)) plan.elect.push_back(p);
@@ -161,6 +181,29 @@ class Differences {
   const Placement& placement_;
 };
 
+bool HasDuplicate(const Replicas& replicas) {
+  return std::ranges::any_of(replicas, [&](NodeId id) { return std::ranges::count(replicas, id) > 1; });
+}
+
+// Verifies what every goal must preserve, whatever the topology reports.
+void CheckMove(const Topology& topology, const BalanceGoals& goals, const Placement& placement,
+               const BalanceMove& move) {
+  const PartitionInfo& info = topology.partitions[move.partition];
+  DOHLE_CHECK(!move.to.empty());
+  DOHLE_CHECK(!move.cancels || move.bytes == 0);
+  DOHLE_CHECK(!goals.temporary_drain || move.reason == MoveReason::kDrain);
+  DOHLE_CHECK(!HasDuplicate(move.to) || HasDuplicate(move.from));
+  DOHLE_CHECK(move.to.size() == move.from.size() ||
+              goals.replication_factors.contains(topology.topics[info.topic].name));
+  for (const NodeId id : move.to) {
+    if (Has(move.from, id)) continue;
+    const PlacedBroker& broker = placement.brokers()[placement.IndexOf(id)];
+    DOHLE_CHECK(broker.usable && !broker.down && !broker.cordoned && !Has(goals.drained, id));
+    // A new replica needs a leader to copy from.
+    DOHLE_CHECK(info.leader != kNoNode || Has(info.replicas, id));
+  }
+}
+
 }  // namespace
 
 std::string_view Name(MoveReason reason) {
@@ -176,6 +219,10 @@ std::string_view Name(Load load) {
 }
 
 BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals) {
+  if (CountBrokers(topology) > Placement::kMaxBrokers) {
+    return {.blocks = {{goals.drained.empty() ? MoveReason::kReplicationFactor : MoveReason::kDrain,
+                        "the cluster reports too many brokers to plan moves; unregister the unused ones"}}};
+  }
   Placement placement(topology, goals);
   BalancePlan plan;
   plan.before = placement.Spreads();
@@ -191,6 +238,8 @@ BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals)
   }
   plan.after = placement.Spreads();
   Differences(topology, placement).FillPlan(plan);
+  if (goals.temporary_drain) plan.elect.clear();
+  for (const BalanceMove& move : plan.moves) CheckMove(topology, goals, placement, move);
   return plan;
 }
 

@@ -14,7 +14,7 @@
 #include "lib/env/task.h"
 #include "lib/env/transport.h"
 #include "lib/http/http_client.h"
-#include "operator/reconcile/cluster/pod_state.h"
+#include "operator/reconcile/state/pod_state.h"
 
 namespace dohle::reconcile {
 
@@ -22,7 +22,7 @@ namespace dohle::reconcile {
 // version. After an error, the query is repeated later.
 using VersionFetcher = std::function<env::Task<StatusOr<std::string>>(std::string pod_ip)>;
 
-// Returns an VersionFetcher that uses HTTP. Both arguments must outlive the result.
+// Returns a VersionFetcher that uses HTTP. Both arguments must outlive the result.
 VersionFetcher MakeHttpVersionFetcher(env::Transport& transport, env::Executor& executor);
 
 // Extracts the version from a response to GET /version. Returns "" unless the response is a short, printable
@@ -35,7 +35,8 @@ class BrokerVersions {
   explicit BrokerVersions(VersionFetcher fetch) : fetch_(std::move(fetch)) {}
 
   // Returns the version of each Pod in `pods`, in the same order, with "" for an unknown version. It queries
-  // the ready Pods whose version is not cached.
+  // the ready Pods whose version is not cached, one after the other. Pass all Pods of the Cluster, because
+  // the cached versions of the others are discarded.
   env::Task<std::vector<std::string>> Get(k8s::ObjectName cluster, std::vector<PodState> pods);
   void Forget(const k8s::ObjectName& cluster) { known_.erase(cluster); }
 

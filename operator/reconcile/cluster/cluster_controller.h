@@ -10,7 +10,16 @@
 #include <string>
 #include <vector>
 
+#include "operator/reconcile/balancing/broker_traffic.h"
+#include "operator/reconcile/balancing/copy_permits.h"
+#include "operator/reconcile/cluster/broker_versions.h"
 #include "operator/reconcile/cluster/cluster_reconciler.h"
+#include "operator/reconcile/common/event_sink.h"
+#include "operator/reconcile/kafka/kafka_control.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 
@@ -27,16 +36,21 @@ class ClusterController {
     runtime::ReconcileObserver observer;
     VersionFetcher fetch_version = nullptr;  // If it is not set, the brokers' versions stay unknown.
     TrafficFetcher fetch_traffic = nullptr;  // If it is not set, all partitions count as idle.
-    CopyPermits* copies = nullptr;           // It may be null.
+    // Lets the Topic reconciler copy replicas once the replication throttle covers them. It may be null if
+    // the copies of Topics need no permits.
+    CopyPermits* copies = nullptr;
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
     std::function<bool()> is_leader = nullptr;
   };
   // The objects that `dependencies` refers to must outlive the controller.
   explicit ClusterController(Dependencies dependencies);
 
-  // Starts the informers, which run until `stop` is signalled. Nothing is reconciled before StartReconciling() is called.
+  // Starts the informers, which run until `stop` is signalled. Nothing is reconciled before
+  // StartReconciling() is called.
   void Watch(env::StopSignal& stop);
   // Starts to reconcile and enqueues every Cluster. Call it each time that this operator becomes the leader.
+  // Wait until synced() returns true, because a pass would treat the objects that are not cached yet as
+  // missing.
   void StartReconciling();
   // Stops accepting work and completes when all reconcile passes have ended. Call it after signalling the
   // StopSignal that was passed to Watch().
@@ -64,7 +78,7 @@ class ClusterController {
     std::unique_ptr<OwnedInformer> informer;
   };
   void AddKind(const Dependencies& dependencies, const k8s::Resource& resource);
-  std::optional<PodState> ReadyBroker(const k8s::ObjectName& cluster) const;
+  std::vector<PodState> ReadyBrokers(const k8s::ObjectName& cluster) const;
 
   env::Executor& executor_;
   runtime::Informer<ClusterResource> clusters_;

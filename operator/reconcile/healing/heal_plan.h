@@ -1,5 +1,5 @@
-// Detects failures of a Cluster's brokers and plans their repair. The functions are pure and derive all
-// progress from the observed state.
+// Detects failures of a Cluster's nodes and plans their repair. The functions are pure and derive all
+// progress from the observed state. In this directory, "broker" includes dedicated controllers.
 //
 // The planner does not wait for the kubelet when the metadata quorum has better information. However, it
 // never assumes that a machine is dead just because its broker sends no heartbeats, since the process may
@@ -45,7 +45,8 @@ namespace dohle::reconcile {
 // broker.session.timeout.ms, after which the controller fences a broker that sends no heartbeats.
 inline constexpr int64_t kHungMs = 15'000;
 // The termination grace period for a hung broker. It is short, because the broker leads no partitions and may
-// not even handle the signal.
+// not even handle the signal. It also applies when the volumes of a broker that no longer serves are
+// replaced.
 inline constexpr int64_t kHungGraceSeconds = 5;
 // The time for which a terminating Pod must be past its deletion deadline to count as stuck.
 inline constexpr int64_t kStuckMs = 30'000;
@@ -57,12 +58,15 @@ inline constexpr int64_t kDiskFailureExitCode = 4;
 
 // One repair action. A blocked step is only reported.
 struct HealStep {
+  // kRestartPod deletes the Pod of a hung broker. kForceDeletePod removes a Pod that is stuck terminating.
+  // kDeleteClaim deletes a claim whose volume is replaced. kReplacePod deletes the Pod that uses such a
+  // claim, because Kubernetes keeps a claim for as long as a Pod uses it.
   enum class Kind { kRestartPod, kForceDeletePod, kDeleteClaim, kReplacePod };
   Kind kind = Kind::kRestartPod;
   NodeId broker = kNoNode;
   std::string object, uid;  // The name and the UID of the Pod or claim to delete.
-  bool broker_serving =
-      false;               // For kReplacePod, true if the broker still serves from its remaining volumes.
+  // For kReplacePod, this is true if the broker still serves from its remaining volumes.
+  bool broker_serving = false;
   std::string reason;      // A sentence that explains why the step is needed.
   std::string cause;       // DiskFailure::cause if the step belongs to the replacement of a volume.
   std::string blocked_by;  // The reason why the step cannot be taken now, or "" if it can.
@@ -83,7 +87,9 @@ struct HealPlan {
 };
 
 // Returns the repair steps and the conditions to report. Durations in the messages are rounded down to a few
-// fixed values, so that the status is not rewritten every second.
+// fixed values, so that the status is not rewritten every second. All steps are blocked if the mode is Report
+// or the topology is unknown. The unblocked steps restart at most one hung broker and replace the volumes of
+// at most one broker.
 HealPlan PlanHealing(const HealingInput& input);
 
 // The claims of one broker that need to be replaced, and the reason.
@@ -91,12 +97,12 @@ struct DiskFailure {
   std::string problem;      // The CamelCase reason of the condition.
   std::string description;  // A description of the observed failure.
   std::string cause;        // The problem, followed by the name of the Node for NodeLost. It has no spaces.
-  // Pointers into HealBroker::claims.
+  // Pointers into HealNode::claims.
   std::vector<const HealClaim*> claims;
   bool all_claims = false;  // True if all claims of the broker are replaced.
 };
 // Returns the claims of `broker` that need to be replaced. The list is empty if its disks are healthy.
 // `broker` must outlive the result.
-DiskFailure FindDiskFailure(const HealBroker& broker);
+DiskFailure FindDiskFailure(const HealNode& broker);
 
 }  // namespace dohle::reconcile

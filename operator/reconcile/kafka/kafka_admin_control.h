@@ -16,8 +16,11 @@
 namespace dohle::reconcile {
 
 // The time for which the min.insync.replicas of a topic is cached. Fetching it is expensive with many topics.
-// A stale value is acceptable, because the cluster checks a planner's assumption before any data could be
-// lost.
+//
+// With a stale value, a planner may wrongly conclude that a partition can spare a broker. The restart permit
+// guards against that: before the active controller grants a permit, it checks the broker's partitions
+// against their current min.insync.replicas (see RestartPermit() in plan/planned_step.h). A step that
+// requests no permit relies on the cached value.
 inline constexpr absl::Duration kTopicConfigCacheTtl = absl::Seconds(30);
 
 class KafkaAdminControl : public KafkaControl {
@@ -36,7 +39,7 @@ class KafkaAdminControl : public KafkaControl {
   };
   // Sets min_in_sync_replicas for each topic in `topology`. Only values that are missing from the cache or
   // too old are fetched.
-  env::Task<void> AddTopicConfigs(kafka::client::ClusterAdmin& admin, Topology* topology);
+  env::Task<Status> AddTopicConfigs(kafka::client::ClusterAdmin& admin, Topology* topology);
 
   KafkaClients& clusters_;
   const env::Clock& clock_;
@@ -47,12 +50,19 @@ class KafkaAdminControl : public KafkaControl {
 // partition is not in `topics` are ignored.
 //
 // The caller must fetch `reassignments` before `topics`. A reassignment that completes between the two
-// requests is then recognized and ignored. In the opposite order, its temporary replicas would look
-// permanent. That can still happen for one observation if a reassignment starts between the two requests.
+// requests is then recognized and ignored if it removed a replica. One that only added replicas is reported
+// as in progress once more. In the opposite order, temporary replicas would look permanent. That can still
+// happen for one observation if a reassignment starts between the two requests.
 Topology TopologyOf(const kafka::client::ClusterDescription& cluster,
                     const std::vector<kafka::client::TopicDescription>& topics,
                     const std::vector<kafka::client::OngoingReassignment>& reassignments,
                     const kafka::client::QuorumDescription& quorum, const kafka::client::LogDirs& dirs);
+
+// Stores the fetched min.insync.replicas of `topics` in `cache`. `values` has one element for each topic.
+// Returns an error if a value could not be fetched and is not cached, because a guess could let a rolling
+// restart stop too many replicas. Deleted topics and topics that the operator may not describe are skipped.
+Status CacheMinInSyncReplicas(const std::vector<std::string>& topics,
+                              const std::vector<StatusOr<std::string>>& values, StringMap<int32_t>* cache);
 
 // Converts `action` to the types of the Kafka client.
 std::vector<kafka::client::ConfigChange> ToConfigChanges(const AlterConfigs& action);
@@ -61,7 +71,8 @@ std::vector<kafka::client::ConfigChange> ToConfigChanges(const AlterConfigs& act
 bool HasThrottle(const Topology& topology);
 
 // Sets Topology::throttled_topics, or leaves it unset if the configuration of some topic cannot be fetched.
-// `admin` and `topology` must outlive the returned task.
+// A topic that no longer exists, or that the operator may not describe, counts as not throttled. `admin` and
+// `topology` must outlive the returned task.
 env::Task<void> AddThrottledTopics(kafka::client::ClusterAdmin& admin, Topology* topology);
 
 // Returns true if planners need the topic configurations. With a single broker they do not, because there is

@@ -34,14 +34,15 @@ struct LogDirInfo {
   int64_t total_bytes = -1, free_bytes = -1;
 };
 
-// One registered broker.
+// One registered broker. `cordoned` and the fields after it come from the broker's own description of its log
+// directories. They keep their defaults if the broker did not respond.
 struct BrokerInfo {
   NodeId id = kNoNode;
   std::string rack;                               // The value of broker.rack, or "" if it is not set.
   bool fenced = false;                            // True if the broker is registered but does not serve.
   bool cordoned = false;                          // True if the broker accepts no new replicas (KIP-1066).
   int64_t bytes = 0;                              // The total size of the broker's replicas.
-  int64_t disk_bytes = -1, disk_free_bytes = -1;  // The sums over all log directories, or -1 if unknown.
+  int64_t disk_bytes = -1, disk_free_bytes = -1;  // The sums over the online directories, or -1 if unknown.
   std::vector<LogDirInfo> log_dirs;               // The log directories that the broker reported.
   std::vector<std::string> failed_directories;    // The paths of the offline log directories (KIP-112).
 };
@@ -49,7 +50,9 @@ struct BrokerInfo {
 struct TopicInfo {
   std::string name;
   TopicId id;
-  int32_t min_in_sync_replicas = 1;  // The effective value, whether it is set on the topic or inherited.
+  // The effective value, whether it is set on the topic or inherited. It may come from a cache. It stays 1 if
+  // the topic was just deleted, if the operator may not describe it, or if the cluster has only one broker.
+  int32_t min_in_sync_replicas = 1;
 };
 
 // The rates at which producers write to a partition and consumers read from it. Replication is not included.
@@ -68,14 +71,17 @@ struct PartitionInfo {
   Replicas in_sync;
   // The replicas that a reassignment is adding and removing. Both are empty if none is in progress.
   Replicas adding, removing;
-  int64_t bytes = 0;         // The size of the largest replica.
+  int64_t bytes = 0;         // The size of the largest replica, or 0 if no broker reported a size.
   int64_t copied_bytes = 0;  // The bytes that the replicas in `adding` have copied so far, added up.
   // TrafficHistory::Fill sets both. The steady traffic ignores spikes, and the recent traffic is the last
   // sample.
   ClientTraffic steady_traffic, recent_traffic;
 
   // Returns the number of replicas without those that a reassignment is still adding.
-  int32_t replication_factor() const { return static_cast<int32_t>(replicas.size() - adding.size()); }
+  int32_t replication_factor() const {
+    return static_cast<int32_t>(
+        std::count_if(replicas.begin(), replicas.end(), [this](NodeId id) { return !Has(adding, id); }));
+  }
   // Returns true while a reassignment is in progress.
   bool reassigned() const { return !adding.empty() || !removing.empty(); }
 };
@@ -111,7 +117,8 @@ struct Topology {
   std::vector<BrokerInfo> brokers;  // All registered brokers, including fenced ones, sorted by ID.
   std::vector<TopicInfo> topics;
   std::vector<PartitionInfo> partitions;  // Sorted by topic and then by partition index.
-  // True while the steady traffic of some partition is still being measured. It is 0 until then.
+  // True while the steady traffic of some partition is still being measured. The steady traffic of such a
+  // partition is 0.
   bool traffic_pending = false;
   QuorumInfo quorum;
   // The cluster-wide dynamic broker configuration, or nullopt if unknown.

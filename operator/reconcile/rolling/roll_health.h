@@ -31,13 +31,14 @@ class RollHealthMonitor {
   static constexpr int64_t kCanaryMs = 10'000;
 
   // Records an observation. Returns why no further broker may restart, or "" if the cluster is healthy. The
-  // result returns to "" as soon as the problem disappears.
+  // result returns to "" as soon as the problem disappears. While no rolling restart is in progress, the
+  // result is always "" and the timers are reset.
   std::string Observe(const RollHealth& health);
 
  private:
   int64_t leaderless_since_ms_ = -1;
-  int64_t min_under_replicated_ =
-      0;  // The lowest value of `under_replicated` since `under_replicated_since_ms_`.
+  // The lowest value of `under_replicated` since `under_replicated_since_ms_`.
+  int64_t min_under_replicated_ = 0;
   int64_t under_replicated_since_ms_ = -1;
 };
 

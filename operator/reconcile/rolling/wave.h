@@ -13,9 +13,6 @@
 
 namespace dohle::reconcile {
 
-// A voter counts as caught up if it had the entire metadata log within this time.
-inline constexpr int64_t kVoterLagLimitMs = 5'000;
-
 struct Wave {
   // The brokers in ascending order, except that the `last` broker is at the end. The list is empty if no
   // broker may restart now.
@@ -25,11 +22,14 @@ struct Wave {
 };
 
 // Returns the next wave, which has at most `width` of the `candidates`. `width` must be at least 1, and the
-// candidates must be registered in `topology`. If `last` is a candidate, it is placed in the final wave.
+// candidates must be distinct. If `last` is a candidate, it is placed in the final wave.
 //
 // While a wave is down, each partition keeps at least min.insync.replicas in-sync replicas, and the quorum
 // keeps a majority of caught-up voters. Where that is impossible, the affected brokers restart alone. This
-// applies to partitions with no in-sync replica to spare and to quorums of one or two voters.
+// applies to partitions with no in-sync replica to spare and to quorums of one or two voters. If the quorum
+// can spare no voter because one of them lags, no caught-up voter restarts. The function does not wait for
+// lagging replicas of a partition. The caller must do that before it restarts serving brokers, or a partition
+// may needlessly fall below min.insync.replicas.
 //
 // The function is pure. It takes about 10 ms for 100 brokers and 100,000 partitions.
 Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, size_t width,

@@ -4,11 +4,12 @@
 
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_wave.h"
-#include "operator/reconcile/byte_size_text.h"
-#include "operator/reconcile/message_text.h"
-#include "operator/reconcile/rough_duration.h"
+#include "operator/reconcile/common/byte_size_text.h"
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/common/rough_duration.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -27,7 +28,8 @@ std::string DescribeReplicaProgress(const std::string& topic, ReplicaTarget targ
       static_cast<double>(target.replicas * replication.copy_bytes - replication.stored_bytes);
   if (left_bytes <= 0) return text + " left.";
   text += fmt::format(" and {} left", BytesText(left_bytes));
-  // `min_replicas` keeps its original value until the last partition is done, so anything beyond it was copied.
+  // `min_replicas` keeps its original value until the last partition is done, so anything beyond it was
+  // copied.
   const auto copied_bytes =
       static_cast<double>(replication.stored_bytes - replication.min_replicas * replication.copy_bytes);
   if (copied_bytes <= 0 || elapsed_ms <= 0) return text + ".";
@@ -46,6 +48,20 @@ Topology WithoutSurplusPartitions(Topology topology, const StringMap<ReplicaTarg
   return topology;
 }
 
+// The balancer aborts if it cannot number the brokers with 16 bits, and an external cluster can report any
+// number of them.
+bool HasTooManyBrokers(const Topology& topology) {
+  constexpr size_t kMaxPlannedBrokers = 30'000;
+  std::set<NodeId> ids;
+  for (const PartitionInfo& partition : topology.partitions)
+    ids.insert(partition.replicas.begin(), partition.replicas.end());
+  return std::max(ids.size(), topology.brokers.size()) > kMaxPlannedBrokers;
+}
+
+bool RepeatsABroker(const Replicas& replicas) {
+  return std::set<NodeId>(replicas.begin(), replicas.end()).size() != replicas.size();
+}
+
 }  // namespace
 
 StringMap<ObservedReplication> ObserveReplication(const Topology& topology,
@@ -57,7 +73,7 @@ StringMap<ObservedReplication> ObserveReplication(const Topology& topology,
   for (const PartitionInfo& partition : topology.partitions) {
     const auto [it, first] = by_topic.try_emplace(topology.topics[partition.topic].name);
     ObservedReplication& replication = it->second;
-    const auto current = static_cast<int32_t>(partition.replicas.size() - partition.adding.size());
+    const int32_t current = partition.replication_factor();
     replication.brokers = brokers;
     ++replication.partitions;
     replication.copy_bytes += partition.bytes;
@@ -108,12 +124,15 @@ ReplicationDecision DecideReplication(const std::string& topic, const Replicatio
                     topic, replication.max_replicas, target.replicas),
         std::nullopt};
   }
+  DOHLE_CHECK(target.replicas <= std::max(replication.brokers, replication.min_replicas));
+  DOHLE_CHECK(!target.is_minimum || replication.min_replicas < target.replicas);  // A minimum only adds.
   return {topic_reason::kReplicasChanging,
           DescribeReplicaProgress(topic, target, replication, request.elapsed_ms), target};
 }
 
 ReplicationStep PlanReplication(const Topology& observed, const StringMap<ReplicaTarget>& wanted,
                                 std::optional<int32_t> max_moves_in_flight) {
+  if (HasTooManyBrokers(observed)) return {.refusal = "the cluster reports too many brokers"};
   const Topology topology = WithoutSurplusPartitions(observed, wanted);
   BalanceGoals goals;
   goals.only_factors = true;
@@ -123,9 +142,13 @@ ReplicationStep PlanReplication(const Topology& observed, const StringMap<Replic
   limits.partitions = max_moves_in_flight.value_or(limits.partitions);
   BalanceWave wave = NextWave(topology, plan, limits);
   ReplicationStep step;
+  DOHLE_CHECK(wave.started.size() == wave.reassign.moves.size());
   for (size_t i = 0; i < wave.started.size(); ++i) {
+    const BalanceMove& planned = plan.moves[wave.started[i]];
+    // A faulty broker can report a list that already repeats a broker.
+    DOHLE_CHECK(!RepeatsABroker(planned.to) || RepeatsABroker(planned.from));
     ReassignPartitions::Move& move = wave.reassign.moves[i];
-    if (plan.moves[wave.started[i]].bytes > 0) step.copied.insert(move.topic);
+    if (planned.bytes > 0) step.copied.insert(move.topic);
     step.moves.push_back(
         {std::move(move.topic), move.partition, {move.replicas.begin(), move.replicas.end()}});
   }

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <optional>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
 
 namespace dohle::reconcile {
@@ -36,7 +37,7 @@ std::set<std::string> Throttled(const Topology& topology, std::set<std::string> 
 
 bool IsTopicThrottle(const std::map<std::string, std::string>& defaults) {
   const int64_t leaders = RateOf(defaults, kLeaderThrottle);
-  return leaders > 0 && RateOf(defaults, kFollowerThrottle) == leaders + 1;
+  return leaders > 0 && leaders < INT64_MAX && RateOf(defaults, kFollowerThrottle) == leaders + 1;
 }
 
 TopicThrottle PlanTopicThrottle(const Topology& topology, const std::set<std::string>& copied) {
@@ -61,6 +62,8 @@ TopicThrottle PlanTopicThrottle(const Topology& topology, const std::set<std::st
     plan.changes.changes = {Default(kLeaderThrottle, std::nullopt), Default(kFollowerThrottle, std::nullopt)};
     plan.throttle_active = false;
   }
+  // The throttle must outlast every copy that is about to start.
+  DOHLE_CHECK(plan.throttle_active || copied.empty());
   return plan;
 }
 

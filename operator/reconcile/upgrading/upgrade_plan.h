@@ -26,11 +26,12 @@ namespace dohle::reconcile {
 
 // The observed state that PlanUpgrade() works on.
 struct UpgradeInput {
-  int64_t now_ms = 0;  // The wall-clock time.
-  std::vector<RunningBroker> brokers;
-  bool restarting = false;        // True if some brokers still need a restart.
-  int64_t healthy_since_ms = -1;  // The time since which the Cluster has been healthy, or -1 if it is not.
-  Features features;              // Empty if unknown.
+  int64_t now_ms = 0;                  // The wall-clock time.
+  std::vector<RunningBroker> brokers;  // All nodes, including the dedicated controllers.
+  bool restarting = false;             // True if some brokers still need a restart.
+  // The wall-clock time since which the Cluster has been healthy, or -1 if it is not.
+  int64_t healthy_since_ms = -1;
+  Features features;  // Empty if unknown.
   api::Upgrade spec;
   std::string approved;  // The ID of the plan that the user has approved.
 };
@@ -47,7 +48,10 @@ struct UpgradePlan {
   std::string blocked_by;  // The reason why the levels cannot be raised yet, or "" if they can be raised now.
 };
 
-// Returns the new upgrade status and the levels to raise. `before` is the current status.upgrade.
+// Returns the new upgrade status and the levels to raise. `before` is the current status.upgrade. No level is
+// raised until all nodes are ready and run the same image and version, and the Cluster is healthy. An
+// approval of the plan ends the soak period early. If spec.upgrade.features is Manual, the approval is
+// required.
 UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& before);
 
 // Returns the levels that a new cluster would get from the broker version that reported `features`. Only

@@ -1,16 +1,19 @@
 #include "operator/reconcile/volumes/volume_size.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 
+#include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
 namespace {
 
-constexpr int64_t kMebibyte = 1 << 20;
+constexpr double kMebibyte = 1 << 20;
 // A file system is slightly smaller than its volume. If it is larger by this factor, it must be shared.
 constexpr double kOwnFileSystem = 1.05;
 
@@ -32,9 +35,8 @@ int64_t NextSize(int64_t from, const api::AutoGrow& grow, const VolumeUsage& usa
     size += size * grow.step_percent / 100;
   } while (size < static_cast<double>(max_bytes) &&
            IsUsageAbove(usage, size * share, grow.when_used_percent));
-  if (size >= static_cast<double>(max_bytes)) return max_bytes;
-  const int64_t rounded = (static_cast<int64_t>(size) + kMebibyte - 1) / kMebibyte * kMebibyte;
-  return std::min(rounded, max_bytes);
+  size = std::ceil(std::floor(size) / kMebibyte) * kMebibyte;
+  return size >= static_cast<double>(max_bytes) ? max_bytes : static_cast<int64_t>(size);
 }
 
 void GrowIfFull(const api::AutoGrow& grow, const Claim& claim, const VolumeUsage& usage, VolumeSize* size) {
@@ -55,6 +57,7 @@ void GrowIfFull(const api::AutoGrow& grow, const Claim& claim, const VolumeUsage
   const int64_t next = NextSize(size->bytes, grow, usage, max_bytes);
   size->reason = fmt::format("{}, so it grows from {} to {} (the limit is {})", full,
                              api::FormatQuantity(size->bytes), api::FormatQuantity(next), grow.max_size);
+  DOHLE_CHECK(next <= max_bytes);
   size->bytes = size->grown = next;
 }
 
@@ -108,6 +111,10 @@ VolumeSize DesiredVolumeSize(const api::StorageVolume& volume, const std::option
                               api::FormatQuantity(claim.requested), api::FormatQuantity(wanted));
   }
   if (grow) GrowIfFull(*grow, claim, usage, &size);
+  // Kubernetes cannot shrink a claim.
+  DOHLE_CHECK(size.bytes >= claim.requested);
+  // A volume that has reached its limit keeps its size even though it is full.
+  DOHLE_CHECK(size.limit.empty() || size.bytes == claim.requested);
   return size;
 }
 

@@ -23,7 +23,7 @@ struct VolumeUsage {
 
 // Returns the usage of the volume of `claim`, which holds `log_dir`. It normally uses the figures of the file
 // system. If the file system is shared, as with a directory on the Node, it compares the size of the replicas
-// with the capacity of the claim instead.
+// with the capacity of the claim instead. The usage of an offline directory is unknown.
 VolumeUsage VolumeUsageOf(const LogDirInfo& log_dir, const Claim& claim);
 
 // Returns the log directory of `broker` on the volume named `volume`, whose claim is named `claim`. Returns
@@ -36,17 +36,20 @@ struct VolumeSize {
   int64_t grown = -1;     // The new value of kGrownAnnotation, or -1 for none.
   std::string reason;     // The reason why the claim must grow, or "" if it need not.
   std::string limit;      // The reason why the volume cannot grow although it is too full, or "".
-  // True if the spec asks for less than the claim has. A claim cannot shrink, so `bytes` is its current
-  // request.
+  // True if the size or autoGrow.maxSize in the spec was lowered, and the claim is now too large. It is false
+  // for a claim that was merely enlarged by hand. A claim cannot shrink, so `bytes` is its current request.
   bool shrinks = false;
 };
 
 // Returns the size in bytes for a newly created volume. `grown` is the size to which this volume, or the same
-// volume of another broker, has been grown automatically, or -1 if it never was.
+// volume of another broker, has been grown automatically, or -1 if it never was. The result is `grown`,
+// limited to the maxSize of `grow`, but never less than the size in the spec.
 int64_t NewSize(const api::StorageVolume& volume, const std::optional<api::AutoGrow>& grow, int64_t grown);
 
 // Returns the desired size of an existing claim. `grow` is the effective autoGrow setting of the volume, and
-// `usage` is its current usage. `volume.size` must be a valid quantity.
+// `usage` is its current usage. `volume.size` must be a valid quantity. A full volume grows by as many steps
+// of autoGrow.stepPercent as it needs to get below the threshold, but not while an earlier resize is pending
+// or VolumeSize::shrinks is true.
 VolumeSize DesiredVolumeSize(const api::StorageVolume& volume, const std::optional<api::AutoGrow>& grow,
                              const Claim& claim, const VolumeUsage& usage);
 

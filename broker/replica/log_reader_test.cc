@@ -1,0 +1,109 @@
+// Tests what followers and consumers can read from a partition.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <utility>
+
+#include "broker/replica/testing/test_lead.h"
+
+namespace dohle::replica {
+namespace {
+
+class LogReaderTest : public LeadTest {};
+
+TEST_F(LogReaderTest, FollowersReadToTheEndConsumersToTheHighWatermark) {
+  auto partition = Open(1);
+  Lead(*partition, {1, 2});
+  ASSERT_TRUE(Run(AppendTo(partition, 1, false)).ok());
+  EXPECT_GT(Fetch(*partition, 2, 0).records.length, 0u);
+  FetchOptions consumer;
+  consumer.max_bytes = 1 << 20;
+  EXPECT_EQ(Run(partition->Fetch(consumer, nullptr)).records.length, 0u);
+  Fetch(*partition, 2, 1);
+  EXPECT_GT(Run(partition->Fetch(consumer, nullptr)).records.length, 0u);
+}
+
+TEST_F(LogReaderTest, RefusesFollowersAsKafkaDoes) {
+  auto partition = Open(1);
+  Lead(*partition, {1, 2}, 1, 5);
+  EXPECT_EQ(Fetch(*partition, 2, 0, 4).problem, FetchError::kFencedLeaderEpoch);
+  EXPECT_EQ(Fetch(*partition, 2, 0, 6).problem, FetchError::kUnknownLeaderEpoch);
+  EXPECT_EQ(Fetch(*partition, 9, 0, 5).problem, FetchError::kUnknownLeaderEpoch);
+  EXPECT_EQ(Fetch(*partition, 9, 0, -1).problem, FetchError::kNotLeader);
+  EXPECT_EQ(Fetch(*partition, 2, 7, 5).problem, FetchError::kOffsetOutOfRange);
+  brokers_[NodeId(2)].epoch = BrokerEpoch(200);
+  EXPECT_EQ(Fetch(*partition, 2, 0, 5).problem, FetchError::kNotLeader)
+      << "the fetch was sent before the follower restarted";
+  Lead(*partition, {1, 2}, 2, 6, 1);
+  EXPECT_EQ(Fetch(*partition, 3, 0, 5).problem, FetchError::kFencedLeaderEpoch);
+  EXPECT_EQ(Fetch(*partition, 3, 0, 6).problem, FetchError::kNotLeader);
+}
+
+TEST_F(LogReaderTest, ConsumersMayReadFromFollowers) {
+  auto leader = Open(1);
+  auto follower = Open(2);
+  Lead(*leader, {1, 2});
+  Lead(*follower, {1, 2});
+  ASSERT_TRUE(Run(AppendTo(leader, 3, false)).ok());
+  Follow(*leader, *follower, 2);
+  FetchOptions consumer;
+  consumer.max_bytes = 1 << 20;
+  EXPECT_EQ(Run(follower->Fetch(consumer, nullptr)).problem, FetchError::kNotLeader);
+  consumer.only_from_leader = false;
+  auto waiter = std::make_shared<FetchWaiter>(1);
+  EXPECT_EQ(Run(follower->Fetch(consumer, waiter)).records.length, 0u)
+      << "the follower does not know of the commit yet";
+  Follow(*leader, *follower, 2);
+  EXPECT_TRUE(waiter->woken());
+  const FetchedPartition fetched = Run(follower->Fetch(consumer, nullptr));
+  EXPECT_GT(fetched.records.length, 0u);
+  EXPECT_EQ(fetched.high_watermark, Offset(3));
+  EXPECT_TRUE(absl::IsFailedPrecondition(Run(AppendTo(follower, 1, false)).status()));
+}
+
+TEST_F(LogReaderTest, AFollowersLongPollWakesOnAppend) {
+  auto partition = Open(1);
+  Lead(*partition, {1, 2});
+  FetchOptions options;
+  options.max_bytes = 1 << 20;
+  options.follower.emplace();
+  options.follower->fetch.follower = NodeId(2);
+  auto waiter = std::make_shared<FetchWaiter>(1);
+  auto consumer = std::make_shared<FetchWaiter>(1);
+  Run(partition->Fetch(options, waiter));
+  Run(partition->Fetch(FetchOptions{}, consumer));
+  ASSERT_TRUE(Run(AppendTo(partition, 1, false)).ok());
+  EXPECT_TRUE(waiter->woken());
+  EXPECT_FALSE(consumer->woken());
+  Fetch(*partition, 2, 1);
+  EXPECT_TRUE(consumer->woken());
+}
+
+// A restart and a truncation rebuild the producer state from the batches. Its transactions must count as
+// replicated without waiting for another append.
+TEST_F(LogReaderTest, FinishedTransactionsOfAnIdlePartitionAreReadable) {
+  auto partition = Open(1);
+  Lead(*partition, {1});
+  AppendOptions coordinator;
+  coordinator.origin = storage::AppendOrigin::kCoordinator;
+  for (std::string bytes : {storage::testing::ProducerBatchOf(7, 0, 0, 3, true),
+                            storage::testing::MarkerBatch(7, 0, false), storage::testing::SimpleBatch(1)}) {
+    const std::span<char> batch(bytes.data(), bytes.size());
+    ASSERT_TRUE(Run(partition->Append(batch, coordinator)).ok());
+  }
+  const auto last_stable = [&] {
+    return Run(partition->CheckEpochAndBounds(kNoLeaderEpoch, false)).last_stable_offset;
+  };
+  EXPECT_EQ(last_stable(), Offset(5));
+  Run(partition->Release()).reset();  // This simulates a crash.
+  partition = Open(1, Offset(5));
+  Lead(*partition, {1});
+  EXPECT_EQ(last_stable(), Offset(5));
+  Lead(*partition, {1, 2}, 2, 1, 1);
+  ASSERT_TRUE(
+      Run(partition->follower().TruncateToDiverging(LeaderEpoch(1), {LeaderEpoch(0), Offset(4)})).ok());
+  EXPECT_EQ(last_stable(), Offset(4));
+}
+
+}  // namespace
+}  // namespace dohle::replica

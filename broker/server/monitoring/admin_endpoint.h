@@ -1,0 +1,50 @@
+// The broker's HTTP endpoint, which serves /metrics, /healthz, /readyz and /version. It starts listening
+// before log recovery and stops last, so that liveness probes succeed for the whole life of the process.
+//
+// The broker creates the endpoint at startup and notifies it of state changes with Ready() and NotReady().
+// HTTP requests are served on any executor.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include "broker/server/metrics/metrics_scraper.h"
+#include "lib/base/status.h"
+#include "lib/env/env.h"
+#include "lib/http/http_server.h"
+
+namespace dohle::server {
+
+class AdminEndpoint {
+ public:
+  // Starts listening on `endpoint`. /readyz and /metrics return 503 until Ready() is called, and /version
+  // returns `version`. Returns kUnavailable if the address is already in use.
+  //
+  // `env` must outlive the returned object, which must not be destroyed before the environment has stopped.
+  static StatusOr<std::unique_ptr<AdminEndpoint>> Listen(env::Env& env, const env::Endpoint& endpoint,
+                                                         std::string version, http::HttpLimits limits = {});
+
+  // Marks the broker as ready, so that /readyz and /metrics return 200. Must be called at most once.
+  // `scraper` must stay alive until the environment has stopped.
+  void Ready(MetricsScraper* scraper);
+  // Marks the broker as shutting down, so that /readyz and /metrics return 503.
+  void NotReady() { ready_ = false; }
+  // Marks the broker as not ready and stops accepting connections, without waiting for the open ones. May be
+  // called on any thread, and more than once.
+  void Stop();
+
+  // Returns the URL of the metrics, for example "http://localhost:9404/metrics".
+  std::string metrics_url() const;
+
+ private:
+  AdminEndpoint() = default;
+  env::Task<http::HttpResponse> Metrics();
+  env::Task<http::HttpResponse> Readiness();
+
+  std::atomic<bool> ready_{false};
+  std::atomic<MetricsScraper*> scraper_{nullptr};
+  std::unique_ptr<http::HttpServer> http_;
+};
+
+}  // namespace dohle::server

@@ -1,0 +1,135 @@
+// ControllerChannel sends this node's requests to the active controller. It calls the controller directly if
+// that is this node, and otherwise connects to a controller listener of the leader of the metadata quorum.
+// When the leader changes, requests that are in progress move to the new leader at once.
+//
+// Requests on behalf of clients (Envelope and automatic topic creation) have a connection of their own.
+// Responses arrive in order, so a slow client request would otherwise delay heartbeats and ISR changes.
+//
+//   auto response = co_await channel.Call<kafka::BrokerHeartbeatResponse>(request, absl::Seconds(5));
+//
+// Call(), WaitForChange() and Wake() may be called on any executor, but Call() must not be called inside a
+// lane. The remaining state belongs to the environment's first executor, on which the metadata log reports
+// leader changes.
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "broker/metadata/metadata_log.h"
+#include "lib/base/status.h"
+#include "lib/env/env.h"
+#include "lib/env/one_shot.h"
+#include "lib/env/stop_signal.h"
+#include "lib/env/task.h"
+#include "lib/kafka/client/connection.h"
+#include "lib/kafka/version_range.h"
+
+namespace dohle::controller {
+class Controller;
+}
+
+namespace dohle::server {
+
+// The largest number of requests on behalf of clients that may wait for the active controller.
+inline constexpr int kMaxWaitingClientRequests = 1000;
+
+struct ControllerChannelOptions {
+  std::string client_id;
+  std::vector<std::string> listener_names;  // The value of controller.listener.names, in order of preference.
+  absl::Duration connect_timeout = absl::Seconds(2);
+  absl::Duration request_timeout = absl::Seconds(30);  // The value of controller.socket.timeout.ms.
+};
+
+class ControllerChannel : public metadata::QuorumListener {
+ public:
+  // `controller` serves the requests while this node is the active controller. It is null if this node can
+  // never become active. `controller` and `env` must outlive this object.
+  ControllerChannel(ControllerChannelOptions options, controller::Controller* controller, env::Env& env);
+  ~ControllerChannel() override;
+
+  // Returns whether this node is the active controller.
+  bool is_local() const;
+
+  // Sends `request` to the active controller, in the newest version that both nodes support. Transient
+  // failures (no leader, NOT_CONTROLLER or a lost connection) are retried until `timeout` has elapsed, so
+  // the controller may execute the request more than once.
+  //
+  // At least one attempt is made. If the controller hangs, an attempt ends after `attempt_timeout` or
+  // controller.socket.timeout.ms, whichever is shorter. The call can therefore take longer than `timeout`. An
+  // attempt that must connect first may wait up to `attempt_timeout` for the connection as well. A call to
+  // the local controller has no time limit.
+  //
+  // `request` must outlive the task. The response borrows from `request` or from the buffer that the result
+  // owns. The errors are:
+  //  - kUnavailable or kDeadlineExceeded if no active controller responded in time,
+  //  - kUnimplemented if the nodes have no version of the API in common,
+  //  - kCancelled if the channel has been stopped,
+  //  - kAborted if the request is an EnvelopeRequest and this node is the active controller,
+  //  - kResourceExhausted, without waiting, if the request is on behalf of a client and
+  //    kMaxWaitingClientRequests such requests are already waiting.
+  //
+  // If this node is the active controller, the function can also return any error of the local controller.
+  //
+  // The template is only instantiated for the request types that controller_channel.cc lists.
+  template <typename Response, typename Request>
+  env::Task<StatusOr<kafka::client::DecodedResponse<Response>>> Call(
+      const Request& request, absl::Duration timeout,
+      absl::Duration attempt_timeout = absl::InfiniteDuration());
+
+  // Waits until the quorum's leader changes, Wake() or Stop() is called, or `timeout` has elapsed. Returns
+  // false if the channel has been stopped. Only events during the wait end it early. If the channel was
+  // stopped before the call, the function therefore waits for the whole `timeout`.
+  env::Task<bool> WaitForChange(absl::Duration timeout);
+  // Wakes all callers that are blocked in WaitForChange(). May be called on any thread.
+  void Wake();
+
+  env::Task<void> OnLeaderChange(metadata::QuorumLeader leader) override;
+  // Closes the connections, so that calls in progress fail soon with kCancelled. Must be called on the first
+  // executor.
+  void Stop();
+
+ private:
+  // One connection attempt to one leader, and its result.
+  struct Link {
+    std::shared_ptr<kafka::client::BrokerConnection> connection;
+    std::map<int16_t, kafka::VersionRange> versions;  // The versions that the leader supports, by API key.
+    // True once the attempt has ended and `status` is valid.
+    bool settled = false;
+    Status status;
+    std::vector<std::shared_ptr<env::OneShot<bool>>> waiting;
+  };
+  using LinkPtr = std::shared_ptr<Link>;
+
+  // Returns the open link that carries requests of the API `key`, and connects if necessary.
+  env::Task<StatusOr<LinkPtr>> CurrentLink(kafka::ApiKey key, absl::Duration attempt_timeout);
+  env::Task<void> Open(LinkPtr link, env::Endpoint endpoint);
+  static void CompleteLink(Link& link, Status status);
+  void DropLinks();
+  // Returns the leader's endpoint, or nullopt if the leader is unknown or is this node.
+  std::optional<env::Endpoint> LeaderEndpoint() const;
+  // Sends the request once to the active controller on another node. May be called on any executor.
+  env::Task<StatusOr<kafka::client::RawResponse>> CallRemotely(kafka::client::AnyRequest request,
+                                                               absl::Duration attempt_timeout);
+  // Does the work of CallRemotely() on the first executor, which owns the connection, and sets `done`.
+  env::Task<void> Exchange(kafka::client::AnyRequest request, absl::Duration attempt_timeout,
+                           std::shared_ptr<env::OneShot<StatusOr<kafka::client::RawResponse>>> done);
+
+  const ControllerChannelOptions options_;
+  controller::Controller* const controller_;
+  env::Env& env_;
+  metadata::QuorumLeader leader_;
+  LinkPtr node_link_;    // Carries this node's own requests.
+  LinkPtr client_link_;  // Carries requests on behalf of clients.
+  // Each waiting client request shares this counter, because it may be destroyed after the channel.
+  const std::shared_ptr<std::atomic<int>> waiting_client_requests_ = std::make_shared<std::atomic<int>>(0);
+  std::atomic<bool> stopped_{false};
+  // The signal on which WaitForChange() sleeps. Wake() fires it and installs a new one.
+  std::atomic<std::shared_ptr<env::StopSignal>> change_{std::make_shared<env::StopSignal>()};
+};
+
+}  // namespace dohle::server

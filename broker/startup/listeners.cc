@@ -1,0 +1,68 @@
+#include "broker/startup/listeners.h"
+
+#include <utility>
+
+#include "broker/format/auto_format.h"
+#include "broker/startup/component_options.h"
+#include "broker/startup/descriptor_shares.h"
+
+namespace dohle {
+
+Listeners::Listeners(server::ListenerRole role, env::Env& env, const server::LiveConfig& config,
+                     std::string host_name)
+    : role_(role),
+      env_(env),
+      live_config_(config),
+      config_(config.startup_config()),
+      host_name_(std::move(host_name)) {}
+
+Status Listeners::Bind(const server::ServerMetrics& metrics) {
+  const std::vector<server::ListenerConfig>& listeners =
+      for_controller() ? config_.config.listeners.controller : config_.config.listeners.broker;
+  if (listeners.empty()) return OkStatus();
+  server::KafkaServerOptions options = ToServerOptions(config_, listeners);
+  options.metrics = &metrics;
+  options.role = role_;
+  const DescriptorShares shares = ShareDescriptors(env_.file_system);
+  if (for_controller()) {
+    options.max_descriptors = shares.controller_listeners;
+    options.memory_budget_bytes = server::kNodeMemoryBudgetBytes;
+  } else {
+    options.max_descriptors = shares.broker_listeners;
+    const int64_t configured_bytes = config_.values.Int("queued.max.request.bytes");
+    if (configured_bytes > 0) options.memory_budget_bytes = configured_bytes;
+  }
+  options.connection_limits = [this, &listeners] {
+    const std::shared_ptr<const server::LoadedConfig> now = live_config_.Current();
+    return ToConnectionLimits(now->config, listeners);
+  };
+  server_ = std::make_unique<server::KafkaServer>(env_, std::move(options));
+  return server_->Start();
+}
+
+void Listeners::Serve(const server::ApiTable& apis, server::RequestMetricsTable& request_metrics) {
+  if (server_ == nullptr) return;
+  const bool metrics_enabled = config_.config.dohle.metrics_port >= 0;
+  dispatcher_ = apis.MakeDispatcher(role_, metrics_enabled ? &request_metrics : nullptr);
+  server_->Serve(*dispatcher_);
+}
+
+env::Task<void> Listeners::Stop() {
+  if (server_ != nullptr) co_await server_->Stop();
+}
+
+std::vector<metadata::ListenerEndpoint> Listeners::AdvertisedEndpoints() const {
+  std::vector<metadata::ListenerEndpoint> endpoints =
+      ToEndpoints(for_controller() ? ControllerEndpoints(config_.config, host_name_)
+                                   : config_.config.listeners.advertised);
+  for (metadata::ListenerEndpoint& endpoint : endpoints) {
+    if (endpoint.host.empty()) endpoint.host = host_name_;
+    if (endpoint.port != 0 || server_ == nullptr) continue;
+    for (const server::ListenerOptions& local : server_->local_listeners()) {
+      if (local.name == endpoint.name) endpoint.port = local.endpoint.port;
+    }
+  }
+  return endpoints;
+}
+
+}  // namespace dohle

@@ -1,0 +1,286 @@
+#include "lib/kafka/client/topic_admin.h"
+
+#include <algorithm>
+
+#include "absl/container/flat_hash_map.h"
+#include "lib/kafka/client/admin_requests.h"
+#include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/messages/create_partitions_request.h"
+#include "lib/kafka/messages/create_partitions_response.h"
+#include "lib/kafka/messages/create_topics_request.h"
+#include "lib/kafka/messages/create_topics_response.h"
+#include "lib/kafka/messages/delete_topics_request.h"
+#include "lib/kafka/messages/delete_topics_response.h"
+#include "lib/kafka/messages/describe_configs_request.h"
+#include "lib/kafka/messages/describe_configs_response.h"
+#include "lib/kafka/messages/incremental_alter_configs_request.h"
+#include "lib/kafka/messages/incremental_alter_configs_response.h"
+#include "lib/kafka/messages/metadata_request.h"
+#include "lib/kafka/messages/metadata_response.h"
+
+namespace dohle::kafka::client {
+namespace {
+
+constexpr int8_t kTopicResource = 2;       // org.apache.kafka.common.config.ConfigResource.Type
+constexpr int8_t kDynamicTopicConfig = 1;  // DescribeConfigsResponse.ConfigSource
+// The number of topics per request. It is small, because the response lists all keys of each topic.
+constexpr size_t kMaxConfigsPerRequest = 250;
+
+constexpr VersionRange kMetadataVersions{10, 13};    // These versions return topic ids.
+constexpr VersionRange kCreateTopicsVersions{7, 7};  // This version returns topic ids.
+constexpr VersionRange kDeleteTopicsVersions{6, 6};  // This version accepts topic ids.
+
+Status MissingFromResponse() {
+  return MakeStatus(StatusCode::kUnavailable, "the broker's response has no result for this item");
+}
+
+template <typename T>
+void FillFrom(std::vector<T>& results, size_t begin, const Status& status) {
+  for (size_t i = begin; i < results.size(); ++i) results[i] = status;
+}
+
+TopicDescription Describe(const MetadataResponse::MetadataResponseTopic& topic) {
+  TopicDescription description;
+  description.name = std::string(View(topic.name));
+  description.id = topic.topic_id;
+  description.internal = topic.is_internal;
+  description.partitions.reserve(topic.partitions.size());
+  for (const auto& partition : topic.partitions) {
+    PartitionDescription& to = description.partitions.emplace_back();
+    to.index = partition.partition_index;
+    to.leader = NodeId(partition.leader_id);
+    for (const int32_t id : partition.replica_nodes) to.replicas.emplace_back(id);
+    for (const int32_t id : partition.isr_nodes) to.isr.emplace_back(id);
+  }
+  std::sort(description.partitions.begin(), description.partitions.end(),
+            [](const auto& a, const auto& b) { return a.index < b.index; });
+  return description;
+}
+
+}  // namespace
+
+env::Task<StatusOr<std::vector<TopicDescription>>> TopicAdmin::ListTopics() {
+  MetadataRequest request;
+  request.topics.reset();
+  request.allow_auto_topic_creation = false;
+  auto response =
+      co_await client_.Call<MetadataResponse>(Route::Any(), std::move(request), kMetadataVersions);
+  if (!response.ok()) co_return response.status();
+  Status status = StatusFromKafka(response->message.error_code);
+  if (!status.ok()) co_return status;
+  std::vector<TopicDescription> topics;
+  topics.reserve(response->message.topics.size());
+  for (const auto& topic : response->message.topics) {
+    if (topic.name) topics.push_back(Describe(topic));
+  }
+  co_return topics;
+}
+
+env::Task<std::vector<StatusOr<TopicDescription>>> TopicAdmin::DescribeTopics(
+    std::vector<std::string> names) {
+  std::vector<StatusOr<TopicDescription>> results(names.size(), MissingFromResponse());
+  for (const Slice slice : SplitByCount(names.size())) {
+    MetadataRequest request;
+    request.allow_auto_topic_creation = false;
+    absl::flat_hash_map<std::string_view, size_t> indexes;
+    for (size_t i = slice.begin; i < slice.end; ++i) {
+      request.topics->emplace_back().name = names[i];
+      indexes[names[i]] = i;
+    }
+    auto response =
+        co_await client_.Call<MetadataResponse>(Route::Any(), std::move(request), kMetadataVersions);
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
+      break;
+    }
+    for (const auto& topic : response->message.topics) {
+      const auto index = indexes.find(View(topic.name));
+      if (index == indexes.end()) continue;
+      const Status status = StatusFromKafka(topic.error_code);
+      // A topic exists even if the response has an error because its partitions have no leaders.
+      if (status.ok() || !topic.partitions.empty()) {
+        results[index->second] = Describe(topic);
+      } else {
+        results[index->second] = status;
+      }
+    }
+  }
+  co_return results;
+}
+
+env::Task<std::vector<StatusOr<TopicId>>> TopicAdmin::CreateTopics(std::vector<NewTopic> topics) {
+  std::vector<StatusOr<TopicId>> results(topics.size(), MissingFromResponse());
+  std::vector<size_t> costs;
+  for (const NewTopic& topic : topics) {
+    const size_t partitions =
+        std::max(static_cast<size_t>(std::max(topic.partitions, 0)), topic.assignment.size());
+    costs.push_back(1 + partitions + topic.configs.size());
+  }
+  for (const Slice slice : SplitByCost(costs)) {
+    CreateTopicsRequest request;
+    request.timeout_ms = kControllerTimeoutMs;
+    absl::flat_hash_map<std::string_view, size_t> indexes;
+    for (size_t i = slice.begin; i < slice.end; ++i) {
+      auto& topic = request.topics.emplace_back();
+      topic.name = topics[i].name;
+      topic.num_partitions = topics[i].partitions;
+      topic.replication_factor = topics[i].replication_factor;
+      for (const std::vector<NodeId>& replicas : topics[i].assignment) {
+        auto& partition = topic.assignments.emplace_back();
+        partition.partition_index = static_cast<int32_t>(topic.assignments.size()) - 1;
+        for (const NodeId id : replicas) partition.broker_ids.push_back(id.value());
+        topic.num_partitions = topic.replication_factor = -1;
+      }
+      for (const auto& [key, value] : topics[i].configs) {
+        auto& config = topic.configs.emplace_back();
+        config.name = key;
+        config.value = Text(value);
+      }
+      indexes[topics[i].name] = i;
+    }
+    auto response = co_await client_.Call<CreateTopicsResponse>(Route::Controller(), std::move(request),
+                                                                kCreateTopicsVersions);
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
+      break;
+    }
+    for (const auto& topic : response->message.topics) {
+      const auto index = indexes.find(topic.name.view());
+      if (index == indexes.end()) continue;
+      const Status status = StatusFromKafka(topic.error_code, View(topic.error_message));
+      results[index->second] = status.ok() ? StatusOr<TopicId>(topic.topic_id) : status;
+    }
+  }
+  co_return results;
+}
+
+env::Task<std::vector<Status>> TopicAdmin::DeleteTopics(std::vector<TopicId> ids) {
+  std::vector<Status> results(ids.size(), MissingFromResponse());
+  for (const Slice slice : SplitByCount(ids.size())) {
+    DeleteTopicsRequest request;
+    request.timeout_ms = kControllerTimeoutMs;
+    absl::flat_hash_map<TopicId, size_t> indexes;
+    for (size_t i = slice.begin; i < slice.end; ++i) {
+      request.topics.emplace_back().topic_id = ids[i];
+      indexes[ids[i]] = i;
+    }
+    auto response = co_await client_.Call<DeleteTopicsResponse>(Route::Controller(), std::move(request),
+                                                                kDeleteTopicsVersions);
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
+      break;
+    }
+    for (const auto& topic : response->message.responses) {
+      const auto index = indexes.find(topic.topic_id);
+      if (index == indexes.end()) continue;
+      results[index->second] = StatusFromKafka(topic.error_code, View(topic.error_message));
+    }
+  }
+  co_return results;
+}
+
+env::Task<std::vector<Status>> TopicAdmin::CreatePartitions(std::vector<TopicGrowth> topics) {
+  std::vector<Status> results(topics.size(), MissingFromResponse());
+  std::vector<size_t> costs;
+  for (const TopicGrowth& topic : topics) costs.push_back(static_cast<size_t>(std::max(topic.added, 1)));
+  for (const Slice slice : SplitByCost(costs)) {
+    CreatePartitionsRequest request;
+    request.timeout_ms = kControllerTimeoutMs;
+    absl::flat_hash_map<std::string_view, size_t> indexes;
+    for (size_t i = slice.begin; i < slice.end; ++i) {
+      auto& topic = request.topics.emplace_back();
+      topic.name = topics[i].name;
+      topic.count = topics[i].partitions;
+      topic.assignments.reset();
+      indexes[topics[i].name] = i;
+    }
+    auto response = co_await client_.Call<CreatePartitionsResponse>(Route::Controller(), std::move(request),
+                                                                    CreatePartitionsRequest::kVersions);
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
+      break;
+    }
+    for (const auto& topic : response->message.results) {
+      const auto index = indexes.find(topic.name.view());
+      if (index == indexes.end()) continue;
+      results[index->second] = StatusFromKafka(topic.error_code, View(topic.error_message));
+    }
+  }
+  co_return results;
+}
+
+env::Task<std::vector<StatusOr<TopicConfigs>>> TopicAdmin::DescribeTopicConfigs(
+    std::vector<std::string> topics) {
+  std::vector<StatusOr<TopicConfigs>> results(topics.size(), MissingFromResponse());
+  for (const Slice slice : SplitByCount(topics.size(), kMaxConfigsPerRequest)) {
+    DescribeConfigsRequest request;
+    absl::flat_hash_map<std::string_view, size_t> indexes;
+    for (size_t i = slice.begin; i < slice.end; ++i) {
+      auto& resource = request.resources.emplace_back();
+      resource.resource_type = kTopicResource;
+      resource.resource_name = topics[i];
+      resource.configuration_keys.reset();
+      indexes[topics[i]] = i;
+    }
+    auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
+                                                                   DescribeConfigsRequest::kVersions);
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
+      break;
+    }
+    for (const auto& resource : response->message.results) {
+      const auto index = indexes.find(resource.resource_name.view());
+      if (index == indexes.end()) continue;
+      const Status status = StatusFromKafka(resource.error_code, View(resource.error_message));
+      if (!status.ok()) {
+        results[index->second] = status;
+        continue;
+      }
+      TopicConfigs configs;
+      for (const auto& config : resource.configs) {
+        if (config.config_source == kDynamicTopicConfig) {
+          configs.emplace(std::string(config.name), std::string(View(config.value)));
+        }
+      }
+      results[index->second] = std::move(configs);
+    }
+  }
+  co_return results;
+}
+
+env::Task<std::vector<Status>> TopicAdmin::AlterTopicConfigs(std::vector<TopicConfigChange> changes) {
+  constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
+  std::vector<Status> results(changes.size(), MissingFromResponse());
+  std::vector<size_t> costs;
+  for (const TopicConfigChange& change : changes) costs.push_back(std::max<size_t>(change.changes.size(), 1));
+  for (const Slice slice : SplitByCost(costs)) {
+    IncrementalAlterConfigsRequest request;
+    absl::flat_hash_map<std::string_view, size_t> indexes;
+    for (size_t i = slice.begin; i < slice.end; ++i) {
+      auto& resource = request.resources.emplace_back();
+      resource.resource_type = kTopicResource;
+      resource.resource_name = changes[i].topic;
+      for (const auto& [key, value] : changes[i].changes) {
+        auto& config = resource.configs.emplace_back();
+        config.name = key;
+        config.config_operation = value ? kSet : kDelete;
+        config.value = value ? std::optional<Text>(Text(*value)) : std::nullopt;
+      }
+      indexes[changes[i].topic] = i;
+    }
+    auto response = co_await client_.Call<IncrementalAlterConfigsResponse>(
+        Route::Controller(), std::move(request), IncrementalAlterConfigsRequest::kVersions);
+    if (!response.ok()) {
+      FillFrom(results, slice.begin, response.status());
+      break;
+    }
+    for (const auto& resource : response->message.responses) {
+      const auto index = indexes.find(resource.resource_name.view());
+      if (index == indexes.end()) continue;
+      results[index->second] = StatusFromKafka(resource.error_code, View(resource.error_message));
+    }
+  }
+  co_return results;
+}
+
+}  // namespace dohle::kafka::client

@@ -1,0 +1,159 @@
+#include "operator/commands/command_line.h"
+
+#include <charconv>
+#include <vector>
+
+#include "lib/base/command_line.h"
+
+namespace dohle {
+namespace {
+
+using Action = OperatorCommand::Action;
+
+constexpr std::string_view kProgram = "dohle-operator";
+constexpr cli::Command<Action> kCommands[] = {
+    {"get", Action::kGet, 1, 2, "KIND [NAME] --local DIR"},
+    {"describe", Action::kDescribe, 2, 2, "KIND NAME --local DIR"},
+    {"apply", Action::kApply, 1, 1, "FILE --local DIR"},
+    {"delete", Action::kDelete, 1, 2, "KIND NAME --local DIR, or delete FILE --local DIR"},
+    {"check", Action::kCheck, 0, 0, "--ready HOST:PORT, or check --bootstrap HOST:PORT [--topics A,B]"},
+    {"remove-finalizers", Action::kRemoveFinalizers, 0, 0, "[--watch-namespace NAME]"},
+};
+
+StatusOr<uint16_t> ParsePort(std::string_view text) {
+  uint16_t port = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
+  if (error != std::errc() || end != text.data() + text.size()) {
+    return MakeStatus(StatusCode::kInvalidArgument, "the port must be a number from 0 to 65535, not \"{}\"",
+                      text);
+  }
+  return port;
+}
+
+StatusOr<bool> ParseSwitch(std::string_view flag, std::string_view text) {
+  if (text == "true") return true;
+  if (text == "false") return false;
+  return MakeStatus(StatusCode::kInvalidArgument, "{} must be true or false, not \"{}\"", flag, text);
+}
+
+Status CheckLogOptions(const OperatorCommand& command) {
+  const std::string& level = command.log_level;
+  if (level != "debug" && level != "info" && level != "warn" && level != "warning" && level != "error") {
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "--log-level must be debug, info, warn or error, not \"{}\"", level);
+  }
+  if (command.log_format != "text" && command.log_format != "json") {
+    return MakeStatus(StatusCode::kInvalidArgument, "--log-format must be text or json, not \"{}\"",
+                      command.log_format);
+  }
+  return OkStatus();
+}
+
+// Stores the action that `words` name and its arguments in `command`, whose options must already be set.
+Status SetAction(const std::vector<std::string>& words, OperatorCommand& command) {
+  DOHLE_ASSIGN_OR_RETURN(command.action, cli::FindCommand(kProgram, kCommands, words));
+  if (command.action == Action::kCheck) {
+    if (command.check_ready.empty() != command.check_bootstrap.empty()) return OkStatus();
+    return cli::UsageError(kProgram, "check requires either --ready HOST:PORT or --bootstrap HOST:PORT");
+  }
+  if (command.action == Action::kRemoveFinalizers) {
+    if (!command.local_directory) return OkStatus();
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "remove-finalizers works only on Kubernetes, so it does not accept --local");
+  }
+  if (!command.local_directory) {
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "this command works only in local mode. Specify the directory with --local DIR, or use "
+                      "kubectl on Kubernetes");
+  }
+  const bool deletes_file = command.action == Action::kDelete && words.size() == 2;
+  // A file name has an extension, and a kind has none.
+  if (deletes_file && words[1].find('.') == std::string::npos) {
+    return cli::UsageError(kProgram, "delete requires either KIND NAME or the name of a manifest file");
+  }
+  if (command.action == Action::kApply || deletes_file) {
+    command.file = words[1];
+  } else {
+    command.kind = words[1];
+  }
+  if (words.size() > 2) command.name = words[2];
+  return OkStatus();
+}
+
+}  // namespace
+
+StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> arguments) {
+  OperatorCommand command;
+  std::optional<std::string> port;
+  std::string partition_metrics = "true";
+  bool no_leader_election = false;
+  const std::vector<cli::Option> options = {
+      {"--local", &command.local_directory},
+      {"--data", &command.data_directory},
+      {"--plain", &command.plain},
+      {"--kubeconfig", &command.kubeconfig},
+      {"--watch-namespace", &command.watch_namespace},
+      {"--lease-namespace", &command.lease_namespace},
+      {"--no-leader-election", &no_leader_election},
+      {"--broker-image", &command.broker_image},
+      {"--metrics-host", &command.metrics_host},
+      {"--metrics-port", &port},
+      {"--partition-metrics", &partition_metrics},
+      {"--log-level", &command.log_level},
+      {"--log-format", &command.log_format},
+      {"--ready", &command.check_ready},
+      {"--bootstrap", &command.check_bootstrap},
+      {"--topics", &command.check_topics},
+  };
+  DOHLE_ASSIGN_OR_RETURN(const cli::Arguments parsed, cli::Parse(kProgram, arguments, options));
+  if (parsed.help) return OperatorCommand{.action = Action::kHelp};
+  if (parsed.version) return OperatorCommand{.action = Action::kVersion};
+  command.leader_election = !no_leader_election;
+  if (port) {
+    DOHLE_ASSIGN_OR_RETURN(command.metrics_port, ParsePort(*port));
+  }
+  DOHLE_ASSIGN_OR_RETURN(command.partition_metrics, ParseSwitch("--partition-metrics", partition_metrics));
+  DOHLE_RETURN_IF_ERROR(CheckLogOptions(command));
+  if (!parsed.words.empty()) DOHLE_RETURN_IF_ERROR(SetAction(parsed.words, command));
+  return command;
+}
+
+std::string LeaseName(std::string_view watched, std::string_view lease_namespace) {
+  std::string name = "dohle-operator";
+  if (!watched.empty() && watched != lease_namespace) name.append("-").append(watched);
+  return name;
+}
+
+std::string_view OperatorHelpText() {
+  return R"(dohle-operator: manages Dohle clusters and their topics, on Kubernetes or on a single machine.
+
+  dohle-operator [flags]                          Manages Cluster and Topic resources on Kubernetes.
+  dohle-operator --local DIR [flags]              Runs the resources that DIR describes on this machine.
+  dohle-operator get KIND [NAME] --local DIR      Lists resources, such as clusters, topics, pods or events.
+  dohle-operator describe KIND NAME --local DIR   Shows a resource with its status and events.
+  dohle-operator apply FILE --local DIR           Validates a manifest and copies it into DIR.
+  dohle-operator delete KIND NAME --local DIR     Deletes a resource and removes its document from DIR.
+  dohle-operator delete FILE --local DIR          Deletes all resources that the file describes.
+  dohle-operator check --ready HOST:PORT          Waits up to 30 seconds for /readyz to report success.
+  dohle-operator check --bootstrap HOST:PORT [--topics A,B]
+      Waits up to 30 seconds until the cluster responds and all partitions of the given topics have leaders.
+  dohle-operator remove-finalizers [flags]        Lets Topics be deleted after the operator was uninstalled.
+
+  --local DIR             Selects local mode, and watches the manifests in DIR for changes.
+  --data DIR              Stores local state and broker data in DIR (default: .dohle beside the manifests).
+  --plain                 Prints log lines instead of the live status table.
+  --kubeconfig FILE       Uses this file instead of the Pod's service account, $KUBECONFIG or ~/.kube/config.
+  --watch-namespace NAME  Manages only this namespace (default: all namespaces).
+  --lease-namespace NAME  Keeps the leader election Lease in this namespace (default: the operator's own).
+  --no-leader-election    Disables leader election. Use it only if a single operator runs.
+  --broker-image IMAGE    Sets the default image for Clusters without spec.image.
+  --metrics-host HOST     Serves metrics and health checks on this address (default: 0.0.0.0).
+  --metrics-port PORT     Serves metrics and health checks on this port (default: 9404; 0 picks a free port).
+  --partition-metrics=false  Omits the kafka_* metrics, such as the consumer lag of external clusters.
+  --log-level LEVEL       Sets the log level to debug, info, warn or error (default: info).
+  --log-format FORMAT     Sets the log format to text or json (default: text).
+  --help, --version       Prints this help or the version.
+)";
+}
+
+}  // namespace dohle

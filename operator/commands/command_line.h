@@ -1,0 +1,64 @@
+// Parses the command line of dohle-operator.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "lib/base/status.h"
+
+namespace dohle {
+
+struct OperatorCommand {
+  // kServe runs the operator. kGet, kDescribe, kApply and kDelete require `local_directory` (see
+  // local_commands.h). kCheck waits for an operator or a cluster (see check.h). kRemoveFinalizers removes the
+  // operator's finalizer from the Topics on Kubernetes, so that they can be deleted without an operator.
+  enum class Action { kServe, kGet, kDescribe, kApply, kDelete, kCheck, kRemoveFinalizers, kHelp, kVersion };
+  Action action = Action::kServe;
+
+  // The directory of manifests. If it is set, the operator runs in local mode, without Kubernetes.
+  std::optional<std::string> local_directory;
+  std::string data_directory;  // If empty, it is the subdirectory .dohle of local_directory.
+
+  // The next four options apply only on Kubernetes.
+  //
+  // If empty, the operator uses its Pod's service account, or else $KUBECONFIG, or else ~/.kube/config.
+  std::string kubeconfig;
+  std::string watch_namespace;  // If empty, the operator watches all namespaces.
+  std::string lease_namespace;  // If empty, the Lease is in the operator's own namespace.
+  bool leader_election = true;
+
+  std::string broker_image = "dohle-broker:latest";  // The default image for Clusters without spec.image.
+  std::string metrics_host = "0.0.0.0";              // Local mode ignores it and listens on 127.0.0.1.
+  uint16_t metrics_port = 9404;                      // 0 selects a free port.
+  bool partition_metrics = true;                     // If false, the operator publishes no kafka_* series.
+  // The level is debug, info, warn or error, and the format is text or json.
+  std::string log_level = "info";
+  std::string log_format = "text";
+  bool plain = false;  // If true, local mode logs changes instead of drawing a table.
+
+  // The arguments of `check`, which `helm test` runs.
+  std::string check_ready;      // The "host:port" of an HTTP server whose /readyz must succeed.
+  std::string check_bootstrap;  // Comma-separated "host:port" of Kafka brokers. One of them must respond.
+  std::string check_topics;     // Comma-separated topics whose partitions must all have a leader.
+
+  // The arguments of `get KIND [NAME]`, `describe KIND NAME`, `delete KIND NAME`, `delete FILE` and
+  // `apply FILE`.
+  std::string kind, name, file;
+};
+
+// Parses the arguments that follow the program's name. Returns kInvalidArgument with a message for the user
+// if they are invalid.
+StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> arguments);
+std::string_view OperatorHelpText();
+
+// Returns the name of the Lease in `lease_namespace` for operators that watch the namespace `watched` (empty
+// for all namespaces). The name is "dohle-operator-" followed by `watched`, so that operators that watch
+// different namespaces do not block each other. However, it is just "dohle-operator" if `watched` is empty or
+// equals `lease_namespace`, so these two configurations share one Lease. The Helm chart creates the Lease
+// under the same name.
+std::string LeaseName(std::string_view watched, std::string_view lease_namespace);
+
+}  // namespace dohle

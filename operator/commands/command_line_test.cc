@@ -1,0 +1,115 @@
+#include "operator/commands/command_line.h"
+
+#include <gtest/gtest.h>
+
+#include <vector>
+
+namespace dohle {
+namespace {
+
+using Action = OperatorCommand::Action;
+
+StatusOr<OperatorCommand> Parse(std::vector<const char*> arguments) {
+  return ParseOperatorCommand(arguments);
+}
+
+TEST(OperatorCommandTest, ServesOnKubernetesByDefault) {
+  const auto command = Parse({});
+  ASSERT_TRUE(command.ok());
+  EXPECT_EQ(command->action, Action::kServe);
+  EXPECT_FALSE(command->local_directory);
+  EXPECT_TRUE(command->leader_election);
+}
+
+TEST(OperatorCommandTest, AcceptsValueAfterEqualsSignOrAsNextArgument) {
+  const auto command = Parse({"--local=DIR", "--metrics-port", "0", "--log-level=debug"});
+  ASSERT_TRUE(command.ok());
+  EXPECT_EQ(*command->local_directory, "DIR");
+  EXPECT_EQ(command->metrics_port, 0);
+  EXPECT_EQ(command->log_level, "debug");
+}
+
+TEST(OperatorCommandTest, PartitionMetricsCanBeDisabled) {
+  EXPECT_TRUE(Parse({})->partition_metrics);
+  EXPECT_TRUE(Parse({"--partition-metrics=true"})->partition_metrics);
+  EXPECT_FALSE(Parse({"--partition-metrics=false"})->partition_metrics);
+  EXPECT_FALSE(Parse({"--partition-metrics", "false"})->partition_metrics);
+  const auto wrong = Parse({"--partition-metrics=no"});
+  ASSERT_FALSE(wrong.ok());
+  EXPECT_EQ(Message(wrong.status()), "--partition-metrics must be true or false, not \"no\"");
+}
+
+TEST(OperatorCommandTest, RejectsUnknownLogLevelAndFormat) {
+  EXPECT_TRUE(Parse({"--log-level=warning", "--log-format=json"}).ok());
+  EXPECT_EQ(Message(Parse({"--log-level=loud"}).status()),
+            "--log-level must be debug, info, warn or error, not \"loud\"");
+  EXPECT_EQ(Message(Parse({"--log-format=xml"}).status()), "--log-format must be text or json, not \"xml\"");
+}
+
+TEST(OperatorCommandTest, ParsesPositionalArguments) {
+  const auto get = Parse({"get", "topics", "--local", "d"});
+  ASSERT_TRUE(get.ok());
+  EXPECT_EQ(get->action, Action::kGet);
+  EXPECT_EQ(get->kind, "topics");
+  const auto describe = Parse({"--local", "d", "describe", "topic", "orders"});
+  ASSERT_TRUE(describe.ok());
+  EXPECT_EQ(describe->name, "orders");
+  const auto apply = Parse({"apply", "x.yaml", "--local", "d"});
+  ASSERT_TRUE(apply.ok());
+  EXPECT_EQ(apply->file, "x.yaml");
+  const auto check = Parse({"check", "--bootstrap", "h:1", "--topics=a,b"});
+  ASSERT_TRUE(check.ok());
+  EXPECT_EQ(check->check_topics, "a,b");
+}
+
+TEST(OperatorCommandTest, DeletesResourceOrFile) {
+  const auto resource = Parse({"delete", "topic", "a.b", "--local", "d"});
+  ASSERT_TRUE(resource.ok());
+  EXPECT_EQ(resource->kind + " " + resource->name + " " + resource->file, "topic a.b ");
+  const auto file = Parse({"delete", "a.yaml", "--local", "d"});
+  ASSERT_TRUE(file.ok());
+  EXPECT_EQ(file->kind + " " + file->name + " " + file->file, "  a.yaml");
+}
+
+TEST(OperatorCommandTest, AcceptsEmptyValues) {
+  const auto command = Parse({"--watch-namespace=", "--no-leader-election"});
+  ASSERT_TRUE(command.ok());
+  EXPECT_EQ(command->watch_namespace, "");
+  EXPECT_FALSE(command->leader_election);
+}
+
+TEST(OperatorCommandTest, FinalizersAreRemovedOnKubernetesOnly) {
+  const auto command = Parse({"remove-finalizers", "--watch-namespace=team"});
+  ASSERT_TRUE(command.ok());
+  EXPECT_EQ(command->action, Action::kRemoveFinalizers);
+  EXPECT_EQ(command->watch_namespace, "team");
+  EXPECT_FALSE(Parse({"remove-finalizers", "--local", "d"}).ok());
+}
+
+TEST(OperatorCommandTest, RejectsInvalidArgumentsWithMessage) {
+  for (const std::vector<const char*>& bad :
+       std::vector<std::vector<const char*>>{{"--nonsense"},
+                                             {"--metrics-port"},
+                                             {"--metrics-port", "70000"},
+                                             {"--metrics-port", "9x"},
+                                             {"frobnicate"},
+                                             {"get", "--local", "d"},
+                                             {"get", "topics"},
+                                             {"delete", "topic", "--local", "d"},
+                                             {"check"},
+                                             {"check", "--ready", "a:1", "--bootstrap", "b:1"}}) {
+    const auto command = Parse(bad);
+    EXPECT_EQ(command.status().code(), StatusCode::kInvalidArgument) << bad[0];
+    EXPECT_FALSE(Message(command.status()).empty());
+  }
+}
+
+TEST(LeaseNameTest, DiffersForEachWatchedNamespace) {
+  EXPECT_EQ(LeaseName("", "system"), "dohle-operator");
+  EXPECT_EQ(LeaseName("system", "system"), "dohle-operator");
+  EXPECT_EQ(LeaseName("a", "system"), "dohle-operator-a");
+  EXPECT_EQ(LeaseName("b", "system"), "dohle-operator-b");
+}
+
+}  // namespace
+}  // namespace dohle

@@ -1,0 +1,69 @@
+// Formats the state of Clusters and Topics in local mode, either as a table that is redrawn in a terminal or
+// as log lines. Nothing here performs I/O.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/base/string_map.h"
+#include "operator/api/cluster.h"
+#include "operator/api/topic.h"
+#include "operator/k8s/resource.h"
+
+namespace dohle {
+
+// The displayed values of one Topic. The struct is small, because thousands of rows may be built twice a
+// second.
+struct TopicRow {
+  std::string ns;
+  std::string name;
+  bool ready = false;
+  std::string message;  // The message of a condition that needs attention. It is usually empty.
+  int32_t partitions = 0;
+  int64_t bytes = 0;
+  double bytes_in_per_second = 0, bytes_out_per_second = 0;
+  std::optional<api::TopicLag> largest_lag;
+};
+// Builds the row of a Topic from its status. The row's name omits the namespace.
+TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status);
+
+struct TableInput {
+  std::map<k8s::ObjectName, api::ClusterStatus> clusters;
+  std::vector<TopicRow> topics;  // Sorted by namespace and name.
+  // Errors in manifests, as "FILE:LINE: FIELD: message", and other problems of local mode.
+  std::vector<std::string> errors;
+};
+
+// The table shows at most this many topics, starting with those that have the most traffic.
+inline constexpr size_t kMaxTableTopics = 30;
+// Returns a table of the Clusters, a table of the Topics, and the errors, as lines of text.
+std::string StatusTable(const TableInput& input);
+
+// Turns successive states into log lines that report only the changes. The class is not thread-safe.
+class ChangedLines {
+ public:
+  // Returns one line for each new error and for each resource whose description has changed since the
+  // previous call, followed by one line for each resource that has disappeared. Resources are identified by
+  // their kind, namespace and name.
+  std::vector<std::string> Update(const TableInput& input);
+
+ private:
+  struct Reported {
+    size_t fingerprint = 0;  // The hash of the last reported description.
+    bool is_resource = false;
+    // The number of the last call in which the entry was present.
+    uint64_t generation = 0;
+  };
+  void Add(const std::string& what, const std::string& text, std::vector<std::string>& lines);
+
+  StringMap<Reported> reported_;
+  uint64_t generation_ = 0;
+};
+
+// Formats a size, for example as "1.5 MiB" or "0 B".
+std::string HumanBytes(double bytes);
+
+}  // namespace dohle

@@ -1,0 +1,283 @@
+#include "operator/metering/measurements.h"
+
+#include <limits>
+#include <utility>
+
+#include "lib/kafka/lag/lag_series.h"
+#include "operator/metering/cluster_meter.h"
+#include "operator/reconcile/common/resync_interval.h"
+#include "operator/reconcile/kafka/kafka_clients.h"
+
+namespace dohle {
+namespace {
+
+using kafka::lag::LagSeries;
+
+constexpr absl::Duration kActivityCheckInterval = absl::Milliseconds(250);
+// A rate needs two measurements, so the second measurement of a cluster follows soon after the first.
+constexpr absl::Duration kSecondMeasurementDelay = absl::Seconds(1);
+
+// Returns the labels that identify a cluster. Service discovery puts the same labels on the brokers' series.
+runtime::MetricLabels ClusterLabels(std::string_view key) {
+  const size_t slash = key.find('/');
+  std::string_view cluster = key.substr(slash + 1);
+  if (cluster.starts_with('=')) cluster.remove_prefix(1);
+  return {{"namespace", key.substr(0, slash)}, {"dohle_cluster", cluster}};
+}
+
+runtime::MetricLabels TopicLabels(std::string_view key, std::string_view topic) {
+  runtime::MetricLabels labels = ClusterLabels(key);
+  labels.emplace_back("topic", topic);
+  return labels;
+}
+
+// Writes the start or the end offset of each partition.
+void SampleOffsets(std::string_view key, const kafka::lag::LagSnapshot& snapshot,
+                   int64_t kafka::lag::LogBounds::* offset, runtime::MetricSink& sink) {
+  for (const kafka::lag::TopicBounds& topic : snapshot.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      if (!topic.partitions[i]) continue;
+      const std::string partition = std::to_string(i);
+      runtime::MetricLabels labels = TopicLabels(key, topic.topic);
+      labels.emplace_back("partition", partition);
+      sink.Sample(labels, static_cast<double>((*topic.partitions[i]).*offset));
+    }
+  }
+}
+
+}  // namespace
+
+struct Measurements::Cluster {
+  Cluster(env::Env& env, env::Executor& executor, std::string cluster_id)
+      : id(std::move(cluster_id)), meter(env, executor) {}
+
+  const ClusterMeter::Results& results() const { return meter.results(); }
+
+  const std::string id;
+  std::string key;  // The target that provides the labels.
+  bool managed = false;
+  bool busy = false;
+  std::optional<env::MonotonicTime> reached_at;  // When the last measurement through a working address began.
+  ClusterMeter meter;
+};
+
+env::Task<void> Measurements::Run(env::StopSignal* stop) {
+  while (!stop->stopped()) {
+    absl::Duration pause = kActivityCheckInterval;
+    if (options_.active()) {
+      UpdateTargets();
+      size_t topics = 0;
+      for (const Cluster* cluster : MeasuredClusters()) topics += cluster->results().lag->topics.size();
+      pause = reconcile::ResyncInterval(kMeasureInterval, topics);
+      for (const auto& [key, known] : targets_) {
+        if (!std::exchange(known->identifying, true)) env::Spawn(options_.executor, Visit(known, stop));
+      }
+    } else {
+      targets_.clear();
+    }
+    co_await stop->SleepFor(pause);
+  }
+}
+
+void Measurements::UpdateTargets() {
+  const auto before = std::exchange(targets_, {});
+  for (Target& target : options_.targets()) {
+    const auto found = before.find(target.key);
+    const auto known = found == before.end() ? std::make_shared<KnownTarget>() : found->second;
+    // A changed id in the status means that the Cluster has started for the first time, or was recreated.
+    if (target.cluster_id != known->target.cluster_id) known->cluster_id = target.cluster_id;
+    known->target = std::move(target);
+    targets_.emplace(known->target.key, known);
+  }
+  AssignClusters();
+}
+
+void Measurements::AssignClusters() {
+  std::map<std::string, std::shared_ptr<Cluster>> by_id;
+  // Cluster resources come first, so that they provide the labels. Otherwise the smallest key provides them.
+  for (const bool managed : {true, false}) {
+    for (const auto& [key, known] : targets_) {
+      if (known->target.managed != managed) continue;
+      std::shared_ptr<Cluster>& cluster = known->cluster;
+      if (cluster != nullptr && cluster->id != known->cluster_id) cluster = nullptr;
+      if (known->cluster_id.empty()) continue;
+      if (!managed && by_id.contains(known->cluster_id)) {
+        cluster = by_id[known->cluster_id];
+        continue;
+      }
+      // A Topic may still name the address of a deleted Cluster. Start a new meter in that case, so that the
+      // measurements of the Cluster are no longer published.
+      if (cluster == nullptr || cluster->managed != managed) {
+        cluster = std::make_shared<Cluster>(options_.env, options_.executor, known->cluster_id);
+      }
+      cluster->key = key;
+      cluster->managed = managed;
+      by_id.emplace(cluster->id, cluster);
+    }
+  }
+}
+
+env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known, env::StopSignal* stop) {
+  if (stop->stopped()) co_return;
+  std::shared_ptr<kafka::client::ClusterClient> client;
+  if (const auto kafka = options_.kafka.Get(known->target.bootstrap); kafka.ok()) {
+    client = std::shared_ptr<kafka::client::ClusterClient>(*kafka, &(*kafka)->client);
+    const StatusOr<kafka::client::ClusterView> view = co_await client->RefreshView();
+    if (!view.ok()) {
+      client = nullptr;
+    } else if (view->cluster_id != known->cluster_id) {
+      known->cluster_id = view->cluster_id;
+      AssignClusters();
+    }
+  }
+  known->identifying = false;
+  const std::shared_ptr<Cluster> cluster = known->cluster;
+  if (cluster == nullptr || cluster->busy || cluster->managed != known->target.managed) co_return;
+  // Several targets can lead to this cluster. The first target that responds is used for the measurement. The
+  // cluster counts as unreachable only if no target has responded recently.
+  const env::MonotonicTime now = options_.executor.clock().Now();
+  const absl::Duration recently = client != nullptr ? kMeasureInterval / 2 : kMeasureInterval * 2;
+  if (cluster->reached_at && now - *cluster->reached_at < recently) co_return;
+  if (client != nullptr) cluster->reached_at = now;
+  cluster->busy = true;
+  const bool first = cluster->results().lag == nullptr;
+  co_await cluster->meter.Measure(client, known->target.metrics_pages);
+  if (first && client != nullptr) {
+    const bool stopped = co_await stop->SleepFor(kSecondMeasurementDelay);
+    if (!stopped) co_await cluster->meter.Measure(client, known->target.metrics_pages);
+  }
+  cluster->busy = false;
+}
+
+const Measurements::Cluster* Measurements::Find(const std::string& key) const {
+  const auto found = targets_.find(key);
+  const Cluster* cluster = found == targets_.end() ? nullptr : found->second->cluster.get();
+  return cluster == nullptr || cluster->results().lag == nullptr ? nullptr : cluster;
+}
+
+std::vector<const Measurements::Cluster*> Measurements::MeasuredClusters() const {
+  std::vector<const Cluster*> clusters;
+  for (const auto& [key, known] : targets_) {
+    const Cluster* cluster = Find(key);
+    if (cluster != nullptr && cluster->key == key) clusters.push_back(cluster);
+  }
+  return clusters;
+}
+
+std::shared_ptr<const kafka::lag::LagSnapshot> Measurements::Lag(const std::string& key) const {
+  const Cluster* cluster = Find(key);
+  return cluster == nullptr ? nullptr : cluster->results().lag;
+}
+
+std::optional<reconcile::TopicMetrics> Measurements::Of(const std::string& key,
+                                                        const std::string& topic) const {
+  const Cluster* cluster = Find(key);
+  if (cluster == nullptr) return std::nullopt;
+  const ClusterMeter::Results& results = cluster->results();
+  const std::optional<reconcile::Throughput> rates = results.throughput.Of(topic);
+  const auto lag = results.largest_lags.find(topic);
+  const bool consumed = lag != results.largest_lags.end();
+  // The status keeps its previous figures rather than showing incomplete ones.
+  if (!rates || !results.groups_known || (consumed && !lag->second)) return std::nullopt;
+  reconcile::TopicMetrics metrics;
+  if (const auto bytes = results.stored_bytes.find(topic); bytes != results.stored_bytes.end()) {
+    metrics.bytes = bytes->second;
+  }
+  metrics.bytes_in_per_second = rates->bytes_in;
+  metrics.bytes_out_per_second = rates->bytes_out;
+  metrics.records_in_per_second = rates->records_in;
+  if (consumed) metrics.largest_lag = lag->second;
+  return metrics;
+}
+
+void Measurements::Collect(runtime::MetricSink& sink) const {
+  // An operator that has just lost its lease must not repeat the series of the new leader.
+  if (!options_.active()) return;
+  sink.Gauge("dohle_cluster_measurement_complete",
+             "1 if the cluster and all its group coordinators responded to the latest measurement.");
+  for (const Cluster* cluster : MeasuredClusters()) {
+    sink.Sample(ClusterLabels(cluster->key), cluster->results().complete ? 1 : 0);
+  }
+  if (options_.partition_metrics) CollectKafkaSeries(sink);
+  CollectLargestLags(sink);
+  CollectRates(sink);
+}
+
+void Measurements::CollectKafkaSeries(runtime::MetricSink& sink) const {
+  std::vector<const Cluster*> clusters = MeasuredClusters();
+  const kafka::lag::SampleVisitor write = [&sink](const runtime::MetricLabels& labels, double value) {
+    sink.Sample(labels, value);
+  };
+  for (const kafka::lag::LagFamily& family : kafka::lag::LagFamilies()) {
+    sink.Gauge(family.name, family.help);
+    const LagSeries series = family.series;
+    const bool is_lag =
+        series == LagSeries::kLag || series == LagSeries::kLagSeconds || series == LagSeries::kLagSum;
+    for (const Cluster* cluster : clusters) {
+      if (cluster->managed && !is_lag) continue;
+      const ClusterMeter::Results& results = cluster->results();
+      kafka::lag::VisitSamples(cluster->managed ? results.unpublished_lags : *results.lag, series,
+                               ClusterLabels(cluster->key), write);
+    }
+  }
+  std::erase_if(clusters, [](const Cluster* cluster) { return cluster->managed; });
+  sink.Gauge("kafka_topic_partition_current_offset", "The high watermark of the partition.");
+  for (const Cluster* cluster : clusters) {
+    SampleOffsets(cluster->key, *cluster->results().lag, &kafka::lag::LogBounds::end, sink);
+  }
+  sink.Gauge("kafka_topic_partition_oldest_offset", "The log start offset of the partition.");
+  for (const Cluster* cluster : clusters) {
+    SampleOffsets(cluster->key, *cluster->results().lag, &kafka::lag::LogBounds::start, sink);
+  }
+  sink.Gauge("kafka_topic_partitions", "The number of partitions of the topic.");
+  for (const Cluster* cluster : clusters) {
+    for (const kafka::lag::TopicBounds& topic : cluster->results().lag->topics) {
+      sink.Sample(TopicLabels(cluster->key, topic.topic), static_cast<double>(topic.partitions.size()));
+    }
+  }
+}
+
+void Measurements::CollectLargestLags(runtime::MetricSink& sink) const {
+  for (const bool seconds : {false, true}) {
+    sink.Gauge(seconds ? "dohle_topic_largest_lag_seconds" : "dohle_topic_largest_lag_records",
+               seconds ? "The lag in seconds of the group that has the most unread records."
+                       : "The lag in records of the group that has the most unread records.");
+    for (const Cluster* cluster : MeasuredClusters()) {
+      if (!cluster->results().groups_known) continue;
+      for (const auto& [topic, lag] : cluster->results().largest_lags) {
+        double value = std::numeric_limits<double>::quiet_NaN();
+        if (lag) value = seconds ? lag->seconds : static_cast<double>(lag->records);
+        sink.Sample(TopicLabels(cluster->key, topic), value);
+      }
+    }
+  }
+}
+
+void Measurements::CollectRates(runtime::MetricSink& sink) const {
+  struct Family {
+    const char* name;
+    const char* help;
+    double reconcile::Throughput::* value;
+    bool needs_metrics_pages;
+  };
+  static constexpr Family kFamilies[] = {
+      {"dohle_topic_records_in_per_second", "The rate at which producers write records to the topic.",
+       &reconcile::Throughput::records_in, false},
+      {"dohle_topic_bytes_in_per_second", "The rate at which producers write bytes to the topic.",
+       &reconcile::Throughput::bytes_in, true},
+      {"dohle_topic_bytes_out_per_second", "The rate at which consumers read bytes from the topic.",
+       &reconcile::Throughput::bytes_out, true},
+  };
+  for (const Family& family : kFamilies) {
+    sink.Gauge(family.name, family.help);
+    for (const Cluster* cluster : MeasuredClusters()) {
+      if (family.needs_metrics_pages && !cluster->managed) continue;
+      for (const kafka::lag::TopicBounds& topic : cluster->results().lag->topics) {
+        const std::optional<reconcile::Throughput> rates = cluster->results().throughput.Of(topic.topic);
+        if (rates) sink.Sample(TopicLabels(cluster->key, topic.topic), (*rates).*family.value);
+      }
+    }
+  }
+}
+
+}  // namespace dohle

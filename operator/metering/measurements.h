@@ -1,0 +1,96 @@
+// Measures lag and throughput every few seconds, for the statuses of Topics, the partition autoscaler and the
+// operator's metrics. All functions must be called on one executor.
+//
+// A Kafka cluster is identified by its cluster id. It is measured and published once, however many addresses
+// lead to it, and only by the operator that leads. The brokers of a Cluster resource publish the kafka_*
+// series themselves, so the operator publishes those series for other clusters. For a Cluster resource, it
+// adds only the lags that older brokers omit (see reconcile::UnpublishedLags()).
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/env/env.h"
+#include "lib/env/stop_signal.h"
+#include "lib/kafka/lag/lag_snapshot.h"
+#include "operator/reconcile/topic/topic_plan.h"
+#include "operator/runtime/metrics.h"
+
+namespace dohle {
+
+namespace reconcile {
+class KafkaClients;
+}
+
+// The time between measurements. It grows with the number of topics (see reconcile::ResyncInterval()).
+inline constexpr absl::Duration kMeasureInterval = absl::Seconds(5);
+
+class Measurements {
+ public:
+  // One way to reach a Kafka cluster: a Cluster resource, or the bootstrap servers that Topics name.
+  struct Target {
+    std::string key;              // "NAMESPACE/CLUSTER", or "NAMESPACE/=" followed by the bootstrap servers.
+    std::string bootstrap;        // Empty while no broker is ready.
+    bool managed = false;         // True for a Cluster resource. The fields below apply only to those.
+    std::string cluster_id = {};  // Empty until the Cluster has started for the first time.
+    // The addresses at which the brokers serve /metrics. The rates in bytes are read from there.
+    std::vector<env::Endpoint> metrics_pages = {};
+  };
+  // The referenced objects must outlive this object.
+  struct Options {
+    env::Env& env;
+    env::Executor& executor;
+    reconcile::KafkaClients& kafka;
+    // Returns the current targets. It is called before each round of measurements.
+    std::function<std::vector<Target>()> targets;
+    // Returns true while this operator leads and knows all resources. When Run() sees false, it discards all
+    // measurements and pauses.
+    std::function<bool()> active;
+    bool partition_metrics = true;  // If false, no kafka_* series is published.
+  };
+  explicit Measurements(Options options) : options_(std::move(options)) {}
+
+  // Measures all targets until `stop` is signalled. A cluster that does not respond delays no other cluster.
+  // Measurements in progress may continue after the task has completed, so `stop` and this object must remain
+  // valid until the executor has stopped.
+  env::Task<void> Run(env::StopSignal* stop);
+
+  // Returns the measurements of a topic in the cluster of the target `key`, or nothing if they are unknown
+  // or incomplete. While a cluster is unreachable, the last known lag and size remain in the result.
+  std::optional<reconcile::TopicMetrics> Of(const std::string& key, const std::string& topic) const;
+  // Returns the latest lag in the cluster of the target `key`, or null if there is no measurement. The
+  // snapshot may be old, because it is kept while the cluster is unreachable.
+  std::shared_ptr<const kafka::lag::LagSnapshot> Lag(const std::string& key) const;
+
+  // Writes the latest measurements to `sink` as metrics. Writes nothing while Options::active returns false.
+  void Collect(runtime::MetricSink& sink) const;
+
+ private:
+  struct Cluster;
+  struct KnownTarget {
+    Target target;
+    bool identifying = false;
+    std::string cluster_id;  // The last id that was seen at this target.
+    std::shared_ptr<Cluster> cluster;
+  };
+
+  void UpdateTargets();
+  env::Task<void> Visit(std::shared_ptr<KnownTarget> known, env::StopSignal* stop);
+  void AssignClusters();
+  // Returns the clusters that have been measured, each one once.
+  std::vector<const Cluster*> MeasuredClusters() const;
+  const Cluster* Find(const std::string& key) const;
+
+  void CollectKafkaSeries(runtime::MetricSink& sink) const;
+  void CollectLargestLags(runtime::MetricSink& sink) const;
+  void CollectRates(runtime::MetricSink& sink) const;
+
+  const Options options_;
+  std::map<std::string, std::shared_ptr<KnownTarget>> targets_;  // The key is Target::key.
+};
+
+}  // namespace dohle

@@ -1,0 +1,355 @@
+#include "operator/reconcile/balancing/balance_steps.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "lib/base/check.h"
+#include "operator/api/quantity.h"
+#include "operator/reconcile/balancing/balance_plan.h"
+#include "operator/reconcile/balancing/balance_summary.h"
+#include "operator/reconcile/balancing/balance_wave.h"
+#include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/common/byte_size_text.h"
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/common/plan_id.h"
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/membership/volume_replacement_steps.h"
+#include "operator/reconcile/volumes/volume_replacement.h"
+#include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
+
+namespace dohle::reconcile {
+namespace {
+
+std::string PlanId(const ClusterResource& cluster, const Topology& topology, const BalanceGoals& goals) {
+  std::string text = fmt::format("{} {} after {}", cluster.meta.uid, cluster.spec.balance.tolerance_percent,
+                                 cluster.status.balance.finished);
+  for (const BrokerInfo& broker : topology.brokers) {
+    const bool used =
+        (goals.brokers.empty() || Has(goals.brokers, broker.id)) && !Has(goals.drained, broker.id);
+    if (used) text += fmt::format(" {}@{}", broker.id.value(), broker.rack);
+  }
+  return PlanIdOf(text);
+}
+
+int64_t Quantity(const std::string& text) { return api::ParseQuantity(text).value_or(0); }
+
+// Returns the moves of `wave` that drain brokers if `drains` is true, and all other moves otherwise.
+ReassignPartitions MovesOf(const BalancePlan& plan, const BalanceWave& wave, bool drains) {
+  DOHLE_CHECK(wave.started.size() == wave.reassign.moves.size());
+  ReassignPartitions moves;
+  for (size_t i = 0; i < wave.started.size(); ++i) {
+    if ((plan.moves[wave.started[i]].reason == MoveReason::kDrain) == drains)
+      moves.moves.push_back(wave.reassign.moves[i]);
+  }
+  return moves;
+}
+
+// Returns the first reason why a drain cannot be completed, or null.
+const BalanceBlock* DrainBlock(const BalancePlan& plan) {
+  const auto block = std::ranges::find(plan.blocks, MoveReason::kDrain, &BalanceBlock::reason);
+  return block == plan.blocks.end() ? nullptr : &*block;
+}
+
+class Steps {
+ public:
+  explicit Steps(const ClusterResource& cluster) : cluster_(cluster) {}
+
+  void ReportBlocks(const BalancePlan& plan) {
+    if (!plan.load_wait_reason.empty()) {
+      PlannedStep& step =
+          Add("ReassignPartitions", "the load of the brokers should be balanced", std::nullopt);
+      step.description.blocked_by = plan.load_wait_reason;
+      step.waiting = true;
+    }
+    for (const BalanceBlock& block : plan.blocks) {
+      if (block.reason == MoveReason::kDrain) continue;
+      Add("ReassignPartitions", "some replicas need to be moved or added", std::nullopt)
+          .description.blocked_by = block.message;
+    }
+  }
+
+  // Adds the step that starts the next wave, or one that explains why it waits. `id` is the approved plan, or
+  // "".
+  void StartWave(const BalancePlan& plan, const BalanceWave& wave, const std::string& id) {
+    std::string reason = BalanceSummary(plan);
+    if (!id.empty()) reason += fmt::format("; plan {} is approved", id);
+    ReassignPartitions moves = MovesOf(plan, wave, /*drains=*/false);
+    if (!moves.moves.empty()) {
+      if (wave.waiting > 0)
+        reason += fmt::format("; the first batch has {}", CountText(moves.moves.size(), "partition"));
+      Add("ReassignPartitions", std::move(reason), std::move(moves));
+    } else if (wave.waiting > 0) {
+      PlannedStep& step = Add("ReassignPartitions", reason, std::nullopt);
+      step.description.blocked_by = wave.wait_reason;
+      step.waiting = true;
+    }
+  }
+  void Elect(const BalanceWave& wave) {
+    if (wave.elect.partitions.empty()) return;
+    Add("ElectLeaders",
+        fmt::format("the preferred replica takes over the leadership of {}",
+                    CountText(wave.elect.partitions.size(), "partition")),
+        wave.elect);
+  }
+
+  // Adds the step that is shown while all moves have started and some are still copying.
+  void AwaitCopies(const BalanceWave& wave) {
+    PlannedStep& step = Add("ReassignPartitions", "all planned moves have started", std::nullopt);
+    step.description.blocked_by = fmt::format("the brokers are still copying {} with a total size of {}",
+                                              CountText(wave.in_progress, "partition"),
+                                              BytesText(static_cast<double>(wave.bytes_in_progress)));
+    step.waiting = true;
+  }
+
+  // `left` is the number of replicas that remain on the drained brokers.
+  void Drain(const BalancePlan& plan, const BalanceWave& wave, const std::vector<NodeId>& drained,
+             int64_t left) {
+    std::vector<int32_t> ids;
+    for (const NodeId id : drained) ids.push_back(id.value());
+    const std::string object = fmt::format("Broker/{}", fmt::join(ids, ","));
+    ReassignPartitions moves = MovesOf(plan, wave, /*drains=*/true);
+    if (!moves.moves.empty()) {
+      std::string reason = fmt::format("the operator moves {} of {} to the remaining brokers",
+                                       moves.moves.size(), CountText(left, "replica"));
+      PlannedStep& step = Add("MoveReplicas", std::move(reason), std::move(moves));
+      step.description.object = object;
+      step.background = false;
+      return;
+    }
+    PlannedStep& wait = Add(
+        "MoveReplicas",
+        fmt::format("{} must still move to the remaining brokers", CountText(left, "replica")), std::nullopt);
+    wait.description.object = object;
+    wait.background = false;
+    if (const BalanceBlock* block = DrainBlock(plan)) {
+      wait.description.blocked_by = block->message;
+      return;
+    }
+    wait.description.blocked_by = wave.waiting > 0 ? wave.wait_reason : "the replicas are being copied";
+    wait.waiting = wave.waiting == 0 || wave.in_progress > 0 || wave.held;
+  }
+
+  // Drains `broker` before its volumes are replaced, or explains why it cannot stop yet.
+  void DrainTemporarily(const Topology& topology, const BalancePlan& plan, const BalanceWave& wave,
+                        NodeId broker, const std::string& reason) {
+    if (!wave.reassign.moves.empty()) {
+      const std::string text = fmt::format("{}, so the operator moves {} of {} replicas to other brokers",
+                                           reason, wave.reassign.moves.size(), ReplicasOn(topology, broker));
+      steps_.push_back(
+          {{"MoveReplicas", resources::NodeObjectText(broker.value()), text}, KafkaAction(wave.reassign)});
+      return;
+    }
+    const BalanceBlock* block = DrainBlock(plan);
+    const bool stalled = wave.waiting > 0 && wave.in_progress == 0;
+    steps_.push_back(WaitingReplacement(broker.value(), reason,
+                                        block != nullptr ? block->message
+                                        : stalled        ? wave.wait_reason
+                                                         : StopBlocker(topology, broker)));
+  }
+
+  void RequestApproval(const BalancePlan& plan, const std::string& id) {
+    PlannedStep& step =
+        Add("ReassignPartitions", fmt::format("{}; this is plan {}", BalanceSummary(plan), id), std::nullopt);
+    step.description.blocked_by =
+        fmt::format("the plan has not started because it waits for approval; set the annotation {} to {}",
+                    resources::kApproveAnnotation, id);
+  }
+
+  void Throttle(AlterConfigs changes) {
+    if (changes.changes.empty()) return;
+    const bool sets =
+        std::ranges::any_of(changes.changes, [](const auto& one) { return one.value.has_value(); });
+    Add("AlterConfigs",
+        sets ? "the replication throttle from spec.balance.throttle is applied to the topics that are being "
+               "copied"
+             : "the replication throttle is removed from the topics whose copies have finished",
+        std::move(changes));
+  }
+
+  std::vector<PlannedStep> TakeSteps() { return std::move(steps_); }
+
+ private:
+  PlannedStep& Add(std::string action, std::string reason, std::optional<KafkaAction> request) {
+    PlannedStep step{.description = {std::move(action), ObjectText(cluster_), std::move(reason)},
+                     .background = true};
+    if (request) step.action = *std::move(request);
+    return steps_.emplace_back(std::move(step));
+  }
+
+  const ClusterResource& cluster_;
+  std::vector<PlannedStep> steps_;
+};
+
+bool MovesForLoad(const BalancePlan& plan) {
+  return std::any_of(plan.moves.begin(), plan.moves.end(), [](const BalanceMove& move) {
+    return move.reason == MoveReason::kTraffic || move.reason == MoveReason::kLoad ||
+           move.reason == MoveReason::kLeaders;
+  });
+}
+
+// The plan that may run now, and the plan that still needs approval.
+struct Approved {
+  BalancePlan plan;
+  std::string id;                         // The ID of the approved plan, or "".
+  std::optional<BalancePlan> unapproved;  // The full plan, if its moves for load are not approved yet.
+};
+
+Approved Approve(const ClusterResource& cluster, const Topology& topology, BalanceGoals goals,
+                 api::BalanceStatus* status) {
+  Approved approved;
+  approved.plan = MakeBalancePlan(topology, goals);
+  if (cluster.spec.balance.mode != api::BalanceMode::kApprove || !goals.load) return approved;
+  const BalancePlan& plan = approved.plan;
+  const std::string id = PlanId(cluster, topology, goals);
+  const bool is_approved = cluster.meta.Annotation(resources::kApproveAnnotation) == id;
+  const bool loads = MovesForLoad(plan);
+  if (loads) status->plan = id;
+  if (loads && is_approved) approved.id = id;
+  if (!loads && cluster.status.balance.plan == id) {
+    const bool complete = plan.load_wait_reason.empty() && plan.blocks.empty() && plan.moves.empty();
+    status->plan = complete ? "" : id;
+    if (complete && is_approved) status->finished = id;
+  }
+  if (loads && !is_approved) {
+    approved.unapproved = std::move(approved.plan);
+    goals.load = false;
+    approved.plan = MakeBalancePlan(topology, goals);
+    DOHLE_CHECK(!MovesForLoad(approved.plan));
+  }
+  return approved;
+}
+
+int64_t WantedThrottle(const api::Balance& spec, const ThrottleState& throttle) {
+  if (spec.throttle == api::kNoThrottle || throttle.set_externally) return 0;
+  ThrottleGoals goals;
+  goals.bytes_per_second = Quantity(spec.throttle);  // It is 0 for kAutoThrottle.
+  goals.broker_bytes_per_second = Quantity(spec.network_bytes_per_second);
+  goals.busiest_bytes_per_second = throttle.busiest_broker;
+  goals.copied_bytes_per_second = throttle.copied_produce_rate;
+  goals.set_bytes_per_second = throttle.operator_rate;
+  return ThrottleRate(goals);
+}
+
+// Postpones a wave that copies data until the throttle is set. The moves of empty partitions wait too.
+// Otherwise a new broker would be filled with empty partitions, and the next plan would consider it balanced.
+void PostponeUntilThrottled(const BalancePlan& plan, BalanceWave& wave) {
+  const bool copies = std::any_of(wave.started.begin(), wave.started.end(),
+                                  [&](size_t move) { return plan.moves[move].bytes > 0; });
+  if (!copies) return;
+  wave.waiting += wave.started.size();
+  wave.started.clear();
+  wave.reassign.moves.clear();
+  wave.wait_reason = "the replication throttle must be set first";
+  wave.held = true;
+}
+
+bool IsThrottled(const Topology& topology) {
+  if (!topology.throttled_topics) return true;  // Assume the worst while the state is unknown.
+  return std::any_of(topology.throttled_topics->begin(), topology.throttled_topics->end(),
+                     [](const auto& topic) { return topic.second == "*"; });
+}
+
+}  // namespace
+
+ThrottleState ObserveThrottle(const std::map<std::string, std::string>& defaults,
+                              const std::map<std::string, std::string>& remembered) {
+  ThrottleState state;
+  if (ThrottleOf(defaults) == 0) return state;
+  state.operator_rate = ThrottleOf(remembered);
+  state.set_externally = state.operator_rate == 0;
+  return state;
+}
+
+BalanceGoals GoalsOf(const Membership& membership, const Topology& topology) {
+  BalanceGoals goals;
+  goals.temporary_drain = membership.broker_replacement.node.has_value();
+  goals.load = membership.leaving.empty() && !goals.temporary_drain;
+  for (const resources::Member& member : membership.brokers()) {
+    const NodeId id(member.id);
+    if (!membership.NeedsDrain(member.id)) {
+      goals.brokers.push_back(id);
+    } else if (RejectsNewReplicas(topology, id)) {
+      goals.drained.push_back(id);
+    }
+  }
+  // The broker may only stop when no registered broker can take one of its replicas (see StopBlocker()).
+  if (goals.temporary_drain) goals.brokers.clear();
+  return goals;
+}
+
+BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topology,
+                         std::optional<BalanceGoals> goals, const ThrottleState& throttle,
+                         const std::string& replacement_reason) {
+  const api::Balance& spec = cluster.spec.balance;
+  BalanceSteps planned;
+  planned.status.finished = cluster.status.balance.finished;
+  Approved approval;
+  if (goals) {
+    goals->tolerance = spec.tolerance_percent / 100.0;
+    goals->load = goals->load && spec.mode != api::BalanceMode::kOff;
+    approval = Approve(cluster, topology, *goals, &planned.status);
+  }
+  const BalancePlan& plan = approval.plan;
+  DOHLE_CHECK(spec.mode != api::BalanceMode::kOff || !MovesForLoad(plan));
+  MoveLimits limits;
+  limits.partitions = spec.max_moves_in_flight;
+  BalanceWave wave = NextWave(topology, plan, limits);
+
+  const int64_t rate = WantedThrottle(spec, throttle);
+  std::set<std::string> other_copied_topics = RefilledTopics(topology);
+  other_copied_topics.insert(throttle.requested_topics.begin(), throttle.requested_topics.end());
+  const bool copies =
+      rate > 0 && (HasCopiesInProgress(topology) || wave.copied > 0 || !other_copied_topics.empty());
+  const bool in_place = throttle.operator_rate > 0 && topology.throttled_topics.has_value();
+  for (const std::string& topic : throttle.requested_topics) {
+    if (rate == 0 || (in_place && topology.throttled_topics->contains(topic)))
+      planned.permitted.insert(topic);
+  }
+  if (copies && !in_place) PostponeUntilThrottled(plan, wave);
+  if (copies) {
+    planned.throttle = rate;
+  } else if (throttle.operator_rate > 0 && IsThrottled(topology)) {
+    // Remove the topics' throttles first, because only the brokers' rate shows that the operator set them.
+    planned.throttle = throttle.operator_rate;
+  }
+  Steps steps(cluster);
+  if (throttle.operator_rate > 0) {
+    std::set<std::string> copied;
+    if (copies) copied = CopiedTopics(TopologyAfterStart(topology, plan, wave));
+    if (copies) copied.merge(other_copied_topics);
+    steps.Throttle(ThrottleTopics(topology, copied));
+  }
+  int64_t left = 0;
+  if (goals) {
+    for (const NodeId id : goals->drained) left += ReplicasOn(topology, id);
+  }
+  if (goals && goals->temporary_drain) {
+    DOHLE_CHECK(goals->drained.size() == 1);
+    DOHLE_CHECK(wave.elect.partitions.empty() && !approval.unapproved);
+    steps.DrainTemporarily(topology, plan, wave, goals->drained.front(), replacement_reason);
+  } else if (left > 0) {
+    steps.Drain(plan, wave, goals->drained, left);
+  }
+  steps.ReportBlocks(approval.unapproved ? *approval.unapproved : plan);
+  const bool spreads = std::any_of(plan.moves.begin(), plan.moves.end(),
+                                   [](const BalanceMove& move) { return move.reason != MoveReason::kDrain; });
+  if (spreads) steps.StartWave(plan, wave, approval.id);
+  steps.Elect(wave);
+  if (plan.moves.empty() && left == 0 && wave.in_progress > 0) steps.AwaitCopies(wave);
+  DOHLE_CHECK(!approval.unapproved || (approval.id.empty() && !planned.status.plan.empty()));
+  if (approval.unapproved) steps.RequestApproval(*approval.unapproved, planned.status.plan);
+  planned.steps = steps.TakeSteps();
+  // The operator never sets a throttle on top of that of another tool.
+  DOHLE_CHECK(!throttle.set_externally || planned.throttle == 0 ||
+              planned.throttle == throttle.operator_rate);
+  if (goals && plan.load_wait_reason.empty()) planned.pending = PendingMovesOf(topology, plan);
+  planned.remaining = CountRemainingMoves(topology, plan);
+  return planned;
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,121 @@
+#include "operator/reconcile/membership/desired_objects.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/upgrading/upgrade_steps.h"
+#include "operator/resources/broker_config.h"
+#include "operator/resources/names.h"
+#include "operator/resources/objects.h"
+#include "operator/resources/pod_parts.h"
+#include "operator/resources/services.h"
+
+namespace dohle::reconcile {
+namespace {
+
+resources::ServiceAddressesByName Services(const LiveObjects& live) {
+  resources::ServiceAddressesByName facts;
+  for (const auto& [name, service] : ObjectsOfKind(live, k8s::kServices)) {
+    facts[name.name] = resources::ReadServiceAddresses(*service->body);
+  }
+  return facts;
+}
+
+// Keeps the ConfigMap with a Pod's server.properties for as long as that Pod exists. The history of replaced
+// volumes is kept for as long as the Cluster exists.
+void KeepConfigsInUse(const ClusterResource& cluster, const LiveObjects& live,
+                      std::vector<resources::DesiredObject>* desired) {
+  std::set<std::string> names = {resources::WipeHistoryName(cluster.meta.name.name)};
+  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods))
+    names.insert(resources::PropertiesMapOf(*pod->body));
+  for (const resources::DesiredObject& object : *desired) {
+    if (object.resource == k8s::kConfigMaps) names.erase(k8s::FindString(object.body, "metadata.name"));
+  }
+  const OwnedObjects& maps = ObjectsOfKind(live, k8s::kConfigMaps);
+  for (const std::string& name : names) {
+    const auto map = maps.find({cluster.meta.name.ns, name});
+    if (map != maps.end()) desired->push_back({k8s::kConfigMaps, *map->second->body, ""});
+  }
+}
+
+}  // namespace
+
+std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
+                                                     const Membership& membership, const LiveObjects& live,
+                                                     const resources::Options& options) {
+  api::ClusterSpec spec = cluster.spec;
+  spec.brokers = static_cast<int32_t>(membership.brokers().size());
+  const std::vector<PodState> pods = NodePods(cluster, membership, live);
+  spec.image = BrokerImage(cluster, WithRole(pods, Role::kBroker), options);
+  std::vector<resources::Member> members = membership.members;
+  if (cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete) {
+    std::erase_if(members, [](const resources::Member& member) {
+      return member.role() == Role::kBroker && member.removal == resources::Removal::kDone;
+    });
+  }
+  std::vector<resources::DesiredObject> desired = resources::BuildObjects(
+      {cluster.meta, spec, options, membership.quorum, std::move(members)}, Services(live));
+
+  KeepConfigsInUse(cluster, live, &desired);
+  return desired;
+}
+
+void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
+                   std::vector<resources::DesiredObject>* desired) {
+  const bool under_replicated =
+      std::any_of(topology.partitions.begin(), topology.partitions.end(),
+                  [](const auto& p) { return std::ssize(p.in_sync) < p.replication_factor(); });
+  if (!under_replicated) return;
+  const std::string name = resources::DisruptionBudgetName(cluster.meta.name.name);
+  for (resources::DesiredObject& object : *desired) {
+    if (object.resource != k8s::kPodDisruptionBudgets) continue;
+    if (k8s::FindString(object.body, "metadata.name") != name) continue;
+    k8s::Json& min_available = object.body["spec"]["minAvailable"];
+    if (min_available > 0) min_available = min_available.get<int64_t>() + 1;
+  }
+}
+
+std::vector<PodState> NodePods(const ClusterResource& cluster, const Membership& membership,
+                               const LiveObjects& live) {
+  std::vector<PodState> pods;
+  for (const resources::Member& member : membership.members) {
+    const OwnedObject* object = FindPod(cluster, live, member.id);
+    if (object == nullptr && !member.runs) continue;
+    pods.push_back(object == nullptr ? PodState() : ReadPodState(*object));
+    pods.back().id = NodeId(member.id);
+  }
+  return pods;
+}
+
+std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live) {
+  std::vector<PodState> pods = LivePods(cluster, live);
+  std::erase_if(pods, [](const PodState& pod) { return pod.role() != Role::kBroker; });
+  return pods;
+}
+
+std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects& live) {
+  std::vector<PodState> pods = NodePods(cluster, ComputeMembership(cluster, live, nullptr), live);
+  std::erase_if(pods, [](const PodState& pod) { return pod.name.empty(); });
+  return pods;
+}
+
+std::vector<api::ListenerStatus> ListenerAddresses(const ClusterResource& cluster, const LiveObjects& live,
+                                                   const resources::Options& options) {
+  std::string node_address;
+  for (const PodState& pod : LiveBrokerPods(cluster, live)) {
+    if (!pod.host_ip.empty()) node_address = pod.host_ip;
+  }
+  return resources::ListenerAddresses({cluster.meta, cluster.spec, options}, Services(live), node_address);
+}
+
+std::string ProbeAddress(const ClusterResource& cluster, const PodState& pod) {
+  return fmt::format("{}:{}", pod.pod_ip, resources::InterBrokerListener(cluster.spec).port);
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,49 @@
+// Pure functions that compute the desired Kubernetes objects of a Cluster with operator/resources, and read
+// the state of its existing Pods and Services.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/desired_object.h"
+#include "operator/resources/options.h"
+
+namespace dohle::reconcile {
+
+// Returns the objects that the Cluster should have, in the order in which they must be created. The result is
+// not ready for PlanObjects() yet. The caller completes it with AddRacks(), SizeClaims(), HoldEvictions() and
+// ApplyLiveConfig().
+std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
+                                                     const Membership& membership, const LiveObjects& live,
+                                                     const resources::Options& options);
+
+// Tightens the PodDisruptionBudget in `desired` while a partition is under-replicated, so that no ready
+// broker can be evicted. Otherwise a Node drain could take down more replicas. Replicas that a reassignment
+// is adding do not count as missing. The budget of the dedicated controllers, and a budget whose minAvailable
+// is 0, are not changed. Each call raises minAvailable by one, so call it only once for the same `desired`.
+void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
+                   std::vector<resources::DesiredObject>* desired);
+
+// Returns one entry for each member that has a Pod or should have one, sorted by ID. The name is empty if the
+// Pod does not exist.
+std::vector<PodState> NodePods(const ClusterResource& cluster, const Membership& membership,
+                               const LiveObjects& live);
+// Returns the brokers among the result of LivePods().
+std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live);
+// Returns the existing Pods of brokers and dedicated controllers, sorted by ID. It considers only the members
+// that ComputeMembership() finds without a topology, and omits the Pods of other nodes.
+std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects& live);
+
+// Returns the addresses at which clients reach each listener, as far as they are known.
+std::vector<api::ListenerStatus> ListenerAddresses(const ClusterResource& cluster, const LiveObjects& live,
+                                                   const resources::Options& options);
+
+// Returns the "host:port" at which the operator itself connects to the broker in `pod`.
+std::string ProbeAddress(const ClusterResource& cluster, const PodState& pod);
+
+}  // namespace dohle::reconcile

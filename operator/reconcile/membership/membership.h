@@ -1,0 +1,88 @@
+// Computes the membership of a Cluster: which nodes it has, which of them should run, and which quorum they
+// form. The result follows the spec as far as the existing data and its use allow. All functions are pure.
+//
+// A broker exists if a claim carries its ID, unless the claim is marked as removed. A registered broker that
+// holds replicas exists even without claims, if its ID is below api::kMaxBrokers. New brokers get the lowest
+// free IDs. When scaling in, the brokers in the Cluster's annotation dohle.dev/remove-brokers are removed
+// first, and then those with the highest IDs.
+//
+// The progress of a removal is stored in the claims' removal annotation (resources/member.h). It therefore
+// continues after a restart of the operator, and it is undone if the broker is wanted again. The transitions
+// are:
+// - none -> draining: The broker should be removed, and nothing forbids that.
+// - draining -> stopping: The broker holds no replicas, is not a voter, and accepts no new replicas because
+//   it is cordoned, fenced by the controller or unregistered.
+// - stopping -> done: Its Pod is gone, and it has been unregistered.
+// - stopping -> draining: The removal was cancelled, or the broker has received a replica after all.
+// - draining -> none: The removal was cancelled, and the broker accepts replicas again.
+// - done -> none: The broker's ID is needed again, so its retained claims are reused.
+//
+// Dedicated controllers are numbered consecutively from kFirstControllerId, and those with the highest IDs
+// are removed first. They hold no replicas, so they go from none to done as soon as they are no longer voters
+// (see voters.h).
+//
+// A running Cluster can switch to dedicated controllers. The controllers start, catch up and become voters,
+// and the brokers leave the quorum. Once no broker is a voter, the claims record the new mode, which triggers
+// a rolling restart of the brokers without the controller role. The switch back works in the opposite order.
+// The brokers first restart with the controller role, and each can then become a voter.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/volumes/volume_replacement.h"
+#include "operator/resources/member.h"
+#include "operator/resources/quorum.h"
+
+namespace dohle::reconcile {
+
+using resources::Role;
+
+struct Membership {
+  // The brokers and the dedicated controllers, sorted by ID, without those removed in earlier passes.
+  std::vector<resources::Member> members;
+  // The brokers that are being removed. It lists no controllers, but IsLeaving() covers both roles.
+  std::vector<int32_t> leaving;
+  std::vector<int32_t> fenced;  // The members that the fence annotation stops.
+  resources::Quorum quorum;
+  int32_t wanted_controllers = 0;  // The desired number of dedicated controllers, or 0 if the brokers vote.
+  // One node of each role at a time can get new volumes (see volume_replacement_steps.h).
+  VolumeReplacementPlan broker_replacement, controller_replacement;
+
+  // These explain which requests the operator refuses. Each is "" if the request is followed.
+  std::string refusal;              // The number of brokers cannot follow the spec.
+  std::string controllers_refusal;  // The Cluster cannot have dedicated controllers.
+  std::string fence_refusal;        // Not all controllers in the fence annotation can be stopped.
+
+  std::span<const resources::Member> brokers() const { return WithRole(members, Role::kBroker); }
+  std::span<const resources::Member> controllers() const { return WithRole(members, Role::kController); }
+  const VolumeReplacementPlan& replacement(Role role) const {
+    return role == Role::kBroker ? broker_replacement : controller_replacement;
+  }
+
+  // Returns the node `id`, or null if it is not a member.
+  const resources::Member* Find(int32_t id) const;
+  // Returns true if the member `id` is being removed.
+  bool IsLeaving(int32_t id) const;
+  bool IsReplacingVolumes(int32_t id) const { return replacement(resources::RoleOf(id)).node == id; }
+  // Returns true if the member must give up its replicas and its vote, for its removal or to replace its
+  // volumes.
+  bool NeedsDrain(int32_t id) const { return IsLeaving(id) || IsReplacingVolumes(id); }
+};
+
+// Returns the membership of `cluster`. `topology` is null if the cluster could not be observed. In that case
+// no removal of a running node starts or advances. If there are more brokers than the spec asks for,
+// Membership::refusal is then set, and Membership::leaving omits the brokers that are still draining.
+Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& live,
+                             const Topology* topology);
+
+// Returns the number of voters that the metadata quorum should have. Brokers that are being removed and a
+// controller whose volume is being replaced do not count.
+int32_t WantedVoters(const ClusterResource& cluster, const Membership& membership);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,58 @@
+// Plans the steps that make a Cluster follow its membership: cordoning the brokers that are drained, changing
+// the voters of the quorum, stopping and unregistering nodes, and deleting their claims.
+// balancing/balance_steps.h drains the brokers. In all functions, `topology` is null if the cluster could not
+// be observed. The functions are pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/options.h"
+
+namespace dohle::reconcile {
+
+// Returns the steps that cordon or uncordon brokers, change one voter and unregister removed brokers, in that
+// order. Every serving broker that is not being drained is uncordoned, even if another tool cordoned it.
+// `pods` is the result of NodePods(). The voters of a static quorum are never changed.
+//
+// The result is empty without a topology, if the Cluster is hibernated, or if membership.quorum.standalone()
+// is true. A Cluster is standalone if it has broker claims but no claim records a quorum in its annotations.
+// Older versions of the operator created single-broker Clusters that way. Such a broker is its own controller
+// and has no controller address that other nodes could reach, so the Cluster cannot be scaled.
+PlannedSteps PlanScale(const ClusterResource& cluster, const Membership& membership,
+                       std::span<const PodState> pods, const Topology* topology,
+                       resources::Addressing addressing);
+
+// Returns the steps that delete the Pods of the members that should not run. Two kinds of stop need a restart
+// permit: that of a controller in the fence annotation, and that of a serving broker whose volumes are being
+// replaced. A broker in the fence annotation and the nodes of a hibernated Cluster stop without one, even if
+// partitions go offline. `now_ms` is the wall-clock time.
+PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
+                       const Topology* topology, int64_t now_ms);
+
+// Returns the steps that delete the claims of removed nodes, if spec.storage.scaleDownPolicy is Delete.
+PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
+                              const LiveObjects& live);
+
+// Explains the removal state of each member, by ID, for the steps that record that state on its claims.
+std::map<int32_t, std::string> RemovalReasons(const Membership& membership);
+
+// These return a blocked step for each request that the operator refuses. RefusedScaling() covers
+// spec.brokers. RefusedControllers() covers spec.dedicatedControllers and the controllers in the fence
+// annotation.
+PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& membership);
+PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership);
+
+// Returns why no ready node may restart because of a membership change, or "" if none is in progress.
+// `scale_steps` must contain the result of PlanScale().
+std::string ScalingRestartBlocker(const Membership& membership, const PlannedSteps& scale_steps);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,160 @@
+#include "operator/reconcile/membership/volume_replacement_steps.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "lib/base/check.h"
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/volumes/claim.h"
+#include "operator/reconcile/volumes/volume_size.h"
+#include "operator/reconcile/volumes/volume_steps.h"
+#include "operator/resources/cluster_context.h"
+#include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using resources::Member;
+using resources::Removal;
+
+// Returns why no replacement for `role` may start or continue, or "".
+std::string HoldReason(const ClusterResource& cluster, const Membership& membership, Role role,
+                       const Topology* topology) {
+  const std::string hibernated = cluster.spec.hibernated ? "spec.hibernated is set" : "";
+  const std::string fenced = cluster.meta.Annotation(resources::kFenceAnnotation).empty()
+                                 ? ""
+                                 : fmt::format("the annotation {} is set", resources::kFenceAnnotation);
+  if (role == Role::kBroker) {
+    if (membership.leaving.empty()) return fenced.empty() ? hibernated : fenced;
+    return fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", "));
+  }
+  if (!hibernated.empty() || !fenced.empty()) return hibernated.empty() ? fenced : hibernated;
+  const bool quorum_known = topology != nullptr && !topology->quorum.voters.empty();
+  return quorum_known ? "" : "no broker answers, so the operator cannot check the quorum";
+}
+
+// Returns why the claims of `member` cannot be deleted yet, or "" if they can.
+std::string ClaimDeletionBlocker(const Member& member, bool has_pod, const Topology* topology) {
+  if (topology == nullptr) return "no broker answers, so the operator cannot check where the replicas are";
+  if (member.runs) {
+    return member.role() == Role::kBroker
+               ? "the broker must be cordoned first, so that it gets no new replicas"
+               : "the controller must leave the quorum first";
+  }
+  if (has_pod) return fmt::format("the {} must stop first", resources::ComponentOf(member.id));
+  return DeletionBlocker(*topology, NodeId(member.id));
+}
+
+// Deletes the outdated claims. If the first one is outdated, all are deleted, because it holds the metadata
+// log, and a broker does not format a new metadata directory next to old log directories.
+PlannedSteps DeleteClaims(const ClusterResource& cluster, const Member& member, const LiveObjects& live,
+                          const std::string& reason) {
+  DOHLE_CHECK(!member.runs && !HasPod(cluster, live, member.id));
+  const char* safety = member.role() == Role::kBroker ? "no partition depends on the old volume"
+                                                      : "the controller has left the quorum";
+  const std::vector<api::StorageVolume> volumes = resources::VolumesOf(cluster.spec, member.role());
+  PlannedSteps steps;
+  bool all = false;
+  for (const api::StorageVolume& volume : volumes) {
+    const OwnedObject* object = FindClaim(cluster, live, volume.name, member.id);
+    if (object == nullptr) continue;
+    const Claim claim = ReadClaim(object->meta, *object->body);
+    const bool outdated =
+        !ReplacementReason(volume, claim, DesiredVolumeSize(volume, volume.auto_grow, claim, {})).empty();
+    all = all || (outdated && &volume == &volumes.front());
+    if (object->meta.deleting() || (!outdated && !all)) continue;
+    steps.push_back(DeleteStep(k8s::kPersistentVolumeClaims, object->meta, "DeleteClaim",
+                               fmt::format("{}, and {}", reason, safety)));
+  }
+  return steps;
+}
+
+PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Member& member,
+                                     const std::string& reason, const LiveObjects& live,
+                                     const Topology* topology) {
+  // The balance planner drains the broker and reports its progress.
+  if (topology != nullptr && member.role() == Role::kBroker && member.runs &&
+      RejectsNewReplicas(*topology, NodeId(member.id)))
+    return {};
+  std::string blocker = ClaimDeletionBlocker(member, HasPod(cluster, live, member.id), topology);
+  if (blocker.empty()) return DeleteClaims(cluster, member, live, reason);
+  return {WaitingReplacement(member.id, reason, std::move(blocker))};
+}
+
+}  // namespace
+
+VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, const LiveObjects& live,
+                                              const Membership& membership, Role role,
+                                              const Topology* topology) {
+  std::vector<VolumeReplacement> cases;
+  std::vector<int32_t> ids;
+  std::optional<int32_t> departing;
+  for (const Member& member : WithRole(membership.members, role)) {
+    if (role == Role::kController && membership.IsLeaving(member.id)) {
+      departing = departing.value_or(member.id);
+      continue;
+    }
+    ids.push_back(member.id);
+    VolumeReplacement replacement{.node = member.id, .new_bytes = 0};
+    // The only controller never gives up its volume, even while it is not a voter.
+    replacement.in_progress =
+        role == Role::kBroker ? member.removal == Removal::kDraining || member.removal == Removal::kStopping
+                              : membership.wanted_controllers > 1 && topology != nullptr &&
+                                    !IsVoter(*topology, NodeId(member.id));
+    for (const VolumeState& state : FindVolumes(cluster, {&member, 1}, live, nullptr, 0)) {
+      replacement.new_bytes += NewSize(state.volume, state.volume.auto_grow, state.claim.grown);
+      if (replacement.reason.empty()) replacement.reason = state.replacement_reason;
+    }
+    if (!replacement.reason.empty()) cases.push_back(std::move(replacement));
+  }
+  return PlanVolumeReplacements(std::move(cases), ids, topology,
+                                HoldReason(cluster, membership, role, topology), departing);
+}
+
+Removal NextReplacementState(const Member& member, bool has_pod, bool others_ready,
+                             const Topology* topology) {
+  const bool stopping = member.removal == Removal::kStopping;
+  // The cluster may be unreachable because the quorum lacks this broker's vote, so start it again if another
+  // broker is down too.
+  if (topology == nullptr) return stopping && others_ready ? Removal::kStopping : Removal::kDraining;
+  const NodeId id(member.id);
+  if (stopping) {
+    const bool back = has_pod ? !StopBlocker(*topology, id).empty() : HoldsLastInSyncReplica(*topology, id);
+    return back ? Removal::kDraining : Removal::kStopping;
+  }
+  const bool draining = member.removal == Removal::kDraining;
+  return draining && StopBlocker(*topology, id).empty() ? Removal::kStopping : Removal::kDraining;
+}
+
+PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
+                                    const LiveObjects& live, const Topology* topology) {
+  PlannedSteps steps;
+  for (const Role role : {Role::kBroker, Role::kController}) {
+    const VolumeReplacementPlan& plan = membership.replacement(role);
+    if (plan.node) {
+      const Member* member = membership.Find(*plan.node);
+      DOHLE_CHECK(member != nullptr);
+      steps = Concatenate(std::move(steps),
+                          CurrentReplacementSteps(cluster, *member, plan.reason, live, topology));
+    }
+    for (const VolumeReplacementPlan::Waiting& waiting : plan.waiting) {
+      PlannedStep& step =
+          steps.emplace_back(WaitingReplacement(waiting.node, waiting.reason, waiting.blocked_by));
+      DOHLE_CHECK(step.blocked());
+      step.waiting = waiting.transient;
+      step.background = step.long_wait = !waiting.transient;
+      step.degraded_reason = kReasonBlocked;
+    }
+  }
+  return steps;
+}
+
+PlannedStep WaitingReplacement(int32_t node, std::string reason, std::string blocked_by) {
+  return {.description = {"RenewVolumes", resources::NodeObjectText(node), std::move(reason),
+                          std::move(blocked_by)},
+          .waiting = true};
+}
+
+}  // namespace dohle::reconcile

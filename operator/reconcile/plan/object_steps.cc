@@ -1,0 +1,189 @@
+#include "operator/reconcile/plan/object_steps.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <set>
+#include <utility>
+
+#include "lib/base/check.h"
+#include "operator/reconcile/plan/drift.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/names.h"
+#include "operator/resources/pod_settings.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::Json;
+
+// The kinds that are deleted when they are no longer desired. Claims hold data and follow the deletion policy
+// instead.
+constexpr std::array<const k8s::Resource*, 4> kPruned = {&k8s::kPods, &k8s::kServices, &k8s::kConfigMaps,
+                                                         &k8s::kPodDisruptionBudgets};
+
+std::string AnnotationOf(const Json& object, std::string_view name) {
+  const Json* annotations = k8s::Find(object, "metadata.annotations");
+  return annotations == nullptr ? "" : annotations->value(std::string(name), "");
+}
+
+// Returns the changes of the spec that require a restart of `pod`, or "" if there are none.
+std::string RestartReason(const Json& desired, const OwnedObject& pod) {
+  const std::string_view recorded = pod.meta.Annotation(resources::kPodSettingsAnnotation);
+  const Json wanted = k8s::ReadJson(AnnotationOf(desired, resources::kPodSettingsAnnotation));
+  if (const auto changes = resources::ChangesSince(recorded, wanted))
+    return changes->empty() ? ""
+                            : fmt::format("these settings changed after the Pod was created: {}", *changes);
+  // An older operator created the Pod without recording its inputs, so only the revisions can be compared.
+  const std::string revision = AnnotationOf(desired, resources::kRevisionAnnotation);
+  if (pod.meta.Annotation(resources::kRevisionAnnotation) == revision) return "";
+  return "the configuration or the Pod template has changed";
+}
+
+// Returns the desired Pod with the spec of the running one, so that only its metadata changes. The spec,
+// including changes by admission webhooks, stays until the Pod is replaced. Most of it is immutable, and
+// changing the rest would restart containers.
+DesiredObject WithRunningSpec(const DesiredObject& desired, const OwnedObject& pod) {
+  DesiredObject kept = desired;
+  Json& annotations = kept.body["metadata"]["annotations"];
+  const std::string_view made_of = pod.meta.Annotation(resources::kPodSettingsAnnotation);
+  if (!made_of.empty()) annotations[std::string(resources::kPodSettingsAnnotation)] = made_of;
+  annotations[std::string(resources::kRevisionAnnotation)] =
+      pod.meta.Annotation(resources::kRevisionAnnotation);
+  // Apply the whole spec, because server-side apply removes the fields that a manager omits.
+  if (const Json* spec = k8s::Find(*pod.body, "spec")) kept.body["spec"] = *spec;
+  // The UID keeps the apply from recreating a deleted Pod, which would be pinned to the same Node.
+  kept.body["metadata"]["uid"] = pod.meta.uid;
+  return kept;
+}
+
+class ObjectPlanner {
+ public:
+  ObjectPlanner(const ClusterResource& cluster, const LiveObjects& live,
+                const std::map<int32_t, std::string>& removal_reasons)
+      : cluster_(cluster), live_(live), removal_reasons_(removal_reasons) {}
+
+  ObjectSteps Plan(const std::vector<DesiredObject>& desired) {
+    for (const DesiredObject& object : desired) PlanObject(object);
+    DOHLE_CHECK(steps_.updates.size() + steps_.restarts.size() <= desired.size());
+    Prune();
+    return std::move(steps_);
+  }
+
+ private:
+  PlannedStep& Apply(const DesiredObject& desired, std::string reason) {
+    return steps_.updates.emplace_back(ApplyStep(desired, std::move(reason)));
+  }
+
+  bool IsOwned(const k8s::Resource& resource, const k8s::ObjectMeta& meta) const {
+    if (meta.ControlledBy(cluster_.meta.uid)) return true;
+    return resource == k8s::kPersistentVolumeClaims &&
+           meta.Label(resources::kClusterLabel) == cluster_.meta.name.name &&
+           meta.Label(resources::kManagedByLabel) == resources::kManagedBy;
+  }
+
+  void PlanObject(const DesiredObject& desired) {
+    const ObjectKey key = KeyOf(desired);
+    wanted_.insert({key.resource.plural, key.name});
+    const OwnedObject* object = FindLive(live_, key.resource, key.name);
+    if (object == nullptr) {
+      std::get<ApplyObject>(Apply(desired, "the object does not exist yet").action).creates = true;
+    } else if (!IsOwned(desired.resource, object->meta)) {
+      Apply(desired, "the Cluster needs the object").description.blocked_by = fmt::format(
+          "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
+          desired.resource.kind);
+    } else if (object->meta.deleting()) {
+      PlannedStep& again = Apply(desired, "the object must be recreated");
+      again.description.blocked_by = "the old object is still being deleted";
+      again.waiting = true;
+    } else if (desired.resource == k8s::kPods) {
+      ChangePod(desired, *object);
+    } else {
+      Change(desired, *object);
+    }
+  }
+
+  // Explains an update whose first difference is at `path`.
+  std::string UpdateReason(const k8s::Resource& resource, const OwnedObject& object,
+                           const std::string& path) const {
+    if (resource == k8s::kConfigMaps && path.starts_with("data."))
+      return "the brokers' configuration has changed";
+    if (resource == k8s::kPersistentVolumeClaims && path.ends_with(resources::kRemovalAnnotation)) {
+      const auto reason = removal_reasons_.find(NodeOf(object.meta));
+      if (reason != removal_reasons_.end()) return reason->second;
+    }
+    return fmt::format("{} differs from the desired value", path);
+  }
+
+  void Change(const DesiredObject& desired, const OwnedObject& object) {
+    auto path = FirstDifference(desired.body, *object.body);
+    // Extra fields are normally ignored. The exception is the owner reference of a claim that must outlive
+    // the Cluster.
+    const std::string owners = "metadata.ownerReferences";
+    if (!path && object.meta.ControlledBy(cluster_.meta.uid) && k8s::Find(desired.body, owners) == nullptr)
+      path = owners;
+    if (!path) return;
+    PlannedStep& step = Apply(desired, UpdateReason(desired.resource, object, *path));
+    // Readiness does not wait for the PodDisruptionBudget, which follows the state of the replicas, or for
+    // the metadata of claims and Pods.
+    const bool metadata_only =
+        (desired.resource == k8s::kPersistentVolumeClaims || desired.resource == k8s::kPods) &&
+        path->starts_with("metadata.");
+    step.background = metadata_only || desired.resource == k8s::kPodDisruptionBudgets;
+  }
+
+  void ChangePod(const DesiredObject& desired, const OwnedObject& pod) {
+    const std::string& phase = ReadPodState(pod).phase;
+    if (phase == "Failed" || phase == "Succeeded") {
+      steps_.updates.push_back(DeleteStep(k8s::kPods, pod.meta, "ReplacePod",
+                                          fmt::format("the Pod has terminated in phase {}", phase)));
+      return;
+    }
+    std::string changes = RestartReason(desired.body, pod);
+    if (changes.empty()) {
+      Change(WithRunningSpec(desired, pod), pod);
+    } else if (!desired.blocked_by.empty()) {
+      // Keep the old Pod, because its replacement could not be created yet.
+      Apply(desired, std::move(changes)).description.action = "RestartBroker";
+    } else {
+      RestartNode restart{.node = NodeId(NodeOf(desired)),
+                          .pod = {KeyOf(desired), pod.meta.uid},
+                          .replacement = std::make_shared<const Json>(desired.body)};
+      steps_.restarts.push_back({std::move(restart), std::move(changes)});
+    }
+  }
+
+  void Prune() {
+    for (const k8s::Resource* resource : kPruned) {
+      for (const auto& [name, object] : ObjectsOfKind(live_, *resource)) {
+        if (wanted_.contains({resource->plural, name}) || object->meta.deleting()) continue;
+        if (!object->meta.ControlledBy(cluster_.meta.uid)) continue;
+        steps_.prunes.push_back(
+            DeleteStep(*resource, object->meta, "Prune", "the Cluster no longer needs the object"));
+      }
+    }
+  }
+
+  const ClusterResource& cluster_;
+  const LiveObjects& live_;
+  const std::map<int32_t, std::string>& removal_reasons_;
+  std::set<std::pair<std::string_view, k8s::ObjectName>> wanted_;
+  ObjectSteps steps_;
+};
+
+}  // namespace
+
+ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
+                        const LiveObjects& live, const std::map<int32_t, std::string>& removal_reasons) {
+  return ObjectPlanner(cluster, live, removal_reasons).Plan(desired);
+}
+
+PlannedStep ApplyStep(const DesiredObject& desired, std::string reason) {
+  const ObjectKey key = KeyOf(desired);
+  return {.description = {fmt::format("Apply{}", key.resource.kind), ObjectText(key), std::move(reason),
+                          desired.blocked_by},
+          .action = ApplyObject{key, std::make_shared<const Json>(desired.body)},
+          .waiting = !desired.blocked_by.empty()};
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,52 @@
+// Decides which of the pending restarts of a Cluster run now, with the planner in roll_plan.h. The dedicated
+// controllers restart before the brokers, so that a change that prevents a node from starting is detected
+// before it affects clients. All functions are pure.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/rolling/roll_plan.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/pod_state.h"
+
+namespace dohle::reconcile {
+
+// The references must outlive the call of PlanRestarts().
+struct RestartInput {
+  const ClusterResource& cluster;
+  const Membership& membership;
+  std::span<const PodState> pods;      // The result of NodePods().
+  const Topology* topology = nullptr;  // Null if the cluster could not be observed.
+  // Returns true if the operator has changed the node's Pod and has not observed the change yet.
+  std::function<bool(NodeId)> changing;
+  std::string hold, pause;  // See PlanRoll().
+  int64_t now_ms = 0;       // The wall-clock time.
+};
+
+struct RestartSteps {
+  PlannedSteps elections;  // The preferred leader elections that precede the next wave, if any.
+  PlannedSteps restarts;
+  std::string halted;  // A problem that must be resolved before the rolling restart can continue, or "".
+};
+
+// Returns a step for each of the `pending` restarts, except for those of controllers that are being removed.
+RestartSteps PlanRestarts(const RestartInput& input, const std::vector<PendingRestart>& pending);
+
+// Builds the input of PlanRoll() for `pods`. `changing` is RestartInput::changing.
+std::vector<RollNode> RollNodes(std::span<const PodState> pods, const std::vector<PendingRestart>& pending,
+                                const std::function<bool(NodeId)>& changing);
+
+// Returns the steps that carry out `roll`. The restarts of its wave are in the order of the wave, and they
+// request restart permits if RollPlan::needs_permit is set. All other `pending` restarts keep their positions
+// and wait. `now_ms` is the wall-clock time.
+RestartSteps StepsOfRoll(const RollPlan& roll, const std::vector<PendingRestart>& pending,
+                         const ClusterResource& cluster, int64_t now_ms);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,265 @@
+#include "operator/reconcile/scalers/broker_scaler.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "lib/base/log.h"
+#include "lib/http/http_client.h"
+#include "operator/api/time_text.h"
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/kafka/kafka_admin_control.h"
+#include "operator/reconcile/scalers/broker_inputs.h"
+
+namespace dohle::reconcile::autoscaling {
+namespace {
+
+constexpr absl::Duration kScrapeTimeout = absl::Seconds(3);
+constexpr size_t kMaxMetricsPageBytes = size_t{32} << 20;
+constexpr int64_t kDiskRefreshIntervalMs = 30'000;
+// The minimum interval between status writes without scaling. The figures change with every observation.
+constexpr int64_t kMinStatusIntervalMs = 30'000;
+constexpr int64_t kRetryMs = 60'000;
+// In a dry run, a recommendation is replaced by a lower one only after this time.
+constexpr int64_t kRecommendationHoldMs = 600'000;
+
+k8s::Json EncodeScaling(const api::AutoscalingStatus& status) {
+  k8s::Json json = {{"wanted", status.wanted},
+                    {"reason", status.reason},
+                    {"message", status.message},
+                    {"since", api::FormatTimestamp(status.since_ms)}};
+  if (status.scaled_ms != 0) json["lastScaleTime"] = api::FormatTimestamp(status.scaled_ms);
+  return json;
+}
+
+std::optional<double> Cpu(const k8s::Json& list) {
+  const auto cpu = list.find("cpu");
+  if (cpu == list.end()) return std::nullopt;
+  std::string text = cpu->is_string() ? cpu->get<std::string>() : cpu->dump();
+  const bool thousandths = text.ends_with('m');
+  if (thousandths) text.pop_back();
+  double value = 0;
+  if (!absl::SimpleAtod(text, &value) || value <= 0) return std::nullopt;
+  return thousandths ? value / 1000 : value;
+}
+
+}  // namespace
+
+double CoresOf(const api::RawJson& resources) {
+  const k8s::Json json = k8s::ReadJson(resources);
+  for (const char* kind : {"limits", "requests"}) {
+    if (!json.is_object() || !json.contains(kind) || !json[kind].is_object()) continue;
+    if (const auto cores = Cpu(json[kind])) return *cores;
+  }
+  return 1;
+}
+
+std::string ScaleInBlocker(const ClusterResource& cluster) {
+  const api::ClusterStatus& status = cluster.status;
+  if (status.observed_generation != cluster.meta.generation) return "the Cluster's spec has just changed";
+  if (status.ready_replicas < cluster.spec.brokers) {
+    return fmt::format("only {} of {} brokers are ready", status.ready_replicas, cluster.spec.brokers);
+  }
+  if (status.offline_partitions > 0) {
+    return fmt::format("the cluster has {} without a leader",
+                       CountText(status.offline_partitions, "partition"));
+  }
+  if (status.under_replicated_partitions > 0) {
+    return fmt::format("the cluster has {}",
+                       CountText(status.under_replicated_partitions, "under-replicated partition"));
+  }
+  if (status.phase != "Ready") return fmt::format("the Cluster's phase is {}", status.phase);
+  return "";
+}
+
+env::Task<void> BrokerScaler::Run(env::StopSignal* stop) {
+  while (!stop->stopped()) {
+    // The loop below suspends, and the cache may change meanwhile.
+    const auto evaluated = dependencies_.clusters.all();
+    std::erase_if(clusters_, [this](const auto& entry) {
+      return !entry.second.busy && dependencies_.clusters.Get(entry.first) == nullptr;
+    });
+    for (const auto& [name, cluster] : evaluated) {
+      const auto known = clusters_.find(name);
+      if (known != clusters_.end() && known->second.busy) continue;
+      if (!cluster->spec.autoscaling) {
+        const bool has_stale_status = cluster->autoscaling.has_value() && dependencies_.is_leader();
+        if (has_stale_status) co_await WriteStatus(cluster, std::nullopt);
+        clusters_.erase(name);
+      } else if (!cluster->spec.paused && !cluster->meta.deleting() && cluster->errors.empty() &&
+                 !cluster->brokers_omitted) {
+        ClusterOf(*cluster).busy = true;
+        // Each cluster has its own task, so that an unresponsive one does not delay the others.
+        env::Spawn(dependencies_.executor, Evaluate(cluster));
+      }
+      if (stop->stopped()) co_return;
+    }
+    const bool stopped = co_await stop->SleepFor(kBrokerEvaluationInterval);
+    if (stopped) break;
+  }
+}
+
+BrokerScaler::Cluster& BrokerScaler::ClusterOf(const ClusterResource& resource) {
+  Cluster& cluster = clusters_[resource.meta.name];
+  if (cluster.uid == resource.meta.uid) return cluster;
+  cluster = Cluster();
+  cluster.uid = resource.meta.uid;
+  cluster.status = resource.autoscaling;
+  if (cluster.status && cluster.status->scaled_ms != 0) {
+    const int64_t ago_ms =
+        std::max<int64_t>(dependencies_.executor.clock().WallTimeMs() - cluster.status->scaled_ms, 0);
+    cluster.state.scaled_ms = NowMs() - ago_ms;
+    // The direction is not recorded. Assuming a scale-out only delays the next one until the cooldown ends.
+    cluster.state.scaled_out = true;
+  }
+  return cluster;
+}
+
+env::Task<void> BrokerScaler::Evaluate(Ref resource) {
+  Cluster& cluster = ClusterOf(*resource);
+  const BrokerObservation observed = co_await Observe(resource, &cluster);
+  if (dependencies_.is_leader() && NowMs() >= cluster.retry_ms) {
+    const BrokerLimits limits = LimitsOf(*resource->spec.autoscaling);
+    BrokerDecision decision = DecideBrokers(limits, observed, cluster.state);
+    co_await ApplyDecision(resource, &cluster, std::move(decision));
+  }
+  cluster.busy = false;
+}
+
+env::Task<BrokerObservation> BrokerScaler::Observe(Ref resource, Cluster* cluster) {
+  BrokerObservation observed;
+  const double cores = CoresOf(resource->spec.resources);
+  const std::vector<env::Endpoint> pages = dependencies_.metrics_pages(resource->meta.name);
+  std::vector<std::string> brokers;
+  for (const env::Endpoint& page : pages) {
+    brokers.push_back(ToString(page));
+    co_await ReadPage(page, cores, cluster, &observed.readings);
+  }
+  cluster->rates.KeepOnly(brokers);
+  if (!cluster->disks_ms || NowMs() - *cluster->disks_ms >= kDiskRefreshIntervalMs) {
+    co_await ReadDiskUsage(resource, cluster);
+  }
+  observed.readings.insert(observed.readings.end(), cluster->disks.begin(), cluster->disks.end());
+  observed.time_ms = NowMs();
+  observed.max_replication_factor = cluster->max_replication_factor;
+  // Read the Cluster again, because it may have changed during the requests above.
+  const Ref now = dependencies_.clusters.Get(resource->meta.name);
+  observed.brokers = now == nullptr ? resource->spec.brokers : now->spec.brokers;
+  observed.scale_in_blocker = ScaleInBlocker(now == nullptr ? *resource : *now);
+  co_return observed;
+}
+
+env::Task<void> BrokerScaler::ReadPage(env::Endpoint page, double cores, Cluster* cluster,
+                                       std::vector<BrokerReading>* readings) {
+  BrokerPageReader reader;
+  http::HttpGetOptions options;
+  options.timeout = kScrapeTimeout;
+  options.max_body_bytes = kMaxMetricsPageBytes;
+  options.on_body = [&reader](std::string_view piece) { reader.Feed(piece); };
+  const StatusOr<http::HttpClientResponse> response =
+      co_await http::HttpGet(dependencies_.env.transport, dependencies_.executor, page, "/metrics", options);
+  if (!response.ok() || response->status != 200) co_return;
+  const BrokerRates rates = cluster->rates.Add(ToString(page), NowMs(), reader.Finish());
+  BrokerReading reading;
+  reading.bytes_per_second = rates.bytes_per_second;
+  if (rates.cpu) reading.cpu_share = *rates.cpu / cores;
+  readings->push_back(reading);
+}
+
+env::Task<void> BrokerScaler::ReadDiskUsage(Ref resource, Cluster* cluster) {
+  const std::optional<std::string> address = dependencies_.address(resource->meta.name);
+  if (!address) co_return;
+  const StatusOr<std::shared_ptr<KafkaClient>> kafka = dependencies_.kafka.Get(*address);
+  if (!kafka.ok()) co_return;
+  const std::shared_ptr<KafkaClient> client = *kafka;
+  const auto description = co_await client->cluster_admin.DescribeCluster();
+  if (!description.ok()) co_return;
+  const auto reassignments = co_await client->cluster_admin.ListReassignments();
+  if (!reassignments.ok()) co_return;
+  const auto topics = co_await client->admin.ListTopics();
+  if (!topics.ok()) co_return;
+  const kafka::client::LogDirs dirs = co_await client->admin.DescribeLogDirs();
+  const Topology topology = TopologyOf(*description, *topics, *reassignments, {}, dirs);
+  cluster->max_replication_factor = MinBrokersForTopics(resource->spec, topology);
+  cluster->disks = DiskReadings(*resource, dependencies_.live(resource->meta.name), topology);
+  cluster->disks_ms = NowMs();
+}
+
+env::Task<void> BrokerScaler::ApplyDecision(Ref resource, Cluster* cluster, BrokerDecision decision) {
+  const int64_t wall_ms = dependencies_.executor.clock().WallTimeMs();
+  api::AutoscalingStatus status = cluster->status.value_or(api::AutoscalingStatus());
+  const bool same = cluster->status && status.reason == decision.reason && status.wanted == decision.wanted;
+  const bool dry_run = resource->spec.autoscaling->dry_run;
+  if (decision.scale && !dry_run) co_await Scale(resource, cluster, &decision);
+  const bool scaled = decision.scale && !dry_run;
+  if (same && !scaled) co_return;
+  if (!decision.scale && cluster->status && NowMs() - cluster->written_ms < kMinStatusIntervalMs) co_return;
+  const bool already_recommended = dry_run && decision.scale && status.reason == decision.reason &&
+                                   decision.wanted <= status.wanted &&
+                                   NowMs() - cluster->written_ms < kRecommendationHoldMs;
+  if (already_recommended) co_return;
+  if (decision.scale && dry_run) {
+    dependencies_.events.Normal(
+        k8s::kClusters, resource->meta, "ScalingAdvised", "Scale",
+        fmt::format("Autoscaling would scale from {} to {} brokers, but spec.autoscaling.dryRun is true. {}",
+                    resource->spec.brokers, decision.wanted, decision.note));
+  }
+  if (decision.reason == broker_reason::kAtMaxBrokers) {
+    dependencies_.events.Warning(k8s::kClusters, resource->meta, "AtMaxBrokers", "Scale", decision.note);
+  }
+  status.wanted = decision.wanted;
+  status.reason = decision.reason;
+  status.message = decision.note;
+  status.since_ms = wall_ms;
+  if (scaled) status.scaled_ms = wall_ms;
+  cluster->status = status;
+  cluster->written_ms = NowMs();
+  co_await WriteStatus(resource, std::move(status));
+}
+
+// Writes the new number of brokers. Clears `decision->scale` if the API server rejects the write.
+env::Task<void> BrokerScaler::Scale(Ref resource, Cluster* cluster, BrokerDecision* decision) {
+  const k8s::ObjectName name = resource->meta.name;
+  k8s::Json patch = k8s::Json::object();
+  patch["spec"]["replicas"] = decision->wanted;
+  const int32_t before = resource->spec.brokers;
+  const StatusOr<k8s::Json> written = co_await dependencies_.client.MergePatch(
+      k8s::kClusters, name, std::move(patch), k8s::Subresource::kScale);
+  if (absl::IsNotFound(written.status())) co_return;
+  if (!written.ok()) {
+    cluster->retry_ms = NowMs() + kRetryMs;
+    decision->scale = false;
+    decision->note +=
+        fmt::format(" The number of brokers could not be changed: {}", Message(written.status()));
+    dependencies_.events.Warning(k8s::kClusters, resource->meta, "ScalingFailed", "Scale", decision->note);
+    co_return;
+  }
+  const bool out = decision->wanted > before;
+  dependencies_.events.Normal(
+      k8s::kClusters, resource->meta, out ? "ScaledOut" : "ScaledIn", "Scale",
+      fmt::format("Scaled from {} to {} brokers. {}", before, decision->wanted, decision->note));
+  log::Info("operator", "Cluster {}: Scaled from {} to {} brokers. {}", ToString(name), before,
+            decision->wanted, decision->note);
+}
+
+// Writes status.autoscaling, or removes it if `status` is nullopt.
+env::Task<void> BrokerScaler::WriteStatus(Ref resource, std::optional<api::AutoscalingStatus> status) {
+  k8s::Json object = k8s::NewObject(k8s::kClusters, resource->meta.name);
+  object["metadata"]["uid"] = resource->meta.uid;
+  object["status"] = k8s::Json::object();
+  if (status) object["status"]["autoscaling"] = EncodeScaling(*status);
+  k8s::ApplyOptions options;
+  options.field_manager = kAutoscalerFieldManager;
+  options.subresource = k8s::Subresource::kStatus;
+  const StatusOr<k8s::Json> written =
+      co_await dependencies_.client.Apply(k8s::kClusters, std::move(object), std::move(options));
+  if (!written.ok() && !absl::IsNotFound(written.status())) {
+    log::Warning("operator", "Cluster {}: Cannot write status.autoscaling: {}", ToString(resource->meta.name),
+                 Message(written.status()));
+  }
+}
+
+}  // namespace dohle::reconcile::autoscaling

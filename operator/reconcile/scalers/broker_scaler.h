@@ -1,0 +1,102 @@
+// The autoscaler for Clusters that have spec.autoscaling. It measures the load of their brokers every few
+// seconds and writes the result of DecideBrokers() to the scale subresource, as a HorizontalPodAutoscaler
+// would. The ClusterReconciler then adds or removes the brokers. The autoscaler also writes
+// status.autoscaling, with its own field manager.
+//
+// After a restart of the operator, the stabilization windows start again. The time of the last scaling
+// operation is recovered from the status.
+//
+// BrokerScaler is not thread-safe. It must be used on one executor.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/env/env.h"
+#include "lib/env/stop_signal.h"
+#include "operator/k8s/client.h"
+#include "operator/reconcile/autoscaling/broker_decider.h"
+#include "operator/reconcile/autoscaling/broker_page.h"
+#include "operator/reconcile/common/event_sink.h"
+#include "operator/reconcile/kafka/kafka_clients.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/runtime/informer.h"
+
+namespace dohle::reconcile::autoscaling {
+
+inline constexpr std::string_view kAutoscalerFieldManager = "dohle-autoscaler";
+inline constexpr absl::Duration kBrokerEvaluationInterval = absl::Seconds(5);
+
+class BrokerScaler {
+ public:
+  // The dependencies of the autoscaler. All referenced objects must outlive it.
+  struct Dependencies {
+    env::Env& env;
+    env::Executor& executor;
+    k8s::Client& client;
+    EventSink& events;
+    KafkaClients& kafka;
+    const runtime::Informer<ClusterResource>& clusters;
+    // Returns the metrics endpoints of a Cluster's ready brokers.
+    std::function<std::vector<env::Endpoint>(const k8s::ObjectName& cluster)> metrics_pages;
+    // Returns the "host:port" of a ready broker, or nullopt if there is none.
+    std::function<std::optional<std::string>(const k8s::ObjectName& cluster)> address;
+    // Returns true if this operator is the elected leader.
+    std::function<bool()> is_leader;
+    // Returns the objects that belong to a Cluster. The scaler reads the sizes of the claims.
+    std::function<LiveObjects(const k8s::ObjectName& cluster)> live;
+  };
+  explicit BrokerScaler(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
+
+  // Runs the autoscaler until `stop` is signalled. Clusters that are paused, invalid or being deleted are
+  // skipped, and only the elected leader scales a Cluster.
+  //
+  // Evaluations in progress continue to use this object after the task has completed, and there is no way to
+  // wait for them. The caller must therefore stop the executor before it destroys this object.
+  env::Task<void> Run(env::StopSignal* stop);
+
+ private:
+  using Ref = std::shared_ptr<const ClusterResource>;
+  struct Cluster {
+    std::string uid;
+    BrokerScalingState state;
+    BrokerRateMeter rates;
+    std::vector<BrokerReading> disks;
+    int32_t max_replication_factor = 1;
+    std::optional<int64_t> disks_ms;
+    std::optional<api::AutoscalingStatus> status;  // The status that was last written.
+    int64_t written_ms = 0;
+    int64_t retry_ms = 0;
+    bool busy = false;  // True while this cluster is being evaluated.
+  };
+
+  env::Task<void> Evaluate(Ref resource);
+  Cluster& ClusterOf(const ClusterResource& resource);
+  env::Task<BrokerObservation> Observe(Ref resource, Cluster* cluster);
+  env::Task<void> ReadPage(env::Endpoint page, double cores, Cluster* cluster,
+                           std::vector<BrokerReading>* readings);
+  env::Task<void> ReadDiskUsage(Ref resource, Cluster* cluster);
+  env::Task<void> ApplyDecision(Ref resource, Cluster* cluster, BrokerDecision decision);
+  env::Task<void> Scale(Ref resource, Cluster* cluster, BrokerDecision* decision);
+  env::Task<void> WriteStatus(Ref resource, std::optional<api::AutoscalingStatus> status);
+  int64_t NowMs() const { return dependencies_.executor.clock().Now().nanoseconds() / 1'000'000; }
+
+  const Dependencies dependencies_;
+  std::map<k8s::ObjectName, Cluster> clusters_;
+};
+
+// Returns the number of CPUs of a broker with the given core/v1 ResourceRequirements. The result is the limit
+// if it is set, otherwise the request, and otherwise 1.
+double CoresOf(const api::RawJson& resources);
+
+// Returns why the status of `cluster` forbids removing a broker now, or "" if it does not.
+std::string ScaleInBlocker(const ClusterResource& cluster);
+
+}  // namespace dohle::reconcile::autoscaling

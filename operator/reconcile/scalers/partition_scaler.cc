@@ -1,0 +1,277 @@
+#include "operator/reconcile/scalers/partition_scaler.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/log.h"
+#include "lib/http/http_client.h"
+
+namespace dohle::reconcile::autoscaling {
+namespace {
+
+constexpr absl::Duration kPageTimeout = absl::Seconds(2);
+constexpr size_t kMaxPageBytes = size_t{32} << 20;
+constexpr int64_t kBrokerCountIntervalMs = 30'000;
+// A request for more partitions expires if it has not been applied within this time.
+constexpr int64_t kGrowthRequestTtlMs = 60'000;
+
+// Returns the groups whose lag in `topic` is known. The number of their members is not filled in.
+std::vector<GroupLag> GroupsOn(const kafka::lag::LagSnapshot& snapshot, std::string_view topic) {
+  std::vector<GroupLag> groups;
+  for (const kafka::lag::TopicLag& lag : snapshot.lags) {
+    if (lag.topic != topic || !lag.Records()) continue;
+    GroupLag& group = groups.emplace_back();
+    group.group = lag.group;
+    for (const kafka::lag::PartitionLag& partition : lag.partitions) {
+      group.partitions.push_back({partition.partition, partition.committed.value_or(partition.position),
+                                  *partition.records, partition.seconds.value_or(0)});
+    }
+  }
+  return groups;
+}
+
+bool IsBehind(const GroupLag& group, double seconds) {
+  return std::any_of(group.partitions.begin(), group.partitions.end(),
+                     [seconds](const auto& partition) { return partition.seconds > seconds; });
+}
+
+int64_t ReplicasOf(const StringMap<ObservedTopic>& topics) {
+  int64_t replicas = 0;
+  for (const auto& [name, topic] : topics) replicas += int64_t{topic.partitions} * topic.replicas;
+  return replicas;
+}
+
+int32_t MaxPartitionsThatFit(const kafka::client::TopicDescription& topic, int64_t brokers,
+                             int64_t replicas) {
+  if (brokers == 0 || topic.partitions.empty()) return INT32_MAX;
+  const auto each = static_cast<int64_t>(std::max<size_t>(topic.partitions.front().replicas.size(), 1));
+  const int64_t more = std::max<int64_t>(brokers * kMaxReplicasPerBroker - replicas, 0) / each;
+  return static_cast<int32_t>(
+      std::min<int64_t>(static_cast<int64_t>(topic.partitions.size()) + more, INT32_MAX));
+}
+
+}  // namespace
+
+// There may be thousands of Topics, so the list is rebuilt only when a Topic or the number of Kafka clusters
+// has changed.
+void PartitionScaler::FindAutoscaledTopics(const TopicController& topics) {
+  const std::pair now(topics.topics().changes(), topics.groups().size());
+  if (std::exchange(scaled_version_, now) == now) return;
+  scaled_.clear();
+  for (const auto& [key, group] : topics.groups()) {
+    for (const auto& [name, topic] : topics.topics().Under(key)) {
+      const bool manages_topic = !topic->status.topic_id.empty();
+      if (topic->spec.autoscaling && manages_topic && !topic->meta.deleting() && topic->errors.empty())
+        scaled_[key].push_back(topic);
+    }
+  }
+}
+
+env::Task<void> PartitionScaler::Run(TopicController* topics, env::StopSignal* stop) {
+  while (!stop->stopped()) {
+    FindAutoscaledTopics(*topics);
+    // An evaluation in progress refers to its entry, so a busy entry is erased in a later round.
+    std::erase_if(clusters_, [topics](const auto& entry) {
+      return !entry.second.busy && !topics->groups().contains(entry.first);
+    });
+    for (const auto& [key, group] : topics->groups()) {
+      const auto known = clusters_.find(key);
+      if (known != clusters_.end() && (known->second.busy || known->second.next_ms > NowMs())) continue;
+      const auto scaled = scaled_.find(key);
+      if (scaled == scaled_.end()) {
+        if (known != clusters_.end()) clusters_.erase(known);
+        continue;
+      }
+      EvaluationInput input{scaled->second, group.reconciler->admin(),
+                            ReplicasOf(group.reconciler->topics())};
+      if (input.admin == nullptr) continue;
+      clusters_[key].busy = true;
+      // Each cluster has its own task, so that an unresponsive one does not delay the others.
+      env::Spawn(dependencies_.executor, EvaluateAndNotify(key, std::move(input), topics, stop));
+    }
+    const bool stopped = co_await stop->SleepFor(kPartitionEvaluationInterval);
+    if (stopped) break;
+  }
+}
+
+env::Task<void> PartitionScaler::EvaluateAndNotify(std::string key, EvaluationInput input,
+                                                   TopicController* topics, env::StopSignal* stop) {
+  const bool changed = co_await Evaluate(key, std::move(input));
+  clusters_[key].busy = false;
+  if (changed && !stop->stopped()) topics->ScalingChanged(key);
+}
+
+env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input) {
+  const std::shared_ptr<kafka::client::Admin> admin = input.admin;
+  Names names;
+  for (const TopicRef& resource : input.resources)
+    names.emplace(resource->KafkaName(), &*resource->spec.autoscaling);
+  Cluster& cluster = clusters_[key];
+  std::erase_if(cluster.topics, [&](const auto& entry) { return !names.contains(entry.first); });
+  const bool rates_known = co_await ReadPages(key, &names);
+  std::vector<std::string> requested;
+  for (const auto& [name, autoscaling] : names) requested.push_back(name);
+  std::vector<StatusOr<kafka::client::TopicDescription>> described =
+      co_await admin->DescribeTopics(requested);
+  Topics existing;
+  for (auto& topic : described) {
+    if (topic.ok()) existing.push_back(*std::move(topic));
+  }
+  co_await CountBrokers(&cluster, admin.get());
+  co_await FindRecords(&cluster, admin.get(), &existing, &names);
+  GroupsByTopic groups = NewLag(key, cluster, existing, names);
+  co_await CountConsumers(admin.get(), &groups, &names);
+  bool changed = false;
+  for (const auto& topic : existing) {
+    PartitionObservation observed;
+    observed.time_ms = NowMs();
+    observed.partitions = static_cast<int32_t>(topic.partitions.size());
+    if (rates_known) observed.bytes_in_per_second = cluster.rates.Of(topic.name).in;
+    Topic& known = cluster.topics[topic.name];
+    observed.has_records = known.has_records;
+    observed.max_partitions_that_fit = MaxPartitionsThatFit(topic, cluster.brokers, input.replicas);
+    if (const auto found = groups.find(topic.name); found != groups.end()) {
+      observed.groups = std::move(found->second);
+    }
+    changed = Decide(known, *names.at(topic.name), observed) || changed;
+  }
+  const double pause_ms = 1000 * cluster.page_bytes / kPageBytesPerSecond;
+  cluster.next_ms = NowMs() + static_cast<int64_t>(pause_ms);
+  co_return changed;
+}
+
+// Scrapes the brokers' metrics. Returns true if every broker responded.
+env::Task<bool> PartitionScaler::ReadPages(std::string key, const Names* names) {
+  const std::vector<env::Endpoint> pages = dependencies_.metrics_pages(key);
+  std::vector<std::string> brokers;
+  bool all_responded = !pages.empty();
+  Cluster& cluster = clusters_[key];
+  cluster.page_bytes = 0;
+  for (const env::Endpoint& page : pages) {
+    brokers.push_back(ToString(page));
+    http::HttpGetOptions options;
+    options.timeout = kPageTimeout;
+    options.max_body_bytes = kMaxPageBytes;
+    StringMap<TopicBytes> totals;
+    TopicBytesReader reader(&totals);
+    options.on_body = [&reader, &cluster](std::string_view piece) {
+      cluster.page_bytes += static_cast<double>(piece.size());
+      reader.Feed(piece);
+    };
+    const StatusOr<http::HttpClientResponse> response = co_await http::HttpGet(
+        dependencies_.env.transport, dependencies_.executor, page, "/metrics", options);
+    if (!response.ok() || response->status != 200) {
+      all_responded = false;
+      continue;
+    }
+    reader.Finish();
+    StringMap<TopicBytes> kept;
+    for (const auto& [name, autoscaling] : *names) {
+      const auto found = totals.find(name);
+      // A topic that was never written to has no counters on the page, so they count as zero.
+      kept.emplace(name, found == totals.end() ? TopicBytes() : found->second);
+    }
+    cluster.rates.Add(brokers.back(), NowMs(), std::move(kept));
+  }
+  cluster.rates.KeepOnly(brokers);
+  co_return all_responded;
+}
+
+env::Task<void> PartitionScaler::CountBrokers(Cluster* cluster, kafka::client::Admin* admin) {
+  if (cluster->brokers_ms && NowMs() - *cluster->brokers_ms < kBrokerCountIntervalMs) co_return;
+  const StatusOr<kafka::client::ClusterView> view = co_await admin->DescribeCluster();
+  if (!view.ok()) co_return;
+  cluster->brokers = static_cast<int64_t>(view->brokers.size());
+  cluster->brokers_ms = NowMs();
+}
+
+// Finds out which topics with keyOrder Strict have had records, because those must not grow.
+env::Task<void> PartitionScaler::FindRecords(Cluster* cluster, kafka::client::Admin* admin,
+                                             const Topics* topics, const Names* names) {
+  std::vector<kafka::client::PartitionWithLeader> partitions;
+  for (const auto& topic : *topics) {
+    const bool requested = names->at(topic.name)->key_order == api::KeyOrder::kStrict;
+    std::optional<bool>& has_records = cluster->topics[topic.name].has_records;
+    if (!requested || has_records == true) continue;
+    has_records = false;
+    for (const auto& partition : topic.partitions) {
+      partitions.push_back({topic.name, partition.index, partition.leader});
+    }
+  }
+  if (partitions.empty()) co_return;
+  const std::vector<StatusOr<int64_t>> ends = co_await admin->LatestOffsets(partitions);
+  for (size_t i = 0; i < ends.size(); ++i) {
+    std::optional<bool>& has_records = cluster->topics[partitions[i].topic].has_records;
+    if (ends[i].ok() && *ends[i] > 0) has_records = true;
+    if (!ends[i].ok() && has_records == false) has_records.reset();
+  }
+}
+
+// Returns the lag of each topic, or an empty map if it has not been measured since the previous call.
+PartitionScaler::GroupsByTopic PartitionScaler::NewLag(const std::string& key, Cluster& cluster,
+                                                       const Topics& topics, const Names& names) const {
+  GroupsByTopic groups;
+  const std::shared_ptr<const kafka::lag::LagSnapshot> lag = dependencies_.lag(key);
+  if (lag == nullptr || lag == cluster.lag) return groups;
+  cluster.lag = lag;
+  for (const auto& topic : topics) {
+    if (names.at(topic.name)->target_lag_seconds) groups[topic.name] = GroupsOn(*lag, topic.name);
+  }
+  return groups;
+}
+
+// Sets the number of members of the lagging groups.
+env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics,
+                                                const Names* names) {
+  std::vector<GroupLag*> behind;
+  std::vector<std::string> requested;
+  for (auto& [topic, groups] : *topics) {
+    for (GroupLag& group : groups) {
+      if (!IsBehind(group, names->find(topic)->second->target_lag_seconds.value_or(0))) continue;
+      behind.push_back(&group);
+      requested.push_back(group.group);
+    }
+  }
+  if (requested.empty()) co_return;
+  // Each of the two requests describes the groups of one protocol. DescribeGroups may report a group of the
+  // consumer protocol (KIP-848) as dead, so the other response takes precedence.
+  const auto classic = co_await admin->DescribeGroups(requested);
+  const auto modern = co_await admin->DescribeConsumerGroups(requested);
+  for (size_t i = 0; i < behind.size(); ++i) {
+    const StatusOr<kafka::client::GroupDescription>& described = modern[i].ok() ? modern[i] : classic[i];
+    if (described.ok()) behind[i]->members = described->members;
+  }
+}
+
+bool PartitionScaler::Decide(Topic& topic, const api::TopicAutoscaling& autoscaling,
+                             const PartitionObservation& observed) {
+  const PartitionDecision before = std::move(topic.scaling.decision);
+  topic.scaling.decision = DecidePartitions(LimitsOf(autoscaling), observed, topic.state);
+  const PartitionDecision& now = topic.scaling.decision;
+  if (now.grow) {
+    topic.scaling.partitions = std::max(topic.scaling.partitions, now.wanted);
+    topic.requested_ms = observed.time_ms;
+    log::Info("operator", "Autoscaling requests {} partitions instead of {}. {}", now.wanted,
+              observed.partitions, now.note);
+  } else if (topic.scaling.partitions > observed.partitions &&
+             observed.time_ms - topic.requested_ms < kGrowthRequestTtlMs) {
+    // The partitions have not been added yet, so keep the decision that requested them.
+    topic.scaling.decision = before;
+    return false;
+  } else {
+    topic.scaling.partitions = 0;
+  }
+  return now.grow || now.reason != before.reason || now.wanted != before.wanted;
+}
+
+std::optional<TopicScaling> PartitionScaler::Of(const std::string& key, const std::string& topic) const {
+  const auto cluster = clusters_.find(key);
+  if (cluster == clusters_.end()) return std::nullopt;
+  const auto found = cluster->second.topics.find(topic);
+  if (found == cluster->second.topics.end() || found->second.scaling.decision.reason.empty()) {
+    return std::nullopt;
+  }
+  return found->second.scaling;
+}
+
+}  // namespace dohle::reconcile::autoscaling

@@ -1,0 +1,107 @@
+// The autoscaler for Topics that have spec.autoscaling. It measures their load every second and stores the
+// latest decision for each topic. It notifies the TopicController of new decisions, and the TopicReconciler
+// then adds the partitions.
+//
+// The state is only in memory. That is sufficient, because it is rebuilt soon after a restart of the
+// operator, and added partitions persist in Kafka.
+//
+// PartitionScaler is not thread-safe. It must be used on one executor.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/env/env.h"
+#include "lib/env/stop_signal.h"
+#include "lib/kafka/lag/lag_snapshot.h"
+#include "operator/reconcile/topic/broker_bytes.h"
+#include "operator/reconcile/topic/topic_controller.h"
+#include "operator/reconcile/topic/topic_scaling.h"
+
+namespace dohle::reconcile::autoscaling {
+
+// The interval between measurements. It is longer for a cluster whose metrics pages are so large that
+// scraping them would exceed kPageBytesPerSecond.
+inline constexpr absl::Duration kPartitionEvaluationInterval = absl::Seconds(1);
+inline constexpr double kPageBytesPerSecond = 2 << 20;
+
+class PartitionScaler {
+ public:
+  // The dependencies of the autoscaler, which must outlive it. `key` is the KafkaKey() of a Kafka cluster.
+  struct Dependencies {
+    env::Env& env;
+    env::Executor& executor;
+    // Returns the metrics endpoints of the brokers. The result is empty for an external cluster, whose topics
+    // can therefore only scale on lag.
+    std::function<std::vector<env::Endpoint>(const std::string& key)> metrics_pages;
+    // Returns the latest consumer lag, or null if it has not been measured yet.
+    std::function<std::shared_ptr<const kafka::lag::LagSnapshot>(const std::string& key)> lag;
+  };
+  explicit PartitionScaler(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
+
+  // Runs the autoscaler until `stop` is signalled. `topics` must outlive the returned task.
+  //
+  // Evaluations in progress continue to use this object and `stop` after the task has completed, and there is
+  // no way to wait for them. The caller must therefore stop the executor before it destroys either object.
+  env::Task<void> Run(TopicController* topics, env::StopSignal* stop);
+
+  // Returns the latest decision for a topic, or nullopt if it has no autoscaling or was not evaluated yet.
+  std::optional<TopicScaling> Of(const std::string& key, const std::string& topic) const;
+
+ private:
+  struct Topic {
+    PartitionScalingState state;
+    TopicScaling scaling;
+    int64_t requested_ms = 0;  // The time when scaling.partitions was last set.
+    // Whether the topic has ever had a record. It is unset while a leader does not respond, and stays true
+    // once set.
+    std::optional<bool> has_records;
+  };
+  struct Cluster {
+    TopicByteRates rates;
+    std::map<std::string, Topic, std::less<>> topics;
+    std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // The snapshot that was last evaluated.
+    std::optional<int64_t> brokers_ms;                   // The time when the brokers were last counted.
+    int64_t brokers = 0;
+    double page_bytes = 0;  // The size of the metrics pages in the last measurement.
+    int64_t next_ms = 0;
+    bool busy = false;  // True while this cluster is being evaluated.
+  };
+  using Topics = std::vector<kafka::client::TopicDescription>;
+  using GroupsByTopic = std::map<std::string, std::vector<GroupLag>, std::less<>>;
+  using Names = std::map<std::string, const api::TopicAutoscaling*, std::less<>>;
+
+  // The input of one evaluation of a Kafka cluster.
+  struct EvaluationInput {
+    std::vector<TopicRef> resources;  // The Topics that have autoscaling.
+    std::shared_ptr<kafka::client::Admin> admin;
+    int64_t replicas = 0;  // The number of replicas of all topics.
+  };
+  void FindAutoscaledTopics(const TopicController& topics);
+  env::Task<void> EvaluateAndNotify(std::string key, EvaluationInput input, TopicController* topics,
+                                    env::StopSignal* stop);
+  // Evaluates the topics of one cluster. Returns true if the reconciler must be notified.
+  env::Task<bool> Evaluate(std::string key, EvaluationInput input);
+  env::Task<bool> ReadPages(std::string key, const Names* names);
+  env::Task<void> CountBrokers(Cluster* cluster, kafka::client::Admin* admin);
+  env::Task<void> FindRecords(Cluster* cluster, kafka::client::Admin* admin, const Topics* topics,
+                              const Names* names);
+  GroupsByTopic NewLag(const std::string& key, Cluster& cluster, const Topics& topics,
+                       const Names& names) const;
+  env::Task<void> CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics, const Names* names);
+  bool Decide(Topic& topic, const api::TopicAutoscaling& autoscaling, const PartitionObservation& observed);
+  int64_t NowMs() const { return dependencies_.executor.clock().Now().nanoseconds() / 1'000'000; }
+
+  const Dependencies dependencies_;
+  std::map<std::string, Cluster> clusters_;
+  std::map<std::string, std::vector<TopicRef>> scaled_;  // The Topics that have autoscaling, by key.
+  // The informer's change count and the number of Kafka clusters when `scaled_` was built.
+  std::optional<std::pair<uint64_t, size_t>> scaled_version_;
+};
+
+}  // namespace dohle::reconcile::autoscaling

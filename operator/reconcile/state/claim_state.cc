@@ -1,0 +1,75 @@
+#include "operator/reconcile/state/claim_state.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "operator/resources/cluster_context.h"
+#include "operator/resources/names.h"
+#include "operator/resources/objects.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using resources::Member;
+using resources::Quorum;
+using resources::Removal;
+
+void Merge(Quorum recorded, std::optional<Quorum>* quorum) {
+  if (!*quorum) {
+    *quorum = std::move(recorded);
+    return;
+  }
+  (*quorum)->formed = (*quorum)->formed || recorded.formed;
+  (*quorum)->dedicated = (*quorum)->dedicated || recorded.dedicated;
+  (*quorum)->dedicated_recorded = (*quorum)->dedicated_recorded || recorded.dedicated_recorded;
+}
+
+}  // namespace
+
+ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live) {
+  ClaimState claim_state;
+  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
+    const bool owned = claim->meta.Label(resources::kManagedByLabel) == resources::kManagedBy &&
+                       claim->meta.Label(resources::kClusterLabel) == cluster.meta.name.name;
+    const int32_t id = NodeOf(claim->meta);
+    if (!owned || id < 0) continue;
+    // Kubernetes keeps a deleted claim while a Pod uses it, so its annotations stay valid until the Pod goes
+    // too.
+    const OwnedObject* pod = claim->meta.deleting() ? FindPod(cluster, live, id) : nullptr;
+    if (claim->meta.deleting() && (pod == nullptr || pod->meta.deleting())) continue;
+    Member& member = resources::IsDedicated(id) ? claim_state.controllers[id] : claim_state.brokers[id];
+    member.id = id;
+    member.initial_voter =
+        member.initial_voter || claim->meta.Annotation(resources::kIsInitialVoterAnnotation) == "true";
+    member.marked = member.marked || !claim->meta.Annotation(resources::kRemovalAnnotation).empty();
+    const Removal removal = resources::ReadRemoval(claim->meta);
+    member.removal = std::max(member.removal, removal);
+    std::optional<Quorum> quorum = resources::ReadQuorum(claim->meta);
+    if (!quorum) continue;
+    // The retained claim of a removed node is no longer updated, so this annotation may be stale.
+    quorum->dedicated = quorum->dedicated && removal != Removal::kDone;
+    Merge(*std::move(quorum), &claim_state.quorum);
+  }
+  return claim_state;
+}
+
+void DropStaleObservers(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
+                        QuorumInfo* quorum) {
+  std::erase_if(quorum->observers, [&](const QuorumVoter& observer) {
+    const int32_t id = observer.id.value();
+    const std::vector<api::StorageVolume> volumes = resources::VolumesOf(cluster.spec, resources::RoleOf(id));
+    const OwnedObject* claim = volumes.empty() ? nullptr : FindClaim(cluster, live, volumes.front().name, id);
+    return claim != nullptr && observer.ms_since_caught_up >= 0 &&
+           now_ms - observer.ms_since_caught_up < claim->meta.creation_time_ms;
+  });
+}
+
+bool HasTerminatingClaim(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
+  return std::ranges::any_of(ObjectsOfKind(live, k8s::kPersistentVolumeClaims), [&](const auto& claim) {
+    const k8s::ObjectMeta& meta = claim.second->meta;
+    return meta.deleting() && NodeOf(meta) == id &&
+           meta.Label(resources::kClusterLabel) == cluster.meta.name.name;
+  });
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,33 @@
+// The decoded form of a Cluster resource, as the informer caches it.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "lib/base/status.h"
+#include "operator/api/cluster.h"
+#include "operator/api/field_error.h"
+#include "operator/k8s/json.h"
+#include "operator/k8s/object.h"
+
+namespace dohle::reconcile {
+
+struct ClusterResource {
+  k8s::ObjectMeta meta;
+  // The spec with its omitted fields resolved (omitted_fields.h). An invalid field has its default value.
+  api::ClusterSpec spec;
+  // The validation errors of the spec.
+  std::vector<api::FieldError> errors;
+  api::RawJson stated_spec;      // The spec as it is stored in the API server.
+  bool brokers_omitted = false;  // True if `stated_spec` has no `brokers`.
+  api::StringPairs kept_config;  // The entries of `spec.config` that `stated_spec` no longer contains.
+  api::ClusterStatus status;     // The status without status.autoscaling.
+  // The autoscaler (scalers/broker_scaler.h) owns this part of the status, and the reconciler owns the
+  // rest.
+  std::optional<api::AutoscalingStatus> autoscaling;
+};
+
+// Parses a Cluster. It fails only if the metadata is invalid. An invalid spec is reported in `errors`.
+StatusOr<ClusterResource> ReadCluster(const k8s::Json& object);
+
+}  // namespace dohle::reconcile

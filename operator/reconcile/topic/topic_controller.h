@@ -1,0 +1,96 @@
+// The controller for Topic resources. It has one informer for all Topics. For each Kafka cluster that the
+// Topics refer to, it runs a TopicReconciler in a separate loop, which wakes up when something changes.
+//
+// TopicController is not thread-safe. It must be used on one executor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lib/env/env.h"
+#include "lib/env/one_shot.h"
+#include "lib/env/stop_signal.h"
+#include "operator/reconcile/topic/topic_reconciler.h"
+#include "operator/runtime/controller.h"
+#include "operator/runtime/informer.h"
+
+namespace dohle::reconcile {
+
+// The delay before each reconcile pass. Changes that arrive during this time are handled in the same pass.
+inline constexpr absl::Duration kTopicBatchDelay = absl::Milliseconds(20);
+
+class TopicController {
+ public:
+  // The dependencies of the controller. In the callbacks, `key` is the KafkaKey() of a Kafka cluster.
+  struct Dependencies {
+    env::Env& env;
+    env::Executor& executor;
+    k8s::Client& client;
+    EventSink& events;
+    std::string ns;                   // The namespace to watch, or "" for all namespaces.
+    std::function<bool()> is_leader;  // Returns true if this operator is the elected leader.
+    // Returns the current address and state of the Kafka cluster that a Cluster resource describes.
+    std::function<KafkaCluster(const k8s::ObjectName& cluster)> locate;
+    // Returns the measurements of a topic, or nullopt if there are none yet. This callback is optional.
+    std::function<std::optional<TopicMetrics>(const std::string& key, const std::string& topic)> metrics;
+    runtime::ReconcileObserver observer;
+    // Returns the autoscaler's decision for a topic, if there is one. This callback is optional.
+    std::function<std::optional<TopicScaling>(const std::string& key, const std::string& topic)> scaling;
+    // Returns true if the replicas of these topics may be copied now (see copy_permits.h). If this callback
+    // is not set, copying is always allowed.
+    std::function<bool(const std::string& key, const std::set<std::string>& topics)> may_copy;
+  };
+  // The objects that `dependencies` refers to must outlive the controller.
+  explicit TopicController(Dependencies dependencies);
+
+  // Starts the informer, which runs until `stop` is signalled. Nothing is reconciled before
+  // StartReconciling() is called.
+  void Watch(env::StopSignal& stop);
+  // Starts to reconcile all Topics. Call it each time that this operator becomes the leader.
+  void StartReconciling();
+  // Stops accepting work and completes when all reconcile loops have ended. Call it after signalling the
+  // StopSignal that was passed to Watch().
+  env::Task<void> Stop();
+
+  // Notifies the controller that a Cluster has changed, so that its Topics are reconciled again.
+  void ClusterChanged(const k8s::ObjectName& cluster);
+
+  // Notifies the controller that the autoscaler has new decisions for Topics of the Kafka cluster `key`.
+  void ScalingChanged(const std::string& key) { Wake(key); }
+
+  bool synced() const { return topics_.synced(); }
+  const runtime::Informer<TopicResource>& topics() const { return topics_; }
+
+  // The state of the reconcile loop of one Kafka cluster.
+  struct ClusterWorker {
+    std::unique_ptr<TopicReconciler> reconciler;
+    std::shared_ptr<env::OneShot<bool>> wake;
+    bool changed = true;
+  };
+  // Returns the workers by KafkaKey(). A worker is removed some time after its last Topic has been deleted.
+  const std::map<std::string, ClusterWorker>& groups() const { return groups_; }
+
+ private:
+  void Wake(const std::string& key);
+  env::Task<void> Loop(std::string key, ClusterWorker* worker);
+  TopicInputs InputsOf(const std::string& key) const;
+
+  Dependencies dependencies_;
+  runtime::Informer<TopicResource> topics_;
+  TopicOwners owners_;  // Shared by all workers, because several workers can lead to the same Kafka cluster.
+  std::map<std::string, ClusterWorker> groups_;
+  bool reconciling_ = false;
+  bool stopped_ = false;
+  int running_ = 0;
+  std::shared_ptr<env::OneShot<bool>> all_ended_;
+};
+
+// Returns the key of the Kafka cluster that `topic` refers to. The key is "NAMESPACE/CLUSTER" for a Cluster
+// resource, "NAMESPACE/=SERVERS" for explicit bootstrap servers, and "" if the spec names neither.
+std::string KafkaKey(const TopicResource& topic);
+
+}  // namespace dohle::reconcile

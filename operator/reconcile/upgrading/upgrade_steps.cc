@@ -1,0 +1,87 @@
+#include "operator/reconcile/upgrading/upgrade_steps.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "operator/api/condition.h"
+#include "operator/reconcile/upgrading/broker_image.h"
+#include "operator/reconcile/upgrading/upgrade_plan.h"
+#include "operator/resources/names.h"
+
+namespace dohle::reconcile {
+namespace {
+
+std::vector<RunningBroker> Running(std::span<const PodState> pods,
+                                   const std::map<NodeId, std::string>& versions = {}) {
+  std::vector<RunningBroker> brokers;
+  for (const PodState& pod : pods) {
+    const auto reported = versions.find(pod.id);
+    brokers.push_back(
+        {pod.id.value(), pod.image, reported == versions.end() ? "" : reported->second, pod.ready});
+  }
+  return brokers;
+}
+
+// Returns since when the stored status has not been Degraded, or -1 if it is Degraded or unknown.
+int64_t HealthySinceMs(const api::ClusterStatus& status) {
+  const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
+  return degraded == nullptr || degraded->status != "False" ? -1 : degraded->last_transition_time_ms;
+}
+
+std::string RequestedImage(const ClusterResource& cluster, const std::vector<RunningBroker>& nodes,
+                           const resources::Options& options) {
+  const bool follow_operator = cluster.spec.upgrade.default_image == api::DefaultImage::kFollow;
+  return ImageToRun({cluster.spec.image, follow_operator, cluster.status.upgrade.image, options.broker_image},
+                    nodes);
+}
+
+// metadata.version is raised first, because other features depend on it.
+PlannedSteps Raise(const UpgradePlan& plan) {
+  PlannedSteps steps;
+  const bool blocked = !plan.blocked_by.empty();
+  for (const auto& [feature, level] : plan.raise) {
+    PlannedStep step{.description = {"RaiseFeatureLevel", "Feature/" + feature, plan.reason, plan.blocked_by},
+                     .action = KafkaAction(UpdateFeature{feature, level}),
+                     .waiting = blocked,
+                     .background = true,
+                     .long_wait = blocked};
+    steps.insert(feature == kMetadataVersion ? steps.begin() : steps.end(), std::move(step));
+  }
+  return steps;
+}
+
+}  // namespace
+
+std::string BrokerImage(const ClusterResource& cluster, std::span<const PodState> pods,
+                        const resources::Options& options) {
+  const std::string image = RequestedImage(cluster, Running(pods), options);
+  return ImageIncompatibility(image, cluster.status.upgrade).empty() ? image : cluster.status.upgrade.image;
+}
+
+UpgradeSteps PlanUpgradeSteps(const ClusterResource& cluster, const resources::Options& options,
+                              const UpgradeObservation& observed) {
+  const UpgradeInput input{.now_ms = observed.now_ms,
+                           .brokers = Running(observed.pods, observed.versions),
+                           .restarting = observed.restarting,
+                           .healthy_since_ms = HealthySinceMs(cluster.status),
+                           .features = observed.features,
+                           .spec = cluster.spec.upgrade,
+                           .approved = std::string(cluster.meta.Annotation(resources::kApproveAnnotation))};
+  const UpgradePlan plan = PlanUpgrade(input, cluster.status.upgrade);
+  UpgradeSteps planned{Raise(plan), plan.status};
+  const bool kept =
+      cluster.spec.image.empty() && !plan.status.image.empty() && plan.status.image != options.broker_image;
+  planned.status.available = kept ? options.broker_image : "";
+
+  const std::string wanted = RequestedImage(cluster, input.brokers, options);
+  if (std::string blocker = ImageIncompatibility(wanted, cluster.status.upgrade); !blocker.empty()) {
+    planned.steps.push_back(
+        {.description = {"ChangeImage", ObjectText(cluster), fmt::format("the requested image is {}", wanted),
+                         std::move(blocker)}});
+  }
+  return planned;
+}
+
+}  // namespace dohle::reconcile

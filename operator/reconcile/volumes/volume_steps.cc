@@ -1,0 +1,183 @@
+#include "operator/reconcile/volumes/volume_steps.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "lib/base/check.h"
+#include "operator/api/quantity.h"
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/volumes/volume_replacement.h"
+#include "operator/resources/cluster_context.h"
+#include "operator/resources/names.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::FindString;
+using k8s::Json;
+
+constexpr const char* kRequest = "spec.resources.requests.storage";
+
+// Returns the state of the claim that `object` describes, or null if `object` is not an existing claim.
+const VolumeState* FindState(const VolumeStates& volumes, const DesiredObject& object) {
+  if (object.resource != k8s::kPersistentVolumeClaims) return nullptr;
+  const std::string name = FindString(object.body, "metadata.name");
+  const auto it =
+      std::ranges::find_if(volumes, [&](const VolumeState& state) { return state.claim.name == name; });
+  return it == volumes.end() ? nullptr : &*it;
+}
+
+bool Grows(const VolumeState& state) {
+  if (!state.replacement_reason.empty() && state.size.grown <= state.claim.grown) return false;
+  return state.claim.requested >= 0 && state.size.bytes > state.claim.requested;
+}
+
+void Annotate(std::string_view key, int64_t bytes, Json* claim) {
+  (*claim)["metadata"]["annotations"][std::string(key)] = api::FormatQuantity(bytes);
+}
+
+void Request(int64_t bytes, Json* claim) {
+  // Keep the spelling of the spec if the size is the same.
+  if (api::ParseQuantity(FindString(*claim, kRequest)) == bytes) return;
+  (*claim)["spec"]["resources"]["requests"]["storage"] = api::FormatQuantity(bytes);
+}
+
+void SizeExistingClaim(const VolumeState& state, Json* claim) {
+  const VolumeSize& size = state.size;
+  const bool needs_replacement = !state.replacement_reason.empty();
+  const bool fills = size.grown > state.claim.grown;
+  Annotate(resources::kSizeAnnotation,
+           needs_replacement && state.claim.specified >= 0 ? state.claim.specified : size.specified, claim);
+  if (size.grown >= 0) Annotate(resources::kGrownAnnotation, size.grown, claim);
+  Request(needs_replacement && !fills ? state.claim.requested : size.bytes, claim);
+  // The class of an existing claim is immutable, whatever the spec says or omits.
+  (*claim)["spec"].erase("storageClassName");
+  if (!state.claim.storage_class.empty()) (*claim)["spec"]["storageClassName"] = state.claim.storage_class;
+}
+
+void SizeNewClaim(const ClusterResource& cluster, const VolumeStates& volumes, int32_t node, Json* claim) {
+  const std::string name = FindString(*claim, "metadata.name");
+  const resources::Role role = resources::RoleOf(node);
+  for (const api::StorageVolume& volume : resources::VolumesOf(cluster.spec, role)) {
+    if (name != resources::ClaimName(volume.name, cluster.meta.name.name, node)) continue;
+    int64_t grown = -1;
+    for (const VolumeState& state : volumes) {
+      if (state.volume.name == volume.name && resources::RoleOf(state.node) == role)
+        grown = std::max(grown, state.claim.grown);
+    }
+    Annotate(resources::kSizeAnnotation, api::ParseQuantity(volume.size).value_or(0), claim);
+    const int64_t bytes = NewSize(volume, volume.auto_grow, grown);
+    if (grown >= 0) Annotate(resources::kGrownAnnotation, std::min(grown, bytes), claim);
+    Request(bytes, claim);
+  }
+}
+
+api::PlanStep GrowthDescription(const VolumeState& state, std::string reason, std::string blocked_by) {
+  DOHLE_CHECK(!blocked_by.empty());
+  return {"GrowVolume", "PersistentVolumeClaim/" + state.claim.name, std::move(reason),
+          std::move(blocked_by)};
+}
+
+}  // namespace
+
+VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resources::Member> members,
+                         const LiveObjects& live, const Topology* topology, int64_t now_ms) {
+  VolumeStates volumes;
+  for (const resources::Member& member : members) {
+    const OwnedObject* pod = FindPod(cluster, live, member.id);
+    const BrokerInfo* broker = topology == nullptr ? nullptr : FindBroker(*topology, NodeId(member.id));
+    for (const api::StorageVolume& volume : resources::VolumesOf(cluster.spec, member.role())) {
+      const OwnedObject* object = FindClaim(cluster, live, volume.name, member.id);
+      if (object == nullptr || object->meta.deleting()) continue;
+      VolumeState state{.node = member.id, .volume = volume, .claim = ReadClaim(object->meta, *object->body)};
+      VolumeUsage usage;
+      if (broker != nullptr && !broker->fenced) {
+        const LogDirInfo* dir = FindLogDir(*broker, volume.name, state.claim.name);
+        if (dir != nullptr) usage = VolumeUsageOf(*dir, state.claim);
+      }
+      state.size = DesiredVolumeSize(volume, volume.auto_grow, state.claim, usage);
+      DOHLE_CHECK(!state.size.shrinks || state.size.bytes == state.claim.requested);
+      state.replacement_reason = ReplacementReason(volume, state.claim, state.size);
+      state.progress = ProgressOf(state.claim, pod == nullptr ? 0 : pod->meta.creation_time_ms, now_ms);
+      DOHLE_CHECK(!state.progress.remount || (pod != nullptr && !state.progress.failed));
+      volumes.push_back(std::move(state));
+    }
+  }
+  return volumes;
+}
+
+void SizeClaims(const ClusterResource& cluster, const VolumeStates& volumes,
+                std::vector<DesiredObject>* desired) {
+  for (DesiredObject& object : *desired) {
+    if (const VolumeState* state = FindState(volumes, object)) {
+      SizeExistingClaim(*state, &object.body);
+    } else if (object.resource == k8s::kPersistentVolumeClaims) {
+      SizeNewClaim(cluster, volumes, NodeOf(object), &object.body);
+    }
+  }
+}
+
+PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<DesiredObject>& desired) {
+  PlannedSteps steps;
+  for (const DesiredObject& object : desired) {
+    const VolumeState* state = FindState(volumes, object);
+    if (state == nullptr || resources::IsDedicated(state->node) || !Grows(*state)) continue;
+    DOHLE_CHECK(!state->size.shrinks && !state->size.reason.empty());
+    PlannedStep& step = steps.emplace_back(ApplyStep(object, state->size.reason));
+    step.description.action = "GrowVolume";
+    step.background = true;
+  }
+  for (const VolumeState& state : volumes) {
+    if (resources::IsDedicated(state.node)) continue;
+    const ResizeProgress& progress = state.progress;
+    if (!progress.reason.empty() && !Grows(state)) {
+      steps.push_back({.description = GrowthDescription(state, progress.reason, progress.waiting_for),
+                       .waiting = !progress.failed,
+                       .background = true,
+                       .long_wait = progress.failed,
+                       .degraded_reason = kReasonResizeFailed});
+    }
+    if (!state.size.limit.empty()) {
+      steps.push_back({.description = GrowthDescription(state, "the volume must grow before it fills up",
+                                                        state.size.limit),
+                       .background = true,
+                       .long_wait = true,
+                       .degraded_reason = kReasonVolumeFull});
+    }
+  }
+  return steps;
+}
+
+std::vector<PendingRestart> PlanRemounts(const ClusterResource& cluster, const VolumeStates& volumes,
+                                         const LiveObjects& live, const ObjectSteps& objects) {
+  std::set<NodeId> restarting;
+  for (const PendingRestart& restart : objects.restarts) restarting.insert(restart.action.node);
+  std::vector<PendingRestart> remounts;
+  for (const VolumeState& state : volumes) {
+    if (!state.progress.remount || resources::IsDedicated(state.node)) continue;
+    const OwnedObject* pod = FindPod(cluster, live, state.node);
+    if (pod == nullptr || pod->meta.deleting()) continue;
+    const ObjectKey key{k8s::kPods, pod->meta.name};
+    if (ChangesObject(objects.updates, key) || ChangesObject(objects.prunes, key)) continue;
+    if (!restarting.insert(NodeId(state.node)).second) continue;
+    remounts.push_back(
+        {{.node = NodeId(state.node), .pod = {key, pod->meta.uid}},
+         fmt::format("the file system of volume {} grows only when it is remounted", state.volume.name)});
+  }
+  return remounts;
+}
+
+Status ExplainRejection(const ApplyObject& apply, Status refused) {
+  const bool growth = apply.key.resource == k8s::kPersistentVolumeClaims && !apply.creates;
+  if (!growth || refused.code() != StatusCode::kPermissionDenied) return refused;
+  const std::string storage_class = FindString(*apply.body, "spec.storageClassName");
+  return MakeStatus(refused.code(),
+                    "{}. A volume can grow only if its StorageClass{} has allowVolumeExpansion: true. Set "
+                    "that field, or revert the size in the spec.",
+                    Message(refused), storage_class.empty() ? "" : " " + storage_class);
+}
+
+}  // namespace dohle::reconcile
