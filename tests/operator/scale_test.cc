@@ -68,20 +68,6 @@ TEST_P(ScaleTest, OmittedBrokerCountKeepsBrokersDespiteFaultsAndRestarts) {
   ExpectNoViolations();
 }
 
-TEST_P(ScaleTest, OmittedBrokerCountIsNotWrittenWhilePaused) {
-  StartOperator();
-  ApplySpec(3);
-  ASSERT_TRUE(Ready({0, 1, 2}));
-  Json paused = Json::object();
-  paused["paused"] = true;
-  Do(ApplyCluster(paused));
-  world_.RunFor(absl::Seconds(10));
-  EXPECT_EQ(k8s::FindInt(Cluster(), "spec.brokers", -1), -1);
-  Do(ApplyCluster(Json::object()));
-  world_.RunFor(absl::Seconds(10));
-  EXPECT_EQ(k8s::FindInt(Cluster(), "spec.brokers", -1), 3);
-}
-
 TEST_P(ScaleTest, ConvergesDespiteFaultsAndOperatorRestarts) {
   Faults(true);
   StartOperator();

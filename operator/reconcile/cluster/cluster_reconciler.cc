@@ -58,7 +58,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   // The garbage collector deletes the owned objects, and the operator has no finalizer on Clusters.
   if (cluster->meta.deleting()) co_return std::nullopt;
   cluster = std::make_shared<const ClusterResource>(WithExistingSettings(*cluster, dependencies_.live(name)));
-  if (cluster->brokers_omitted && cluster->errors.empty() && !cluster->spec.paused) {
+  // A paused Cluster needs the field too, because the scale subresource reads it.
+  if (cluster->brokers_omitted && cluster->errors.empty()) {
     const Status stored = co_await WriteBrokerCount(&dependencies_.client, cluster);
     // In both cases the Cluster has a newer version, which is reconciled next.
     if (stored.ok() || absl::IsAborted(stored)) co_return std::optional(kRollPoll);
