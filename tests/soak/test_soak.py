@@ -18,9 +18,8 @@ from interop.admin_endpoint import Admin, Scrape
 MIB = 1 << 20
 SAMPLES = 360
 # The largest allowed growth from the second quarter of the run to the last one, as a ratio and a number of bytes.
-# The allocated heap reveals leaks. The resident memory reveals fragmentation, but it also follows the number of
-# large requests that the hostile client has sent in the last seconds, so its limit is wider.
-ALLOWED_GROWTH = {"allocated": (0.05, 2 * MIB), "resident": (0.25, 8 * MIB)}
+# The allocated heap reveals leaks. The resident memory also reveals fragmentation.
+ALLOWED_GROWTH = {"allocated": (0.05, 2 * MIB), "resident": (0.05, 4 * MIB)}
 # A restart would hide a leak, so only this node is ever killed.
 KILLED_NODE_ID = 3
 
