@@ -2,7 +2,7 @@
 // storage::LogRegistry, writes the checkpoint files, removes deleted files after a delay, takes failed
 // directories offline (KIP-112), and marks the directories at a clean shutdown.
 //
-// Unless a comment says otherwise, the methods may be called from any executor, outside of all lanes.
+// Unless documented otherwise, the methods may be called from any executor, but not from inside a lane.
 #pragma once
 
 #include <map>

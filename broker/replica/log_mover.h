@@ -5,7 +5,7 @@
 // ReplicaSet::UnknownDirectories()). A broker that starts without that directory must know that the replica
 // was there, because it would otherwise create an empty log.
 //
-// Unless a comment says otherwise, the methods may be called from any executor, outside of all lanes.
+// Unless documented otherwise, the methods may be called from any executor, but not from inside a lane.
 #pragma once
 
 #include "broker/replica/fetch_plan.h"

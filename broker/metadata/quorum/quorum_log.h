@@ -38,8 +38,8 @@ class QuorumLog {
   // them in order. Returns kInvalidArgument if the records are malformed or do not continue the log.
   StatusOr<std::vector<raft::VotersChanged>> AppendFetched(std::string_view records, LeaderEpoch epoch);
   // Removes the batch that contains `offset` and all later ones. Returns kDataLoss if these records are known
-  // to be committed. The records may be gone even after a disk error. control() matches the log in every
-  // case.
+  // to be committed. The records may have been removed even if a disk error is returned. In every case,
+  // control() describes the records that remain.
   env::Task<Status> TruncateTo(Offset offset);
 
   // Executes `plan` on an I/O thread. The caller need not hold the lane.

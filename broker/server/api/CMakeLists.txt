@@ -1,4 +1,4 @@
-# The table of APIs, and what all handlers share: forwarding, error codes, limits and worker threads.
+# This library holds the table of APIs and the shared code for forwarding, error codes, limits and worker threads.
 dohle_library(broker_api
   SRCS api_table.cc error_mapping.cc fair_worker_pool.cc forwarding.cc request_entries.cc
   DEPS broker_network broker_node)

@@ -86,7 +86,7 @@ class ClusterReconciler {
   absl::Duration Poll(const ClusterObservation& observation) const;
   env::Task<Status> WriteStatus(Ref cluster, api::ClusterStatus status);
 
-  // What the reconciler keeps for each Cluster between passes.
+  // The reconciler keeps this state for each Cluster between passes.
   struct State {
     std::string uid;  // The UID of the Cluster that this state belongs to.
     ClusterPlanner planner;

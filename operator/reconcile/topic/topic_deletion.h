@@ -10,8 +10,8 @@ namespace dohle::reconcile {
 
 // The operator tries this long to delete a topic before it lets the Topic go and leaves the topic behind.
 inline constexpr int64_t kDeletionTimeoutMs = 30'000;
-// A topic is deleted this long after its Topic. If the Cluster is deleted meanwhile, the topic is not
-// deleted, so that its records follow the deletion policy of the Cluster's volumes.
+// The Kafka topic is deleted this long after its Topic resource. If the Cluster is deleted during that time,
+// the topic is kept, so that its records follow the deletion policy of the Cluster's volumes.
 inline constexpr int64_t kDeletionDelayMs = 2'000;
 
 // Returns a decision that deletes the topic, leaves it behind, or waits.

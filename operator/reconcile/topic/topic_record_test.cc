@@ -23,7 +23,7 @@ TEST_F(TopicRecordTest, SettledTopicWaitsForAResyncOrANewGeneration) {
   ++topic_.meta.generation;
   EXPECT_TRUE(IsDue());
   --topic_.meta.generation;
-  EXPECT_FALSE(IsDue()) << "The cache has gone back in time.";
+  EXPECT_FALSE(IsDue()) << "The cache holds an older generation of the Topic.";
 }
 
 TEST_F(TopicRecordTest, BacksOffAfterFailuresButNotAfterConflicts) {

@@ -52,7 +52,7 @@ env::Task<void> TopicWriter::WriteResult(TopicChange* change) {
   const bool deleting = resource.meta.deleting();
   if (change->decision.finalizer == TopicDecision::Finalizer::kRemove && (change->failure.ok() || deleting)) {
     change->failure = co_await SetFinalizer(change, false);
-    if (change->failure.ok() && deleting) co_return;  // The Topic is gone, so there is no status to write.
+    if (change->failure.ok() && deleting) co_return;  // A deleted Topic has no status to write.
   }
   if (change->record->BeginStatusWrite(resource, change->decision.status)) co_await WriteStatus(change);
 }

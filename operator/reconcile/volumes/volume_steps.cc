@@ -53,7 +53,7 @@ void SizeExistingClaim(const VolumeState& state, Json* claim) {
            needs_replacement && state.claim.specified >= 0 ? state.claim.specified : size.specified, claim);
   if (size.grown >= 0) Annotate(resources::kGrownAnnotation, size.grown, claim);
   Request(needs_replacement && !fills ? state.claim.requested : size.bytes, claim);
-  // The class of an existing claim is immutable, whatever the spec says or omits.
+  // The storage class of an existing claim is immutable, so the class in the spec is ignored.
   (*claim)["spec"].erase("storageClassName");
   if (!state.claim.storage_class.empty()) (*claim)["spec"]["storageClassName"] = state.claim.storage_class;
 }
