@@ -36,8 +36,9 @@ for setting in "$@"; do
   mount --bind "$state/settings/${setting//\//.}" "/proc/sys/$setting"
 done
 for directory in /run /var/log; do mount -t tmpfs tmpfs "$directory"; done
-mkdir -p /var/lib/cni && mount -t tmpfs tmpfs /var/lib/cni
+for directory in /var/lib/cni /var/lib/kubelet; do mkdir -p "$directory" && mount -t tmpfs tmpfs "$directory"; done
 mount --make-rshared /
+mount --make-private /var/lib/kubelet # Each kubelet mounts its own directory here. See start_kubelet in up.sh.
 exec "$pause"
 """
 

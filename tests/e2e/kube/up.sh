@@ -178,7 +178,11 @@ evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available:
 imageGCHighThresholdPercent: 100
 imageGCLowThresholdPercent: 99
 YAML
-  start "kubelet-$n" "$BIN/kubelet" --config="$conf/$n/kubelet.yaml" --kubeconfig="$conf/kubelet-$n.kubeconfig" \
+  # A kubelet binds /var/lib/kubelet/device-plugins/kubelet.sock whatever its --root-dir is, and exits if another
+  # kubelet binds it at the same moment. Each kubelet therefore gets its own /var/lib/kubelet. The volumes that it
+  # mounts elsewhere still propagate to containerd.
+  start "kubelet-$n" unshare --mount --propagation unchanged sh -c 'mount -t tmpfs tmpfs /var/lib/kubelet && exec "$@"' sh \
+    "$BIN/kubelet" --config="$conf/$n/kubelet.yaml" --kubeconfig="$conf/kubelet-$n.kubeconfig" \
     --hostname-override="$n" --node-ip="10.245.0.$i" --node-labels="topology.kubernetes.io/zone=zone-$n" --root-dir="$data/$n/kubelet" --cert-dir="$data/$n/kubelet-pki" --v=2
 }
 
