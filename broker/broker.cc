@@ -42,6 +42,7 @@
 #include "broker/startup/data_plane.h"
 #include "broker/startup/descriptor_shares.h"
 #include "broker/startup/listeners.h"
+#include "broker/startup/node_security.h"
 #include "broker/storage/log_registry.h"
 #include "broker/storage/meta_properties.h"
 #include "broker/version.h"
@@ -108,6 +109,7 @@ struct Broker::Parts {
   const SafetyRules rules;
   const OnFailure on_failure;
   server::LiveConfig live_config;
+  NodeSecurity security{env, live_config};
   server::DepartedBrokers departed_brokers;
   server::SuspectedBrokers suspected_brokers;
   const std::string host_name;
@@ -174,7 +176,7 @@ Status Broker::Parts::OpenStorage() {
   options.clock = &env.clock;
   options.blocking_pool = &env.blocking_pool;
   options.executor = env.executors.front();
-  options.transport = &env.transport;
+  options.transport = &security.controller_env().transport;
   options.random = &env.random;
   options.cluster_id = cluster_id;
   options.rules = rules.quorum;
@@ -198,10 +200,10 @@ void Broker::Parts::MakeComponents() {
   options.cluster_id = cluster_id;
   options.incarnation_id = env.random.NextUuid();
   options.rules = rules.controller;
-  control =
-      std::make_unique<ControlPlane>(std::move(options), live_config, *metadata_log, server_metrics, env);
+  control = std::make_unique<ControlPlane>(std::move(options), live_config, *metadata_log, server_metrics,
+                                           env, security.controller_env());
   data = std::make_unique<DataPlane>(
-      env,
+      security.inter_broker_env(),
       DataPlane::Components{live_config, metadata_log->cache(), *logs, control->isr_updates,
                             control->broker_epoch, suspected_brokers, server_metrics},
       incarnation_id, rules.replication);
@@ -321,9 +323,10 @@ std::vector<const server::KafkaServer*> Broker::Parts::Servers() const {
 void Broker::Parts::ServeMetrics() {
   if (admin == nullptr) return;
   metrics_source = std::make_unique<server::BrokerMetricsSource>(
-      env, server::BrokerMetricsSource::Components{live_config, *metadata_log, control->controller,
-                                                   data->partitions(), *groups, *fetch_sessions, waiting,
-                                                   Servers(), [this] { return data->CheckLogs(); }});
+      security.inter_broker_env(),
+      server::BrokerMetricsSource::Components{live_config, *metadata_log, control->controller,
+                                              data->partitions(), *groups, *fetch_sessions, waiting,
+                                              Servers(), [this] { return data->CheckLogs(); }});
   scraper = std::make_unique<server::MetricsScraper>(env, registry, *metrics_source);
   admin->Ready(scraper.get());
 }

@@ -7,11 +7,12 @@
 namespace dohle {
 
 ControlPlane::ControlPlane(controller::ControllerConfig options, const server::LiveConfig& live_config,
-                           metadata::MetadataLog& log, const server::ServerMetrics& metrics, env::Env& env)
+                           metadata::MetadataLog& log, const server::ServerMetrics& metrics, env::Env& env,
+                           env::Env& controller_env)
     : config(live_config.startup_config().config),
       validator(live_config),
       controller(std::move(options), log, validator, env),
-      channel(ToChannelOptions(config), config.controller_role ? &controller : nullptr, env),
+      channel(ToChannelOptions(config), config.controller_role ? &controller : nullptr, controller_env),
       awaited_heartbeats(config.node_id, channel),
       failures(config.node_id, config.listeners.inter_broker_listener, controller, log.cache(), env),
       lifecycle(controller, failures, channel, log.cache(), metrics, env),

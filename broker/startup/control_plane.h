@@ -18,9 +18,10 @@ namespace dohle {
 
 // The members refer to each other, so the struct must not be moved. It must be created on the first executor.
 struct ControlPlane {
-  // All reference arguments must outlive this object.
+  // All reference arguments must outlive this object. `controller_env` connects to the controllers.
   ControlPlane(controller::ControllerConfig options, const server::LiveConfig& live_config,
-               metadata::MetadataLog& log, const server::ServerMetrics& metrics, env::Env& env);
+               metadata::MetadataLog& log, const server::ServerMetrics& metrics, env::Env& env,
+               env::Env& controller_env);
 
   const server::BrokerConfig& config;  // The configuration at startup.
   server::ServerConfigValidator validator;

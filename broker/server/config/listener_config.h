@@ -11,11 +11,11 @@
 
 #include "broker/server/config/effective_values.h"
 #include "lib/env/transport.h"
+#include "lib/kafka/security_protocol.h"
 
 namespace dohle::server {
 
-// The values are the SecurityProtocol ids that registration requests carry.
-enum class SecurityProtocol : int16_t { kPlaintext = 0, kSsl = 1, kSaslPlaintext = 2, kSaslSsl = 3 };
+using kafka::SecurityProtocol;
 std::string_view Name(SecurityProtocol protocol);
 
 struct ListenerConfig {

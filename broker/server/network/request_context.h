@@ -18,6 +18,8 @@
 #include "broker/server/metrics/close_reason.h"
 #include "broker/server/metrics/request_metrics_table.h"
 #include "lib/env/clock.h"
+#include "lib/kafka/principal.h"
+#include "lib/kafka/security_protocol.h"
 
 namespace dohle::server {
 
@@ -39,6 +41,10 @@ struct ConnectionInfo {
   // RequestContext::AllowNext(), because the connection must not be receiving another request. The caller
   // resets the function, so that it runs only once. It is also empty for enveloped and background requests.
   std::function<void()> mark_as_node;
+  // The protocol of the listener that accepted the connection.
+  kafka::SecurityProtocol security_protocol = kafka::SecurityProtocol::kPlaintext;
+  // The identity that TLS or SASL has established. It does not change once ordinary requests are served.
+  kafka::Principal principal;
 };
 
 class RequestContext {
