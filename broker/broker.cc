@@ -237,7 +237,8 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddLogDirApis(table, data->replicas(), live_config, cache);
   server::AddProducerApis(table, control->producer_ids, partitions);
   server::AddTransactionApis(table, partitions, config(), env.clock);
-  server::AddGroupApis(table, *groups, cache, startup_config, control->channel, env.clock);
+  server::AddGroupApis(table, *groups, cache, data->partitions(), startup_config, control->channel,
+                       env.clock);
   server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
                                  departed_brokers, suspected_brokers});
   server::AddClusterApis(table, config(), cluster_id, *metadata_log);

@@ -1,10 +1,12 @@
 #include "broker/server/handlers/group_apis.h"
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "broker/replica/partition.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"
@@ -77,6 +79,17 @@ Coordinator Locate(const RequestContext& context, const coordinator::GroupCoordi
   return result;
 }
 
+// Returns whether the other nodes have probably replaced this broker as the leader of `partition` without its
+// knowledge. Silence from the controller alone proves nothing, because brokers keep working while all
+// controllers are down. In that case the followers still fetch, so the partition commits its records.
+env::Task<bool> IsIsolatedLeader(std::shared_ptr<replica::Partition> partition, const BrokerConfig& config,
+                                 const ControllerChannel& controller) {
+  const absl::Duration session_timeout = absl::Milliseconds(config.controller.broker_session_timeout_ms);
+  if (partition == nullptr || controller.TimeSinceLastResponse() <= session_timeout) co_return false;
+  const replica::PartitionSummary summary = co_await partition->Summarize();
+  co_return summary.leader&& summary.high_watermark < summary.log_end_offset;
+}
+
 FindCoordinatorResponse AsOne(Coordinator only) {
   FindCoordinatorResponse response;
   response.error_code = only.error_code;
@@ -95,6 +108,7 @@ env::Task<FindCoordinatorResponse> HandleFindCoordinator(RequestContext& context
                                                          const FindCoordinatorRequest& request,
                                                          const coordinator::GroupCoordinator& groups,
                                                          const metadata::MetadataCache& metadata,
+                                                         const replica::PartitionRegistry& partitions,
                                                          const LoadedConfig& startup_config,
                                                          ControllerChannel& controller) {
   if (!AdmitEntries(context, request.coordinator_keys.size())) co_return FindCoordinatorResponse();
@@ -119,6 +133,15 @@ env::Task<FindCoordinatorResponse> HandleFindCoordinator(RequestContext& context
     for (const std::string_view key : keys) {
       if (slice.IsOver()) co_await slice.Pause();
       results.push_back(Locate(context, groups, *image, key));
+      const bool isolated =
+          co_await IsIsolatedLeader(partitions.Find(kConsumerOffsetsTopic, groups.PartitionFor(key)),
+                                    startup_config.config, controller);
+      if (!isolated) continue;
+      // An error alone would not help, because librdkafka repeats the request on the connection that it used
+      // last. After a disconnect it asks another broker, which knows the new coordinator.
+      RefuseLookup(ErrorCode::kCoordinatorNotAvailable, "This broker has lost contact with the cluster.",
+                   &results.back());
+      context.CloseConnection();
     }
   } else {
     // Dohle has no transaction or share coordinator. The error is not retriable, so that clients do not retry
@@ -264,9 +287,11 @@ env::Task<kafka::DeleteGroupsResponse> HandleDeleteGroups(RequestContext&,
 }  // namespace
 
 void AddGroupApis(ApiTable& table, coordinator::GroupCoordinator& groups,
-                  const metadata::MetadataCache& metadata, const LoadedConfig& startup_config,
-                  ControllerChannel& controller, const env::Clock& clock) {
-  table.Add(Route::kLocal, {0, 6}, &HandleFindCoordinator, groups, metadata, startup_config, controller);
+                  const metadata::MetadataCache& metadata, const replica::PartitionRegistry& partitions,
+                  const LoadedConfig& startup_config, ControllerChannel& controller,
+                  const env::Clock& clock) {
+  table.Add(Route::kLocal, {0, 6}, &HandleFindCoordinator, groups, metadata, partitions, startup_config,
+            controller);
   table.Add(Route::kLocal, {0, 9}, &HandleJoinGroup, groups, clock);
   table.Add(Route::kLocal, {0, 5}, &HandleSyncGroup, groups, clock);
   table.Add(Route::kLocal, {0, 4}, &HandleHeartbeat, groups);

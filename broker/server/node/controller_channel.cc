@@ -252,7 +252,10 @@ env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Req
           kafka::client::DecodeResponse<Response>(co_await CallRemotely(std::move(copy), attempt_timeout));
     }
     Status reason = result.status();
-    if (result.ok() && !HasNotControllerError(result->message)) co_return result;
+    if (result.ok() && !HasNotControllerError(result->message)) {
+      last_response_ = env_.clock.Now();
+      co_return result;
+    }
     if (result.ok()) reason = MakeStatus(StatusCode::kUnavailable, "NOT_CONTROLLER");
     if (stopped_) co_return MakeStatus(StatusCode::kCancelled, "this node is stopping");
     // If the local controller is still active but cannot serve the request, its metadata log has failed and a

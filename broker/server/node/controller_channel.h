@@ -54,6 +54,9 @@ class ControllerChannel : public metadata::QuorumListener {
 
   // Returns whether this node is the active controller.
   bool is_local() const;
+  // Returns the time since an active controller last responded to Call(), or since the channel was created.
+  // May be called on any thread.
+  absl::Duration TimeSinceLastResponse() const { return env_.clock.Now() - last_response_.load(); }
 
   // Sends `request` to the active controller, in the newest version that both nodes support. Transient
   // failures (no leader, NOT_CONTROLLER or a lost connection) are retried until `timeout` has elapsed, so
@@ -128,6 +131,7 @@ class ControllerChannel : public metadata::QuorumListener {
   // Each waiting client request shares this counter, because it may be destroyed after the channel.
   const std::shared_ptr<std::atomic<int>> waiting_client_requests_ = std::make_shared<std::atomic<int>>(0);
   std::atomic<bool> stopped_{false};
+  std::atomic<env::MonotonicTime> last_response_{env_.clock.Now()};
   // The signal on which WaitForChange() sleeps. Wake() fires it and installs a new one.
   std::atomic<std::shared_ptr<env::StopSignal>> change_{std::make_shared<env::StopSignal>()};
 };
