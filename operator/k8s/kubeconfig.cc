@@ -4,8 +4,10 @@
 
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_split.h"
 
 namespace dohle::k8s {
 namespace {
@@ -17,28 +19,36 @@ Status InvalidKubeconfigError(fmt::format_string<Args...> format, Args&&... args
   return MakeStatus(StatusCode::kInvalidArgument, format, std::forward<Args>(args)...);
 }
 
-// Reads one kubeconfig file. The exceptions of yaml-cpp pass through this class, and ReadFile() catches them.
+// A mapping from a kubeconfig file, and the directory to which the paths in it are relative.
+struct Section {
+  YAML::Node node;
+  std::string directory;
+};
+
+// Reads the merged content of kubeconfig files. The exceptions of yaml-cpp pass through this class, and
+// ReadFiles() catches them.
 class Reader {
  public:
-  Reader(env::FileSystem& files, std::string directory, const PluginHost& plugins)
-      : files_(files), directory_(std::move(directory)), plugins_(plugins) {}
+  Reader(env::FileSystem& files, std::vector<Section> roots, const PluginHost& plugins)
+      : files_(files), roots_(std::move(roots)), plugins_(plugins) {}
 
-  static StatusOr<std::string> Namespace(const YAML::Node& root, const std::string& wanted_context) {
-    DOHLE_ASSIGN_OR_RETURN(const YAML::Node chosen, Context(root, wanted_context));
-    return Text(chosen["namespace"]);
+  StatusOr<std::string> Namespace(const std::string& wanted_context) const {
+    DOHLE_ASSIGN_OR_RETURN(const Section chosen, Context(wanted_context));
+    return Text(chosen.node["namespace"]);
   }
 
-  StatusOr<ServerAccess> Read(const YAML::Node& root, const std::string& wanted_context) {
-    DOHLE_ASSIGN_OR_RETURN(const YAML::Node chosen, Context(root, wanted_context));
-    const std::string user = Text(chosen["user"]);
+  StatusOr<ServerAccess> Read(const std::string& wanted_context) {
+    DOHLE_ASSIGN_OR_RETURN(const Section chosen, Context(wanted_context));
+    const std::string user = Text(chosen.node["user"]);
     ServerAccess access;
-    access.ns = Text(chosen["namespace"]);
-    DOHLE_ASSIGN_OR_RETURN(const YAML::Node cluster,
-                           Named(root, "clusters", "cluster", Text(chosen["cluster"])));
-    DOHLE_RETURN_IF_ERROR(ReadCluster(cluster, &access));
+    access.ns = Text(chosen.node["namespace"]);
+    DOHLE_ASSIGN_OR_RETURN(const Section cluster, Named("clusters", "cluster", Text(chosen.node["cluster"])));
+    directory_ = cluster.directory;
+    DOHLE_RETURN_IF_ERROR(ReadCluster(cluster.node, &access));
     if (user.empty()) return access;
-    DOHLE_ASSIGN_OR_RETURN(const YAML::Node credentials, Named(root, "users", "user", user));
-    DOHLE_RETURN_IF_ERROR(ReadUser(credentials, user, &access));
+    DOHLE_ASSIGN_OR_RETURN(const Section credentials, Named("users", "user", user));
+    directory_ = credentials.directory;
+    DOHLE_RETURN_IF_ERROR(ReadUser(credentials.node, user, &access));
     return access;
   }
 
@@ -47,22 +57,23 @@ class Reader {
     return node && node.IsScalar() ? node.Scalar() : std::string();
   }
 
-  static StatusOr<YAML::Node> Context(const YAML::Node& root, const std::string& wanted) {
-    if (!root.IsMap()) return InvalidKubeconfigError("the file is not a kubeconfig");
-    const std::string context = wanted.empty() ? Text(root["current-context"]) : wanted;
+  StatusOr<Section> Context(std::string context) const {
+    for (const Section& root : roots_) {
+      if (context.empty()) context = Text(root.node["current-context"]);
+    }
     if (context.empty())
       return InvalidKubeconfigError("the file has no current-context, and no context was specified");
-    return Named(root, "contexts", "context", context);
+    return Named("contexts", "context", context);
   }
 
-  static StatusOr<YAML::Node> Named(const YAML::Node& root, const char* list, const char* kind,
-                                    const std::string& name) {
-    const YAML::Node entries = root[list];
-    if (entries && entries.IsSequence()) {
+  StatusOr<Section> Named(const char* list, const char* kind, const std::string& name) const {
+    for (const Section& root : roots_) {
+      const YAML::Node entries = root.node[list];
+      if (!entries || !entries.IsSequence()) continue;
       for (const YAML::Node& entry : entries) {
         if (!entry.IsMap() || Text(entry["name"]) != name) continue;
         const YAML::Node found = entry[kind];
-        return found && found.IsMap() ? found : YAML::Node(YAML::NodeType::Map);
+        return Section{found && found.IsMap() ? found : YAML::Node(YAML::NodeType::Map), root.directory};
       }
     }
     return InvalidKubeconfigError("the file has no {} \"{}\"", kind, name);
@@ -153,20 +164,49 @@ class Reader {
   }
 
   env::FileSystem& files_;
-  const std::string directory_;
+  const std::vector<Section> roots_;  // The first file that defines something takes precedence.
   const PluginHost& plugins_;
+  std::string directory_;  // The directory of the section that is being read.
 };
 
-// Parses the file and passes its root to `read`. Prefixes the message of any parsing error with `path`.
+// Parses the files in the list `paths`. If there are several, those that are missing or empty are skipped.
+StatusOr<std::vector<Section>> ParseFiles(env::FileSystem& files, const std::string& paths) {
+  // The name of a single file may contain a colon too.
+  const bool is_list =
+      paths.find(':') != std::string::npos && !files.ReadFileToString(paths, kMaxKubeconfigBytes).ok();
+  std::vector<std::string> names = {paths};
+  if (is_list) names = absl::StrSplit(paths, ':', absl::SkipEmpty());
+  std::vector<Section> roots;
+  for (const std::string& path : names) {
+    const StatusOr<std::string> text = files.ReadFileToString(path, kMaxKubeconfigBytes);
+    if (is_list && absl::IsNotFound(text.status())) continue;
+    if (!text.ok()) return text.status();
+    try {
+      const YAML::Node root = YAML::Load(*text);
+      if (is_list && root.IsNull()) continue;
+      if (!root.IsMap()) return InvalidKubeconfigError("{}: the file is not a kubeconfig", path);
+      roots.push_back({root, env::ParentPath(path)});
+    } catch (const YAML::Exception& e) {
+      return InvalidKubeconfigError("{}: {}", path, e.what());
+    }
+  }
+  if (roots.empty())
+    return MakeStatus(StatusCode::kNotFound, "{}: all of these files are missing or empty", paths);
+  return roots;
+}
+
+// Passes a Reader of the files to `read`, and prefixes the message of its error with `paths`.
 template <typename T, typename Read>
-StatusOr<T> ReadFile(env::FileSystem& files, const std::string& path, Read read) {
-  DOHLE_ASSIGN_OR_RETURN(const std::string text, files.ReadFileToString(path, kMaxKubeconfigBytes));
+StatusOr<T> ReadFiles(env::FileSystem& files, const std::string& paths, const PluginHost& plugins,
+                      Read read) {
+  DOHLE_ASSIGN_OR_RETURN(std::vector<Section> roots, ParseFiles(files, paths));
+  Reader reader(files, std::move(roots), plugins);
   try {
-    StatusOr<T> result = read(YAML::Load(text));
+    StatusOr<T> result = read(reader);
     if (result.ok()) return result;
-    return MakeStatus(result.status().code(), "{}: {}", path, Message(result.status()));
+    return MakeStatus(result.status().code(), "{}: {}", paths, Message(result.status()));
   } catch (const YAML::Exception& e) {
-    return InvalidKubeconfigError("{}: {}", path, e.what());
+    return InvalidKubeconfigError("{}: {}", paths, e.what());
   }
 }
 
@@ -174,15 +214,12 @@ StatusOr<T> ReadFile(env::FileSystem& files, const std::string& path, Read read)
 
 StatusOr<ServerAccess> ReadKubeconfig(env::FileSystem& files, const std::string& path,
                                       const std::string& context, const PluginHost& plugins) {
-  Reader reader(files, env::ParentPath(path), plugins);
-  return ReadFile<ServerAccess>(files, path,
-                                [&](const YAML::Node& root) { return reader.Read(root, context); });
+  return ReadFiles<ServerAccess>(files, path, plugins, [&](Reader& reader) { return reader.Read(context); });
 }
 
 StatusOr<std::string> KubeconfigNamespace(env::FileSystem& files, const std::string& path,
                                           const std::string& context) {
-  return ReadFile<std::string>(files, path,
-                               [&](const YAML::Node& root) { return Reader::Namespace(root, context); });
+  return ReadFiles<std::string>(files, path, {}, [&](Reader& reader) { return reader.Namespace(context); });
 }
 
 std::string KubeconfigPath(std::string_view option, std::string_view kubeconfig, std::string_view home) {

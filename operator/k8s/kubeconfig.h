@@ -1,6 +1,10 @@
 // Reads kubeconfig files as kubectl does. See https://kubernetes.io/docs/reference/config-api/kubeconfig.v1/
 //
-// Merging several files is not supported. A user with `auth-provider`, `username` or `as` is rejected.
+// A path may be a list of files that are separated by colons, as in KUBECONFIG. The first file that defines
+// the current context, or a context, cluster or user of some name, takes precedence. Missing files are
+// skipped.
+//
+// A user with `auth-provider`, `username` or `as` is rejected.
 #pragma once
 
 #include <string>
@@ -13,7 +17,7 @@ namespace dohle::k8s {
 
 // Returns the server and the credentials of `context` in the kubeconfig file at `path`. If `context` is
 // empty, uses the file's current-context. All files that the context refers to are read immediately, except
-// for a tokenFile. Relative paths are relative to the directory of `path`.
+// for a tokenFile. Relative paths are relative to the directory of the file that contains them.
 //
 // A credential plugin (`exec`) is run once through `plugins`, unless the user also has a token. If `plugins`
 // cannot run programs, a user with `exec` is rejected. Its credentials expire and are never renewed, so
@@ -33,8 +37,7 @@ StatusOr<std::string> KubeconfigNamespace(env::FileSystem& files, const std::str
                                           const std::string& context = "");
 
 // Chooses the kubeconfig file as kubectl does. Returns the value of the command-line `option`, or else the
-// value of KUBECONFIG, or else .kube/config in the directory `home`. An empty argument means unset. Unlike
-// kubectl, it treats KUBECONFIG as one path, and not as a list that is separated by colons.
+// value of KUBECONFIG, or else .kube/config in the directory `home`. An empty argument means unset.
 std::string KubeconfigPath(std::string_view option, std::string_view kubeconfig, std::string_view home);
 
 }  // namespace dohle::k8s

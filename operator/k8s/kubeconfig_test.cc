@@ -221,6 +221,26 @@ TEST_F(PluginTest, IsNotRunToReadNamespace) {
   EXPECT_FALSE(ReadKubeconfig(files_, kPath).ok());
 }
 
+TEST_F(KubeconfigTest, MergesAListOfFiles) {
+  ASSERT_TRUE(files_.WriteFileAtomically(kPath, kTwoContexts).ok());
+  ASSERT_TRUE(files_.WriteFileAtomically("/keys/empty", "").ok());
+  constexpr char kFirst[] = R"(
+current-context: mixed
+contexts: [{name: mixed, context: {cluster: c1, user: u1, namespace: first}}]
+clusters: [{name: c1, cluster: {server: "https://first", certificate-authority: me.key}}]
+)";
+  ASSERT_TRUE(files_.WriteFileAtomically("/keys/first", kFirst).ok());
+  const std::string list = std::string("/missing::/keys/empty:/keys/first:") + kPath;
+  const StatusOr<ServerAccess> access = ReadKubeconfig(files_, list);
+  ASSERT_TRUE(access.ok()) << access.status();
+  EXPECT_EQ(access->server, "https://first");
+  EXPECT_EQ(access->ca, "KEY");
+  EXPECT_EQ(access->client_certificate, "CERT");
+  EXPECT_EQ(KubeconfigNamespace(files_, list).value_or(""), "first");
+  EXPECT_EQ(KubeconfigNamespace(files_, list, "here").value_or(""), "kafka");
+  EXPECT_TRUE(absl::IsNotFound(ReadKubeconfig(files_, "/missing:/keys/empty").status()));
+}
+
 TEST(KubeconfigPathTest, OptionTakesPrecedenceOverVariable) {
   EXPECT_EQ(KubeconfigPath("a", "b", "/home/c"), "a");
   EXPECT_EQ(KubeconfigPath("", "b", "/home/c"), "b");
