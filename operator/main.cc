@@ -75,7 +75,7 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
                       "cannot determine the namespace for the leader election Lease. Set --lease-namespace, "
                       "or use --no-leader-election");
   }
-  options.lease = k8s::ObjectName{ns, LeaseName(command.watch_namespace, ns)};
+  options.lease = k8s::ObjectName{ns, LeaseName(command.watch_namespace)};
   return options;
 }
 

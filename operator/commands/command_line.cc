@@ -118,9 +118,9 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
   return command;
 }
 
-std::string LeaseName(std::string_view watched, std::string_view lease_namespace) {
+std::string LeaseName(std::string_view watched) {
   std::string name = "dohle-operator";
-  if (!watched.empty() && watched != lease_namespace) name.append("-").append(watched);
+  if (!watched.empty()) name.append("-").append(watched);
   return name;
 }
 

@@ -54,11 +54,10 @@ struct OperatorCommand {
 StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> arguments);
 std::string_view OperatorHelpText();
 
-// Returns the name of the Lease in `lease_namespace` for operators that watch the namespace `watched` (empty
-// for all namespaces). The name is "dohle-operator-" followed by `watched`, so that operators that watch
-// different namespaces do not block each other. However, it is just "dohle-operator" if `watched` is empty or
-// equals `lease_namespace`, so these two configurations share one Lease. The Helm chart creates the Lease
-// under the same name.
-std::string LeaseName(std::string_view watched, std::string_view lease_namespace);
+// Returns the name of the Lease for operators that watch the namespace `watched`. It is "dohle-operator" if
+// `watched` is empty, which means all namespaces, and otherwise "dohle-operator-" followed by `watched`.
+// Operators that watch different namespaces therefore do not block each other. The Helm chart creates the
+// Lease under the same name.
+std::string LeaseName(std::string_view watched);
 
 }  // namespace dohle

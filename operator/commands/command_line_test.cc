@@ -105,10 +105,9 @@ TEST(OperatorCommandTest, RejectsInvalidArgumentsWithMessage) {
 }
 
 TEST(LeaseNameTest, DiffersForEachWatchedNamespace) {
-  EXPECT_EQ(LeaseName("", "system"), "dohle-operator");
-  EXPECT_EQ(LeaseName("system", "system"), "dohle-operator");
-  EXPECT_EQ(LeaseName("a", "system"), "dohle-operator-a");
-  EXPECT_EQ(LeaseName("b", "system"), "dohle-operator-b");
+  EXPECT_EQ(LeaseName(""), "dohle-operator");
+  EXPECT_EQ(LeaseName("a"), "dohle-operator-a");
+  EXPECT_EQ(LeaseName("b"), "dohle-operator-b");
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ def test_install_templates_are_accepted(world):
 
 def test_install_leases(world):
     """Releases that watch different namespaces use different Leases, named as in the operator's LeaseName."""
-    for watch, name in (([], "dohle-operator"), (["--set", "watch.namespaced=true"], "dohle-operator"),
+    for watch, name in (([], "dohle-operator"), (["--set", "watch.namespaced=true"], f"dohle-operator-{OPERATOR_NAMESPACE}"),
                         (["--set", "watch.namespaced=true", "--set", "watch.namespace=a"], "dohle-operator-a")):
         text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--show-only", "templates/lease.yaml", *watch)
         equal([name], [lease["metadata"]["name"] for lease in world.objects(text)], f"the Lease with {watch}")

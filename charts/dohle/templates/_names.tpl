@@ -33,7 +33,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{/* Returns the name of the operator's Lease. It must match LeaseName() in operator/commands/command_line.h. */}}
 {{- define "dohle.lease" -}}
 {{- $watched := include "dohle.watched" . -}}
-dohle-operator{{ if and $watched (ne $watched .Release.Namespace) }}-{{ $watched }}{{ end }}
+dohle-operator{{ if $watched }}-{{ $watched }}{{ end }}
 {{- end -}}
 
 {{/* Returns "yes" if the operator may get Nodes. Values that are reused from an older chart lack this key. */}}
