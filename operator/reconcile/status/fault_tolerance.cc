@@ -12,8 +12,11 @@
 namespace dohle::reconcile {
 namespace {
 
-// A smaller quorum loses its majority with any one of its voters.
-constexpr size_t kFewestFaultTolerantVoters = 3;
+// Returns true if the other voters that have caught up would not be a majority without node `id`.
+bool QuorumNeeds(const Topology& topology, NodeId id) {
+  return IsVoter(topology, id) &&
+         OtherVotersCaughtUp(topology, id, kCaughtUpMs) <= topology.quorum.voters.size() / 2;
+}
 
 // Returns a sentence that describes the risk of `partition`, or an empty string if there is none.
 std::string RiskOf(const Topology& topology, const PartitionInfo& partition) {
@@ -28,7 +31,7 @@ std::string RiskOf(const Topology& topology, const PartitionInfo& partition) {
     return fmt::format("Partition {} has {} of its {} replicas in sync.", partition.index,
                        partition.in_sync.size(), partition.replication_factor());
   }
-  if (topology.quorum.voters.size() < kFewestFaultTolerantVoters && IsVoter(topology, partition.leader)) {
+  if (QuorumNeeds(topology, partition.leader)) {
     return fmt::format(
         "Partition {} is led by broker {}, and the metadata quorum cannot elect a new leader without that "
         "broker.",

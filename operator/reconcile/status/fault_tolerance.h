@@ -10,8 +10,8 @@ namespace dohle::reconcile {
 // acks=all. A topic is at risk if one of its partitions
 //
 //   - has no more in-sync replicas than min.insync.replicas requires, which is at least one, or
-//   - is led by a voter of a metadata quorum that has fewer than three voters. The quorum could not elect a
-//     new leader without that broker. Whether the voters have caught up is not considered.
+//   - is led by a voter without which the metadata quorum could not elect a new leader. That is the case if
+//     the quorum has fewer than three voters, or if too many of the others are down or have not caught up.
 //
 // All such topics are counted, and the first api::kMaxListedTopicsAtRisk by name are listed. The operator's
 // own canary topic is ignored.

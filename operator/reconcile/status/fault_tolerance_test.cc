@@ -45,6 +45,18 @@ TEST(FaultToleranceTest, ReplicasDoNotHelpWithoutAQuorum) {
   EXPECT_EQ(status.topics[0].name, "on-voter");
 }
 
+TEST(FaultToleranceTest, ALaggingVoterDoesNotCount) {
+  TestTopology topology({0, 1, 2, 3}, /*voters=*/{0, 1, 2});
+  topology.Topic("on-voter", {{0, 1, 3}})
+      .Topic("on-lagging-voter", {{2, 1, 3}})
+      .Topic("on-observer", {{3, 0, 1}});
+  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, 0);
+  topology->quorum.voters[2].ms_since_caught_up = 60'000;
+  const api::FaultToleranceStatus status = FindTopicsAtRisk(*topology);
+  ASSERT_EQ(status.topics_at_risk, 1);
+  EXPECT_EQ(status.topics[0].name, "on-voter");
+}
+
 TEST(FaultToleranceTest, CountsAllTopicsButListsFew) {
   TestTopology topology({0});
   for (int i = 0; i < 80; ++i) topology.Topic("topic-" + std::to_string(i), {{0}, {0}});
