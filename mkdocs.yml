@@ -39,16 +39,19 @@ nav:
           - how-to/high-availability.md
           - how-to/dedicated-controllers.md
           - how-to/deploy-operator.md
+          - how-to/gitops.md
           - how-to/migrate-from-kafka.md
       - Handle more load:
           - how-to/scale.md
           - how-to/autoscale.md
+          - how-to/scale-consumers.md
           - how-to/rebalance.md
           - how-to/add-partitions.md
           - how-to/volumes.md
       - Maintain a cluster:
           - how-to/monitor.md
           - how-to/restart.md
+          - how-to/maintenance-windows.md
           - how-to/upgrade.md
           - how-to/recover.md
           - how-to/uninstall.md

@@ -655,6 +655,71 @@ spec:
                     minimum: 1
                     type: integer
                 type: object
+              maintenance:
+                description: Limits rolling restarts, upgrades and rebalancing to
+                  maintenance windows. Repairs and scaling never wait. If omitted,
+                  all work starts immediately.
+                properties:
+                  timeZone:
+                    default: UTC
+                    description: The IANA time zone of the windows, such as `Europe/Berlin`.
+                      The windows follow its daylight saving time.
+                    maxLength: 64
+                    minLength: 1
+                    type: string
+                  windows:
+                    description: The weekly periods in which the work may start. They
+                      may overlap.
+                    items:
+                      properties:
+                        appliesTo:
+                          default: All
+                          description: The work that the window is meant for. Work
+                            to which no window applies may run at any time.
+                          enum:
+                          - All
+                          - Restarts
+                          - Rebalancing
+                          type: string
+                        days:
+                          default: Mon-Sun
+                          description: The days on which the window opens, such as
+                            `Sat`, `Mon-Fri` or `Tue,Thu-Sat`.
+                          maxLength: 64
+                          type: string
+                          x-kubernetes-validations:
+                          - message: must name days of the week with three letters,
+                              such as Sat, Mon-Fri or Tue,Thu
+                            rule: self.matches('^(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?(,
+                              ?(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?)*$')
+                        end:
+                          description: The time of day at which the window closes.
+                            If it is not later than `start`, the window closes on
+                            the next day.
+                          maxLength: 8
+                          type: string
+                          x-kubernetes-validations:
+                          - message: must be a time of day from 00:00 to 23:59
+                            rule: self.matches('^([01][0-9]|2[0-3]):[0-5][0-9]$')
+                        start:
+                          description: The time of day at which the window opens,
+                            such as `22:00`.
+                          maxLength: 8
+                          type: string
+                          x-kubernetes-validations:
+                          - message: must be a time of day from 00:00 to 23:59
+                            rule: self.matches('^([01][0-9]|2[0-3]):[0-5][0-9]$')
+                      required:
+                      - start
+                      - end
+                      type: object
+                    maxItems: 16
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                required:
+                - windows
+                type: object
               nodeSelector:
                 description: The labels that the node of a Pod must have. If omitted,
                   any node qualifies.
@@ -1012,6 +1077,8 @@ spec:
                 of the two fields.
               rule: '!has(self.controllers) || !has(self.dedicatedControllers)'
           status:
+            default:
+              observedGeneration: 0
             description: The observed state of the Cluster. The operator writes it.
             properties:
               autoscaling:
@@ -1207,6 +1274,45 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              maintenance:
+                description: The state of the maintenance windows. It is absent without
+                  `spec.maintenance`.
+                properties:
+                  rebalancing:
+                    description: The window for moves that even out the load.
+                    properties:
+                      closesAt:
+                        description: The time at which the current or next window
+                          closes, if it ever does.
+                        format: date-time
+                        type: string
+                      open:
+                        description: True if the work may start now.
+                        type: boolean
+                      opensAt:
+                        description: The time at which the next window opens. It is
+                          absent while one is open.
+                        format: date-time
+                        type: string
+                    type: object
+                  restarts:
+                    description: The window for rolling restarts, which includes upgrades.
+                    properties:
+                      closesAt:
+                        description: The time at which the current or next window
+                          closes, if it ever does.
+                        format: date-time
+                        type: string
+                      open:
+                        description: True if the work may start now.
+                        type: boolean
+                      opensAt:
+                        description: The time at which the next window opens. It is
+                          absent while one is open.
+                        format: date-time
+                        type: string
+                    type: object
+                type: object
               observedGeneration:
                 description: The generation of the spec that this status describes.
                 format: int64
@@ -1551,6 +1657,8 @@ spec:
               rule: '!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions
                 >= self.partitions'
           status:
+            default:
+              observedGeneration: 0
             description: The observed state of the topic. The operator writes it.
             properties:
               autoscaling:

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Writes an OCI image of a program. It needs neither a container engine nor a network.
 
-The image has one layer, which holds the stripped program, its shared libraries and a few files in /etc. The output is
-both an OCI layout and a Docker archive, so `ctr images import`, `podman load` and `docker load` all accept it. The
-same input always produces the same bytes.
+The image has one layer, which holds the stripped program, its shared libraries and a few files in /etc. The operator's
+image also holds the time zone database, for maintenance windows. The output is both an OCI layout and a Docker archive,
+so `ctr images import`, `podman load` and `docker load` all accept it. The same input always produces the same bytes.
 
   packaging/image.py --program dohle-broker --binary build/bin/dohle-broker --output build/image/dohle-broker.tar
 """
@@ -25,6 +25,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 USER = 65532  # Distroless images use this ID for their unprivileged user. The chart and the operator expect it.
 EPOCH = "1970-01-01T00:00:00Z"
 CERTIFICATES = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
+TIME_ZONES = pathlib.Path("/usr/share/zoneinfo")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,6 +40,7 @@ class Program:
     arguments: tuple = ()  # The default arguments of the program.
     data: str = "/"  # The working directory. Any directory other than / is also a volume.
     files: dict = dataclasses.field(default_factory=dict)  # Maps paths in the image to files in the repository.
+    time_zones: bool = False  # If true, the image contains the time zone database.
 
     @property
     def path(self):
@@ -48,7 +50,7 @@ class Program:
 PROGRAMS = {program.name: program for program in [
     Program("dohle-broker", 40 * 10**6, (9092, 9404), ("/etc/dohle/server.properties",), "/var/lib/dohle",
             {"/etc/dohle/server.properties": "packaging/server.properties"}),
-    Program("dohle-operator", 60 * 10**6, (9404,)),
+    Program("dohle-operator", 60 * 10**6, (9404,), time_zones=True),
 ]}
 
 PASSWD = f"root:x:0:0:root:/:/sbin/nologin\nnonroot:x:{USER}:{USER}:nonroot:/:/sbin/nologin\n"
@@ -83,6 +85,15 @@ def stripped(path):
         return out.read_bytes()
 
 
+def time_zones():
+    """Maps the path of each zone in this machine's time zone database to its content."""
+    # Names that begin with a lower-case letter are tables, other variants of the database, or the machine's own zone.
+    files = {str(path): path.read_bytes() for top in TIME_ZONES.glob("[A-Z]*") for path in [top, *top.rglob("*")] if path.is_file()}
+    if not files:
+        raise SystemExit(f"Cannot package the time zones, because {TIME_ZONES} is empty. Install the package tzdata.")
+    return files
+
+
 def root_file_system(program, binary):
     """Maps each path in the image to (mode, owner, content). The content of a directory is None."""
     files = {
@@ -101,6 +112,8 @@ def root_file_system(program, binary):
         files[path] = (0o755, 0, stripped(file))
     if CERTIFICATES.exists():
         files[str(CERTIFICATES)] = (0o644, 0, CERTIFICATES.read_bytes())
+    if program.time_zones:
+        files.update({path: (0o644, 0, content) for path, content in time_zones().items()})
     for path in list(files):
         for parent in pathlib.PurePosixPath(path).parents:
             files.setdefault(str(parent), (0o755, 0, None))

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "operator/api/condition.h"
+#include "operator/api/maintenance.h"
 
 namespace dohle::api {
 
@@ -199,6 +200,7 @@ struct ClusterSpec {
   Roll roll;
   Healing healing;
   Upgrade upgrade;
+  std::optional<Maintenance> maintenance;
   // If true, the operator only reports the status and does not change the cluster.
   bool paused = false;
   // If true, the operator stops all brokers and keeps their volumes.
@@ -295,6 +297,7 @@ struct ClusterStatus {
   std::vector<PlanStep> plan;  // The next steps in order. EncodeStatus() writes at most kMaxPlanSteps.
   BalanceStatus balance;
   UpgradeStatus upgrade;
+  std::optional<MaintenanceStatus> maintenance;
   std::optional<AutoscalingStatus> autoscaling;
   // Records the settings in effect, in the shape of a spec, so that omitting a field from the spec later does
   // not shrink the cluster. It covers brokers, controllers, dedicatedControllers, storage.volumes,

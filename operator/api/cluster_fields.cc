@@ -5,6 +5,7 @@
 #include "operator/api/controller_fields.h"
 #include "operator/api/fields.h"
 #include "operator/api/healing_fields.h"
+#include "operator/api/maintenance_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/storage_fields.h"
 #include "operator/api/string_formats.h"
@@ -352,6 +353,7 @@ void DescribeAutomation(FieldVisitor& v, ClusterSpec& s) {
           [&](FieldVisitor& w) { DescribeHealing(w, s.healing); });
   v.Group({.name = "upgrade", .doc = "Configures how the brokers are upgraded to another version."},
           [&](FieldVisitor& w) { DescribeUpgrade(w, s.upgrade); });
+  DescribeMaintenance(v, s.maintenance);
   v.Boolean(
       {.name = "paused",
        .doc =

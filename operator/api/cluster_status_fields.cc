@@ -3,6 +3,7 @@
 
 #include "operator/api/controller_fields.h"
 #include "operator/api/fields.h"
+#include "operator/api/maintenance_fields.h"
 
 namespace dohle::api {
 namespace {
@@ -114,6 +115,7 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
           });
   v.Group({.name = "upgrade", .doc = "Describes the image and the feature levels of the brokers."},
           [&](FieldVisitor& w) { DescribeUpgradeStatus(w, s.upgrade); });
+  DescribeMaintenanceStatus(v, s.maintenance);
   DescribeAutoscaling(v, s.autoscaling);
   v.Raw({.name = "effective",
          .doc = "The values in effect for the fields that keep their value when they are omitted. The object "

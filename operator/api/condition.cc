@@ -33,6 +33,10 @@ void SetCondition(std::vector<Condition>& conditions, Condition condition, int64
   *found = std::move(condition);
 }
 
+void RemoveCondition(std::vector<Condition>& conditions, std::string_view type) {
+  std::erase_if(conditions, [&](const Condition& condition) { return condition.type == type; });
+}
+
 const Condition* FindCondition(const std::vector<Condition>& conditions, std::string_view type) {
   const auto found = std::ranges::find(conditions, type, &Condition::type);
   return found == conditions.end() ? nullptr : &*found;

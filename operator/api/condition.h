@@ -25,6 +25,8 @@ inline constexpr size_t kMaxConditionMessageBytes = 1024;
 // Adds `condition`, or replaces the condition of the same type. The transition time becomes `now_ms` if the
 // condition is new or its status has changed. Otherwise it keeps its previous value.
 void SetCondition(std::vector<Condition>& conditions, Condition condition, int64_t now_ms);
+// Removes the condition of the given type, if there is one.
+void RemoveCondition(std::vector<Condition>& conditions, std::string_view type);
 // Returns the condition of the given type, or null if there is none.
 const Condition* FindCondition(const std::vector<Condition>& conditions, std::string_view type);
 

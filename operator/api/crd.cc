@@ -64,6 +64,8 @@ Json RootSchema(const Kind& kind, std::span<const CelRule> rules) {
   Status status;
   SchemaWriter status_writer(schema, SchemaPart::kStatus);
   Describe(status_writer, status);
+  // kstatus considers an object without a status to be up to date, even though no operator has seen it.
+  schema["properties"]["status"]["default"]["observedGeneration"] = 0;
   AddRules(rules, schema);
   return schema;
 }

@@ -16,5 +16,9 @@ extern const StringFormat kAdvertisedPortFormat;
 extern const StringFormat kBootstrapServersFormat;
 // The characters that Kafka's Topic.validate() allows. The length is checked separately.
 extern const StringFormat kTopicNameFormat;
+// Days of the week and ranges of them, such as "Mon-Wed,Sat".
+extern const StringFormat kDaysFormat;
+// A time from "00:00" to "23:59".
+extern const StringFormat kTimeOfDayFormat;
 
 }  // namespace dohle::api

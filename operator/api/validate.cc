@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "operator/api/maintenance_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/quantity.h"
 #include "operator/api/string_formats.h"
@@ -210,6 +211,8 @@ void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldE
   }
   if (spec.autoscaling) ValidateAutoscaling(*spec.autoscaling, errors);
   ValidateStorage(spec.storage, errors);
+  if (const auto error = spec.maintenance ? ValidateMaintenance(*spec.maintenance) : std::nullopt)
+    errors.ReportError(error->path, error->message);
   ValidateLabels("spec.podMetadata.labels", spec.pod_labels, errors);
   ValidateLabels("spec.serviceMetadata.labels", spec.service_labels, errors);
 }

@@ -1,6 +1,6 @@
 // Validates specs whose fields already have the right types and formats. The checks repeat the CRD's rules
-// that do not use oldSelf, and add conditions that the CRD cannot express. The functions are pure and may be
-// called on any thread.
+// that do not use oldSelf, and add conditions that the CRD cannot express. The functions depend only on their
+// arguments and on the time zone database, and they may be called on any thread.
 #pragma once
 
 #include <array>

@@ -73,6 +73,15 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const k8s::ObjectMeta& 
           Annotate(resources::kRollAnnotation, k8s::FormatTime(now_ms)),
           fmt::format("{}: the brokers will be restarted. Run `kubectl dohle plan` to follow the progress.\n",
                       name)};
+    case Action::kOpenWindow: {
+      if (command.window_length == absl::ZeroDuration()) {
+        return Change{Annotate(resources::kOpenWindowAnnotation, ""),
+                      fmt::format("{}: only the regular maintenance windows apply\n", name)};
+      }
+      const std::string until = k8s::FormatTime(now_ms + absl::ToInt64Milliseconds(command.window_length));
+      return Change{Annotate(resources::kOpenWindowAnnotation, until),
+                    fmt::format("{}: the maintenance windows are open until {}\n", name, until)};
+    }
     case Action::kHibernate:
       return Change{{{"spec", {{"hibernated", true}}}},
                     fmt::format("{}: the brokers will be stopped\n", name)};

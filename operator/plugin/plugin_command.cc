@@ -17,6 +17,7 @@ constexpr cli::Command<Action> kCommands[] = {
     {"plan", Action::kPlan, 1, 1, "CLUSTER"},
     {"approve", Action::kApprove, 2, 2, "CLUSTER PLAN-ID"},
     {"roll", Action::kRoll, 1, 1, "CLUSTER"},
+    {"open-window", Action::kOpenWindow, 1, 2, "CLUSTER [TIME]"},
     {"fence", Action::kFence, 2, SIZE_MAX, "CLUSTER BROKER... (or all)"},
     {"unfence", Action::kUnfence, 2, SIZE_MAX, "CLUSTER BROKER... (or all)"},
     {"hibernate", Action::kHibernate, 1, 1, "CLUSTER"},
@@ -40,6 +41,14 @@ StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::
   return words;
 }
 
+StatusOr<absl::Duration> ParseWindowLength(const std::string& text) {
+  absl::Duration length;
+  if (absl::ParseDuration(text, &length) && length >= absl::ZeroDuration() && length <= absl::Hours(7 * 24))
+    return length;
+  return MakeStatus(StatusCode::kInvalidArgument,
+                    "expected a duration of at most 168h, such as 30m or 2h, not \"{}\"", text);
+}
+
 }  // namespace
 
 StatusOr<PluginCommand> ParsePluginCommand(std::span<const char* const> arguments) {
@@ -56,6 +65,8 @@ StatusOr<PluginCommand> ParsePluginCommand(std::span<const char* const> argument
   command.cluster = words[1];
   if (command.action == Action::kApprove) {
     command.plan_id = words[2];
+  } else if (command.action == Action::kOpenWindow && words.size() > 2) {
+    DOHLE_ASSIGN_OR_RETURN(command.window_length, ParseWindowLength(words[2]));
   } else {
     DOHLE_ASSIGN_OR_RETURN(command.brokers, ParseBrokers(command.action, {words.begin() + 2, words.end()}));
   }
@@ -69,6 +80,7 @@ std::string_view PluginHelpText() {
   kubectl dohle plan CLUSTER                 Shows the operator's next steps and what blocks them.
   kubectl dohle approve CLUSTER PLAN-ID      Approves a plan that is waiting for approval.
   kubectl dohle roll CLUSTER                 Starts a rolling restart of all brokers.
+  kubectl dohle open-window CLUSTER [TIME]   Opens the maintenance windows once, for 1h or a time such as 30m.
   kubectl dohle fence CLUSTER BROKER...      Stops brokers and keeps them stopped. "all" means every broker.
   kubectl dohle unfence CLUSTER BROKER...    Starts fenced brokers again.
   kubectl dohle hibernate CLUSTER            Stops all brokers and keeps their volumes and configuration.

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "lib/base/status.h"
 
 namespace dohle::plugin {
@@ -16,6 +17,7 @@ struct PluginCommand {
     kPlan,
     kApprove,
     kRoll,
+    kOpenWindow,
     kFence,
     kUnfence,
     kHibernate,
@@ -34,6 +36,8 @@ struct PluginCommand {
   std::string ns;          // If empty, the namespace of the kubeconfig's context applies.
   std::string kubeconfig;  // If empty, $KUBECONFIG or else ~/.kube/config applies.
   std::string context;     // If empty, the current context applies.
+  // Used only by open-window. Zero ends a window that the command has opened.
+  absl::Duration window_length = absl::Hours(1);
 };
 
 // Parses the arguments that follow the program's name. Returns kInvalidArgument with a message for the user

@@ -17,6 +17,13 @@ std::string ErrorOf(std::vector<const char*> arguments) {
   return command.ok() ? "no error" : std::string(Message(command.status()));
 }
 
+TEST(PluginCommandTest, OpensAWindowForAnHourByDefault) {
+  EXPECT_EQ(Parse({"open-window", "main"})->window_length, absl::Hours(1));
+  EXPECT_EQ(Parse({"open-window", "main", "1h30m"})->window_length, absl::Minutes(90));
+  EXPECT_THAT(ErrorOf({"open-window", "main", "30"}), HasSubstr("such as 30m or 2h"));
+  EXPECT_THAT(ErrorOf({"open-window", "main", "inf"}), HasSubstr("at most 168h"));
+}
+
 TEST(PluginCommandTest, AcceptsFlagsInAnyPosition) {
   const auto command = Parse({"-n", "kafka", "fence", "main", "--context=c", "0", "2", "--kubeconfig", "/k"});
   ASSERT_TRUE(command.ok()) << command.status();

@@ -1,6 +1,7 @@
 add_subdirectory(kafka)
 add_subdirectory(state)
 add_subdirectory(plan)
+add_subdirectory(maintenance)
 add_subdirectory(membership)
 add_subdirectory(config)
 add_subdirectory(status)

@@ -59,6 +59,8 @@ inline constexpr std::string_view kRollAnnotation = "dohle.dev/roll";
 inline constexpr std::string_view kRemoveBrokersAnnotation = "dohle.dev/remove-brokers";
 // The id of a plan that the user approves.
 inline constexpr std::string_view kApproveAnnotation = "dohle.dev/approve";
+// An RFC 3339 time until which all maintenance windows count as open.
+inline constexpr std::string_view kOpenWindowAnnotation = "dohle.dev/open-window-until";
 
 // On Pods with rack awareness: the name of the Pod's node, and the value of that node's rack label, which is
 // empty if the node has none. The broker starts when the first annotation appears.

@@ -36,10 +36,7 @@ class MetricsServer:
             server.socket = context.wrap_socket(server.socket, server_side=True)
             threading.Thread(target=server.serve_forever, daemon=True).start()
             self._exit.callback(server.shutdown)
-            # Unregister the API before the server stops, because an unavailable API blocks the deletion of
-            # namespaces.
-            self._exit.callback(self._withdraw)
-            self.world.apply(_objects(server.server_port), _PLACE)
+            self._exit.enter_context(registered(self.world, _GROUP, server.server_port))
             eventually(lambda: self.world.kubectl("get", "--raw", f"/apis/{_GROUP}/namespaces/{_PLACE}/pods", check=False)[0] == 0,
                        "the API server serves metrics", deadlines.CHANGE_SEEN)
             self._exit = self._exit.pop_all()
@@ -47,10 +44,6 @@ class MetricsServer:
 
     def __exit__(self, *_):
         self._exit.close()
-
-    def _withdraw(self):
-        self.world.kubectl("delete", "apiservice/v1beta1.metrics.k8s.io", "--ignore-not-found")
-        self.world.kubectl("delete", "-n", _PLACE, f"service/{_NAME}", f"endpointslice/{_NAME}", "--ignore-not-found")
 
     def answer(self, path):
         """Returns the response body for a path with its query string, or None if the path is unknown."""
@@ -89,12 +82,27 @@ class MetricsServer:
         return Handler
 
 
-def _objects(port):
+@contextlib.contextmanager
+def registered(world, api, port):
+    """Lets the API server forward the API `api` ("GROUP/VERSION") to a port of the lab's address.
+
+    Leave the context before the server stops, because an unavailable API blocks the deletion of namespaces.
+    """
+    objects = _objects(api, port)
+    try:
+        world.apply(objects, _PLACE)
+        yield
+    finally:
+        names = [f"{thing['kind']}/{thing['metadata']['name']}" for thing in reversed(objects)]
+        world.kubectl("delete", "-n", _PLACE, *names, "--ignore-not-found")
+
+
+def _objects(api, port):
     service = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": _NAME}, "spec": {"ports": [{"name": "https", "port": 443}]}}
     slice_ = {"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
               "metadata": {"name": _NAME, "labels": {"kubernetes.io/service-name": _NAME}},
               "ports": [{"name": "https", "port": port}], "endpoints": [{"addresses": [_HOST]}]}
-    group, version = _GROUP.split("/")
+    group, version = api.split("/")
     return [service, slice_, {"apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService", "metadata": {"name": f"{version}.{group}"}, "spec": {
         "group": group, "version": version, "groupPriorityMinimum": 100, "versionPriority": 100, "insecureSkipTLSVerify": True,
         "service": {"name": _NAME, "namespace": _PLACE}}}]

@@ -221,6 +221,29 @@ TEST_P(ClusterControllerTest, KeepsImageWhenFieldIsRemoved) {
   EXPECT_EQ(started_, 1);
 }
 
+TEST_P(ClusterControllerTest, WakesUpWhenTheMaintenanceWindowOpens) {
+  StartOperator();
+  Do(ApplyCluster(Soaking("a")));
+  ASSERT_TRUE(BecomesReady(1));
+  const auto now = [&] { return absl::FromUnixMillis(node_.env().clock.WallTimeMs()); };
+  const absl::TimeZone utc = absl::UTCTimeZone();
+  const absl::Time opens = absl::FromCivil(absl::ToCivilMinute(now(), utc) + 3, utc);
+  // The periodic passes then fall in the middle between two multiples of their interval.
+  world_.RunFor(opens - now() - absl::Minutes(1) - reconcile::kClusterResync / 2);
+  Json window = {{"start", absl::FormatTime("%H:%M", opens, utc)},
+                 {"end", absl::FormatTime("%H:%M", opens + absl::Hours(1), utc)}};
+  Json spec = Soaking("b");
+  spec["maintenance"]["windows"] = Json::array({window});
+  Do(ApplyCluster(spec));
+  world_.RunFor(opens - now() - absl::Milliseconds(10));
+  EXPECT_EQ(started_, 1);
+  EXPECT_TRUE(ReadyAt(2));
+  world_.RunFor(absl::Milliseconds(500));
+  EXPECT_EQ(Cluster()["status"]["maintenance"]["restarts"]["open"], true);
+  world_.RunFor(absl::Seconds(30));
+  EXPECT_EQ(started_, 2);
+}
+
 TEST_P(ClusterControllerTest, RaisesFeatureLevelsAfterSoakAndThenRefusesRollback) {
   ASSERT_NO_FATAL_FAILURE(UpgradeFromAToB());
   world_.RunFor(absl::Minutes(7));

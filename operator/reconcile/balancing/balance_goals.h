@@ -50,6 +50,9 @@ struct BalanceGoals {
   // has one.
   bool temporary_drain = false;
   bool load = true;  // If false, only the hard goals apply: replication factors, drains, racks and disks.
+  // Explains why moves for load must wait for a maintenance window, or is empty if they may start. Only
+  // PlanBalance() reads it.
+  std::string window_blocker;
   double tolerance = 0.1;  // The allowed deviation of a broker's load, as a fraction of the mean.
   // A broker that is this close to the mean is balanced, even if that is more than the tolerance. On a small
   // disk, `negligible_bytes` is limited to the tolerance times the size of the disk.

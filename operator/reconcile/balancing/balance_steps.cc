@@ -160,6 +160,13 @@ class Steps {
                     resources::kApproveAnnotation, id);
   }
 
+  void AwaitWindow(const std::string& blocker) {
+    // The reason has no figures, because they would rewrite the status for as long as the plan waits.
+    PlannedStep& step = Add("ReassignPartitions", "the load of the brokers is uneven", std::nullopt);
+    step.description.blocked_by = blocker;
+    step.waiting = step.long_wait = true;
+  }
+
   void Throttle(AlterConfigs changes) {
     if (changes.changes.empty()) return;
     const bool sets =
@@ -197,6 +204,7 @@ struct Approved {
   BalancePlan plan;
   std::string id;                         // The ID of the approved plan, or "".
   std::optional<BalancePlan> unapproved;  // The full plan, if its moves for load are not approved yet.
+  std::optional<BalancePlan> deferred;    // The full plan, if its moves for load wait for a window.
 };
 
 Approved Approve(const ClusterResource& cluster, const Topology& topology, BalanceGoals goals,
@@ -222,6 +230,14 @@ Approved Approve(const ClusterResource& cluster, const Topology& topology, Balan
     DOHLE_CHECK(!MovesForLoad(approved.plan));
   }
   return approved;
+}
+
+// Takes the moves for load out of `approved` while the maintenance window is closed. Copies that have already
+// started continue, because a plan treats them as complete.
+Approved DeferUntilWindow(const Topology& topology, BalanceGoals goals, Approved approved) {
+  if (goals.window_blocker.empty() || !MovesForLoad(approved.plan)) return approved;
+  goals.load = false;
+  return {.plan = MakeBalancePlan(topology, goals), .deferred = std::move(approved.plan)};
 }
 
 int64_t WantedThrottle(const api::Balance& spec, const ThrottleState& throttle) {
@@ -292,7 +308,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (goals) {
     goals->tolerance = spec.tolerance_percent / 100.0;
     goals->load = goals->load && spec.mode != api::BalanceMode::kOff;
-    approval = Approve(cluster, topology, *goals, &planned.status);
+    approval = DeferUntilWindow(topology, *goals, Approve(cluster, topology, *goals, &planned.status));
   }
   const BalancePlan& plan = approval.plan;
   DOHLE_CHECK(spec.mode != api::BalanceMode::kOff || !MovesForLoad(plan));
@@ -343,11 +359,14 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (plan.moves.empty() && left == 0 && wave.in_progress > 0) steps.AwaitCopies(wave);
   DOHLE_CHECK(!approval.unapproved || (approval.id.empty() && !planned.status.plan.empty()));
   if (approval.unapproved) steps.RequestApproval(*approval.unapproved, planned.status.plan);
+  if (approval.deferred) steps.AwaitWindow(goals->window_blocker);
+  planned.waits_for_window = approval.deferred.has_value();
   planned.steps = steps.TakeSteps();
   // The operator never sets a throttle on top of that of another tool.
   DOHLE_CHECK(!throttle.set_externally || planned.throttle == 0 ||
               planned.throttle == throttle.operator_rate);
-  if (goals && plan.load_wait_reason.empty()) planned.pending = PendingMovesOf(topology, plan);
+  if (goals && plan.load_wait_reason.empty())
+    planned.pending = PendingMovesOf(topology, approval.deferred ? *approval.deferred : plan);
   planned.remaining = CountRemainingMoves(topology, plan);
   return planned;
 }

@@ -1,10 +1,10 @@
 // Turns a balance plan into the steps of a Cluster: the moves that start now, the moves that wait, and the
 // replication throttle. The functions are pure, and everything is planned again in each reconcile pass.
 //
-// spec.balance.mode only governs moves that even out load. Moves for any other reason need no approval. The
-// ID of a plan that needs approval is derived from the brokers and their racks, the tolerance, and the
-// previously finished plan. It does not depend on sizes or traffic, so an approval stays valid until the plan
-// has finished or a broker is added or removed.
+// spec.balance.mode and the maintenance windows only govern moves that even out load. Moves for any other
+// reason need neither an approval nor a window. The ID of a plan that needs approval is derived from the
+// brokers and their racks, the tolerance, and the previously finished plan. It does not depend on sizes or
+// traffic, so an approval stays valid until the plan has finished or a broker is added or removed.
 //
 // Moves are background steps (PlannedStep::background), except for those that drain a broker.
 #pragma once
@@ -56,6 +56,7 @@ struct BalanceSteps {
   // The value for BalanceGoals::pending in the next pass. It is unset while balancing is interrupted, and the
   // previous value then stays valid.
   std::optional<PendingMoves> pending;
+  bool waits_for_window = false;  // True if moves for load wait for a maintenance window.
 };
 
 // Returns the balance goals for `membership`. Brokers that stay hold the replicas. Brokers that leave or get

@@ -30,6 +30,7 @@ class BalanceStepsTest : public testing::Test {
     cluster_.status.balance = status;
     TopologyText text(scenario);
     text.topology.throttled_topics = throttled_topics_;
+    text.goals.window_blocker = window_blocker_;
     BalanceSteps planned = PlanBalance(cluster_, text.topology, text.goals, throttle);
     cluster_.status.balance = planned.status;
     return planned;
@@ -40,6 +41,7 @@ class BalanceStepsTest : public testing::Test {
   ClusterResource cluster_ = TestCluster();
   using Topics = std::map<std::string, std::string>;
   std::optional<Topics> throttled_topics_;
+  std::string window_blocker_;
 };
 
 TEST_F(BalanceStepsTest, NothingToDo) { EXPECT_EQ(Text("broker 0\ntopic a\na-0 0\n"), ""); }
@@ -54,6 +56,16 @@ TEST_F(BalanceStepsTest, StartsMovesAndShowsTheirEffect) {
   ASSERT_EQ(action.moves.size(), 2U);
   EXPECT_EQ(action.moves[0].topic, "orders");
   EXPECT_EQ(action.moves[0].replicas, Replicas{NodeId(1)});
+}
+
+TEST_F(BalanceStepsTest, MovesForLoadWaitForTheWindow) {
+  window_blocker_ = "the window is closed";
+  const BalanceSteps planned = Plan(kUneven);
+  ASSERT_EQ(planned.steps.size(), 1U);
+  EXPECT_EQ(planned.steps[0].description.blocked_by, window_blocker_);
+  EXPECT_TRUE(planned.waits_for_window && planned.steps[0].long_wait);
+  EXPECT_EQ(planned.remaining.partitions, 0);
+  EXPECT_FALSE(Plan("broker 0\ntopic a\na-0 0\n").waits_for_window);
 }
 
 TEST_F(BalanceStepsTest, RespectsMaxMovesInFlight) {

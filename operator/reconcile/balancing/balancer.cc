@@ -43,6 +43,7 @@ BalanceSteps Balancer::Plan(const BalancerInput& input) {
   if (input.topology != nullptr && !cluster.spec.hibernated && !membership.quorum.standalone()) {
     const ThrottleState throttle = ThrottleStateOf(input);
     BalanceGoals goals = GoalsOf(membership, *input.topology);
+    goals.window_blocker = input.window_blocker;
     const bool drains = !goals.drained.empty();
     if (goals.temporary_drain && drains && membership.Find(goals.drained.front().value())->runs) {
       // The history is left out, because the replicas have to move again when the broker is back.

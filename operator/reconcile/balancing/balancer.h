@@ -31,6 +31,7 @@ struct BalancerInput {
   std::set<std::string> requested_topics;         // See ThrottleState::requested_topics.
   bool rolling = false;                           // True during a rolling restart.
   int64_t now_ms = 0;                             // The time on any monotonic clock.
+  std::string window_blocker;                     // See BalanceGoals::window_blocker.
 };
 
 class Balancer {

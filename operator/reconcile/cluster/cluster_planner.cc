@@ -11,6 +11,8 @@
 #include "operator/reconcile/healing/heal_steps.h"
 #include "operator/reconcile/healing/healing_input.h"
 #include "operator/reconcile/healing/wipe_history.h"
+#include "operator/reconcile/maintenance/deferred_restarts.h"
+#include "operator/reconcile/maintenance/window_schedule.h"
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/membership_steps.h"
@@ -49,6 +51,30 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
   return desired;
 }
 
+// Returns the maintenance windows, which are always open for a Cluster that has none.
+api::MaintenanceStatus WindowsOf(const ClusterObservation& observation) {
+  return observation.deferred.windows.value_or(api::MaintenanceStatus{});
+}
+
+struct NeededRestarts {
+  std::vector<PendingRestart> pending;  // The rolling restart may carry these out now.
+  PlannedSteps deferred;                // These wait for a maintenance window.
+};
+
+NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeStates& volumes,
+                                  const ObjectSteps& objects) {
+  const ClusterObservation& observation = observed.observation;
+  const ClusterResource& cluster = *observation.cluster;
+  NeededRestarts needed{objects.restarts};
+  std::ranges::copy(PlanRemounts(cluster, volumes, observed.live, objects),
+                    std::back_inserter(needed.pending));
+  // A volume that grows only when it is remounted could be full before the window opens.
+  const std::vector<PendingRestart> urgent = PlanRemounts(cluster, volumes, observed.live, {});
+  needed.deferred = DeferRestarts(WindowBlocker(cluster, WindowsOf(observation).restarts), observation.pods,
+                                  urgent, &needed.pending);
+  return needed;
+}
+
 }  // namespace
 
 void ClusterPlanner::Plan(ClusterSnapshot* observed) {
@@ -60,6 +86,7 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
   const resources::Options& options = dependencies_.options;
   const int64_t now_ms = dependencies_.clock.WallTimeMs();
   DOHLE_CHECK(cluster.errors.empty());
+  observation.deferred.windows = WindowsAt(cluster, now_ms);
 
   // Decide which nodes join, vote and stop, and where the replicas go.
   const PlannedSteps scaling = PlanScale(cluster, membership, observation.pods, topology, options.addressing);
@@ -77,17 +104,17 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
   const PlannedSteps claim_removals = PlanClaimRemoval(cluster, membership, live);
 
   // Decide which of the nodes that need a restart get it now.
-  std::vector<PendingRestart> pending = objects.restarts;
-  std::ranges::copy(PlanRemounts(cluster, volumes, live, objects), std::back_inserter(pending));
+  NeededRestarts needed = FindNeededRestarts(*observed, volumes, objects);
   const ReplicationDefaultSteps defaults = PlanReplicationDefaults(
       {cluster, live, observation.brokers(), topology, static_cast<int32_t>(membership.brokers().size()),
        !RequestedCopies(cluster).empty(), now_ms},
-      std::move(pending));
+      std::move(needed.pending));
   const RestartSteps roll = PlanRollingRestart(observation, defaults.due_restarts, scaling);
 
   // Repair failed nodes, and raise the feature levels once no restart is left.
   const Repairs repairs = PlanRepairs(*observed);
-  const bool restarting = HasRestart(roll.restarts) || HasRestart(stops) || HasRestart(repairs.steps);
+  const bool restarting =
+      HasRestart(roll.restarts) || HasRestart(stops) || HasRestart(repairs.steps) || !needed.deferred.empty();
   const UpgradeSteps upgrade = PlanUpgradeSteps(
       cluster, options, {observation.pods, observation.versions, observation.features, restarting, now_ms});
 
@@ -107,7 +134,8 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
                   .volume_replacements = replacements,
                   .upgrade = upgrade.steps,
                   .growth = growth,
-                  .refused_controllers = RefusedControllers(cluster, membership)},
+                  .refused_controllers = RefusedControllers(cluster, membership),
+                  .deferred_restarts = needed.deferred},
                  {.creation_order = desired.creation_order,
                   .settings_record = SettingsRecordOf(cluster),
                   .draining = !membership.leaving.empty() || membership.broker_replacement.node.has_value(),
@@ -115,6 +143,8 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
                     return dependencies_.expected.Pending(key.resource, key.name);
                   }});
   observation.balance = moves.status;
+  observation.deferred.restarts = std::ssize(needed.deferred);
+  observation.deferred.rebalancing = moves.waits_for_window;
   observation.throttle_bytes_per_second = moves.throttle;
   observation.moves = moves.remaining;
   observation.roll_halted = roll.halted;
@@ -128,7 +158,8 @@ BalanceSteps ClusterPlanner::PlanMoves(const ClusterSnapshot& observed) {
   BalanceSteps moves =
       balancer_.Plan({cluster, observation.membership, observation.brokers(), observation.observed_topology(),
                       RememberedLiveConfig(cluster, observed.live), RequestedCopies(cluster),
-                      dependencies_.rolls.IsRolling(cluster.meta.name), MonotonicMs()});
+                      dependencies_.rolls.IsRolling(cluster.meta.name), MonotonicMs(),
+                      WindowBlocker(cluster, WindowsOf(observation).rebalancing)});
   if (dependencies_.copies != nullptr)
     dependencies_.copies->Permit(ToString(cluster.meta.name), moves.permitted);
   return moves;

@@ -16,6 +16,7 @@
 #include "operator/reconcile/cluster/broker_count_writer.h"
 #include "operator/reconcile/common/resync_interval.h"
 #include "operator/reconcile/config/existing_settings.h"
+#include "operator/reconcile/maintenance/window_schedule.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/status/cluster_status.h"
 
@@ -28,6 +29,13 @@ constexpr absl::Duration kRollPoll = absl::Milliseconds(200);
 // again, and no notification announces that.
 absl::Duration RollPollInterval(const Topology& topology) {
   return std::min(ResyncInterval(kRollPoll, topology.partitions.size()), kClusterPoll);
+}
+
+// Returns the time from `now_ms` until a maintenance window opens or closes, which may be infinite.
+absl::Duration UntilWindowChange(const api::ClusterStatus& status, int64_t now_ms) {
+  const std::optional<int64_t> change_ms =
+      status.maintenance ? NextWindowChangeMs(*status.maintenance) : std::nullopt;
+  return change_ms ? absl::Milliseconds(std::max<int64_t>(*change_ms - now_ms, 1)) : absl::InfiniteDuration();
 }
 
 }  // namespace
@@ -91,6 +99,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   if (!written.ok()) co_return written;
   const bool catches_up = status.phase == "Updating" && status.under_replicated_partitions > 0;
   absl::Duration resync = catches_up ? RollPollInterval(observation.topology) : Resync(observation.topology);
+  resync = std::min(resync, UntilWindowChange(status, dependencies_.clock.WallTimeMs()));
   // Poll, because no notification announces that the last copy has ended and the throttle can be removed.
   if (observation.throttle_bytes_per_second > 0 || observation.operation)
     resync = std::min(resync, kClusterPoll);

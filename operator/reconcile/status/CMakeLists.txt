@@ -1,8 +1,8 @@
 # Computes the status and the events of a Cluster.
 dohle_library(reconcile_status
   SRCS cluster_events.cc cluster_status.cc cluster_summary.cc config_warnings.cc fault_tolerance.cc
-       operation.cc status_reporter.cc
-  DEPS reconcile_balancer reconcile_healing)
+       kstatus_conditions.cc maintenance_report.cc operation.cc status_reporter.cc
+  DEPS reconcile_balancer reconcile_healing reconcile_maintenance)
 
 dohle_test(reconcile_status_test
   SRCS cluster_status_test.cc config_warnings_test.cc fault_tolerance_test.cc status_reporter_test.cc

@@ -35,7 +35,10 @@ std::vector<ClusterEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus&
   const bool ready_changed = std::exchange(ready_, is_ready).value_or(is_ready) != is_ready;
   const std::string_view problem = DegradedReason(status);
   const bool problem_changed = problem != std::exchange(problem_, std::string(problem));
-  const bool idle = !operation && api::FindCondition(status.conditions, "Progressing")->status != "True";
+  const api::Condition& progressing = *api::FindCondition(status.conditions, "Progressing");
+  const bool idle = !operation && progressing.status != "True";
+  // A rolling restart that the end of a maintenance window has interrupted is not finished.
+  if (progressing.reason == kReasonWaitingForWindow && stages_.contains("RollingRestart")) stages_.clear();
   if (!problem.empty()) {
     if (problem_changed)
       events.push_back({true, problem_, api::FindCondition(status.conditions, "Degraded")->message});

@@ -18,6 +18,7 @@
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/cluster_summary.h"
+#include "operator/reconcile/status/maintenance_report.h"
 #include "operator/reconcile/status/operation.h"
 
 namespace dohle::reconcile {
@@ -38,6 +39,7 @@ struct ClusterObservation {
   std::string roll_halted;  // The reason why the rolling restart has halted, or "" if it has not.
   std::vector<NodeProblem> node_problems;  // The failures that healing has detected.
   api::BalanceStatus balance;
+  DeferredWork deferred;  // The work that waits for a maintenance window.
   RemainingMoves moves;
   int64_t throttle_bytes_per_second = 0;  // The replication throttle that the operator wants, or 0.
   std::optional<Operation> operation;     // The long operation that is in progress.

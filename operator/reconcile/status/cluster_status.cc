@@ -224,6 +224,8 @@ ConditionValue Progressing(const ClusterObservation& s, const std::vector<Condit
   if (FirstBlocked(s) != nullptr)
     return {false, kReasonBlocked,
             "The operator cannot apply the spec. The condition Degraded explains why."};
+  if (s.deferred.restarts > 0)
+    return {false, kReasonWaitingForWindow, "A rolling restart waits for a maintenance window."};
   return {false, kReasonUpToDate, "The cluster matches its spec."};
 }
 
@@ -256,7 +258,7 @@ ConditionValue Ready(const ClusterObservation& s, const ConditionValue& degraded
   }
   std::string message = ReadyCountText(s) + " are serving.";
   if (s.operation) message += " " + progressing.message;
-  return {true, Converged(s) ? kReasonReady : kReasonServing, std::move(message)};
+  return {true, Converged(s) && s.deferred.restarts == 0 ? kReasonReady : kReasonServing, std::move(message)};
 }
 
 ConditionValue FaultTolerant(const api::FaultToleranceStatus& status) {
@@ -277,7 +279,7 @@ std::string PhaseOf(const ClusterObservation& s, const ConditionValue& ready,
   if (s.cluster->spec.paused) return "Paused";
   if (Stopped(s) && s.cluster->spec.hibernated) return "Hibernated";
   if (degraded.is_true) return "Degraded";
-  if (ready.reason == kReasonReady && !recovering) return "Ready";
+  if (ready.is_true && Converged(s) && !recovering) return "Ready";
   if (progressing.is_true) return s.cluster->status.cluster_id.empty() ? "Creating" : "Updating";
   return "Pending";
 }
@@ -394,6 +396,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.upgrade = s.upgrade;
   status.effective = EffectiveSettings(*s.cluster);
   SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
+  SetMaintenanceStatus(*s.cluster, s.deferred, now_ms, &status);
   for (const PlannedStep& step : s.steps) {
     if (status.plan.size() == api::kMaxPlanSteps) break;
     status.plan.push_back(step.description);

@@ -44,10 +44,7 @@ std::string KeptKeysMessage(const api::StringPairs& kept) {
 void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
                        std::vector<api::Condition>* conditions) {
   const auto set = [&](std::string_view type, const char* reason, std::string message) {
-    if (message.empty()) {
-      std::erase_if(*conditions, [&](const api::Condition& condition) { return condition.type == type; });
-      return;
-    }
+    if (message.empty()) return api::RemoveCondition(*conditions, type);
     api::SetCondition(*conditions,
                       {std::string(type), "True", reason, std::move(message), cluster.meta.generation},
                       now_ms);

@@ -6,6 +6,8 @@
 
 #include "lib/base/log.h"
 #include "operator/reconcile/status/config_warnings.h"
+#include "operator/reconcile/status/kstatus_conditions.h"
+#include "operator/reconcile/status/maintenance_report.h"
 
 namespace dohle::reconcile {
 
@@ -41,7 +43,9 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   observed->in_grace_period = since && clock_.Now() - *since < absl::Milliseconds(kTransientProblemGraceMs);
 
   const api::ClusterStatus previous = std::exchange(status, StatusOf(*observed, clock_.WallTimeMs()));
+  SetKstatusConditions(clock_.WallTimeMs(), &status);
   EmitConfigWarnings(cluster, previous.conditions, status.conditions, &events_);
+  EmitMaintenanceEvents(cluster, previous, status, &events_);
   if (status.phase != previous.phase)
     log::Info("operator", "Cluster {} is in phase {}.", ToString(name), status.phase);
   for (const ClusterEvent& event : history.event_filter.OnStatus(status, observed->operation, now_ms)) {

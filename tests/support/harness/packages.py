@@ -136,14 +136,18 @@ def go():
     return str(python_venv(requirements).parent / "go")
 
 
-def go_program(source):
-    """Builds the Go module in the directory `source`, and returns the path of the executable."""
+def go_program(source, package=".", optimize=True):
+    """Builds a package of the Go module in the directory `source`, and returns the path of the executable.
+
+    A large program builds faster without `optimize`.
+    """
+    flags = [] if optimize else ["-gcflags=all=-N -l -dwarf=false"]
     files = sorted(f for f in source.iterdir() if f.is_file())
 
     def make(directory):
         environment = {**os.environ, "GOFLAGS": "-mod=readonly -modcacherw", "GOTOOLCHAIN": "local", "GOPATH": str(CACHE / "go"),
                        "GOMODCACHE": str(CACHE / "go/pkg/mod"), "CGO_ENABLED": "0"}
-        _fetch([go(), "build", "-o", directory / "program", "."], f"the packages of {source.name}", env=environment,
+        _fetch([go(), "build", *flags, "-o", directory / "program", package], f"the packages of {source.name}", env=environment,
                cwd=source)
 
     return made_once(f"go-{source.name}", "".join(f.read_text() for f in files), make) / "program"

@@ -171,6 +171,8 @@ spec:
                 - message: autoscaling.maxPartitions is less than partitions. Raise maxPartitions.
                   rule: "!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions"
             status:
+              default:
+                observedGeneration: 0
               description: The observed state of the topic. The operator writes it.
               properties:
                 autoscaling:

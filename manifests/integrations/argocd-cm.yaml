@@ -1,0 +1,35 @@
+# These health checks teach Argo CD the state of Clusters and Topics. Merge them into Argo CD's own ConfigMap:
+#   kubectl -n argocd patch configmap argocd-cm --type merge --patch-file argocd-cm.yaml
+data:
+  resource.customizations.health.dohle.dev_Cluster: |
+    local status = obj.status or {}
+    if status.observedGeneration ~= obj.metadata.generation then
+      return {status = "Progressing", message = "The operator has not processed this spec yet."}
+    end
+    local messages = {}
+    for _, condition in ipairs(status.conditions or {}) do
+      messages[condition.type] = condition.message
+    end
+    if status.phase == "Ready" then
+      return {status = "Healthy", message = messages.MaintenancePending or messages.Ready}
+    elseif status.phase == "Invalid" or status.phase == "Degraded" then
+      return {status = "Degraded", message = messages.Degraded}
+    elseif status.phase == "Paused" or status.phase == "Hibernated" then
+      return {status = "Suspended", message = messages.Progressing}
+    end
+    return {status = "Progressing", message = messages.Progressing}
+  resource.customizations.health.dohle.dev_Topic: |
+    local failures = {InvalidSpec = true, KafkaError = true, ResourceConflict = true, AdoptionRefused = true,
+                      TooFewBrokers = true}
+    local changes = {ReplicasChanging = true, ReplicasBlocked = true, WaitingForBrokers = true}
+    for _, condition in ipairs((obj.status or {}).conditions or {}) do
+      if condition.type == "Ready" and condition.observedGeneration == obj.metadata.generation then
+        if failures[condition.reason] then
+          return {status = "Degraded", message = condition.message}
+        elseif condition.status == "True" and not changes[condition.reason] then
+          return {status = "Healthy", message = condition.message}
+        end
+        return {status = "Progressing", message = condition.message}
+      end
+    end
+    return {status = "Progressing", message = "The operator has not processed this spec yet."}

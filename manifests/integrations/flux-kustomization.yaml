@@ -1,0 +1,27 @@
+# This Kustomization waits until its Clusters and Topics are healthy. It needs Flux 2.5 or later. Flux itself
+# checks status.observedGeneration before it evaluates the expressions.
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata:
+  name: kafka
+  namespace: flux-system
+spec:
+  sourceRef: {kind: GitRepository, name: flux-system}
+  path: ./kafka
+  interval: 10m
+  prune: true
+  wait: true
+  timeout: 30m  # This must cover a rolling restart of all brokers.
+  healthCheckExprs:
+    - apiVersion: dohle.dev/v1alpha1
+      kind: Cluster
+      failed: status.phase == 'Invalid'
+      current: status.phase in ['Ready', 'Paused', 'Hibernated']
+    - apiVersion: dohle.dev/v1alpha1
+      kind: Topic
+      failed: >-
+        status.conditions.exists(c, c.type == 'Ready' &&
+          c.reason in ['InvalidSpec', 'KafkaError', 'ResourceConflict', 'AdoptionRefused', 'TooFewBrokers'])
+      current: >-
+        status.conditions.exists(c, c.type == 'Ready' && c.status == 'True' &&
+          !(c.reason in ['ReplicasChanging', 'ReplicasBlocked', 'WaitingForBrokers']))

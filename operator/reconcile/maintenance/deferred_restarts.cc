@@ -1,0 +1,29 @@
+#include "operator/reconcile/maintenance/deferred_restarts.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace dohle::reconcile {
+
+PlannedSteps DeferRestarts(const std::string& blocker, std::span<const PodState> pods,
+                           std::span<const PendingRestart> urgent, std::vector<PendingRestart>* pending) {
+  PlannedSteps deferred;
+  if (blocker.empty()) return deferred;
+  for (PendingRestart& restart : std::exchange(*pending, {})) {
+    const NodeId node = restart.action.node;
+    const auto pod = std::ranges::find(pods, node, &PodState::id);
+    const bool is_urgent =
+        std::ranges::any_of(urgent, [&](const PendingRestart& other) { return other.action.node == node; });
+    if (is_urgent || (pod != pods.end() && !pod->ready)) {
+      pending->push_back(std::move(restart));
+      continue;
+    }
+    api::PlanStep description = RestartStep(std::move(restart)).description;
+    description.blocked_by = blocker;
+    deferred.push_back(
+        {.description = std::move(description), .waiting = true, .background = true, .long_wait = true});
+  }
+  return deferred;
+}
+
+}  // namespace dohle::reconcile
