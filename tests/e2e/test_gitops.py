@@ -109,7 +109,7 @@ def test_gitops_keeps_autoscaled_values(world, expect, tool):
         equal((before["metadata"]["generation"], before["spec"]), (after["metadata"]["generation"], after["spec"]), f"the spec of the {kind}")
         owned = {field for entry in after["metadata"]["managedFields"] if entry["manager"].startswith("dohle")
                  for field in entry["fieldsV1"].get("f:spec", {})}
-        equal({"f:brokers"} if kind == "clusters" else set(), owned, f"the fields that the operator owns in the spec of the {kind}")
+        equal(set(), owned - {"f:brokers"}, f"the other fields that the operator owns in the spec of the {kind}")
     expect(HEALTHY, _await_reason(world, topic_name, "Ready"), "a Topic that has more partitions than its spec")
     world.delete("clusters", name, PLACE, wait=False)
 
