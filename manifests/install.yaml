@@ -2018,6 +2018,8 @@ spec:
 apiVersion: apps/v1
 kind: Deployment
 metadata:
+  annotations:
+    dohle.dev/lease: dohle-operator
   labels:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: dohle

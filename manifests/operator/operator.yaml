@@ -182,6 +182,8 @@ metadata:
     app.kubernetes.io/part-of: dohle
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/managed-by: Helm
+  annotations:
+    dohle.dev/lease: dohle-operator
 spec:
   replicas: 1
   selector:

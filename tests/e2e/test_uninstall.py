@@ -7,6 +7,7 @@ import pytest
 
 from e2e import deadlines
 from e2e.world import CHART, NAMESPACE, OPERATOR_NAMESPACE, RELEASE, ROOT, incarnation
+from harness.process import run
 from harness.scenario import check, equal, eventually
 
 pytestmark = [pytest.mark.story, pytest.mark.usefixtures("quickstart")]
@@ -98,6 +99,8 @@ def test_chart_uninstalled_in_one_namespace(world):
     world.helm("install", "one", CHART, "-n", OPERATOR_NAMESPACE, "--set", f"watch.namespaced=true,watch.namespace={NAMESPACE}", "--wait",
                "--timeout", f"{deadlines.HELM}s")
     eventually(lambda: "orders" in _finalized_topics(world), "the new operator adds the finalizer again", deadlines.TOPIC_READY)
+    code, _, err = run(["helm", "upgrade", "one", CHART, "-n", OPERATOR_NAMESPACE, "--set", "watch.namespaced=false"], check=False)
+    check(code != 0 and "--replicas=0" in err, f"Helm did not refuse to change the Lease of a running operator: {err}")
     world.helm("uninstall", "one", "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
     equal([], _finalized_topics(world), "Topics with a finalizer")
     check("still served" in world.consume("orders"), "the records were deleted")

@@ -4,6 +4,8 @@ metadata:
   name: {{ include "dohle.fullname" . }}
   namespace: {{ .Release.Namespace }}
   labels: {{- include "dohle.labels" . | nindent 4 }}
+  annotations:
+    dohle.dev/lease: {{ include "dohle.lease" . }}
 spec:
   replicas: {{ .Values.replicas }}
   selector:
