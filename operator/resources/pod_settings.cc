@@ -129,6 +129,15 @@ std::vector<std::string> ListenerNamesIn(const Json& record) {
   return names;
 }
 
+// Returns the name of the first internal listener in a broker's list of listeners.
+std::string InterBrokerListenerIn(const Json& listeners) {
+  for (const Json& listener : listeners) {
+    if (k8s::FindString(listener, "type") == Name(api::ListenerType::kInternal))
+      return k8s::FindString(listener, "name");
+  }
+  return "";
+}
+
 // Compares the properties of two records. A record contains unknown keys, and an older record may contain
 // keys that are now changed without a restart. Neither kind is a reason to restart.
 void CompareConfig(const Json& before, const Json& wanted, std::vector<std::string>* changes) {
@@ -198,6 +207,18 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
     }
   }
   return fmt::format("{}", fmt::join(changes, ", "));
+}
+
+bool BreaksListener(std::string_view recorded, const Json& wanted) {
+  const Json before = k8s::ReadJson(recorded);
+  if (!before.is_object()) return false;
+  const Json& was = Part(before, "listeners");
+  const Json& now = Part(wanted, "listeners");
+  if (!was.is_array()) return was != now;  // This is a dedicated controller.
+  for (const Json& listener : was) {
+    if (std::find(now.begin(), now.end(), listener) == now.end()) return true;
+  }
+  return InterBrokerListenerIn(was) != InterBrokerListenerIn(now);
 }
 
 std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded) {

@@ -42,6 +42,11 @@ k8s::Json PodSettings(const ClusterContext& subject, const Member& member,
 // properties that the brokers do not know are not reported as changes.
 std::optional<std::string> ChangesSince(std::string_view recorded, const k8s::Json& wanted);
 
+// Returns true if clients or the operator may be unable to reach a Pod with the annotation `recorded` until it
+// is restarted with the record `wanted`. The Services and the operator follow the spec at once, so that is the
+// case if a listener was changed or removed, or if the brokers get another inter-broker listener.
+bool BreaksListener(std::string_view recorded, const k8s::Json& wanted);
+
 // Returns the default replication factor in `recorded`, which is the value of a Pod's kPodSettingsAnnotation.
 // That is the value of DefaultReplicas() (broker_config.h) when the Pod was created. It depends only on the
 // number of brokers, and ignores default.replication.factor in spec.config. Returns nothing if the annotation

@@ -244,6 +244,25 @@ TEST(MadeOfTest, SimilarSpecsWithAnotherMeaningRestartBrokers) {
     EXPECT_NE(Changes(Made("{" + one + "}"), Made("{" + other + "}")), "") << other;
 }
 
+TEST(MadeOfTest, OnlyAddingAListenerKeepsTheOthersWorking) {
+  const auto record = [](const std::string& listeners) {
+    return Made(R"({"listeners":[)" + listeners + "]}");
+  };
+  const std::string a = R"({"name":"a","port":9092})", b = R"({"name":"b","port":9094})";
+  const std::string recorded = k8s::WriteJson(record(a));
+  EXPECT_FALSE(BreaksListener(recorded, record(a)));
+  EXPECT_FALSE(BreaksListener(recorded, record(a + "," + b)));
+  EXPECT_TRUE(BreaksListener(recorded, record(b + "," + a)));
+  EXPECT_TRUE(BreaksListener(recorded, record(R"({"name":"renamed","port":9092})")));
+  EXPECT_TRUE(BreaksListener(recorded, record(R"({"name":"a","port":9094})")));
+  EXPECT_TRUE(BreaksListener(k8s::WriteJson(record(a + "," + b)), record(a)));
+
+  ServiceAddressesByName recreated = kServices;
+  recreated["demo-public-0"].load_balancer = "198.51.100.8";
+  EXPECT_FALSE(BreaksListener(k8s::WriteJson(Made(kRich)), Made(kRich)));
+  EXPECT_TRUE(BreaksListener(k8s::WriteJson(Made(kRich)), Made(kRich, {}, {}, recreated)));
+}
+
 TEST(MadeOfTest, AQuotedExponentReachesTheBrokerAsAnInteger) {
   const Json object = k8s::ReadJson(R"({"spec":{"config":{"a":"6.048e+08","b":"1e-3","c.password":"1e3"}}})");
   EXPECT_EQ(api::DecodeClusterSpec(object, api::UnknownFields::kRejected).value.config,

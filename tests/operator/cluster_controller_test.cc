@@ -244,6 +244,20 @@ TEST_P(ClusterControllerTest, WakesUpWhenTheMaintenanceWindowOpens) {
   EXPECT_EQ(started_, 2);
 }
 
+TEST_P(ClusterControllerTest, RenamedListenerDoesNotWaitForTheMaintenanceWindow) {
+  StartOperator();
+  Do(ApplyCluster(Json::object()));
+  ASSERT_TRUE(BecomesReady(1));
+  const absl::Time opens = absl::FromUnixMillis(node_.env().clock.WallTimeMs()) + absl::Hours(12);
+  Json spec = k8s::ReadJson(R"({"listeners":[{"name":"renamed"}],"maintenance":{"windows":[{}]}})");
+  Json& window = spec["maintenance"]["windows"][0];
+  window["start"] = absl::FormatTime("%H:%M", opens, absl::UTCTimeZone());
+  window["end"] = absl::FormatTime("%H:%M", opens + absl::Hours(1), absl::UTCTimeZone());
+  Do(ApplyCluster(spec));
+  ASSERT_TRUE(BecomesReady(2));
+  EXPECT_EQ(started_, 2);
+}
+
 TEST_P(ClusterControllerTest, RaisesFeatureLevelsAfterSoakAndThenRefusesRollback) {
   ASSERT_NO_FATAL_FAILURE(UpgradeFromAToB());
   world_.RunFor(absl::Minutes(7));

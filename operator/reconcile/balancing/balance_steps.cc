@@ -270,6 +270,34 @@ bool IsThrottled(const Topology& topology) {
                      [](const auto& topic) { return topic.second == "*"; });
 }
 
+// Sets the throttle rate and the permitted topics in `planned`, and postpones `wave` if the throttle is not in
+// place yet. Returns the changes to the throttles of the topics.
+AlterConfigs PlanThrottle(const api::Balance& spec, const Topology& topology, const ThrottleState& throttle,
+                          const BalancePlan& plan, BalanceWave& wave, BalanceSteps* planned) {
+  const int64_t rate = WantedThrottle(spec, throttle);
+  std::set<std::string> other_copied_topics = RefilledTopics(topology);
+  other_copied_topics.insert(throttle.requested_topics.begin(), throttle.requested_topics.end());
+  const bool copies =
+      rate > 0 && (HasCopiesInProgress(topology) || wave.copied > 0 || !other_copied_topics.empty());
+  const bool in_place = throttle.operator_rate > 0 && topology.throttled_topics.has_value();
+  for (const std::string& topic : throttle.requested_topics) {
+    if (rate == 0 || (in_place && topology.throttled_topics->contains(topic)))
+      planned->permitted.insert(topic);
+  }
+  if (copies && !in_place) PostponeUntilThrottled(plan, wave);
+  if (copies) {
+    planned->throttle = rate;
+  } else if (throttle.operator_rate > 0 && IsThrottled(topology)) {
+    // Remove the topics' throttles first, because only the brokers' rate shows that the operator set them.
+    planned->throttle = throttle.operator_rate;
+  }
+  if (throttle.operator_rate <= 0) return {};
+  std::set<std::string> copied;
+  if (copies) copied = CopiedTopics(TopologyAfterStart(topology, plan, wave));
+  if (copies) copied.merge(other_copied_topics);
+  return ThrottleTopics(topology, copied);
+}
+
 }  // namespace
 
 ThrottleState ObserveThrottle(const std::map<std::string, std::string>& defaults,
@@ -316,30 +344,8 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   limits.partitions = spec.max_moves_in_flight;
   BalanceWave wave = NextWave(topology, plan, limits);
 
-  const int64_t rate = WantedThrottle(spec, throttle);
-  std::set<std::string> other_copied_topics = RefilledTopics(topology);
-  other_copied_topics.insert(throttle.requested_topics.begin(), throttle.requested_topics.end());
-  const bool copies =
-      rate > 0 && (HasCopiesInProgress(topology) || wave.copied > 0 || !other_copied_topics.empty());
-  const bool in_place = throttle.operator_rate > 0 && topology.throttled_topics.has_value();
-  for (const std::string& topic : throttle.requested_topics) {
-    if (rate == 0 || (in_place && topology.throttled_topics->contains(topic)))
-      planned.permitted.insert(topic);
-  }
-  if (copies && !in_place) PostponeUntilThrottled(plan, wave);
-  if (copies) {
-    planned.throttle = rate;
-  } else if (throttle.operator_rate > 0 && IsThrottled(topology)) {
-    // Remove the topics' throttles first, because only the brokers' rate shows that the operator set them.
-    planned.throttle = throttle.operator_rate;
-  }
   Steps steps(cluster);
-  if (throttle.operator_rate > 0) {
-    std::set<std::string> copied;
-    if (copies) copied = CopiedTopics(TopologyAfterStart(topology, plan, wave));
-    if (copies) copied.merge(other_copied_topics);
-    steps.Throttle(ThrottleTopics(topology, copied));
-  }
+  steps.Throttle(PlanThrottle(spec, topology, throttle, plan, wave, &planned));
   int64_t left = 0;
   if (goals) {
     for (const NodeId id : goals->drained) left += ReplicasOn(topology, id);

@@ -75,6 +75,26 @@ NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeS
   return needed;
 }
 
+// The result refers to `expected`.
+OrderContext OrderContextOf(const ClusterObservation& observation, const DesiredState& desired,
+                            const Expectations& expected) {
+  const Membership& membership = observation.membership;
+  return {.creation_order = desired.creation_order,
+          .settings_record = SettingsRecordOf(*observation.cluster),
+          .draining = !membership.leaving.empty() || membership.broker_replacement.node.has_value(),
+          .write_pending = [&expected](const ObjectKey& key) {
+            return expected.Pending(key.resource, key.name);
+          }};
+}
+
+// Copies the results of balancing that the status reports.
+void PublishMoves(const BalanceSteps& moves, ClusterObservation* observation) {
+  observation->balance = moves.status;
+  observation->deferred.rebalancing = moves.waits_for_window;
+  observation->throttle_bytes_per_second = moves.throttle;
+  observation->moves = moves.remaining;
+}
+
 }  // namespace
 
 void ClusterPlanner::Plan(ClusterSnapshot* observed) {
@@ -119,34 +139,25 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
       cluster, options, {observation.pods, observation.versions, observation.features, restarting, now_ms});
 
   // Combine the steps into one plan, and publish the other results for the status.
-  observation.steps =
-      OrderSteps({.refused_scaling = RefusedScaling(cluster, membership),
-                  .healing = repairs.steps,
-                  .elections = roll.elections,
-                  .updates = objects.updates,
-                  .restarts = Concatenate(roll.restarts, defaults.delayed_restarts),
-                  .stops = stops,
-                  .prunes = objects.prunes,
-                  .replication_defaults = defaults.change,
-                  .settings = desired.settings,
-                  .scaling = Concatenate(scaling, claim_removals),
-                  .moves = moves.steps,
-                  .volume_replacements = replacements,
-                  .upgrade = upgrade.steps,
-                  .growth = growth,
-                  .refused_controllers = RefusedControllers(cluster, membership),
-                  .deferred_restarts = needed.deferred},
-                 {.creation_order = desired.creation_order,
-                  .settings_record = SettingsRecordOf(cluster),
-                  .draining = !membership.leaving.empty() || membership.broker_replacement.node.has_value(),
-                  .write_pending = [this](const ObjectKey& key) {
-                    return dependencies_.expected.Pending(key.resource, key.name);
-                  }});
-  observation.balance = moves.status;
+  observation.steps = OrderSteps({.refused_scaling = RefusedScaling(cluster, membership),
+                                  .healing = repairs.steps,
+                                  .elections = roll.elections,
+                                  .updates = objects.updates,
+                                  .restarts = Concatenate(roll.restarts, defaults.delayed_restarts),
+                                  .stops = stops,
+                                  .prunes = objects.prunes,
+                                  .replication_defaults = defaults.change,
+                                  .settings = desired.settings,
+                                  .scaling = Concatenate(scaling, claim_removals),
+                                  .moves = moves.steps,
+                                  .volume_replacements = replacements,
+                                  .upgrade = upgrade.steps,
+                                  .growth = growth,
+                                  .refused_controllers = RefusedControllers(cluster, membership),
+                                  .deferred_restarts = needed.deferred},
+                                 OrderContextOf(observation, desired, dependencies_.expected));
+  PublishMoves(moves, &observation);
   observation.deferred.restarts = std::ssize(needed.deferred);
-  observation.deferred.rebalancing = moves.waits_for_window;
-  observation.throttle_bytes_per_second = moves.throttle;
-  observation.moves = moves.remaining;
   observation.roll_halted = roll.halted;
   observation.node_problems = repairs.problems;
   observation.upgrade = upgrade.status;

@@ -14,7 +14,7 @@ PlannedSteps DeferRestarts(const std::string& blocker, std::span<const PodState>
     const auto pod = std::ranges::find(pods, node, &PodState::id);
     const bool is_urgent =
         std::ranges::any_of(urgent, [&](const PendingRestart& other) { return other.action.node == node; });
-    if (is_urgent || (pod != pods.end() && !pod->ready)) {
+    if (is_urgent || restart.repairs_listener || (pod != pods.end() && !pod->ready)) {
       pending->push_back(std::move(restart));
       continue;
     }

@@ -10,12 +10,14 @@
 
 namespace dohle::reconcile {
 
-// Removes the restarts that must wait from `pending`, and returns a step for each of them. These steps have
-// no action, and they neither make the Cluster Progressing nor count as due. `blocker` is the result of
-// WindowBlocker(), so nothing waits if it is empty.
+// Removes the restarts that must wait from `pending`, and returns a step for each of them. These steps only
+// appear in status.plan. They neither make the Cluster Progressing nor count for the alert DohlePlanStuck.
+// `blocker` is the result of WindowBlocker(), so nothing waits if it is empty.
 //
-// Two kinds of nodes never wait. One is a node whose Pod is not ready, because the new settings may repair
-// it. The other is a node in `urgent`, which needs a restart to avoid a failure.
+// These restarts never wait:
+// - The node's Pod is not ready, so the new settings may repair it.
+// - The restart repairs a listener (PendingRestart::repairs_listener).
+// - The node is in `urgent`, because it needs a restart to avoid a failure.
 PlannedSteps DeferRestarts(const std::string& blocker, std::span<const PodState> pods,
                            std::span<const PendingRestart> urgent, std::vector<PendingRestart>* pending);
 

@@ -27,5 +27,13 @@ TEST(DeferRestartsTest, DefersOnlyHealthyNodesWhileTheWindowIsClosed) {
   EXPECT_EQ(pending[1].action.node, NodeId(2));
 }
 
+TEST(DeferRestartsTest, DoesNotDeferTheRepairOfAListener) {
+  const std::vector<PodState> pods = {{.id = NodeId(0), .ready = true}};
+  std::vector<PendingRestart> pending = {RestartOf(0)};
+  pending[0].repairs_listener = true;
+  EXPECT_TRUE(DeferRestarts("closed", pods, {}, &pending).empty());
+  EXPECT_EQ(pending.size(), 1U);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile

@@ -31,7 +31,12 @@ absl::TimeZone ZoneOf(const api::Maintenance& maintenance) {
 }
 
 std::optional<int64_t> OpenUntilMs(const ClusterResource& cluster) {
-  return api::ParseTimestamp(cluster.meta.Annotation(resources::kOpenWindowAnnotation));
+  // The API server would reject a status whose closesAt has a year with five digits.
+  constexpr int64_t kYear10000Ms = 253'402'300'800'000;
+  const std::optional<int64_t> until_ms =
+      api::ParseTimestamp(cluster.meta.Annotation(resources::kOpenWindowAnnotation));
+  if (until_ms && *until_ms >= kYear10000Ms) return std::nullopt;
+  return until_ms;
 }
 
 // Appends the occurrences of `window` that begin from the day before `today` until kLookAheadDays after it.

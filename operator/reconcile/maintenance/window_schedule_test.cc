@@ -89,9 +89,11 @@ TEST_F(WindowScheduleTest, AnnotationOpensTheWindowUntilItExpires) {
   EXPECT_EQ(RestartsAt("2027-01-01T12:00"), "open until 2027-01-01T13:00");
   EXPECT_EQ(RestartsAt("2027-01-01T13:00"), "2027-01-02T02:00 until 2027-01-02T05:00");
   EXPECT_EQ(OpenWindowAnnotationError(cluster_), "");
-  OpenUntil("tomorrow");
-  EXPECT_FALSE(At("2027-01-01T12:00").restarts.open);
-  EXPECT_THAT(OpenWindowAnnotationError(cluster_), HasSubstr("is not a time"));
+  for (const char* mistake : {"tomorrow", "20270-01-01T14:00:00Z"}) {
+    OpenUntil(mistake);
+    EXPECT_FALSE(At("2027-01-01T12:00").restarts.open) << mistake;
+    EXPECT_THAT(OpenWindowAnnotationError(cluster_), HasSubstr("is not a time")) << mistake;
+  }
 }
 
 TEST_F(WindowScheduleTest, RejectsMistakes) {

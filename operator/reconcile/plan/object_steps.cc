@@ -149,7 +149,10 @@ class ObjectPlanner {
       RestartNode restart{.node = NodeId(NodeOf(desired)),
                           .pod = {KeyOf(desired), pod.meta.uid},
                           .replacement = std::make_shared<const Json>(desired.body)};
-      steps_.restarts.push_back({std::move(restart), std::move(changes)});
+      const bool repairs_listener = resources::BreaksListener(
+          pod.meta.Annotation(resources::kPodSettingsAnnotation),
+          k8s::ReadJson(AnnotationOf(desired.body, resources::kPodSettingsAnnotation)));
+      steps_.restarts.push_back({std::move(restart), std::move(changes), repairs_listener});
     }
   }
 

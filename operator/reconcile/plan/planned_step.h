@@ -116,6 +116,7 @@ PlannedStep DeleteStep(const k8s::Resource& resource, const k8s::ObjectMeta& met
 struct PendingRestart {
   RestartNode action;  // It has no permit yet.
   std::string reason;
+  bool repairs_listener = false;  // True if a listener of the node may not work until the restart.
 };
 
 // Returns the runnable step for `restart`.

@@ -9,8 +9,9 @@
 
 namespace dohle::reconcile {
 
-// Adds each of the two conditions if it is true, and removes it otherwise. `status` must be a result of
-// StatusOf(). `now_ms` is the wall-clock time. The function is pure.
+// Sets Reconciling while the Cluster is Progressing and its phase is not Ready, and Stalled while its spec is
+// invalid. Removes each condition otherwise. `status` must be a result of StatusOf(). `now_ms` is the
+// wall-clock time. The function is pure.
 void SetKstatusConditions(int64_t now_ms, api::ClusterStatus* status);
 
 }  // namespace dohle::reconcile
