@@ -160,6 +160,13 @@ class Steps {
                     resources::kApproveAnnotation, id);
   }
 
+  void AwaitWindow(const std::string& blocker) {
+    // The reason has no figures, because they would rewrite the status for as long as the plan waits.
+    PlannedStep& step = Add("ReassignPartitions", "the load of the brokers is uneven", std::nullopt);
+    step.description.blocked_by = blocker;
+    step.waiting = step.long_wait = true;
+  }
+
   void Throttle(AlterConfigs changes) {
     if (changes.changes.empty()) return;
     const bool sets =
@@ -197,6 +204,7 @@ struct Approved {
   BalancePlan plan;
   std::string id;                         // The ID of the approved plan, or "".
   std::optional<BalancePlan> unapproved;  // The full plan, if its moves for load are not approved yet.
+  std::optional<BalancePlan> deferred;    // The full plan, if its moves for load wait for a window.
 };
 
 Approved Approve(const ClusterResource& cluster, const Topology& topology, BalanceGoals goals,
@@ -222,6 +230,14 @@ Approved Approve(const ClusterResource& cluster, const Topology& topology, Balan
     DOHLE_CHECK(!MovesForLoad(approved.plan));
   }
   return approved;
+}
+
+// Takes the moves for load out of `approved` while the maintenance window is closed. Copies that have already
+// started continue, because a plan treats them as complete.
+Approved DeferUntilWindow(const Topology& topology, BalanceGoals goals, Approved approved) {
+  if (goals.window_blocker.empty() || !MovesForLoad(approved.plan)) return approved;
+  goals.load = false;
+  return {.plan = MakeBalancePlan(topology, goals), .deferred = std::move(approved.plan)};
 }
 
 int64_t WantedThrottle(const api::Balance& spec, const ThrottleState& throttle) {
@@ -252,6 +268,34 @@ bool IsThrottled(const Topology& topology) {
   if (!topology.throttled_topics) return true;  // Assume the worst while the state is unknown.
   return std::any_of(topology.throttled_topics->begin(), topology.throttled_topics->end(),
                      [](const auto& topic) { return topic.second == "*"; });
+}
+
+// Sets the throttle rate and the permitted topics in `planned`, and postpones `wave` if the throttle is not in
+// place yet. Returns the changes to the throttles of the topics.
+AlterConfigs PlanThrottle(const api::Balance& spec, const Topology& topology, const ThrottleState& throttle,
+                          const BalancePlan& plan, BalanceWave& wave, BalanceSteps* planned) {
+  const int64_t rate = WantedThrottle(spec, throttle);
+  std::set<std::string> other_copied_topics = RefilledTopics(topology);
+  other_copied_topics.insert(throttle.requested_topics.begin(), throttle.requested_topics.end());
+  const bool copies =
+      rate > 0 && (HasCopiesInProgress(topology) || wave.copied > 0 || !other_copied_topics.empty());
+  const bool in_place = throttle.operator_rate > 0 && topology.throttled_topics.has_value();
+  for (const std::string& topic : throttle.requested_topics) {
+    if (rate == 0 || (in_place && topology.throttled_topics->contains(topic)))
+      planned->permitted.insert(topic);
+  }
+  if (copies && !in_place) PostponeUntilThrottled(plan, wave);
+  if (copies) {
+    planned->throttle = rate;
+  } else if (throttle.operator_rate > 0 && IsThrottled(topology)) {
+    // Remove the topics' throttles first, because only the brokers' rate shows that the operator set them.
+    planned->throttle = throttle.operator_rate;
+  }
+  if (throttle.operator_rate <= 0) return {};
+  std::set<std::string> copied;
+  if (copies) copied = CopiedTopics(TopologyAfterStart(topology, plan, wave));
+  if (copies) copied.merge(other_copied_topics);
+  return ThrottleTopics(topology, copied);
 }
 
 }  // namespace
@@ -292,7 +336,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (goals) {
     goals->tolerance = spec.tolerance_percent / 100.0;
     goals->load = goals->load && spec.mode != api::BalanceMode::kOff;
-    approval = Approve(cluster, topology, *goals, &planned.status);
+    approval = DeferUntilWindow(topology, *goals, Approve(cluster, topology, *goals, &planned.status));
   }
   const BalancePlan& plan = approval.plan;
   DOHLE_CHECK(spec.mode != api::BalanceMode::kOff || !MovesForLoad(plan));
@@ -300,30 +344,8 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   limits.partitions = spec.max_moves_in_flight;
   BalanceWave wave = NextWave(topology, plan, limits);
 
-  const int64_t rate = WantedThrottle(spec, throttle);
-  std::set<std::string> other_copied_topics = RefilledTopics(topology);
-  other_copied_topics.insert(throttle.requested_topics.begin(), throttle.requested_topics.end());
-  const bool copies =
-      rate > 0 && (HasCopiesInProgress(topology) || wave.copied > 0 || !other_copied_topics.empty());
-  const bool in_place = throttle.operator_rate > 0 && topology.throttled_topics.has_value();
-  for (const std::string& topic : throttle.requested_topics) {
-    if (rate == 0 || (in_place && topology.throttled_topics->contains(topic)))
-      planned.permitted.insert(topic);
-  }
-  if (copies && !in_place) PostponeUntilThrottled(plan, wave);
-  if (copies) {
-    planned.throttle = rate;
-  } else if (throttle.operator_rate > 0 && IsThrottled(topology)) {
-    // Remove the topics' throttles first, because only the brokers' rate shows that the operator set them.
-    planned.throttle = throttle.operator_rate;
-  }
   Steps steps(cluster);
-  if (throttle.operator_rate > 0) {
-    std::set<std::string> copied;
-    if (copies) copied = CopiedTopics(TopologyAfterStart(topology, plan, wave));
-    if (copies) copied.merge(other_copied_topics);
-    steps.Throttle(ThrottleTopics(topology, copied));
-  }
+  steps.Throttle(PlanThrottle(spec, topology, throttle, plan, wave, &planned));
   int64_t left = 0;
   if (goals) {
     for (const NodeId id : goals->drained) left += ReplicasOn(topology, id);
@@ -343,11 +365,14 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (plan.moves.empty() && left == 0 && wave.in_progress > 0) steps.AwaitCopies(wave);
   DOHLE_CHECK(!approval.unapproved || (approval.id.empty() && !planned.status.plan.empty()));
   if (approval.unapproved) steps.RequestApproval(*approval.unapproved, planned.status.plan);
+  if (approval.deferred) steps.AwaitWindow(goals->window_blocker);
+  planned.waits_for_window = approval.deferred.has_value();
   planned.steps = steps.TakeSteps();
   // The operator never sets a throttle on top of that of another tool.
   DOHLE_CHECK(!throttle.set_externally || planned.throttle == 0 ||
               planned.throttle == throttle.operator_rate);
-  if (goals && plan.load_wait_reason.empty()) planned.pending = PendingMovesOf(topology, plan);
+  if (goals && plan.load_wait_reason.empty())
+    planned.pending = PendingMovesOf(topology, approval.deferred ? *approval.deferred : plan);
   planned.remaining = CountRemainingMoves(topology, plan);
   return planned;
 }
