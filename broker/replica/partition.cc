@@ -328,6 +328,10 @@ env::Task<PartitionSummary> Partition::Summarize() {
   summary.size_bytes = log.size_bytes();
   summary.segment_count = log.segment_count();
   summary.producer_ids = log.producer_count();
+  if (summary.leader) {
+    summary.retention = storage::MeasureRetentionHeadroom(log.segments(), log.log_start_offset(),
+                                                          log.log_end_offset(), log.config());
+  }
   if (const storage::FutureLog* future = log_move_.future()) {
     const int64_t lag = log.log_end_offset() - future->progress().end_offset;
     summary.future = FutureSummary{future->directory_id(), future->progress().size_bytes, lag};

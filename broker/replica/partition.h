@@ -27,6 +27,7 @@
 #include "broker/replica/log_reader.h"
 #include "broker/replica/rejected_producers.h"
 #include "broker/replica/replica_follower.h"
+#include "broker/storage/retention_headroom.h"
 
 namespace dohle::replica {
 
@@ -71,7 +72,8 @@ struct PartitionSummary {
   Offset last_stable_offset{0};
   uint64_t size_bytes = 0;
   size_t segment_count = 0;
-  size_t producer_ids = 0;  // The number of producers for which the log keeps state.
+  size_t producer_ids = 0;               // The number of producers for which the log keeps state.
+  storage::RetentionHeadroom retention;  // It is set only on the leader.
 };
 
 // The parts of a replica that verification and repair work with. The references are valid only during

@@ -41,6 +41,8 @@ struct PartitionSample {
   int32_t in_sync_replicas = 0;
   int32_t min_insync_replicas = 0;  // The value of min.insync.replicas, but at most `replicas`.
   int32_t producer_ids = 0;         // The number of producers whose state the replica keeps.
+  // The limits of retention and the distance to them, as in storage::RetentionHeadroom. A field is empty if it does not apply.
+  std::optional<double> retention_seconds, retention_records, headroom_seconds, headroom_records;
 };
 
 struct GroupCounts {
@@ -114,6 +116,13 @@ struct FetcherSample {
   std::vector<std::pair<TopicPartition, int64_t>> lags;
 };
 
+// The space of the file system that holds a log directory.
+struct DiskSample {
+  std::string path;
+  int64_t capacity_bytes = 0;
+  int64_t available_bytes = 0;
+};
+
 struct ServerSample {
   int32_t broker_state = 0;  // Apache Kafka's BrokerState, in which 3 means running.
   int64_t cluster_brokers = 0;
@@ -152,6 +161,7 @@ struct ServerSample {
   int64_t scrub_passes = 0;
   // The path of each log directory, and whether it is offline.
   std::vector<std::pair<std::string, bool>> log_directories;
+  std::vector<DiskSample> disks;  // Covers the online log directories and the metadata directory.
 };
 
 // A scrape calls the functions one at a time, in the order of their declaration, on the executor that serves

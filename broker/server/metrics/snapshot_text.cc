@@ -77,6 +77,34 @@ void WriteLedPartitions(const std::vector<Row>& rows, Exposition& out) {
   }
 }
 
+void WriteRetention(const std::vector<Row>& rows, Exposition& out) {
+  for (const auto& [name, field] :
+       {std::pair{"dohle_partition_retention_headroom_records", &PartitionSample::headroom_records},
+        {"dohle_partition_retention_headroom_seconds", &PartitionSample::headroom_seconds},
+        {"dohle_partition_retention_limit_records", &PartitionSample::retention_records}}) {
+    BeginFamily(out, name);
+    for (const Row& row : rows) {
+      if (const std::optional<double>& value = row.sample->*field)
+        out.Sample({{"topic", *row.sample->topic}, {"partition", row.partition}}, *value);
+    }
+  }
+  BeginFamily(out, "dohle_topic_retention_seconds");
+  std::string_view previous;
+  for (const Row& row : rows) {
+    const PartitionSample& p = *row.sample;
+    if (!p.retention_seconds || *p.topic == previous) continue;
+    out.Sample({{"topic", *p.topic}}, *p.retention_seconds);
+    previous = *p.topic;
+  }
+}
+
+void WriteDisks(const std::vector<DiskSample>& disks, Exposition& out) {
+  BeginFamily(out, "dohle_log_dir_available_bytes");
+  for (const DiskSample& disk : disks) out.Sample({{"logDirectory", disk.path}}, disk.available_bytes);
+  BeginFamily(out, "dohle_log_dir_capacity_bytes");
+  for (const DiskSample& disk : disks) out.Sample({{"logDirectory", disk.path}}, disk.capacity_bytes);
+}
+
 void WriteReplicaCounts(const std::vector<PartitionSample>& partitions, Exposition& out) {
   int64_t leaders = 0, under_replicated = 0, under_min = 0, at_min = 0, reassigning = 0, offline = 0;
   int64_t producers = 0;
@@ -277,6 +305,7 @@ void WriteSnapshot(MetricsSnapshot& snapshot, metrics::Exposition& out) {
     rows.push_back({&sample, std::to_string(sample.partition.value())});
   }
   WriteServer(snapshot.server, out);
+  WriteDisks(snapshot.server.disks, out);
   WriteRaft(snapshot.raft, out);
   if (snapshot.controller) WriteController(*snapshot.controller, out);
   WriteReplicaCounts(snapshot.partitions, out);
@@ -285,6 +314,7 @@ void WriteSnapshot(MetricsSnapshot& snapshot, metrics::Exposition& out) {
   WriteLag(snapshot.groups, out);
   WriteLogs(rows, out);
   WriteLedPartitions(rows, out);
+  WriteRetention(rows, out);
 }
 
 }  // namespace dohle::server

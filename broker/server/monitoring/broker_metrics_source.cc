@@ -84,6 +84,31 @@ ControllerSample CountCluster(const metadata::MetadataImage& image) {
   return sample;
 }
 
+void CopyRetention(const storage::RetentionHeadroom& headroom, int64_t now_ms, PartitionSample* sample) {
+  sample->retention_seconds = headroom.limit_seconds;
+  sample->retention_records = headroom.limit_records;
+  sample->headroom_records = headroom.records;
+  if (headroom.expiry_time_seconds)
+    sample->headroom_seconds =
+        std::max(*headroom.expiry_time_seconds - static_cast<double>(now_ms) / 1000, 0.0);
+}
+
+// Blocks. A directory whose space cannot be determined is left out.
+std::vector<DiskSample> MeasureDisks(env::FileSystem& file_system, const replica::LogsHealth& logs,
+                                     const std::string& metadata_directory) {
+  std::vector<std::string> paths = logs.directories;
+  if (std::ranges::count(paths, metadata_directory) == 0) paths.push_back(metadata_directory);
+  std::vector<DiskSample> disks;
+  for (const std::string& path : paths) {
+    if (std::ranges::count(logs.offline_directories, path) > 0) continue;
+    const StatusOr<env::SpaceInfo> space = file_system.Space(path);
+    if (!space.ok()) continue;
+    disks.push_back(
+        {path, static_cast<int64_t>(space->total_bytes), static_cast<int64_t>(space->free_bytes)});
+  }
+  return disks;
+}
+
 }  // namespace
 
 BrokerMetricsSource::BrokerMetricsSource(env::Env& env, Components components)
@@ -142,6 +167,7 @@ env::Task<std::vector<PartitionSample>> BrokerMetricsSource::CollectPartitions(s
     sample.is_leader = summary.leader;
     sample.offline = summary.offline;
     sample.producer_ids = static_cast<int32_t>(summary.producer_ids);
+    CopyRetention(summary.retention, env_.clock.WallTimeMs(), &sample);
     sample.min_insync_replicas = min_insync_replicas;
     sample.partitions_of_topic = topic == nullptr ? 0 : topic->partition_count();
     const auto* registration = topic == nullptr ? nullptr : topic->Partition(sample.partition);
@@ -303,6 +329,8 @@ env::Task<ServerSample> BrokerMetricsSource::CollectServer() {
   for (const std::string& path : logs.directories) {
     sample.log_directories.emplace_back(path, std::ranges::count(logs.offline_directories, path) > 0);
   }
+  auto measure = [&] { return MeasureDisks(env_.file_system, logs, config_.metadata_log.dir); };
+  sample.disks = co_await env::RunBlocking<std::vector<DiskSample>>(env_.blocking_pool, measure);
   sample.storage_errors = static_cast<int64_t>(logs.storage_errors);
   sample.damaged_replicas = static_cast<int64_t>(logs.damaged_replicas);
   sample.damage_found = static_cast<int64_t>(logs.damage_found);
