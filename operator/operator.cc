@@ -10,6 +10,7 @@
 #include "lib/http/http_server.h"
 #include "operator/k8s/event_recorder.h"
 #include "operator/metering/measurements.h"
+#include "operator/metering/work_metrics.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/cluster/cluster_controller.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
@@ -258,6 +259,24 @@ struct Operator::Parts {
                        {{"namespace", name.ns}, {"dohle_cluster", cluster}, {"topic", name.name}}, &sink);
     }
     measurements.Collect(sink);
+    if (IsLeader()) CollectWork(sink);
+  }
+
+  void CollectWork(runtime::MetricSink& sink) {
+    std::vector<ClusterWork> work;
+    for (const auto& [name, status] : clusters.reconciler().statuses()) {
+      const auto cluster = clusters.clusters().Get(name);
+      if (cluster == nullptr) continue;
+      work.push_back({ToString(name), status.phase, cluster->spec.balance.tolerance_percent / 100.0,
+                      clusters.reconciler().ProgressOf(name)});
+      const reconcile::LiveObjects live = clusters.LiveOf(name);
+      for (const auto& [claim, object] : reconcile::ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
+        const int32_t id = reconcile::NodeOf(object->meta);
+        if (id >= 0) work.back().claims.push_back({std::to_string(id), claim.name});
+      }
+    }
+    CollectClusterWork(work, env.clock.Now().nanoseconds() / 1'000'000, sink);
+    CollectAutoscalers(broker_scaler.Reports(), partition_scaler.Reports(), sink);
   }
 
   env::Env& env;

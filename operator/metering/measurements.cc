@@ -5,6 +5,7 @@
 
 #include "lib/kafka/lag/lag_series.h"
 #include "operator/metering/cluster_meter.h"
+#include "operator/metering/metric_labels.h"
 #include "operator/reconcile/common/resync_interval.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 
@@ -16,20 +17,6 @@ using kafka::lag::LagSeries;
 constexpr absl::Duration kActivityCheckInterval = absl::Milliseconds(250);
 // A rate needs two measurements, so the second measurement of a cluster follows soon after the first.
 constexpr absl::Duration kSecondMeasurementDelay = absl::Seconds(1);
-
-// Returns the labels that identify a cluster. Service discovery puts the same labels on the brokers' series.
-runtime::MetricLabels ClusterLabels(std::string_view key) {
-  const size_t slash = key.find('/');
-  std::string_view cluster = key.substr(slash + 1);
-  if (cluster.starts_with('=')) cluster.remove_prefix(1);
-  return {{"namespace", key.substr(0, slash)}, {"dohle_cluster", cluster}};
-}
-
-runtime::MetricLabels TopicLabels(std::string_view key, std::string_view topic) {
-  runtime::MetricLabels labels = ClusterLabels(key);
-  labels.emplace_back("topic", topic);
-  return labels;
-}
 
 // Writes the start or the end offset of each partition.
 void SampleOffsets(std::string_view key, const kafka::lag::LagSnapshot& snapshot,

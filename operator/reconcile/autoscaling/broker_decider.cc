@@ -41,11 +41,6 @@ struct Target {
 
 std::string ShareText(double share) { return fmt::format("{:.0f} %", 100 * share); }
 
-std::optional<double> DiskShare(const BrokerReading& reading) {
-  if (!reading.disk_used_bytes || reading.disk_bytes.value_or(0) <= 0) return std::nullopt;
-  return *reading.disk_used_bytes / *reading.disk_bytes;
-}
-
 const Target kBytes = {reason::kBytes, [](const BrokerReading& reading) { return reading.bytes_per_second; },
                        "traffic", [](double rate) { return BytesText(rate) + "/s"; }};
 const Target kCpu = {reason::kCpu, [](const BrokerReading& reading) { return reading.cpu_share; },
@@ -219,6 +214,11 @@ BrokerDecision DecideSize(const BrokerLimits& limits, const BrokerObservation& o
 }
 
 }  // namespace
+
+std::optional<double> DiskShare(const BrokerReading& reading) {
+  if (!reading.disk_used_bytes || reading.disk_bytes.value_or(0) <= 0) return std::nullopt;
+  return *reading.disk_used_bytes / *reading.disk_bytes;
+}
 
 BrokerLimits LimitsOf(const api::ClusterAutoscaling& autoscaling) {
   BrokerLimits limits;

@@ -44,6 +44,8 @@ struct BrokerReading {
   std::optional<double> cpu_share;         // The fraction of its CPUs that it used since then.
   std::optional<double> disk_used_bytes, disk_bytes;
 };
+// Returns the fraction of the broker's disks that is used, or nullopt if it is unknown.
+std::optional<double> DiskShare(const BrokerReading& reading);
 
 struct BrokerObservation {
   int64_t time_ms = 0;  // The current time on any monotonic clock.

@@ -77,6 +77,8 @@ class ClusterReconciler {
   std::map<k8s::ObjectName, int64_t> DueSteps() const;
   // Returns the latest status of each existing Cluster, for metrics.
   const std::map<k8s::ObjectName, api::ClusterStatus>& statuses() const { return reporter_.statuses(); }
+  // Returns the progress of the work on a Cluster, for metrics.
+  WorkProgress ProgressOf(const k8s::ObjectName& cluster) const { return reporter_.ProgressOf(cluster); }
 
  private:
   using Ref = std::shared_ptr<const ClusterResource>;

@@ -94,12 +94,22 @@ env::Task<void> BrokerScaler::Run(env::StopSignal* stop) {
         ClusterOf(*cluster).busy = true;
         // Each cluster has its own task, so that an unresponsive one does not delay the others.
         env::Spawn(dependencies_.executor, Evaluate(cluster));
+      } else if (known != clusters_.end()) {
+        known->second.report = ScalerReport();
       }
       if (stop->stopped()) co_return;
     }
     const bool stopped = co_await stop->SleepFor(kBrokerEvaluationInterval);
     if (stopped) break;
   }
+}
+
+ScalerReports BrokerScaler::Reports() const {
+  ScalerReports reports;
+  for (const auto& [name, cluster] : clusters_) {
+    if (!cluster.report.reason.empty()) reports[{ToString(name), ""}] = cluster.report;
+  }
+  return reports;
 }
 
 BrokerScaler::Cluster& BrokerScaler::ClusterOf(const ClusterResource& resource) {
@@ -124,6 +134,7 @@ env::Task<void> BrokerScaler::Evaluate(Ref resource) {
   if (dependencies_.is_leader() && NowMs() >= cluster.retry_ms) {
     const BrokerLimits limits = LimitsOf(*resource->spec.autoscaling);
     BrokerDecision decision = DecideBrokers(limits, observed, cluster.state);
+    cluster.report = BrokerReport(limits, observed, decision);
     co_await ApplyDecision(resource, &cluster, std::move(decision));
   }
   cluster.busy = false;

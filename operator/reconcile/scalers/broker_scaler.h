@@ -23,6 +23,7 @@
 #include "operator/k8s/client.h"
 #include "operator/reconcile/autoscaling/broker_decider.h"
 #include "operator/reconcile/autoscaling/broker_page.h"
+#include "operator/reconcile/autoscaling/scaler_report.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/reconcile/state/cluster_resource.h"
@@ -62,11 +63,15 @@ class BrokerScaler {
   // wait for them. The caller must therefore stop the executor before it destroys this object.
   env::Task<void> Run(env::StopSignal* stop);
 
+  // Returns the latest evaluation of each Cluster that is being autoscaled, for metrics.
+  ScalerReports Reports() const;
+
  private:
   using Ref = std::shared_ptr<const ClusterResource>;
   struct Cluster {
     std::string uid;
     BrokerScalingState state;
+    ScalerReport report;
     BrokerRateMeter rates;
     std::vector<BrokerReading> disks;
     int32_t max_replication_factor = 1;

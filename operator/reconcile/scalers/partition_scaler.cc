@@ -134,6 +134,8 @@ env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input
       observed.groups = std::move(found->second);
     }
     changed = Decide(known, *names.at(topic.name), observed) || changed;
+    known.report = PartitionReport(LimitsOf(*names.at(topic.name)), observed, known.state,
+                                   known.scaling.decision, known.report);
   }
   const double pause_ms = 1000 * cluster.page_bytes / kPageBytesPerSecond;
   cluster.next_ms = NowMs() + static_cast<int64_t>(pause_ms);
@@ -262,6 +264,16 @@ bool PartitionScaler::Decide(Topic& topic, const api::TopicAutoscaling& autoscal
     topic.scaling.partitions = 0;
   }
   return now.grow || now.reason != before.reason || now.wanted != before.wanted;
+}
+
+ScalerReports PartitionScaler::Reports() const {
+  ScalerReports reports;
+  for (const auto& [key, cluster] : clusters_) {
+    for (const auto& [name, topic] : cluster.topics) {
+      if (!topic.report.reason.empty()) reports[{key, name}] = topic.report;
+    }
+  }
+  return reports;
 }
 
 std::optional<TopicScaling> PartitionScaler::Of(const std::string& key, const std::string& topic) const {

@@ -19,6 +19,7 @@
 #include "lib/env/env.h"
 #include "lib/env/stop_signal.h"
 #include "lib/kafka/lag/lag_snapshot.h"
+#include "operator/reconcile/autoscaling/scaler_report.h"
 #include "operator/reconcile/topic/broker_bytes.h"
 #include "operator/reconcile/topic/topic_controller.h"
 #include "operator/reconcile/topic/topic_scaling.h"
@@ -52,11 +53,14 @@ class PartitionScaler {
 
   // Returns the latest decision for a topic, or nullopt if it has no autoscaling or was not evaluated yet.
   std::optional<TopicScaling> Of(const std::string& key, const std::string& topic) const;
+  // Returns the latest evaluation of each topic that is being autoscaled, for metrics.
+  ScalerReports Reports() const;
 
  private:
   struct Topic {
     PartitionScalingState state;
     TopicScaling scaling;
+    ScalerReport report;
     int64_t requested_ms = 0;  // The time when scaling.partitions was last set.
     // Whether the topic has ever had a record. It is unset while a leader does not respond, and stays true
     // once set.

@@ -31,6 +31,9 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   } else {
     history.estimator.Reset();
   }
+  history.work.Observe({now_ms, CountDue(observed->steps), observed->operation,
+                        observed->observe_status.ok() ? std::optional(observed->moves) : std::nullopt,
+                        observed->throttle_bytes_per_second});
 
   std::optional<env::MonotonicTime>& since = history.transient_problem_since;
   if (!HasTransientProblem(*observed, clock_.WallTimeMs())) {
@@ -62,6 +65,11 @@ void StatusReporter::StepDone(const ClusterResource& cluster, const PlannedStep&
   if (!histories_[cluster.meta.name].event_filter.IsWorthAnEvent(step)) return;
   events_.Normal(k8s::kClusters, cluster.meta, description.action, description.action,
                  fmt::format("{}: {}", description.object, description.reason));
+}
+
+WorkProgress StatusReporter::ProgressOf(const k8s::ObjectName& cluster) const {
+  const auto found = histories_.find(cluster);
+  return found == histories_.end() ? WorkProgress() : found->second.work.progress();
 }
 
 void StatusReporter::Forget(const k8s::ObjectName& cluster) {

@@ -9,6 +9,7 @@
 #include "operator/reconcile/status/cluster_events.h"
 #include "operator/reconcile/status/cluster_status.h"
 #include "operator/reconcile/status/operation.h"
+#include "operator/reconcile/status/work_tracker.h"
 
 namespace dohle::reconcile {
 
@@ -34,11 +35,14 @@ class StatusReporter {
 
   // Returns the status that was reported last for each Cluster.
   const std::map<k8s::ObjectName, api::ClusterStatus>& statuses() const { return statuses_; }
+  // Returns the progress of the work on a Cluster, which is idle if nothing has been reported for it.
+  WorkProgress ProgressOf(const k8s::ObjectName& cluster) const;
 
  private:
   struct History {
     std::string uid;  // Distinguishes a Cluster from an earlier one with the same name.
     OperationEstimator estimator;
+    WorkTracker work;
     ClusterEventFilter event_filter;
     std::optional<env::MonotonicTime> transient_problem_since;
   };

@@ -1,0 +1,62 @@
+#include "operator/reconcile/autoscaling/scaler_report.h"
+
+#include <algorithm>
+
+namespace dohle::reconcile::autoscaling {
+namespace {
+
+constexpr std::string_view kBytesInput = "bytes_per_second", kLagInput = "lag_seconds";
+// The throughput of a topic is measured every second, which is too noisy for a graph.
+constexpr int64_t kReportedRateWindowMs = 15'000;
+
+std::optional<double> LargestLagSeconds(const PartitionObservation& observed, const ScalerReport& previous) {
+  if (!observed.groups) {
+    const auto kept = std::ranges::find(previous.inputs, kLagInput, &ScalerReport::Input::metric);
+    return kept == previous.inputs.end() ? std::nullopt : kept->value;
+  }
+  double largest = 0;
+  for (const GroupLag& group : *observed.groups) {
+    for (const GroupLag::Partition& partition : group.partitions)
+      largest = std::max(largest, partition.seconds);
+  }
+  return largest;
+}
+
+}  // namespace
+
+ScalerReport BrokerReport(const BrokerLimits& limits, const BrokerObservation& observed,
+                          const BrokerDecision& decision) {
+  ScalerReport report{{}, limits.min_brokers, limits.max_brokers, decision.wanted, decision.reason};
+  const auto add = [&](std::string_view metric, double target, auto read) {
+    if (target <= 0) return;
+    double sum = 0;
+    int count = 0;
+    for (const BrokerReading& reading : observed.readings) {
+      const std::optional<double> value = read(reading);
+      sum += value.value_or(0);
+      count += value.has_value();
+    }
+    report.inputs.push_back({metric, target, count == 0 ? std::nullopt : std::optional(sum / count)});
+  };
+  add(kBytesInput, limits.bytes_per_second, [](const BrokerReading& r) { return r.bytes_per_second; });
+  add("cpu_ratio", limits.cpu_share, [](const BrokerReading& r) { return r.cpu_share; });
+  add("disk_ratio", limits.disk_share, DiskShare);
+  return report;
+}
+
+ScalerReport PartitionReport(const PartitionLimits& limits, const PartitionObservation& observed,
+                             const PartitionScalingState& state, const PartitionDecision& decision,
+                             const ScalerReport& previous) {
+  ScalerReport report{{}, 0, limits.max_partitions, decision.wanted, decision.reason};
+  if (limits.bytes_per_second > 0) {
+    std::optional<double> rate = state.bytes.Mean(observed.time_ms - kReportedRateWindowMs, observed.time_ms);
+    if (!rate) rate = observed.bytes_in_per_second;
+    if (rate) *rate /= std::max(observed.partitions, 1);
+    report.inputs.push_back({kBytesInput, limits.bytes_per_second, rate});
+  }
+  if (limits.lag_seconds > 0)
+    report.inputs.push_back({kLagInput, limits.lag_seconds, LargestLagSeconds(observed, previous)});
+  return report;
+}
+
+}  // namespace dohle::reconcile::autoscaling
