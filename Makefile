@@ -3,7 +3,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := build
 # The targets share one build directory, and the suites must not compete for the processor.
 .NOTPARALLEL:
-.PHONY: run run-broker programs build configure image package push manifests clean help
+.PHONY: run demo run-broker programs build configure image package push manifests clean help
 .PHONY: test test-all unit unit-all conformance robustness local interop chaos soak e2e install-tests sanitizers fuzz sim bench
 .PHONY: format format-check tidy
 .PHONY: docs
@@ -28,6 +28,9 @@ run: deps-build  ## Builds and starts the cluster that ./dohle-local describes, 
 	@$(NINJA) -C build dohle-operator dohle-broker
 	@[[ -e dohle-local ]] || { mkdir dohle-local && cp manifests/samples/quickstart.yaml dohle-local/; }
 	@exec build/bin/dohle-operator --local dohle-local $(ARGS)
+
+demo: deps-demo programs  ## Starts three brokers, a sample load, Prometheus and, if installed, Grafana (ARGS=--help)
+	@PYTHONDONTWRITEBYTECODE=1 exec python3 -m demo $(ARGS)
 
 run-broker: deps-build  ## Builds and starts one broker on localhost:9092 with data in ./dohle-data (ARGS=server.properties)
 	@$(CONFIGURE_PROGRAMS)

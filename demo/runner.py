@@ -1,0 +1,110 @@
+"""Assembles the cluster, the monitoring and the load."""
+
+import contextlib
+import math
+import pathlib
+import time
+
+from . import story
+from .cluster import LocalCluster
+from .monitoring import Grafana, Prometheus, find_grafana
+from .processes import choose_port, find_program
+
+PROGRAMS = pathlib.Path(__file__).resolve().parents[1] / "build/bin"
+
+
+class Demo:
+    """Runs the demo in the empty directory `directory` while the context is entered. It is not thread-safe.
+
+    A port of 0 means any free port. Grafana starts only if it is installed and `grafana_port` is not None. `report`
+    receives a sentence for each step of the story and each event of the operator. All methods can raise DemoError.
+
+    Entering the context sets `bootstrap`, `prometheus_url`, `grafana_url` (None without Grafana) and
+    `prometheus_data`, which is Prometheus's database. Leaving it stops all processes and keeps the files.
+    """
+
+    def __init__(self, directory, programs=PROGRAMS, kafka_port=0, prometheus_port=0, grafana_port=None, report=lambda _: None):
+        self.directory = pathlib.Path(directory).resolve()
+        self._programs = pathlib.Path(programs).resolve()
+        self._ports = kafka_port, prometheus_port, grafana_port
+        self._report = report
+        self._servers, self._seen_events = [], set()
+        self._started = None
+        self.bootstrap = self.prometheus_url = self.prometheus_data = self.grafana_url = None
+
+    def __enter__(self):
+        with contextlib.ExitStack() as cleanup:
+            self._start(cleanup)
+            self._cleanup = cleanup.pop_all()
+        return self
+
+    def __exit__(self, *_):
+        self._cleanup.close()
+
+    def run(self, seconds=math.inf):
+        """Plays the story for `seconds`. Another call continues it. The load goes on after the last step."""
+        self._started = self._started or time.monotonic()
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            steps = self._story.steps
+            if steps and time.monotonic() - self._started >= steps[0][0]:
+                _, description, action = steps.pop(0)
+                self._say(description)
+                action()
+            for process in [*self._servers, *(client.process for client in self._story.clients.values())]:
+                process.check()
+            self._observe()
+            time.sleep(1)
+
+    def query(self, expression):
+        """Returns the instant vector of a PromQL expression as a list of (labels, value)."""
+        return self._prometheus.query(expression)
+
+    def _start(self, cleanup):
+        def own(server):
+            cleanup.callback(server.process.stop)
+            self._servers.append(server.process)
+            return server
+
+        # Everything that the user may have to correct is checked before the first process starts.
+        kafka_port, prometheus_port, grafana_port = self._ports
+        grafana = grafana_port is not None and find_grafana()
+        kafka_port = choose_port(kafka_port, "the brokers", "--kafka-port")
+        prometheus_port = choose_port(prometheus_port, "Prometheus", "--prometheus-port")
+        grafana_port = grafana and choose_port(grafana_port, "Grafana", "--grafana-port")
+        for name in ("kcat", "prometheus"):
+            find_program(name)
+        logs = self.directory / "logs"
+        logs.mkdir(parents=True, exist_ok=True)
+
+        resources = story.resources(kafka_port)
+        self.cluster = own(LocalCluster(self.directory / "manifests", self._programs, resources, logs))
+        address = self.cluster.process.wait_until(self.cluster.address, "the operator")
+        self._prometheus = own(Prometheus(self.directory / "prometheus", prometheus_port, address, logs))
+        self.bootstrap = f"localhost:{kafka_port}"
+        self.prometheus_url, self.prometheus_data = self._prometheus.url, self._prometheus.data
+        if grafana:
+            started = own(Grafana(self.directory / "grafana", grafana_port, self.prometheus_url, grafana, logs))
+            started.wait_until_ready()
+            self.grafana_url = started.url
+        self.cluster.wait_until_ready(len(resources))
+        self._prometheus.discover(self.cluster.objects("Pod"))
+        self._prometheus.wait_until_ready()
+        self._seen_events = {event["metadata"]["name"] for event in self.cluster.objects("Event")}
+        self._story = story.Story(self.cluster, kafka_port, logs)
+        cleanup.callback(self._story.stop)
+
+    def _observe(self):
+        """Passes new Pods to Prometheus, and reports new events of the Cluster and its Topics."""
+        objects = self.cluster.objects("Pod", "Event")
+        if objects:
+            self._prometheus.discover([pod for pod in objects if pod["kind"] == "Pod"])
+        for event in objects:
+            name = event["metadata"]["name"]
+            if event["kind"] == "Event" and event["regarding"]["kind"] in ("Cluster", "Topic") and name not in self._seen_events:
+                self._seen_events.add(name)
+                self._say(f"  {event['regarding']['kind']} {event['regarding']['name']}, {event['reason']}: {event['note']}")
+
+    def _say(self, text):
+        minutes, seconds = divmod(int(time.monotonic() - self._started), 60)
+        self._report(f"{minutes:2}:{seconds:02}  {text}")

@@ -1,0 +1,75 @@
+"""Defines the resources of the demo, and the changes of the load that make the operator act."""
+
+from .clients import Client, partitions_led_by
+
+# These rates are in records of 1 KiB per second. Producers and consumers together cause about 530 KiB/s at first, and
+# 1,010 KiB/s after the orders have risen. At 270 KiB/s for each broker, that needs a fourth broker.
+QUIET_ORDERS, BUSY_ORDERS, CLICKS, AUDIT = 60, 300, 200, 10
+BROKER_TARGET, PARTITION_TARGET = "270Ki", "64Ki"
+
+
+def _resource(kind, name, spec):
+    return {"apiVersion": "dohle.dev/v1alpha1", "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+def _topic(name, partitions, retention_minutes, **spec):
+    config = {"retention.ms": str(retention_minutes * 60_000), "segment.ms": "60000"}
+    return _resource("Topic", name, {"cluster": "demo", "partitions": partitions, "config": config, **spec})
+
+
+def resources(port):
+    """Returns the Cluster, followed by its Topics. The short retention keeps the data below 1 GB."""
+    cluster = _resource("Cluster", "demo", {
+        "listeners": [{"name": "internal", "port": port, "type": "internal"}],
+        "config": {"log.retention.check.interval.ms": "10000"},
+        # The spec omits `brokers`, so the cluster starts with minBrokers and the autoscaler owns the number.
+        "autoscaling": {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": BROKER_TARGET},
+        # The throttle makes the copies slow enough to watch.
+        "balance": {"throttle": "1Mi"}})
+    growth = {"maxPartitions": 8, "targetBytesPerSecondPerPartition": PARTITION_TARGET, "targetLagSeconds": 60, "keyOrder": "Relaxed"}
+    return [cluster, _topic("orders", 3, 5, autoscaling=growth), _topic("clicks", 6, 5), _topic("audit", 3, 10)]
+
+
+class Story:
+    """Controls the clients. `steps` lists (seconds since the start, description, action) in chronological order."""
+
+    def __init__(self, cluster, port, logs):
+        self._cluster, self._port, self._logs = cluster, port, logs
+        self._bootstrap = f"localhost:{port}"
+        self.clients = {}
+        self.steps = [
+            (0, "The load starts. One broker receives all clicks, so the operator will move leaders.", self._start),
+            (30, "Orders rise fivefold. The operator will add partitions, add a fourth broker and move replicas to it.", self._raise_orders),
+            (45, "The group archiver stops for good. Watch its time until retention deletes unread records.", lambda: self._stop("archiver")),
+            (150, "The group analytics stops, and its lag grows.", lambda: self._stop("analytics")),
+            (220, "The group analytics returns. Watch its time to catch up.", self._start_analytics),
+            (300, "A rolling restart begins. The clients keep working.", self._restart),
+        ]
+
+    def stop(self):
+        for name in list(self.clients):
+            self._stop(name)
+
+    def _start(self):
+        self.clients["orders"] = Client.producer(self._bootstrap, "orders", QUIET_ORDERS, self._logs)
+        self.clients["audit"] = Client.producer(self._bootstrap, "audit", AUDIT, self._logs)
+        hot = partitions_led_by(self._bootstrap, "clicks", 0) or [0]
+        for partition in hot:
+            self.clients[f"clicks-{partition}"] = Client.producer(self._bootstrap, "clicks", CLICKS / len(hot), self._logs, partition)
+        self.clients["billing"] = Client.consumer(self._bootstrap, "billing", "orders", 3 * BUSY_ORDERS, self._logs)
+        self.clients["archiver"] = Client.consumer(self._bootstrap, "archiver", "audit", 10 * AUDIT, self._logs)
+        self._start_analytics()
+
+    def _start_analytics(self):
+        self.clients["analytics"] = Client.consumer(self._bootstrap, "analytics", "clicks", 1.7 * CLICKS, self._logs)
+
+    def _raise_orders(self):
+        self.clients["orders"].rate = BUSY_ORDERS
+
+    def _stop(self, name):
+        self.clients.pop(name).stop()
+
+    def _restart(self):
+        changed = resources(self._port)
+        changed[0]["metadata"]["annotations"] = {"dohle.dev/roll": "demo"}
+        self._cluster.apply(changed)
