@@ -21,6 +21,7 @@ nav:
   - Home: index.md
   - Get started:
       - getting-started.md
+      - how-to/demo.md
       - getting-started-kubernetes.md
       - installation.md
       - repository/examples/README.md
@@ -62,6 +63,8 @@ nav:
       - runbooks/DohleBrokersMissing.md
       - runbooks/DohleClusterNotReady.md
       - runbooks/DohleConsumerLag.md
+      - runbooks/DohleDamagedReplicas.md
+      - runbooks/DohleInvalidSettings.md
       - runbooks/DohleLogDirOffline.md
       - runbooks/DohleNoActiveController.md
       - runbooks/DohleOfflinePartitions.md
@@ -73,6 +76,7 @@ nav:
       - runbooks/DohleTopicNotReady.md
       - runbooks/DohleTopicsAtRisk.md
       - runbooks/DohleUnderReplicatedPartitions.md
+      - runbooks/DohleUnreadRecordsExpireSoon.md
       - runbooks/DohleVolumeFilling.md
       - runbooks/DohleVolumeFullSoon.md
   - Reference:

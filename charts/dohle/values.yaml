@@ -65,8 +65,9 @@ monitoring:
   serviceMonitor: {enabled: auto, labels: {}, interval: 30s}
   # Scrapes the brokers of all Clusters.
   podMonitor: {enabled: auto, labels: {}, interval: 30s}
-  # Installs the alerts and the recording rules.
-  rules: {enabled: auto, labels: {}}
+  # Installs the alerts and the recording rules. If runbookUrl is set, each alert gets it as the annotation
+  # runbook_url, with {alert} replaced by the name of the alert.
+  rules: {enabled: auto, labels: {}, runbookUrl: ""}
   # Installs the dashboards as ConfigMaps, which Grafana's sidecar finds by this label.
   dashboards:
     enabled: auto

@@ -20,12 +20,15 @@ groups:
           description: The Cluster specifies more brokers. Its conditions and status.plan show what the operator is waiting for.
           runbook: docs/runbooks/DohleBrokersMissing.md
       - alert: DohleNoActiveController
-        expr: sum by (namespace, dohle_cluster) (kafka_controller_kafkacontroller_activecontrollercount) != 1
+        # The count is 0 for a cluster that has scrape targets or should have brokers, if no controller responds.
+        expr: >-
+          (sum by (namespace, dohle_cluster) (kafka_controller_kafkacontroller_activecontrollercount)
+          or 0 * max by (namespace, dohle_cluster) (up{dohle_cluster!=""} or dohle_cluster_brokers > 0)) != 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} active controllers instead of one.
-          description: Without an active controller, the cluster cannot elect leaders or create topics. Check that a majority of the voters is running.
+          description: Without an active controller, the cluster cannot elect leaders or create topics. Check that a majority of the voters is running, and that Prometheus scrapes them.
           runbook: docs/runbooks/DohleNoActiveController.md
       - alert: DohleOfflinePartitions
         expr: max by (namespace, dohle_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
@@ -65,30 +68,49 @@ groups:
           summary: The storage of broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is failing requests.
           description: The disk is full, read-only or faulty, or stored records are corrupt. The broker's log names the cause.
           runbook: docs/runbooks/DohleStorageRefuses.md
-      # The next two alerts use the kubelet's metrics and take the cluster from the name of the claim, which is
-      # VOLUME-CLUSTER-BROKER or data-CLUSTER-controller-ID. They miss volumes whose name contains a dash.
-      - alert: DohleVolumeFilling
-        expr: >-
-          (label_replace(kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes,
-          "dohle_cluster", "$1", "persistentvolumeclaim", "[^-]+-(.+?)-(?:controller-1[0-9]{3}|[0-9]{1,3})") < 0.15)
-          and on (namespace, dohle_cluster) max by (namespace, dohle_cluster) (dohle_cluster_brokers)
+      - alert: DohleDamagedReplicas
+        expr: max by (namespace, dohle_cluster, dohle_broker) (dohle_log_damaged_replicas) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: Broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} damaged replicas that it has not repaired.
+          description: Consumers cannot read the damaged records from this broker. Its log names the partitions and what prevents the repair.
+          runbook: docs/runbooks/DohleDamagedReplicas.md
+      - alert: DohleInvalidSettings
+        expr: max by (namespace, dohle_cluster) (dohle_config_invalid_settings) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Volume {{ $labels.persistentvolumeclaim }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is almost full.
-          description: Only {{ $value | humanizePercentage }} of the volume is free. Enlarge it in spec.storage, or shorten the retention of topics.
+          summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} stored settings that its nodes cannot use.
+          description: If a setting concerns retention, the affected topics keep all records. The brokers' logs name the settings.
+          runbook: docs/runbooks/DohleInvalidSettings.md
+      # The next three alerts use the recording rules in estimates.yaml.
+      - alert: DohleVolumeFilling
+        expr: dohle_volume:used:ratio > 0.85
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Volume {{ $labels.volume }} of broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is almost full.
+          description: "{{ $value | humanizePercentage }} of the volume is used. Enlarge it in spec.storage, or shorten the retention of topics."
           runbook: docs/runbooks/DohleVolumeFilling.md
       - alert: DohleVolumeFullSoon
-        expr: >-
-          (label_replace(predict_linear(kubelet_volume_stats_available_bytes[1h], 4 * 3600),
-          "dohle_cluster", "$1", "persistentvolumeclaim", "[^-]+-(.+?)-(?:controller-1[0-9]{3}|[0-9]{1,3})") < 0)
-          and on (namespace, dohle_cluster) max by (namespace, dohle_cluster) (dohle_cluster_brokers)
+        expr: dohle_volume:time_to_full:seconds < 4 * 3600
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: Volume {{ $labels.persistentvolumeclaim }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} will be full within 4 hours.
+          summary: Volume {{ $labels.volume }} of broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} will be full in {{ $value | humanizeDuration }}.
           description: The prediction is based on the last hour. Enlarge the volume in spec.storage, or shorten the retention of topics.
           runbook: docs/runbooks/DohleVolumeFullSoon.md
+      - alert: DohleUnreadRecordsExpireSoon
+        # The estimate can be missing for one scrape while a leader or a coordinator moves, which must not restart
+        # the five minutes.
+        expr: min_over_time(dohle_consumergroup:time_to_loss:seconds[2m]) < 4 * 3600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Consumer group {{ $labels.consumergroup }} can lose unread records of topic {{ $labels.topic }} in {{ $value | humanizeDuration }}.
+          description: Retention in cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} will delete records before the group reads them. Raise the topic's retention, and then repair the consumers.
+          runbook: docs/runbooks/DohleUnreadRecordsExpireSoon.md
       - alert: DohleConsumerLag
         expr: max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 300
         for: 5m
@@ -156,10 +178,9 @@ groups:
           description: Run `kubectl describe topics.dohle.dev -n {{ $labels.namespace }} {{ $labels.topic }}` to see the reason.
           runbook: docs/runbooks/DohleTopicNotReady.md
       - alert: DohlePlanStuck
-        expr: min_over_time(dohle_cluster_plan_steps[15m]) > 0
-        for: 15m
+        expr: max by (namespace, dohle_cluster) (dohle_cluster_plan_stalled_seconds) > 30 * 60
         labels: {severity: warning}
         annotations:
-          summary: The operator has had unfinished steps for cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} for 30 minutes.
-          description: The Cluster's status.plan lists the steps and what blocks them. A long move of replicas also causes this alert.
+          summary: The operator has made no progress with cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} for {{ $value | humanizeDuration }}.
+          description: The Cluster's status.plan lists the steps and what blocks them.
           runbook: docs/runbooks/DohlePlanStuck.md

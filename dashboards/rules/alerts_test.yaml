@@ -1,5 +1,6 @@
 # `promtool test rules`: each alert once where it must fire, and a cluster in good health where none may.
-rule_files: [alerts.yaml]
+rule_files: [recording.yaml, estimates.yaml, alerts.yaml]
+group_eval_order: [dohle-recording, dohle-consumer-estimates, dohle-volume-estimates, dohle-brokers, dohle-operator]
 evaluation_interval: 1m
 tests:
   - name: DohleBrokerDown
@@ -30,6 +31,18 @@ tests:
       - expr: ALERTS{alertname="DohleNoActiveController", alertstate="firing"}
         eval_time: 5m
         exp_samples: [{labels: 'ALERTS{alertname="DohleNoActiveController", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c"}', value: 1}]
+  - name: DohleNoActiveController when no node is scraped
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="n", dohle_cluster="c", dohle_broker="0"}', values: "0x9"}
+      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="undiscovered"}', values: "3x9"}
+      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="asleep"}', values: "0x9"}
+    promql_expr_test:
+      - expr: ALERTS{alertname="DohleNoActiveController", alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleNoActiveController", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c"}', value: 1}
+          - {labels: 'ALERTS{alertname="DohleNoActiveController", alertstate="firing", severity="critical", namespace="n", dohle_cluster="undiscovered"}', value: 1}
   - name: DohleOfflinePartitions
     interval: 1m
     input_series:
@@ -76,33 +89,77 @@ tests:
       - expr: ALERTS{alertname="DohleStorageRefuses", alertstate="firing"}
         eval_time: 4m
         exp_samples: [{labels: 'ALERTS{alertname="DohleStorageRefuses", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", dohle_broker="0", instance="i"}', value: 1}]
+  - name: DohleDamagedReplicas
+    interval: 1m
+    input_series:
+      - {series: 'dohle_log_damaged_replicas{namespace="n", dohle_cluster="c", dohle_broker="0"}', values: "0 1x20"}
+      - {series: 'dohle_log_damaged_replicas{namespace="n", dohle_cluster="c", dohle_broker="1"}', values: "0 1 1 0x20"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleDamagedReplicas", alertstate="firing"}', eval_time: 9m}
+      - expr: ALERTS{alertname="DohleDamagedReplicas", alertstate="firing"}
+        eval_time: 12m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleDamagedReplicas", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", dohle_broker="0"}', value: 1}
+  - name: DohleInvalidSettings
+    interval: 1m
+    input_series:
+      - {series: 'dohle_config_invalid_settings{namespace="n", dohle_cluster="c", dohle_broker="0"}', values: "0 2x20"}
+      - {series: 'dohle_config_invalid_settings{namespace="n", dohle_cluster="c", dohle_broker="1"}', values: "0 2x20"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleInvalidSettings", alertstate="firing"}', eval_time: 4m}
+      - expr: ALERTS{alertname="DohleInvalidSettings", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleInvalidSettings", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c"}', value: 1}
+  # The names have dashes. Broker 0 has both sources, broker 1 has only the kubelet's, and the last claim is foreign.
   - name: DohleVolumeFilling
     interval: 1m
     input_series:
-      - {series: 'kubelet_volume_stats_available_bytes{namespace="n", persistentvolumeclaim="data-c-0"}', values: "90 10x20"}
-      - {series: 'kubelet_volume_stats_capacity_bytes{namespace="n", persistentvolumeclaim="data-c-0"}', values: "100x20"}
-      - {series: 'kubelet_volume_stats_available_bytes{namespace="n", persistentvolumeclaim="data-c-controller-1000"}', values: "90 20x20"}
-      - {series: 'kubelet_volume_stats_capacity_bytes{namespace="n", persistentvolumeclaim="data-c-controller-1000"}', values: "200x20"}
+      - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="my-c-1", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "90 10x20"}
+      - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="my-c-1", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "100x21"}
+      - {series: 'kubelet_volume_stats_available_bytes{namespace="n", persistentvolumeclaim="fast-data-my-c-1-0"}', values: "90 10x20"}
+      - {series: 'kubelet_volume_stats_capacity_bytes{namespace="n", persistentvolumeclaim="fast-data-my-c-1-0"}', values: "100x21"}
+      - {series: 'dohle_cluster_volume_info{namespace="n", dohle_cluster="my-c-1", dohle_broker="0", persistentvolumeclaim="fast-data-my-c-1-0"}', values: "1x21"}
+      - {series: 'kubelet_volume_stats_available_bytes{namespace="n", persistentvolumeclaim="fast-data-my-c-1-1"}', values: "90 10x20"}
+      - {series: 'kubelet_volume_stats_capacity_bytes{namespace="n", persistentvolumeclaim="fast-data-my-c-1-1"}', values: "100x21"}
+      - {series: 'dohle_cluster_volume_info{namespace="n", dohle_cluster="my-c-1", dohle_broker="1", persistentvolumeclaim="fast-data-my-c-1-1"}', values: "1x21"}
       - {series: 'kubelet_volume_stats_available_bytes{namespace="n", persistentvolumeclaim="data-other-0"}', values: "10x20"}
       - {series: 'kubelet_volume_stats_capacity_bytes{namespace="n", persistentvolumeclaim="data-other-0"}', values: "100x20"}
-      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="c"}', values: "1x20"}
     promql_expr_test:
       - {expr: 'ALERTS{alertname="DohleVolumeFilling", alertstate="firing"}', eval_time: 5m}
       - expr: ALERTS{alertname="DohleVolumeFilling", alertstate="firing"}
         eval_time: 10m
         exp_samples:
-          - {labels: 'ALERTS{alertname="DohleVolumeFilling", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", persistentvolumeclaim="data-c-0"}', value: 1}
-          - {labels: 'ALERTS{alertname="DohleVolumeFilling", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", persistentvolumeclaim="data-c-controller-1000"}', value: 1}
+          - {labels: 'ALERTS{alertname="DohleVolumeFilling", alertstate="firing", severity="warning", namespace="n", dohle_cluster="my-c-1", dohle_broker="0", volume="fast-data"}', value: 1}
+          - {labels: 'ALERTS{alertname="DohleVolumeFilling", alertstate="firing", severity="warning", namespace="n", dohle_cluster="my-c-1", dohle_broker="1", volume="fast-data-my-c-1-1"}', value: 1}
   - name: DohleVolumeFullSoon
     interval: 1m
     input_series:
-      - {series: 'kubelet_volume_stats_available_bytes{namespace="n", persistentvolumeclaim="data-c-0"}', values: "10000-60x90"}
-      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="c"}', values: "1x90"}
+      - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="my-c-1", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "10000-60x90"}
+      - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="my-c-1", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "20000x90"}
+      - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="my-c-1", dohle_broker="1", logDirectory="/var/lib/dohle/fast-data/log"}', values: "10000-6x90"}
+      - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="my-c-1", dohle_broker="1", logDirectory="/var/lib/dohle/fast-data/log"}', values: "20000x90"}
     promql_expr_test:
       - {expr: 'ALERTS{alertname="DohleVolumeFullSoon", alertstate="firing"}', eval_time: 10m}
       - expr: ALERTS{alertname="DohleVolumeFullSoon", alertstate="firing"}
         eval_time: 40m
-        exp_samples: [{labels: 'ALERTS{alertname="DohleVolumeFullSoon", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", persistentvolumeclaim="data-c-0"}', value: 1}]
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleVolumeFullSoon", alertstate="firing", severity="critical", namespace="n", dohle_cluster="my-c-1", dohle_broker="0", volume="fast-data"}', value: 1}
+  - name: DohleUnreadRecordsExpireSoon
+    interval: 1m
+    input_series:
+      - {series: 'dohle_topic_retention_seconds{namespace="n", dohle_cluster="c", topic="t"}', values: "18000x90"}
+      - {series: 'dohle_partition_retention_headroom_seconds{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "18000-60x90"}
+      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+10x90"}
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+60x90"}
+      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="steady", topic="t", partition="0"}', values: "10x90"}
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="steady", topic="t", partition="0"}', values: "60x90"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleUnreadRecordsExpireSoon", alertstate="firing"}', eval_time: 62m}
+      - expr: ALERTS{alertname="DohleUnreadRecordsExpireSoon", alertstate="firing"}
+        eval_time: 70m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleUnreadRecordsExpireSoon", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t"}', value: 1}
   - name: DohleConsumerLag
     interval: 1m
     input_series:
@@ -182,12 +239,15 @@ tests:
   - name: DohlePlanStuck
     interval: 1m
     input_series:
-      - {series: 'dohle_cluster_plan_steps{namespace="n", dohle_cluster="c"}', values: "0 0 2x60"}
+      - {series: 'dohle_cluster_plan_stalled_seconds{namespace="n", dohle_cluster="c"}', values: "0+60x60"}
+      - {series: 'dohle_cluster_plan_steps{namespace="n", dohle_cluster="moving"}', values: "2x60"}
+      - {series: 'dohle_cluster_plan_stalled_seconds{namespace="n", dohle_cluster="moving"}', values: "1x60"}
     promql_expr_test:
       - {expr: 'ALERTS{alertname="DohlePlanStuck", alertstate="firing"}', eval_time: 20m}
       - expr: ALERTS{alertname="DohlePlanStuck", alertstate="firing"}
         eval_time: 40m
-        exp_samples: [{labels: 'ALERTS{alertname="DohlePlanStuck", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c"}', value: 1}]
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohlePlanStuck", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c"}', value: 1}
   - name: good health
     interval: 1m
     input_series:
@@ -207,5 +267,10 @@ tests:
       - {series: 'dohle_cluster_plan_steps{namespace="n", dohle_cluster="c"}', values: "0x120"}
       - {series: 'kubelet_volume_stats_available_bytes{namespace="n", persistentvolumeclaim="data-c-0"}', values: "90x120"}
       - {series: 'kubelet_volume_stats_capacity_bytes{namespace="n", persistentvolumeclaim="data-c-0"}', values: "100x120"}
+      - {series: 'dohle_cluster_plan_stalled_seconds{namespace="n", dohle_cluster="c"}', values: "0x120"}
+      - {series: 'dohle_topic_retention_seconds{namespace="n", dohle_cluster="c", topic="t"}', values: "60x120"}
+      - {series: 'dohle_partition_retention_headroom_seconds{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x120"}
+      - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "90x120"}
+      - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "100x120"}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 90m}

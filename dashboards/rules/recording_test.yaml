@@ -65,3 +65,39 @@ tests:
       - expr: dohle_consumergroup:lag_seconds:max
         eval_time: 5m
         exp_samples: []
+  - name: The imbalance ignores dedicated controllers
+    interval: 1m
+    input_series:
+      - {series: 'kafka_server_brokertopicmetrics_bytesin_total{namespace="n", dohle_cluster="c", dohle_broker="0"}', values: "0+180000x5"}
+      - {series: 'kafka_server_brokertopicmetrics_bytesin_total{namespace="n", dohle_cluster="c", dohle_broker="1"}', values: "0+60000x5"}
+      - {series: 'kafka_server_brokertopicmetrics_bytesin_total{namespace="n", dohle_cluster="c", dohle_broker="1000"}', values: "0x5"}
+      - {series: 'kafka_broker_info{namespace="n", dohle_cluster="c", dohle_broker="0"}', values: "1x5"}
+      - {series: 'kafka_broker_info{namespace="n", dohle_cluster="c", dohle_broker="1"}', values: "1x5"}
+    promql_expr_test:
+      - expr: dohle_cluster:traffic_imbalance:ratio
+        eval_time: 5m
+        exp_samples:
+          - {labels: 'dohle_cluster:traffic_imbalance:ratio{namespace="n", dohle_cluster="c", direction="in"}', value: 0.5}
+  - name: Restarts, scaling and growth are marked once, also when the source of the series changes
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{namespace="n", dohle_cluster="c", dohle_broker="0", instance="a"}', values: "5 5 stale"}
+      - {series: 'process_start_time_seconds{namespace="n", dohle_cluster="c", dohle_broker="0", instance="b"}', values: "_ _ _ _ 230x3"}
+      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="c"}', values: "3x3 4x3"}
+      - {series: 'kafka_topic_partitions{namespace="n", dohle_cluster="c", dohle_broker="0", topic="t"}', values: "3x3 stale"}
+      - {series: 'kafka_topic_partitions{namespace="n", dohle_cluster="c", dohle_broker="1", topic="t"}', values: "_ _ _ _ 6x3"}
+    promql_expr_test:
+      - {expr: '{__name__=~".*:recent"}', eval_time: 1m}
+      - expr: dohle_broker:restarted:recent
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'dohle_broker:restarted:recent{namespace="n", dohle_cluster="c", dohle_broker="0"}', value: 1}
+      - expr: dohle_cluster:scaled:recent
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'dohle_cluster:scaled:recent{namespace="n", dohle_cluster="c", brokers="4"}', value: 1}
+      - expr: dohle_topic:grown:recent
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'dohle_topic:grown:recent{namespace="n", dohle_cluster="c", topic="t", partitions="6"}', value: 1}
+      - {expr: '{__name__=~".*:recent"}', eval_time: 5m}

@@ -33,6 +33,7 @@ def test_every_alert_has_a_runbook():
 
 def test_runbooks_use_existing_metrics():
     known = set(re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/metrics.md").read_text(), re.MULTILINE))
+    known.update(re.findall(r"- record: (\S+)", "".join(path.read_text() for path in (ROOT / "dashboards/rules").glob("*.yaml"))))
     for path in RUNBOOKS.glob("*.md"):
-        used = set(re.findall(r"\b(?:kafka|dohle)_[a-z]+_\w+", path.read_text()))
+        used = set(re.findall(r"\b(?:kafka|dohle)_[a-z]+[_:][\w:]*\w", path.read_text()))
         equal(set(), used - known, f"metrics in {path.name} that docs/metrics.md does not list")

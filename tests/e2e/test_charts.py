@@ -1,5 +1,7 @@
 """Checks the charts and the manifests with Helm and a real API server. These tests need no operator."""
 
+import re
+
 from e2e.world import CHART, OPERATOR_NAMESPACE, RELEASE, ROOT
 from harness.process import run
 from harness.scenario import check, contains, equal
@@ -68,6 +70,14 @@ def test_install_monitoring(world):
         expected.add("ConfigMap")
     equal(expected, kinds(*ALL_MONITORING), "the kinds when monitoring is enabled explicitly")
     equal(expected, kinds("--api-versions", "monitoring.coreos.com/v1"), "the kinds when the monitoring API is detected")
+
+
+def test_install_runbook_links(world):
+    text = run(["helm", "template", RELEASE, CHART, "--show-only", "templates/monitoring.yaml", "--set", "monitoring.rules.enabled=true",
+                "--set-json", 'monitoring.rules.runbookUrl="https://example.com/{alert}.md"'])[1]
+    alerts = re.findall(r"- alert: (\w+)", text)
+    check(alerts, "the chart renders no alerts")
+    equal(alerts, re.findall(r'runbook_url: "https://example.com/(\w+).md"', text), "the links to the runbooks")
 
 
 def test_install_manifests_are_accepted(world):

@@ -64,7 +64,12 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  {{- $.Files.Get $path | nindent 2 }}
+  {{- $rules := $.Files.Get $path }}
+  {{- with $.Values.monitoring.rules.runbookUrl }}
+  {{- $url := . | replace "$" "$$" | replace "{alert}" "${2}" | quote }}
+  {{- $rules = regexReplaceAll "( +)runbook: docs/runbooks/(\\w+)\\.md" $rules (printf "${0}\n${1}runbook_url: %s" $url) }}
+  {{- end }}
+  {{- $rules | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- if include "dohle.monitors" (list . "dashboards") }}

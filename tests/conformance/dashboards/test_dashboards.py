@@ -115,6 +115,12 @@ def shown_families(text, documented):
 # canary.
 WITHOUT_SERIES = {"kafka_server_fetcherlagmetrics_consumerlag", "kafka_server_fetcherstats_bytes_total", "kafka_server_fetcherstats_requests_total",
                   "dohle_cluster_canary_seconds"}
+# These families and rules need a limit by size, an autoscaler, an operation or a group that is far behind.
+# test_estimates.py, test_work_metrics.py and test_demo.py in tests/local check them.
+WITHOUT_SERIES |= {name for name in re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/metrics.md").read_text(), re.MULTILINE)
+                   if re.search(r"_retention_\w+_records$|_autoscaler_|_remaining_seconds$", name)}
+RULES_WITHOUT_SERIES = {"dohle_broker:restarted:recent", "dohle_cluster:scaled:recent", "dohle_topic:grown:recent",
+                        "dohle_consumergroup_partition:time_to_limit:seconds"}
 
 
 def differences(text, described, without_series=WITHOUT_SERIES):
@@ -286,12 +292,12 @@ def test_alerts(operator_prometheus):
           "Prometheus has not loaded both alerting and recording rules")
     wrong = [f"{rule['name']}: {rule['lastError']}" for rule in rules if rule["health"] != "ok"]
     for rule in rules:
-        if rule["type"] == "recording" and not has_data(prometheus, rule["query"]):
+        if rule["type"] == "recording" and rule["name"] not in RULES_WITHOUT_SERIES and not has_data(prometheus, rule["name"]):
             wrong.append(f"{rule['name']} has no data: {rule['query']}")
-        names = set(re.findall(r"\b(?:up|(?:dohle|kafka|kubelet|process)_\w+)(?=[{\[) ]|$)", re.sub(r"(by|on) \(.*?\)|\{.*?\}", "", rule["query"])))
+        names = set(re.findall(r"\b(?:up|(?:dohle|kafka|kubelet|process)_[\w:]+)(?=[{\[) ]|$)", re.sub(r"(by|on) \(.*?\)|\{.*?\}", "", rule["query"])))
         prometheus.query(rule["query"])
         wrong += [f"{rule['name']} queries the metric {name}, which does not exist" for name in names
-                  if not name.startswith(FOREIGN) and not has_data(prometheus, name)]
+                  if not name.startswith(FOREIGN) and name not in WITHOUT_SERIES | RULES_WITHOUT_SERIES and not has_data(prometheus, name)]
         check(names, f"no metric name was found in the query of {rule['name']}: {rule['query']}")
     check(not wrong, "\n".join(wrong))
 

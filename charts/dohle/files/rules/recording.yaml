@@ -40,3 +40,47 @@ groups:
             or max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_sum)) >= 0
           or dohle_consumergroup:lag_records:sum and on (namespace, dohle_cluster, consumergroup, topic) kafka_consumergroup_lag_sum
           or dohle_consumergroup:lag_records:sum and on (namespace, dohle_cluster) dohle_cluster:coordinators_scraped:ratio < 1
+      # kafka_broker_info excludes dedicated controllers, which have no client traffic.
+      - record: dohle_broker:bytes_in:rate2m
+        expr: >-
+          clamp_min(sum by (namespace, dohle_cluster, dohle_broker) (
+            rate(kafka_server_brokertopicmetrics_bytesin_total{topic=""}[2m])
+            or -rate(kafka_server_brokertopicmetrics_bytesin_total{topic="__consumer_offsets"}[2m])), 0)
+          and on (namespace, dohle_cluster, dohle_broker) kafka_broker_info
+      - record: dohle_broker:bytes_out:rate2m
+        expr: >-
+          sum by (namespace, dohle_cluster, dohle_broker) (rate(kafka_server_brokertopicmetrics_bytesout_total{topic=""}[2m]))
+          and on (namespace, dohle_cluster, dohle_broker) kafka_broker_info
+      # The largest distance of a broker from the mean, as a fraction of the mean. Less than 1 KiB/s counts as idle.
+      - record: dohle_cluster:traffic_imbalance:ratio
+        labels: {direction: in}
+        expr: >-
+          max by (namespace, dohle_cluster) (abs(dohle_broker:bytes_in:rate2m
+            / on (namespace, dohle_cluster) group_left () (avg by (namespace, dohle_cluster) (dohle_broker:bytes_in:rate2m) >= 1024) - 1))
+          or 0 * max by (namespace, dohle_cluster) (dohle_broker:bytes_in:rate2m)
+      - record: dohle_cluster:traffic_imbalance:ratio
+        labels: {direction: out}
+        expr: >-
+          max by (namespace, dohle_cluster) (abs(dohle_broker:bytes_out:rate2m
+            / on (namespace, dohle_cluster) group_left () (avg by (namespace, dohle_cluster) (dohle_broker:bytes_out:rate2m) >= 1024) - 1))
+          or 0 * max by (namespace, dohle_cluster) (dohle_broker:bytes_out:rate2m)
+      - record: dohle_topic:partitions:max
+        expr: max by (namespace, dohle_cluster, topic) (kafka_topic_partitions)
+      - record: dohle_cluster:brokers:max
+        expr: max by (namespace, dohle_cluster) (dohle_cluster_brokers)
+      - record: dohle_broker:start_time_seconds:max
+        expr: max by (namespace, dohle_cluster, dohle_broker) (process_start_time_seconds{dohle_broker!=""})
+      # The next three series exist for a minute after their event, and dashboards show them as annotations. They
+      # compare with the last known value, so they also notice a change across a gap of up to an hour.
+      - record: dohle_broker:restarted:recent
+        expr: >-
+          group by (namespace, dohle_cluster, dohle_broker) (
+            dohle_broker:start_time_seconds:max > last_over_time(dohle_broker:start_time_seconds:max[1h] offset 1m))
+      - record: dohle_cluster:scaled:recent
+        expr: >-
+          count_values by (namespace, dohle_cluster) ("brokers",
+            dohle_cluster:brokers:max != last_over_time(dohle_cluster:brokers:max[1h] offset 1m))
+      - record: dohle_topic:grown:recent
+        expr: >-
+          count_values by (namespace, dohle_cluster, topic) ("partitions",
+            dohle_topic:partitions:max > last_over_time(dohle_topic:partitions:max[1h] offset 1m))

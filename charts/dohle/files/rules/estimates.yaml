@@ -1,0 +1,101 @@
+# Estimates of the time until a consumer group catches up, until it loses unread records, and until a volume is
+# full. docs/metrics.md explains their accuracy. An estimate is +Inf if the event does not happen at the present
+# rates. Each rule may use the rules above it in the same group.
+groups:
+  - name: dohle-consumer-estimates
+    rules:
+      # A group that is at most 30 seconds behind has caught up, because consumers commit only every few seconds.
+      - record: dohle_consumergroup:time_to_catch_up:seconds
+        expr: >-
+          0 * (dohle_consumergroup:lag_seconds:max <= 30)
+          or 0 * (dohle_consumergroup:lag_records:sum == 0)
+          or dohle_consumergroup:lag_records:sum / (-deriv(dohle_consumergroup:lag_records:sum[2m]) > 0)
+          or dohle_consumergroup:lag_records:sum + Inf
+      # Retention deletes whole segments, so no record of a partition is lost before its oldest segment is due.
+      # The limit by size is never reached in a partition that receives no records.
+      - record: dohle_partition:time_to_deletion:seconds
+        labels: {limit: time}
+        expr: >-
+          min by (namespace, dohle_cluster, topic, partition) (dohle_partition_retention_headroom_seconds)
+          or 0 * max by (namespace, dohle_cluster, topic, partition) (
+            kafka_topic_partition_oldest_offset and ignoring (partition) dohle_topic_retention_seconds)
+      - record: dohle_partition:time_to_deletion:seconds
+        labels: {limit: size}
+        expr: >-
+          min by (namespace, dohle_cluster, topic, partition) (
+            0 * (dohle_partition_retention_headroom_records == 0)
+            or dohle_partition_retention_headroom_records / (deriv(kafka_topic_partition_current_offset[5m]) > 0))
+      # The time until the lag reaches a limit of retention at the speed at which it grows, or 0 if it is already
+      # beyond that limit. A series exists only where the group is more than 30 seconds behind. A lag that does not
+      # grow is divided by a tiny speed, and the last comparison drops that result.
+      - record: dohle_consumergroup_partition:time_to_limit:seconds
+        labels: {limit: time}
+        expr: >-
+          clamp_min(
+            min by (namespace, dohle_cluster, topic) (dohle_topic_retention_seconds)
+            - on (namespace, dohle_cluster, topic) group_right
+            max by (namespace, dohle_cluster, consumergroup, topic, partition) (kafka_consumergroup_lag_seconds > 30), 0)
+          / clamp(max by (namespace, dohle_cluster, consumergroup, topic, partition) (
+            deriv(kafka_consumergroup_lag_seconds[5m]) and kafka_consumergroup_lag_seconds > 30), 1e-12, 1) < 1e9
+      - record: dohle_consumergroup_partition:time_to_limit:seconds
+        labels: {limit: size}
+        expr: >-
+          clamp_min(
+            min by (namespace, dohle_cluster, topic, partition) (dohle_partition_retention_limit_records)
+            - on (namespace, dohle_cluster, topic, partition) group_right
+            max by (namespace, dohle_cluster, consumergroup, topic, partition) (
+              kafka_consumergroup_lag > 0 unless kafka_consumergroup_lag_seconds <= 30), 0)
+          / clamp_min(max by (namespace, dohle_cluster, consumergroup, topic, partition) (
+            deriv(kafka_consumergroup_lag[5m]) and kafka_consumergroup_lag > 0), 1e-12) < 1e9
+      # A record is lost at the later of the two times above. PromQL has no maximum of two vectors, so the rule
+      # takes the first time where it is the later one, and otherwise the second. A cluster whose brokers do not
+      # publish their limits gets no estimate.
+      - record: dohle_consumergroup:time_to_loss:seconds
+        expr: >-
+          min by (namespace, dohle_cluster, consumergroup, topic) (
+            dohle_consumergroup_partition:time_to_limit:seconds
+              >= ignoring (consumergroup) group_left dohle_partition:time_to_deletion:seconds
+            or 0 * dohle_consumergroup_partition:time_to_limit:seconds
+              + ignoring (consumergroup) group_left dohle_partition:time_to_deletion:seconds)
+          or (0 * max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag) == 0) + Inf
+            and on (namespace, dohle_cluster) dohle_log_dir_capacity_bytes
+      - record: dohle_consumergroup:lost_records:sum
+        expr: >-
+          sum by (namespace, dohle_cluster, consumergroup, topic) (clamp_min(
+            max by (namespace, dohle_cluster, topic, partition) (kafka_topic_partition_oldest_offset)
+            - on (namespace, dohle_cluster, topic, partition) group_right
+            max by (namespace, dohle_cluster, consumergroup, topic, partition) (kafka_consumergroup_current_offset), 0))
+  - name: dohle-volume-estimates
+    rules:
+      # The label `volume` is the name of the volume in the Cluster, or else the path of the log directory. The
+      # kubelet's metrics stand in for a broker that is down or too old to publish its own.
+      - record: dohle_volume:capacity:bytes
+        expr: >-
+          max by (namespace, dohle_cluster, dohle_broker, volume) (label_replace(
+            label_replace(dohle_log_dir_capacity_bytes, "volume", "$1", "logDirectory", "(.*)"),
+            "volume", "$1", "logDirectory", "(?:/var/lib/dohle|.*/volumes/[^/]+)/([^/]+)/log"))
+          or on (namespace, dohle_cluster, dohle_broker)
+          max by (namespace, dohle_cluster, dohle_broker, volume) (label_replace(
+            max by (namespace, persistentvolumeclaim) (kubelet_volume_stats_capacity_bytes)
+              * on (namespace, persistentvolumeclaim) group_right dohle_cluster_volume_info,
+            "volume", "$1", "persistentvolumeclaim", "(.*)"))
+      - record: dohle_volume:available:bytes
+        expr: >-
+          max by (namespace, dohle_cluster, dohle_broker, volume) (label_replace(
+            label_replace(dohle_log_dir_available_bytes, "volume", "$1", "logDirectory", "(.*)"),
+            "volume", "$1", "logDirectory", "(?:/var/lib/dohle|.*/volumes/[^/]+)/([^/]+)/log"))
+          or on (namespace, dohle_cluster, dohle_broker)
+          max by (namespace, dohle_cluster, dohle_broker, volume) (label_replace(
+            max by (namespace, persistentvolumeclaim) (kubelet_volume_stats_available_bytes)
+              * on (namespace, persistentvolumeclaim) group_right dohle_cluster_volume_info,
+            "volume", "$1", "persistentvolumeclaim", "(.*)"))
+      - record: dohle_volume:used:bytes
+        expr: dohle_volume:capacity:bytes - dohle_volume:available:bytes
+      - record: dohle_volume:used:ratio
+        expr: dohle_volume:used:bytes / (dohle_volume:capacity:bytes > 0)
+      # The growth is that of the used space, because the available space jumps when a volume is enlarged.
+      - record: dohle_volume:time_to_full:seconds
+        expr: >-
+          0 * (dohle_volume:available:bytes == 0)
+          or dohle_volume:available:bytes / (deriv(dohle_volume:used:bytes[1h]) > 0)
+          or dohle_volume:available:bytes + Inf
