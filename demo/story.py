@@ -40,7 +40,7 @@ class Story:
         self.steps = [
             (0, "The load starts. One broker receives all clicks, so the operator will move leaders.", self._start),
             (30, "Orders rise fivefold. The operator will add partitions, add a fourth broker and move replicas to it.", self._raise_orders),
-            (45, "The group archiver stops for good. Watch its time until retention deletes unread records.", lambda: self._stop("archiver")),
+            (45, "The group archiver stops permanently. Watch its time until retention deletes unread records.", lambda: self._stop("archiver")),
             (150, "The group analytics stops, and its lag grows.", lambda: self._stop("analytics")),
             (220, "The group analytics returns. Watch its time to catch up.", self._start_analytics),
             (300, "A rolling restart begins. The clients keep working.", self._restart),

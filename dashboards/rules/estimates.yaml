@@ -27,7 +27,8 @@ groups:
             or dohle_partition_retention_headroom_records / (deriv(kafka_topic_partition_current_offset[5m]) > 0))
       # The time until the lag reaches a limit of retention at the speed at which it grows, or 0 if it is already
       # beyond that limit. A series exists only where the group is more than 30 seconds behind. A lag that does not
-      # grow is divided by a tiny speed, and the last comparison drops that result.
+      # grow is divided by a tiny speed, and the last comparison drops that result. The subqueries leave out
+      # unknown values, and the time before the group fell behind, which would make the speed too low.
       - record: dohle_consumergroup_partition:time_to_limit:seconds
         labels: {limit: time}
         expr: >-
@@ -36,7 +37,7 @@ groups:
             - on (namespace, dohle_cluster, topic) group_right
             max by (namespace, dohle_cluster, consumergroup, topic, partition) (kafka_consumergroup_lag_seconds > 30), 0)
           / clamp(max by (namespace, dohle_cluster, consumergroup, topic, partition) (
-            deriv(kafka_consumergroup_lag_seconds[5m]) and kafka_consumergroup_lag_seconds > 30), 1e-12, 1) < 1e9
+            deriv((kafka_consumergroup_lag_seconds > 30)[5m:]) and kafka_consumergroup_lag_seconds > 30), 1e-12, 1) < 1e9
       - record: dohle_consumergroup_partition:time_to_limit:seconds
         labels: {limit: size}
         expr: >-
@@ -46,10 +47,11 @@ groups:
             max by (namespace, dohle_cluster, consumergroup, topic, partition) (
               kafka_consumergroup_lag > 0 unless kafka_consumergroup_lag_seconds <= 30), 0)
           / clamp_min(max by (namespace, dohle_cluster, consumergroup, topic, partition) (
-            deriv(kafka_consumergroup_lag[5m]) and kafka_consumergroup_lag > 0), 1e-12) < 1e9
+            deriv((kafka_consumergroup_lag > 0 unless kafka_consumergroup_lag_seconds <= 30)[5m:])
+            and kafka_consumergroup_lag > 0), 1e-12) < 1e9
       # A record is lost at the later of the two times above. PromQL has no maximum of two vectors, so the rule
-      # takes the first time where it is the later one, and otherwise the second. A cluster whose brokers do not
-      # publish their limits gets no estimate.
+      # takes the first time where it is the later one, and otherwise the second. There is no estimate if no
+      # leader of the topic is scraped, or if the brokers are too old to publish their limits and their disks.
       - record: dohle_consumergroup:time_to_loss:seconds
         expr: >-
           min by (namespace, dohle_cluster, consumergroup, topic) (
@@ -58,6 +60,7 @@ groups:
             or 0 * dohle_consumergroup_partition:time_to_limit:seconds
               + ignoring (consumergroup) group_left dohle_partition:time_to_deletion:seconds)
           or (0 * max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag) == 0) + Inf
+            and on (namespace, dohle_cluster, topic) kafka_topic_partition_oldest_offset
             and on (namespace, dohle_cluster) dohle_log_dir_capacity_bytes
       - record: dohle_consumergroup:lost_records:sum
         expr: >-
@@ -68,7 +71,7 @@ groups:
   - name: dohle-volume-estimates
     rules:
       # The label `volume` is the name of the volume in the Cluster, or else the path of the log directory. The
-      # kubelet's metrics stand in for a broker that is down or too old to publish its own.
+      # kubelet's metrics are used for a broker that is down or too old to publish its own.
       - record: dohle_volume:capacity:bytes
         expr: >-
           max by (namespace, dohle_cluster, dohle_broker, volume) (label_replace(

@@ -22,6 +22,7 @@ tests:
   - name: The time to loss follows the speed at which the group falls behind
     interval: 1m
     input_series:
+      - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "1x10"}
       - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "2x10"}
       - {series: 'dohle_topic_retention_seconds{namespace="n", dohle_cluster="c", topic="t"}', values: "3600x10"}
@@ -45,9 +46,20 @@ tests:
           - {labels: '{namespace="n", dohle_cluster="c", consumergroup="gaining", topic="t"}', value: .inf}
           - {labels: '{namespace="n", dohle_cluster="c", consumergroup="current", topic="t"}', value: .inf}
           - {labels: '{namespace="n", dohle_cluster="c", consumergroup="overdue", topic="t"}', value: 0}
+  - name: The estimate is right soon after a group has stopped, and after an unknown lag
+    interval: 1m
+    input_series:
+      - {series: 'dohle_topic_retention_seconds{namespace="n", dohle_cluster="c", topic="t"}', values: "3600x10"}
+      - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="g", topic="t", partition="0"}', values: "1x7 60 NaN 180"}
+    promql_expr_test:
+      - expr: round(dohle_consumergroup:time_to_loss:seconds)
+        eval_time: 10m
+        exp_samples: [{labels: '{namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 3420}]
   - name: A record survives until the newest record of its segment has expired
     interval: 1m
     input_series:
+      - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "1x10"}
       - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "2x10"}
       - {series: 'dohle_topic_retention_seconds{namespace="n", dohle_cluster="c", topic="t"}', values: "3600x10"}
@@ -76,6 +88,7 @@ tests:
   - name: The limit by size wins if it comes first
     interval: 1m
     input_series:
+      - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "1x10"}
       - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "2x10"}
       - {series: 'dohle_partition_retention_limit_records{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "6000x10"}
@@ -96,6 +109,7 @@ tests:
   - name: The oldest segment is deleted by size only when the newer ones fill the limit
     interval: 1m
     input_series:
+      - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "1x10"}
       - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "2x10"}
       - {series: 'dohle_partition_retention_limit_records{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "6000x10"}
@@ -111,6 +125,7 @@ tests:
   - name: An idle topic never reaches the limit by size
     interval: 1m
     input_series:
+      - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "1x10"}
       - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/fast-data/log"}', values: "2x10"}
       - {series: 'dohle_partition_retention_limit_records{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "6000x10"}
@@ -139,6 +154,7 @@ tests:
   - name: Brokers that publish no limits give no estimate
     interval: 1m
     input_series:
+      - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+120x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
     promql_expr_test:

@@ -4,13 +4,12 @@ import math
 import time
 
 from demo.monitoring import broker_targets
-from harness.process import PATIENCE
-from harness.prometheus import Prometheus, Target
+from harness.prometheus import SCRAPE_INTERVAL_S, Prometheus, Target
 from harness.scenario import check, eventually
 from local.world import LONG, ROOT
 
 # Scrapes, rule evaluations, commits and retention checks each delay an observation by a second or two.
-TOLERANCE_S = 10 * PATIENCE
+TOLERANCE_S = 8 + 2 * SCRAPE_INTERVAL_S
 
 
 def start_prometheus(world):

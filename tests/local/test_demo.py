@@ -18,7 +18,7 @@ from local.world import LONG, ROOT, executable
 
 pytestmark = pytest.mark.story
 
-# No package registry has Grafana. This stand-in serves the settings that it was started with.
+# Debian does not package Grafana. This fake serves the settings that it was started with.
 FAKE_GRAFANA = f"""#!{sys.executable}
 import http.server, json, os, sys
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -111,7 +111,8 @@ def test_groups_fall_behind_and_brokers_restart(demo):
         demo,
         'dohle_consumergroup:time_to_loss:seconds{consumergroup="archiver"} < 1200',
         'dohle_consumergroup:lag_seconds:max{consumergroup="analytics"} > 45',
-        'count(dohle_broker:restarted:recent) > 1')
+        'count(dohle_broker:restarted:recent) > 1',
+        'ALERTS{alertname="DohleUnreadRecordsExpireSoon", alertstate="firing", consumergroup="archiver"}')
     equal([], query(demo, "max_over_time(dohle_cluster_plan_stalled_seconds[30m]) > 120"), "the stalled plans")
     equal([], query(demo, 'count_over_time(ALERTS{consumergroup="billing"}[30m])'), "the alerts of the healthy group")
 
