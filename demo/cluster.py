@@ -2,7 +2,7 @@
 
 import json
 
-from .processes import DemoError, Process, http_get
+from .processes import DemoError, Process, choose_port, http_get
 
 
 def write_json(path, *documents):
@@ -17,8 +17,13 @@ class LocalCluster:
     """Starts the operator from the directory `programs` on the given resources, and keeps its state in `directory`."""
 
     def __init__(self, directory, programs, resources, logs):
-        if not (programs / "dohle-operator").exists():
-            raise DemoError(f"{programs} does not contain dohle-operator. Build it with `make programs`.")
+        for name in ("dohle-operator", "dohle-broker"):
+            if not (programs / name).exists():
+                raise DemoError(f"{programs} does not contain {name}. Build it with `make programs`.")
+        # Each broker listens on these ports of its own loopback address, so they conflict only with a program that
+        # listens on all addresses. Local mode gives no Pod the address of the probe.
+        for port, user in ((9093, "the controllers"), (9404, "the metrics of the brokers")):
+            choose_port(port, user, host="127.255.255.254")
         self.directory = directory
         self.apply(resources)
         self.process = Process("operator", [programs / "dohle-operator", "--local", directory, "--plain", "--metrics-port", "0"], logs)

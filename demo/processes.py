@@ -8,6 +8,8 @@ import urllib.request
 
 START_TIMEOUT_S = 180
 STOP_TIMEOUT_S = 60
+# The programs that the demo needs, and their Debian packages.
+PACKAGES = {"kcat": "kcat", "prometheus": "prometheus", "setpriv": "util-linux"}
 
 
 class DemoError(Exception):
@@ -18,19 +20,23 @@ def find_program(name):
     """Returns the path of a program on the PATH, or raises DemoError."""
     path = shutil.which(name)
     if not path:
-        raise DemoError(f"The demo needs the program {name}. Install it, or start the demo with `make demo`.")
+        raise DemoError(f"The demo needs the program {name}, which is not on the PATH. Install the package "
+                        f"{PACKAGES[name]}, and start the demo again.")
     return path
 
 
-def choose_port(port, user, option):
-    """Returns `port` if it is free, or any free port if it is 0. `user` and `option` appear in the error."""
+def choose_port(port, user, option=None, host="127.0.0.1"):
+    """Returns `port` if it is free on `host`, or any free port if it is 0.
+
+    The error names `user`, and the command-line `option` that changes the port, if there is one.
+    """
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
-            probe.bind(("127.0.0.1", port))
+            probe.bind((host, port))
         except (OSError, OverflowError) as error:
-            raise DemoError(f"Cannot use port {port} for {user}: {error}. Stop the program that uses the port, or let "
-                            f"the system choose another one with `make demo ARGS={option}=0`.") from None
+            other = f", or let the system choose another one with `make demo ARGS={option}=0`" if option else ""
+            raise DemoError(f"Cannot use port {port} for {user}: {error}. Stop the program that uses the port{other}.") from None
         return probe.getsockname()[1]
 
 

@@ -3,14 +3,16 @@
 import contextlib
 import math
 import pathlib
+import shutil
 import time
 
 from . import story
 from .cluster import LocalCluster
 from .monitoring import Grafana, Prometheus, find_grafana
-from .processes import choose_port, find_program
+from .processes import PACKAGES, DemoError, choose_port, find_program
 
 PROGRAMS = pathlib.Path(__file__).resolve().parents[1] / "build/bin"
+NEEDED_BYTES = 10**9
 
 
 class Demo:
@@ -72,10 +74,13 @@ class Demo:
         kafka_port = choose_port(kafka_port, "the brokers", "--kafka-port")
         prometheus_port = choose_port(prometheus_port, "Prometheus", "--prometheus-port")
         grafana_port = grafana and choose_port(grafana_port, "Grafana", "--grafana-port")
-        for name in ("kcat", "prometheus"):
+        for name in PACKAGES:
             find_program(name)
         logs = self.directory / "logs"
         logs.mkdir(parents=True, exist_ok=True)
+        if (free := shutil.disk_usage(logs).free) < NEEDED_BYTES:
+            raise DemoError(f"The demo needs {NEEDED_BYTES // 10**6} MB in {self.directory}, but only {free // 10**6} MB are "
+                            "free. Choose another file system with `make demo ARGS=--directory=DIR`.")
 
         resources = story.resources(kafka_port)
         self.cluster = own(LocalCluster(self.directory / "manifests", self._programs, resources, logs))

@@ -79,6 +79,20 @@ def test_a_busy_port_is_explained():
     contains(err, "make demo ARGS=--prometheus-port=0", "the error")
 
 
+def test_a_missing_broker_is_explained(tmp_path):
+    (tmp_path / "dohle-operator").touch()
+    code, _, err = run(command("--programs", tmp_path), cwd=ROOT, check=False)
+    equal(1, code, "the exit code")
+    contains(err, "does not contain dohle-broker", "the error")
+
+
+def test_a_directory_that_cannot_be_created_is_explained(tmp_path):
+    (tmp_path / "file").touch()
+    code, _, err = run(command("--no-grafana", "--directory", tmp_path / "file/demo"), cwd=ROOT, check=False)
+    equal(1, code, "the exit code")
+    contains(err, "make demo ARGS=--directory=DIR", "the error")
+
+
 def test_grafana_gets_the_dashboards_and_the_data_source(demo):
     settings = json.loads(http_get(url_of(demo, "Dashboards")))
     equal("server", settings["arguments"][0], "Grafana's command")
