@@ -20,14 +20,16 @@ struct RetentionHeadroom {
   // if the segment has no timestamps, or while its greatest timestamp is not in memory, which can last until
   // the first retention check after a restart.
   std::optional<double> expiry_time_seconds;
-  // The value of retention.bytes, converted to records with the mean size of the newer records.
+  // The value of retention.bytes, divided by the mean size of the records after the oldest segment. If there
+  // are none, the mean size of the records in that segment is used.
   std::optional<double> limit_records;
   // The number of such records that can be appended before retention.bytes allows the deletion of the oldest
   // segment. If that segment is still active, this is a lower bound, because it assumes an immediate roll.
   std::optional<double> records;
 };
 
-// Returns the headroom under the rules of PlanRetention(). The function reads no files and never blocks. The caller must have exclusive access to `segments`.
+// Returns the headroom under the rules of PlanRetention(). The function reads no files and never blocks. The
+// caller must have exclusive access to `segments`.
 RetentionHeadroom MeasureRetentionHeadroom(const SegmentList& segments, Offset log_start, Offset log_end,
                                            const LogConfig& config);
 

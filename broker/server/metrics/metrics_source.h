@@ -41,8 +41,11 @@ struct PartitionSample {
   int32_t in_sync_replicas = 0;
   int32_t min_insync_replicas = 0;  // The value of min.insync.replicas, but at most `replicas`.
   int32_t producer_ids = 0;         // The number of producers whose state the replica keeps.
-  // The limits of retention and the distance to them, as in storage::RetentionHeadroom. A field is empty if it does not apply.
-  std::optional<double> retention_seconds, retention_records, headroom_seconds, headroom_records;
+  // These fields come from storage::RetentionHeadroom. Each is empty on a follower, or if it does not apply.
+  std::optional<double> retention_seconds;  // The value of retention.ms, in seconds.
+  std::optional<double> retention_records;  // The number of records that fit into retention.bytes.
+  std::optional<double> headroom_seconds;   // The time until the oldest segment expires.
+  std::optional<double> headroom_records;   // The records to append until the oldest segment may be deleted.
 };
 
 struct GroupCounts {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <limits>
 
 #include "broker/controller/controller.h"
@@ -84,13 +85,15 @@ ControllerSample CountCluster(const metadata::MetadataImage& image) {
   return sample;
 }
 
+// The series for each partition are rounded up, because Prometheus compresses changing fractions poorly.
 void CopyRetention(const storage::RetentionHeadroom& headroom, int64_t now_ms, PartitionSample* sample) {
   sample->retention_seconds = headroom.limit_seconds;
-  sample->retention_records = headroom.limit_records;
-  sample->headroom_records = headroom.records;
-  if (headroom.expiry_time_seconds)
-    sample->headroom_seconds =
-        std::max(*headroom.expiry_time_seconds - static_cast<double>(now_ms) / 1000, 0.0);
+  if (headroom.limit_records) sample->retention_records = std::ceil(*headroom.limit_records);
+  if (headroom.records) sample->headroom_records = std::ceil(*headroom.records);
+  if (headroom.expiry_time_seconds) {
+    const double seconds = *headroom.expiry_time_seconds - static_cast<double>(now_ms) / 1000;
+    sample->headroom_seconds = std::ceil(std::max(seconds, 0.0));
+  }
 }
 
 // Blocks. A directory whose space cannot be determined is left out.

@@ -64,6 +64,18 @@ TEST_F(StatusReporterTest, ANewClusterWaitsForAllBrokersButARunningOneDoesNot) {
   EXPECT_EQ(Condition("Ready").reason, "Serving");
 }
 
+TEST_F(StatusReporterTest, ALongWaitDoesNotCountAsAStalledPlan) {
+  PlannedStep& step = observed_.steps.emplace_back();
+  step.description = {"AlterConfig", "Cluster/main", "a setting has changed", "the window is closed"};
+  step.waiting = step.long_wait = true;
+  ReportAfter(1);
+  ReportAfter(3600);
+  EXPECT_EQ(reporter_.ProgressOf(cluster_.meta.name).progressed_ms, std::nullopt);
+  step.long_wait = false;
+  ReportAfter(1);
+  EXPECT_EQ(reporter_.ProgressOf(cluster_.meta.name).progressed_ms, now_ms_);
+}
+
 TEST_F(StatusReporterTest, DrainingShowsProgressAndEmitsTwoEvents) {
   ReportAfter(1);
   observed_.membership.leaving = {3, 4};

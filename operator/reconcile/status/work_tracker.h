@@ -12,8 +12,9 @@ namespace dohle::reconcile {
 
 // The work that one reconcile pass has found.
 struct WorkObservation {
-  int64_t time_ms = 0;    // The time on a monotonic clock.
-  int64_t due_steps = 0;  // The result of CountDue().
+  int64_t time_ms = 0;  // The time on a monotonic clock.
+  // The result of CountDue(). It excludes long waits, such as those for an approval or a maintenance window.
+  int64_t due_steps = 0;
   std::optional<Operation> operation;
   std::optional<RemainingMoves> moves;    // Empty if the Kafka cluster could not be observed.
   int64_t throttle_bytes_per_second = 0;  // The replication throttle, or 0 if there is none.
