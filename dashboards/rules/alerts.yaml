@@ -20,10 +20,12 @@ groups:
           description: The Cluster specifies more brokers. Its conditions and status.plan show what the operator is waiting for.
           runbook: docs/runbooks/DohleBrokersMissing.md
       - alert: DohleNoActiveController
-        # The count is 0 for a cluster that has scrape targets or should have brokers, if no controller responds.
+        # The count is 0 for a cluster that has scrape targets, if no controller responds. A new Cluster has no
+        # controller while its images are pulled, and DohleBrokersMissing reports it if that takes too long.
         expr: >-
           (sum by (namespace, dohle_cluster) (kafka_controller_kafkacontroller_activecontrollercount)
-          or 0 * max by (namespace, dohle_cluster) (up{dohle_cluster!=""} or dohle_cluster_brokers > 0)) != 1
+          or 0 * max by (namespace, dohle_cluster) (up{dohle_cluster!=""})) != 1
+          unless on (namespace, dohle_cluster) dohle_cluster_phase{phase=~"Pending|Creating|Hibernated|Deleting"}
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -36,13 +36,13 @@ tests:
     input_series:
       - {series: 'up{namespace="n", dohle_cluster="c", dohle_broker="0"}', values: "0x9"}
       - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="undiscovered"}', values: "3x9"}
-      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="asleep"}', values: "0x9"}
+      - {series: 'up{namespace="n", dohle_cluster="new", dohle_broker="0"}', values: "0x9"}
+      - {series: 'dohle_cluster_phase{namespace="n", dohle_cluster="new", phase="Creating"}', values: "1x9"}
     promql_expr_test:
       - expr: ALERTS{alertname="DohleNoActiveController", alertstate="firing"}
         eval_time: 5m
         exp_samples:
           - {labels: 'ALERTS{alertname="DohleNoActiveController", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c"}', value: 1}
-          - {labels: 'ALERTS{alertname="DohleNoActiveController", alertstate="firing", severity="critical", namespace="n", dohle_cluster="undiscovered"}', value: 1}
   - name: DohleOfflinePartitions
     interval: 1m
     input_series:
