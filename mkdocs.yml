@@ -38,6 +38,9 @@ nav:
           - how-to/configure-cluster.md
           - how-to/high-availability.md
           - how-to/dedicated-controllers.md
+          - how-to/customize-pods.md
+          - how-to/expose-cluster.md
+          - how-to/grant-access.md
           - how-to/deploy-operator.md
           - how-to/migrate-from-kafka.md
       - Handle more load:

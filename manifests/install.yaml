@@ -431,6 +431,35 @@ spec:
                   brokers in their new role. If omitted, existing dedicated controllers
                   stay. To remove them, replace this field with `controllers`.'
                 properties:
+                  podTemplate:
+                    description: Replaces `spec.podTemplate` for the controllers.
+                      If omitted, they use that template.
+                    properties:
+                      spec:
+                        description: The `securityContext`, `volumes`, `initContainers`
+                          and `containers` of a core/v1 PodSpec. The container named
+                          `broker` adds `env`, `envFrom`, `volumeMounts` and `securityContext`
+                          to the node's own container. All other containers are sidecars.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      trialSeconds:
+                        default: 30
+                        description: Sets how long the first Pod with a changed template
+                          must stay ready before the operator restarts the other Pods.
+                        format: int32
+                        maximum: 3600
+                        minimum: 0
+                        type: integer
+                      userIds:
+                        description: With `Fixed`, the Pods run as user and group
+                          65532 unless `spec` names other ids. With `Platform`, the
+                          operator sets no ids, as OpenShift requires. If omitted,
+                          the operator's default applies.
+                        enum:
+                        - Fixed
+                        - Platform
+                        type: string
+                    type: object
                   replicas:
                     description: The number of dedicated controllers, which must be
                       odd. You can change it while the cluster runs. A new controller
@@ -551,20 +580,126 @@ spec:
                       description: The host that brokers advertise to clients. It
                         may contain the placeholders `{id}`, `{pod}`, `{podIP}`, `{nodeIP}`,
                         `{cluster}` and `{namespace}`. If omitted, brokers advertise
-                        the Pod's DNS name, the node's address or the load balancer's
-                        address, depending on `type`.
+                        the Pod's DNS name, the node's address, the load balancer's
+                        address or `gateway.host`, depending on `type`.
                       maxLength: 253
                       minLength: 1
                       type: string
                     advertisedPort:
                       description: The port that brokers advertise to clients. If
                         omitted, brokers advertise their node port for the type `nodePort`,
-                        and `port` for the other types.
+                        their port on the Gateway for the type `gateway`, and `port`
+                        for the other types.
                       maxLength: 32
                       maximum: 65535
                       minimum: 1
                       pattern: ^([0-9]|[{]id[}]|[{]nodePort[}])+$
                       x-kubernetes-int-or-string: true
+                    bootstrapService:
+                      description: Metadata for the bootstrap Service of an external
+                        listener. It takes precedence over `serviceMetadata`. The
+                        values may contain `{cluster}` and `{namespace}`.
+                      properties:
+                        annotations:
+                          description: Additional annotations.
+                          maxProperties: 64
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        labels:
+                          description: Additional labels.
+                          maxProperties: 64
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                      type: object
+                    brokerServices:
+                      description: Metadata for each broker's Service of an external
+                        listener. It takes precedence over `serviceMetadata`. The
+                        values may contain `{id}`, `{cluster}` and `{namespace}`.
+                      properties:
+                        annotations:
+                          description: Additional annotations.
+                          maxProperties: 64
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        labels:
+                          description: Additional labels.
+                          maxProperties: 64
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                      type: object
+                    externalTrafficPolicy:
+                      description: The policy of all Services of a listener of type
+                        `nodePort` or `loadBalancer`. If omitted, the bootstrap Service
+                        has `Cluster`, and the Services of the brokers have `Local`.
+                      enum:
+                      - Cluster
+                      - Local
+                      type: string
+                    firstBrokerNodePort:
+                      description: The node port of broker 0 in a listener of type
+                        `nodePort`. Broker N uses this port plus N. If omitted, Kubernetes
+                        chooses the ports.
+                      format: int32
+                      maximum: 65435
+                      minimum: 1
+                      type: integer
+                    gateway:
+                      description: The Gateway (Gateway API) through which clients
+                        reach the brokers. A listener of type `gateway` requires it.
+                      properties:
+                        host:
+                          description: The DNS name or IP address at which clients
+                            reach the Gateway. Brokers advertise it.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        name:
+                          description: The name of the Gateway.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        namespace:
+                          description: The namespace of the Gateway. If omitted, it
+                            is the namespace of the Cluster.
+                          maxLength: 63
+                          type: string
+                        tcpRoutes:
+                          description: Creates one TCPRoute for the bootstrap address
+                            and one for each broker. The Gateway needs a TCP listener
+                            on each of their ports.
+                          properties:
+                            bootstrapPort:
+                              description: The port of the Gateway that leads to any
+                                ready broker.
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            firstBrokerPort:
+                              description: The port of the Gateway that leads to broker
+                                0. Broker N uses this port plus N.
+                              format: int32
+                              maximum: 65435
+                              minimum: 1
+                              type: integer
+                          required:
+                          - bootstrapPort
+                          - firstBrokerPort
+                          type: object
+                      required:
+                      - name
+                      - host
+                      - tcpRoutes
+                      type: object
+                    loadBalancerSourceRanges:
+                      description: The networks, such as `192.0.2.0/24`, that may
+                        connect to a listener of type `loadBalancer`. If omitted,
+                        all networks may connect.
+                      items:
+                        type: string
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: atomic
                     name:
                       description: The name of the listener. Kafka's clients and tools
                         see it in upper case.
@@ -600,11 +735,13 @@ spec:
                       description: Selects which clients can connect. `internal` serves
                         clients in the Kubernetes cluster. `nodePort` also serves
                         clients that can reach its nodes. `loadBalancer` serves clients
-                        through load balancers.
+                        through load balancers, and `gateway` through a Gateway (Gateway
+                        API).
                       enum:
                       - internal
                       - nodePort
                       - loadBalancer
+                      - gateway
                       type: string
                   required:
                   - name
@@ -685,6 +822,36 @@ spec:
                     - message: The label prefixes dohle.dev/ and app.kubernetes.io/
                         are reserved for the operator. Choose another prefix.
                       rule: self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))
+                type: object
+              podTemplate:
+                description: Adds security settings, environment variables, volumes,
+                  init containers and sidecars to the Pods. A change restarts one
+                  node first, and the others after its trial.
+                properties:
+                  spec:
+                    description: The `securityContext`, `volumes`, `initContainers`
+                      and `containers` of a core/v1 PodSpec. The container named `broker`
+                      adds `env`, `envFrom`, `volumeMounts` and `securityContext`
+                      to the node's own container. All other containers are sidecars.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  trialSeconds:
+                    default: 30
+                    description: Sets how long the first Pod with a changed template
+                      must stay ready before the operator restarts the other Pods.
+                    format: int32
+                    maximum: 3600
+                    minimum: 0
+                    type: integer
+                  userIds:
+                    description: With `Fixed`, the Pods run as user and group 65532
+                      unless `spec` names other ids. With `Platform`, the operator
+                      sets no ids, as OpenShift requires. If omitted, the operator's
+                      default applies.
+                    enum:
+                    - Fixed
+                    - Platform
+                    type: string
                 type: object
               priorityClassName:
                 description: The PriorityClass of the Pods. If omitted, they have
@@ -1791,6 +1958,16 @@ rules:
   - patch
   - delete
 - apiGroups:
+  - gateway.networking.k8s.io
+  resources:
+  - tcproutes
+  verbs:
+  - get
+  - list
+  - create
+  - patch
+  - delete
+- apiGroups:
   - events.k8s.io
   resources:
   - events
@@ -1815,6 +1992,43 @@ metadata:
     app.kubernetes.io/name: dohle-operator
     app.kubernetes.io/part-of: dohle
     app.kubernetes.io/version: 0.1.0
+    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+  name: dohle-system-dohle-operator-edit
+rules:
+- apiGroups:
+  - dohle.dev
+  resources:
+  - clusters
+  - topics
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - update
+  - patch
+  - delete
+  - deletecollection
+- apiGroups:
+  - dohle.dev
+  resources:
+  - clusters/scale
+  verbs:
+  - get
+  - update
+  - patch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: dohle
+    app.kubernetes.io/managed-by: kustomize
+    app.kubernetes.io/name: dohle-operator
+    app.kubernetes.io/part-of: dohle
+    app.kubernetes.io/version: 0.1.0
   name: dohle-system-dohle-operator-nodes
 rules:
 - apiGroups:
@@ -1824,6 +2038,34 @@ rules:
   - persistentvolumes
   verbs:
   - get
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: dohle
+    app.kubernetes.io/managed-by: kustomize
+    app.kubernetes.io/name: dohle-operator
+    app.kubernetes.io/part-of: dohle
+    app.kubernetes.io/version: 0.1.0
+    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+  name: dohle-system-dohle-operator-view
+rules:
+- apiGroups:
+  - dohle.dev
+  resources:
+  - clusters
+  - topics
+  - clusters/status
+  - topics/status
+  - clusters/scale
+  verbs:
+  - get
+  - list
+  - watch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -1992,9 +2234,7 @@ spec:
             - ALL
           readOnlyRootFilesystem: true
       securityContext:
-        runAsGroup: 65532
         runAsNonRoot: true
-        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: dohle-operator

@@ -66,6 +66,7 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
   options.http = {command.metrics_host, command.metrics_port};
   options.partition_metrics = command.partition_metrics;
   options.resources.broker_image = command.broker_image;
+  if (command.platform_user_ids) options.resources.user_ids = api::UserIds::kPlatform;
   if (!command.leader_election) return options;
   std::string ns = command.lease_namespace;
   if (ns.empty()) ns = env::EnvironmentVariable("POD_NAMESPACE");

@@ -22,7 +22,7 @@ import tarfile
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-USER = 65532  # Distroless images use this ID for their unprivileged user. The chart and the operator expect it.
+USER = 65532  # Distroless images use this ID for their unprivileged user. The operator expects it.
 EPOCH = "1970-01-01T00:00:00Z"
 CERTIFICATES = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
 

@@ -31,3 +31,5 @@ test:
     tag: ""
     pullPolicy: IfNotPresent
   imagePullSecrets: []
+  # Additions to the security context of the test Pod, such as runAsUser.
+  podSecurityContext: {}

@@ -8,6 +8,9 @@ image:
 brokerImage:
   repository: localhost/dohle-broker
   tag: ""
+# The default of a Cluster's spec.podTemplate.userIds. With Fixed, brokers run as user 65532. With Platform, their
+# Pods name no ids, as OpenShift requires. The value auto means Platform on OpenShift, and Fixed elsewhere.
+brokerUserIds: auto
 # The Secrets for pulling the operator's image. Each Cluster has its own spec.imagePullSecrets.
 imagePullSecrets: []
 
@@ -34,6 +37,11 @@ rbac:
   # racks of brokers (spec.rack) and to recover from lost Nodes (spec.healing). The value is true, false or auto.
   # With auto, the chart adds the ClusterRole unless watch.namespaced is true.
   readNodes: auto
+  # Lets the built-in roles view, edit and admin work with Clusters and Topics. The value is true, false or auto.
+  # With auto, the chart adds these ClusterRoles unless watch.namespaced is true.
+  aggregatedRoles: auto
+  # Lets the operator manage TCPRoutes, which listeners of type gateway need. The CRDs need not be installed.
+  gatewayRoutes: true
 serviceAccount:
   create: true
   # An empty name means the name of the Deployment.
@@ -49,6 +57,8 @@ extraArgs: []
 resources:
   requests: {cpu: 50m, memory: 32Mi}
   limits: {memory: 128Mi}
+# Additions to the security context of the operator's Pod, the test Pod and the uninstall Job, such as runAsUser.
+podSecurityContext: {}
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}

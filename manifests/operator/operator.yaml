@@ -43,6 +43,9 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [tcproutes]
+    verbs: [get, list, create, patch, delete]
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, update, patch]
@@ -66,6 +69,48 @@ rules:
   - apiGroups: [""]
     resources: [nodes, persistentvolumes]
     verbs: [get]
+---
+# Source: dohle/templates/user-roles.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: dohle-system-dohle-operator-view
+  labels:
+    app.kubernetes.io/name: dohle-operator
+    app.kubernetes.io/instance: dohle
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/part-of: dohle
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+rules:
+  - apiGroups: [dohle.dev]
+    resources: [clusters, topics, clusters/status, topics/status, clusters/scale]
+    verbs: [get, list, watch]
+---
+# Source: dohle/templates/user-roles.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: dohle-system-dohle-operator-edit
+  labels:
+    app.kubernetes.io/name: dohle-operator
+    app.kubernetes.io/instance: dohle
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/part-of: dohle
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+rules:
+  - apiGroups: [dohle.dev]
+    resources: [clusters, topics]
+    verbs: [get, list, watch, create, update, patch, delete, deletecollection]
+  - apiGroups: [dohle.dev]
+    resources: [clusters/scale]
+    verbs: [get, update, patch]
 ---
 # Source: dohle/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -203,9 +248,8 @@ spec:
       terminationGracePeriodSeconds: 15
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: operator
           image: localhost/dohle-operator:0.1.0

@@ -13,15 +13,11 @@
 #include <vector>
 
 #include "operator/api/condition.h"
+#include "operator/api/external_access.h"
+#include "operator/api/pod_template.h"
+#include "operator/api/value_types.h"
 
 namespace dohle::api {
-
-// A map from strings to strings, sorted by key.
-using StringPairs = std::vector<std::pair<std::string, std::string>>;
-
-// The JSON text of a Kubernetes value that the operator passes on unchanged, such as an affinity or a list of
-// tolerations. An empty string means that the value is not set.
-using RawJson = std::string;
 
 // Selects whether data (claims or a topic) is deleted or kept when its owner is removed.
 enum class DeletionPolicy { kDelete, kRetain };
@@ -53,19 +49,20 @@ struct Storage {
   DeletionPolicy scale_down_policy = DeletionPolicy::kRetain;
 };
 
-enum class ListenerType { kInternal, kNodePort, kLoadBalancer };
+enum class ListenerType { kInternal, kNodePort, kLoadBalancer, kGateway };
 
 struct Listener {
   std::string name = "internal";  // Kafka sees this name in upper case.
   int32_t port = 9092;            // The port of the container and of the bootstrap Service.
   ListenerType type = ListenerType::kInternal;
   // The address that brokers advertise to clients. It may contain placeholders (see kAdvertisedPlaceholders
-  // in validate.h). If unset, brokers advertise the address of the Pod, the node or the load balancer,
-  // depending on `type`.
+  // in validate.h). If unset, brokers advertise the address of the Pod, the node, the load balancer or
+  // the Gateway, depending on `type`.
   std::optional<std::string> advertised_host;
   std::optional<std::string> advertised_port;
   // The node port of the bootstrap Service. If unset, Kubernetes chooses one.
   std::optional<int32_t> node_port;
+  ExternalAccess external;
 };
 
 // The timing of a liveness or readiness probe.
@@ -156,6 +153,7 @@ struct DedicatedControllers {
   std::optional<std::string> storage_class_name;  // If unset, a new claim uses the default StorageClass.
   // The core/v1 ResourceRequirements of each controller.
   RawJson resources = R"({"requests":{"cpu":"100m","memory":"128Mi"}})";
+  std::optional<PodTemplate> pod_template;  // If unset, the controllers use ClusterSpec::pod_template.
 };
 
 // Selects whether a Cluster without `image` keeps its image or follows the default of an upgraded operator.
@@ -193,6 +191,7 @@ struct ClusterSpec {
   std::string priority_class_name;
   StringPairs node_selector;
   StringPairs pod_labels, pod_annotations, service_labels, service_annotations;
+  std::optional<PodTemplate> pod_template;
   int32_t termination_grace_period_seconds = 60;
   Balance balance;
   std::optional<ClusterAutoscaling> autoscaling;

@@ -85,22 +85,25 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
                .maximum = 65535,
                .rules = PortRules()},
               listener.port);
-  v.EnumChoice({.name = "type",
-                .doc = "Selects which clients can connect. `internal` serves clients in the Kubernetes "
-                       "cluster. `nodePort` also serves clients that can reach its nodes. `loadBalancer` "
-                       "serves clients through load balancers."},
-               ListenerTypeNames(), listener.type);
+  v.EnumChoice(
+      {.name = "type",
+       .doc = "Selects which clients can connect. `internal` serves clients in the Kubernetes "
+              "cluster. `nodePort` also serves clients that can reach its nodes. `loadBalancer` "
+              "serves clients through load balancers, and `gateway` through a Gateway (Gateway API)."},
+      ListenerTypeNames(), listener.type);
   v.OptionalText(
       {.name = "advertisedHost",
        .doc = "The host that brokers advertise to clients. It may contain the placeholders `{id}`, `{pod}`, "
               "`{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the Pod's "
-              "DNS name, the node's address or the load balancer's address, depending on `type`.",
+              "DNS name, the node's address, the load balancer's address or `gateway.host`, depending on "
+              "`type`.",
        .min_length = 1,
        .max_length = 253},
       listener.advertised_host);
   v.OptionalText({.name = "advertisedPort",
                   .doc = "The port that brokers advertise to clients. If omitted, brokers advertise their "
-                         "node port for the type `nodePort`, and `port` for the other types.",
+                         "node port for the type `nodePort`, their port on the Gateway for the type "
+                         "`gateway`, and `port` for the other types.",
                   .max_length = 32,
                   .form = &kAdvertisedPortFormat},
                  listener.advertised_port);
@@ -110,6 +113,7 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
                        .minimum = 1,
                        .maximum = 65535},
                       listener.node_port);
+  DescribeExternalAccess(v, listener.external);
 }
 
 void DescribeProbe(FieldVisitor& v, Probe& probe) {
@@ -252,6 +256,11 @@ void DescribeScheduling(FieldVisitor& v, ClusterSpec& s) {
   v.Group(
       {.name = "serviceMetadata", .doc = "Labels and annotations that the operator adds to the Services."},
       [&](FieldVisitor& w) { DescribeAnnotationsAndLabels(w, s.service_labels, s.service_annotations); });
+  v.OptionalObject(
+      {.name = "podTemplate",
+       .doc = "Adds security settings, environment variables, volumes, init containers and "
+              "sidecars to the Pods. A change restarts one node first, and the others after its trial."},
+      s.pod_template, DescribePodTemplate);
 }
 
 void DescribeBalance(FieldVisitor& v, Balance& b) {

@@ -50,6 +50,10 @@ void DescribeDedicated(FieldVisitor& v, DedicatedControllers& controllers) {
   v.Raw({.name = "resources",
          .doc = "The resource requests and limits of each controller (core/v1 ResourceRequirements)."},
         controllers.resources);
+  v.OptionalObject(
+      {.name = "podTemplate",
+       .doc = "Replaces `spec.podTemplate` for the controllers. If omitted, they use that template."},
+      controllers.pod_template, DescribePodTemplate);
 }
 
 void DescribeController(FieldVisitor& v, ControllerStatus& c) {

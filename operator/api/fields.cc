@@ -9,7 +9,8 @@ namespace {
 constexpr std::array<std::string_view, 2> kDeletionPolicies = {"Delete", "Retain"};
 constexpr std::array<std::string_view, 2> kAdoptionPolicies = {"Adopt", "Refuse"};
 constexpr std::array<std::string_view, 2> kKeyOrders = {"Strict", "Relaxed"};
-constexpr std::array<std::string_view, 3> kListenerTypes = {"internal", "nodePort", "loadBalancer"};
+constexpr std::array<std::string_view, 4> kListenerTypes = {"internal", "nodePort", "loadBalancer",
+                                                            "gateway"};
 constexpr std::array<std::string_view, 3> kConditionStatuses = {"True", "False", "Unknown"};
 
 void DescribeCondition(FieldVisitor& v, Condition& c) {

@@ -72,7 +72,8 @@ struct Field {
   // values, so the CRD accepts only strings and integers if the map has `rules`.
   bool accepts_any_scalar = false;
   std::span<const ForbiddenKey> forbidden_keys;  // Applies only to a map of untyped values.
-  bool raw_list = false;                         // If true, a Raw field is a list of objects, not an object.
+  bool raw_list = false;                         // If true, a Raw field is a list, not an object.
+  std::string_view raw_item_type = "object";     // The JSON type of the items of such a list.
   std::span<const CelRule> rules, item_rules;    // The rules for the value, and for each item of a list.
 };
 

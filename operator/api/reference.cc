@@ -45,7 +45,7 @@ class ReferenceWriter : public FieldVisitor {
     for (const ForbiddenKey& key : field.forbidden_keys) out_.rule_messages.push_back(key.reason);
   }
   void Raw(const Field& field, RawJson& value) override {
-    Row(field, field.raw_list ? "list of objects" : "object", value);
+    Row(field, field.raw_list ? fmt::format("list of {}s", field.raw_item_type) : "object", value);
   }
   void Object(const Field& field, bool&, absl::FunctionRef<void(FieldVisitor&)> describe) override {
     if (!prefix_.empty()) Row(field, "object", "");

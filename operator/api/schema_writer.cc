@@ -144,6 +144,7 @@ void SchemaWriter::Pairs(const Field& field, StringPairs&) {
 void SchemaWriter::Raw(const Field& field, RawJson& value) {
   Json property = {{"type", "object"}, {kPreserve, true}};
   if (field.raw_list) {
+    if (field.raw_item_type != "object") property = {{"type", field.raw_item_type}};
     property = {{"type", "array"}, {"items", std::move(property)}, {"x-kubernetes-list-type", "atomic"}};
     if (field.max_items != 0) property["maxItems"] = field.max_items;
   }

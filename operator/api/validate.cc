@@ -28,6 +28,9 @@ class FieldErrors {
     if (!reported && errors_.size() < kMaxFieldErrors)
       errors_.push_back({std::move(path), std::move(message)});
   }
+  void ReportErrors(std::vector<FieldError> found) {
+    for (FieldError& error : found) ReportError(std::move(error.path), std::move(error.message));
+  }
 
  private:
   std::vector<FieldError>& errors_;
@@ -48,6 +51,18 @@ std::string_view UnknownPlaceholder(std::string_view text) {
 
 bool IsHostCharacter(char c) {
   return absl::ascii_isalnum(c) || std::string_view(".-_:{}[]").find(c) != std::string_view::npos;
+}
+
+void ValidateLabels(const std::string& path, const StringPairs& labels, FieldErrors& errors) {
+  for (const auto& [key, value] : labels) {
+    if (key.starts_with("dohle.dev/") || key.starts_with("app.kubernetes.io/")) {
+      errors.ReportError(
+          path,
+          fmt::format(
+              "must not contain {}, because its prefix is reserved for the operator. Choose another prefix",
+              key));
+    }
+  }
 }
 
 void ValidateListener(const std::string& path, const Listener& listener, FieldErrors& errors) {
@@ -83,11 +98,16 @@ void ValidateListener(const std::string& path, const Listener& listener, FieldEr
     if (plain && (error != std::errc() || end != port->data() + port->size() || value < 1 || value > 65535)) {
       errors.ReportError(path + ".advertisedPort", "must be a port from 1 to 65535");
     }
-    if (port->find("{nodePort}") != std::string::npos && listener.type == ListenerType::kInternal) {
+    if (port->find("{nodePort}") != std::string::npos &&
+        (listener.type == ListenerType::kInternal || listener.type == ListenerType::kGateway)) {
       errors.ReportError(path + ".advertisedPort",
-                         "contains {nodePort}, but a listener of type internal has no node port");
+                         fmt::format("contains {{nodePort}}, but a listener of type {} has no node port",
+                                     Name(listener.type)));
     }
   }
+  errors.ReportErrors(CheckExternalAccess(path, listener));
+  ValidateLabels(path + ".bootstrapService.labels", listener.external.bootstrap_service.labels, errors);
+  ValidateLabels(path + ".brokerServices.labels", listener.external.broker_services.labels, errors);
 }
 
 void ValidateListeners(const std::vector<Listener>& listeners, FieldErrors& errors) {
@@ -108,18 +128,6 @@ void ValidateListeners(const std::vector<Listener>& listeners, FieldErrors& erro
     errors.ReportError(
         "spec.listeners",
         "must include a listener of type internal, because the brokers and the operator connect through it");
-  }
-}
-
-void ValidateLabels(const std::string& path, const StringPairs& labels, FieldErrors& errors) {
-  for (const auto& [key, value] : labels) {
-    if (key.starts_with("dohle.dev/") || key.starts_with("app.kubernetes.io/")) {
-      errors.ReportError(
-          path,
-          fmt::format(
-              "must not contain {}, because its prefix is reserved for the operator. Choose another prefix",
-              key));
-    }
   }
 }
 
@@ -189,6 +197,17 @@ void ValidateStorage(const Storage& storage, FieldErrors& errors) {
   }
 }
 
+void ValidatePodTemplates(const ClusterSpec& spec, FieldErrors& errors) {
+  std::vector<std::pair<std::string, int32_t>> ports = {{"controller", kControllerPort},
+                                                        {"metrics", kMetricsPort}};
+  const auto& dedicated = spec.dedicated_controllers;
+  if (dedicated && dedicated->pod_template)
+    errors.ReportErrors(
+        CheckPodTemplate("spec.dedicatedControllers.podTemplate", *dedicated->pod_template, ports));
+  for (const Listener& listener : spec.listeners) ports.emplace_back(listener.name, listener.port);
+  if (spec.pod_template) errors.ReportErrors(CheckPodTemplate("spec.podTemplate", *spec.pod_template, ports));
+}
+
 }  // namespace
 
 void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldError>& found) {
@@ -210,6 +229,7 @@ void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldE
   }
   if (spec.autoscaling) ValidateAutoscaling(*spec.autoscaling, errors);
   ValidateStorage(spec.storage, errors);
+  ValidatePodTemplates(spec, errors);
   ValidateLabels("spec.podMetadata.labels", spec.pod_labels, errors);
   ValidateLabels("spec.serviceMetadata.labels", spec.service_labels, errors);
 }

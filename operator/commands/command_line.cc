@@ -86,6 +86,7 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
   OperatorCommand command;
   std::optional<std::string> port;
   std::string partition_metrics = "true";
+  std::string user_ids = "Fixed";
   bool no_leader_election = false;
   const std::vector<cli::Option> options = {
       {"--local", &command.local_directory},
@@ -96,6 +97,7 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
       {"--lease-namespace", &command.lease_namespace},
       {"--no-leader-election", &no_leader_election},
       {"--broker-image", &command.broker_image},
+      {"--user-ids", &user_ids},
       {"--metrics-host", &command.metrics_host},
       {"--metrics-port", &port},
       {"--partition-metrics", &partition_metrics},
@@ -113,6 +115,10 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
     DOHLE_ASSIGN_OR_RETURN(command.metrics_port, ParsePort(*port));
   }
   DOHLE_ASSIGN_OR_RETURN(command.partition_metrics, ParseSwitch("--partition-metrics", partition_metrics));
+  command.platform_user_ids = user_ids == "Platform";
+  if (!command.platform_user_ids && user_ids != "Fixed")
+    return MakeStatus(StatusCode::kInvalidArgument, "--user-ids must be Fixed or Platform, not \"{}\"",
+                      user_ids);
   DOHLE_RETURN_IF_ERROR(CheckLogOptions(command));
   if (!parsed.words.empty()) DOHLE_RETURN_IF_ERROR(SetAction(parsed.words, command));
   return command;
@@ -147,6 +153,7 @@ std::string_view OperatorHelpText() {
   --lease-namespace NAME  Keeps the leader election Lease in this namespace (default: the operator's own).
   --no-leader-election    Disables leader election. Use it only if a single operator runs.
   --broker-image IMAGE    Sets the default image for Clusters without spec.image.
+  --user-ids MODE         Runs brokers as user 65532 (Fixed, the default), or sets no ids (Platform).
   --metrics-host HOST     Serves metrics and health checks on this address (default: 0.0.0.0).
   --metrics-port PORT     Serves metrics and health checks on this port (default: 9404; 0 picks a free port).
   --partition-metrics=false  Omits the kafka_* metrics, such as the consumer lag of external clusters.

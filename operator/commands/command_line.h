@@ -31,9 +31,10 @@ struct OperatorCommand {
   bool leader_election = true;
 
   std::string broker_image = "dohle-broker:latest";  // The default image for Clusters without spec.image.
-  std::string metrics_host = "0.0.0.0";              // Local mode ignores it and listens on 127.0.0.1.
-  uint16_t metrics_port = 9404;                      // 0 selects a free port.
-  bool partition_metrics = true;                     // If false, the operator publishes no kafka_* series.
+  bool platform_user_ids = false;        // If true, the Pods of a Cluster have no user ids by default.
+  std::string metrics_host = "0.0.0.0";  // Local mode ignores it and listens on 127.0.0.1.
+  uint16_t metrics_port = 9404;          // 0 selects a free port.
+  bool partition_metrics = true;         // If false, the operator publishes no kafka_* series.
   // The level is debug, info, warn or error, and the format is text or json.
   std::string log_level = "info";
   std::string log_format = "text";

@@ -37,6 +37,9 @@ inline constexpr Resource kNodes{"", "v1", "Node", "nodes", false};
 inline constexpr Resource kNamespaces{"", "v1", "Namespace", "namespaces", false};
 inline constexpr Resource kPodDisruptionBudgets{"policy", "v1", "PodDisruptionBudget",
                                                 "poddisruptionbudgets"};
+// The Gateway API is optional. It serves TCPRoute as v1 since its release 1.6, and as v1alpha2 before that.
+inline constexpr Resource kTcpRoutes{"gateway.networking.k8s.io", "v1", "TCPRoute", "tcproutes"};
+inline constexpr Resource kAlphaTcpRoutes{"gateway.networking.k8s.io", "v1alpha2", "TCPRoute", "tcproutes"};
 inline constexpr Resource kLeases{"coordination.k8s.io", "v1", "Lease", "leases"};
 inline constexpr Resource kEvents{"events.k8s.io", "v1", "Event", "events"};
 inline constexpr Resource kCustomResourceDefinitions{"apiextensions.k8s.io", "v1", "CustomResourceDefinition",

@@ -66,6 +66,7 @@ inline constexpr std::string_view kRackNodeAnnotation = "dohle.dev/rack-node";
 inline constexpr std::string_view kRackAnnotation = "dohle.dev/rack";
 
 inline constexpr std::string_view kBrokerContainer = "broker";  // Dedicated controllers use this name too.
+inline constexpr std::string_view kRackContainer = "rack";      // The init container that waits for the rack.
 inline constexpr std::string_view kControllerVolume = "data";
 inline constexpr std::string_view kConfigMountPath = "/etc/dohle";
 inline constexpr std::string_view kPodInfoMountPath = "/etc/dohle-pod";

@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "operator/api/pod_template.h"
+
 namespace dohle::resources {
 
 // Selects the address that brokers bind to, and the address that internal listeners advertise.
@@ -16,6 +18,7 @@ enum class Addressing {
 struct Options {
   std::string broker_image = "dohle-broker:latest";  // The image for Clusters that name none.
   Addressing addressing = Addressing::kDns;
+  api::UserIds user_ids = api::UserIds::kFixed;  // Applies to Clusters without podTemplate.userIds.
 };
 
 }  // namespace dohle::resources

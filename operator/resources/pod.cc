@@ -9,6 +9,7 @@
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
+#include "operator/resources/pod_overrides.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/pod_settings.h"
 
@@ -131,7 +132,7 @@ Json Volumes(const ClusterContext& subject, const Member& member) {
 // costs nothing, because the two containers never run at the same time.
 Json RackContainer(const ClusterContext& subject) {
   const api::ClusterSpec& spec = subject.spec;
-  return {{"name", "rack"},
+  return {{"name", kRackContainer},
           {"image", ImageOf(subject)},
           {"imagePullPolicy", spec.image_pull_policy},
           {"command", Json::array({"/dohle-broker"})},
@@ -173,6 +174,7 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   spec["volumes"] = Volumes(subject, member);
   if (HasRack(subject, member)) spec["initContainers"] = Json::array({RackContainer(subject)});
   AddScheduling(subject, ComponentOf(id), spec);
+  ApplyPodTemplate(subject, member.role(), spec);
 
   pod.body["metadata"]["labels"][IdLabelOf(id)] = fmt::format("{}", id);
   CompletePod(subject, std::move(spec), PodSettings(subject, member, services), &pod.body);

@@ -4,7 +4,8 @@
 // applies many of the defaults for topics. They have no client listeners and no rack.
 //
 // The Pod meets the "restricted" Pod Security Standard. It runs as a non-root user with a read-only root file
-// system, no capabilities, no API token and the runtime's default seccomp profile.
+// system, no capabilities, no API token and the runtime's default seccomp profile. The user's Pod
+// template can change the security settings and add containers (see pod_overrides.h).
 //
 // The startup probe polls /readyz every second, so a broker becomes ready within a second of serving. It
 // allows up to an hour for log recovery.

@@ -14,7 +14,6 @@ namespace {
 using k8s::Json;
 
 constexpr std::string_view kConfigVolume = "config";
-constexpr int kUser = 65532;  // The user id in the image.
 constexpr int kStartupPeriodSeconds = 1;
 constexpr int kStartupFailures = 3600;
 constexpr int kAntiAffinityWeight = 100;
@@ -86,9 +85,6 @@ Json BasePodSpec(const ClusterContext& subject, const std::string& name, const s
           {"terminationGracePeriodSeconds", subject.spec.termination_grace_period_seconds},
           {"securityContext",
            {{"runAsNonRoot", true},
-            {"runAsUser", kUser},
-            {"runAsGroup", kUser},
-            {"fsGroup", kUser},
             {"fsGroupChangePolicy", "OnRootMismatch"},
             {"seccompProfile", {{"type", "RuntimeDefault"}}}}}};
 }
@@ -136,7 +132,10 @@ void CompletePod(const ClusterContext& subject, Json spec, const Json& pod_setti
   annotations[std::string(kPodSettingsAnnotation)] = k8s::WriteJson(pod_settings);
   // This policy lets the Cluster's status explain why a container exited. It is added after the revision has
   // been computed, so that it does not cause restarts.
-  for (Json& container : spec["containers"]) container["terminationMessagePolicy"] = "FallbackToLogsOnError";
+  for (Json& container : spec["containers"]) {
+    if (!container.contains("terminationMessagePolicy"))
+      container["terminationMessagePolicy"] = "FallbackToLogsOnError";
+  }
   (*pod)["spec"] = std::move(spec);
 }
 

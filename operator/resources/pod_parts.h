@@ -19,7 +19,7 @@ void AddProbes(const api::ClusterSpec& spec, k8s::Json& container);
 // Returns the securityContext of a container. It drops all capabilities, forbids privilege escalation, and
 // makes the root file system read-only.
 k8s::Json ContainerSecurity();
-// Returns a Pod spec without containers and volumes. The Pod gets the host name `name` in the headless
+// Returns a Pod spec without containers, volumes and user ids. The Pod gets the host name `name` in the headless
 // Service `service`.
 k8s::Json BasePodSpec(const ClusterContext& subject, const std::string& name, const std::string& service);
 // Adds the affinity, the tolerations and the other scheduling fields to the Pod spec `pod`. By default, a Pod

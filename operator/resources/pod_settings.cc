@@ -16,6 +16,7 @@
 #include "operator/resources/live_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
+#include "operator/resources/pod_overrides.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/quorum.h"
 
@@ -27,6 +28,7 @@ using k8s::Json;
 constexpr const char* kConfig = "config";
 // The digests of the canonical spellings of those values in kConfig that are spelled in another way.
 constexpr const char* kCanonicalConfig = "canonicalConfig";
+constexpr const char* kPodTemplate = "podTemplate";  // A record has this key only if there is a template.
 constexpr std::string_view kNodePort = "{nodePort}";
 
 Json ConfigPart(const api::ClusterSpec& spec) {
@@ -60,6 +62,11 @@ Json ListenerPart(const ClusterContext& subject, const api::Listener& listener, 
   Json part = {{"name", listener.name}, {"port", listener.port}, {"type", Name(listener.type)}};
   if (listener.advertised_host) part["host"] = *listener.advertised_host;
   if (listener.advertised_port) part["advertisedPort"] = *listener.advertised_port;
+  if (const auto& gateway = listener.external.gateway;
+      gateway && subject.options.addressing == Addressing::kDns) {
+    if (!listener.advertised_host) part["gatewayHost"] = gateway->host;
+    if (!listener.advertised_port) part["gatewayPort"] = gateway->tcp_routes.first_broker_port + id;
+  }
   const auto found = services.find(ExternalBrokerName(subject.name(), listener.name, id));
   if (found == services.end()) return part;
   const bool default_port =
@@ -172,6 +179,8 @@ Json PodSettings(const ClusterContext& subject, const Member& member,
                {"quorum", QuorumPart(subject.quorum, member)},
                {"roll", subject.meta.Annotation(kRollAnnotation)}};
   made.update(SchedulingPart(spec));
+  if (std::string digest = PodTemplateDigest(subject, member.role()); !digest.empty())
+    made[kPodTemplate] = std::move(digest);
   if (Json canonical = CanonicalConfigPart(spec); !canonical.empty())
     made[kCanonicalConfig] = std::move(canonical);
   if (member.role() == Role::kController) {
@@ -197,12 +206,17 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
       changes.push_back(key == "defaultReplicas" ? "the default replication factor" : key);
     }
   }
+  if (before.contains(kPodTemplate) && !wanted.contains(kPodTemplate)) changes.emplace_back(kPodTemplate);
   return fmt::format("{}", fmt::join(changes, ", "));
 }
 
 std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded) {
   const int64_t replicas = k8s::FindInt(k8s::ReadJson(recorded), "defaultReplicas", 0);
   return replicas > 0 ? std::optional(static_cast<int32_t>(replicas)) : std::nullopt;
+}
+
+std::string RecordedPodTemplate(std::string_view recorded) {
+  return k8s::FindString(k8s::ReadJson(recorded), kPodTemplate);
 }
 
 }  // namespace dohle::resources

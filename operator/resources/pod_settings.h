@@ -3,7 +3,7 @@
 //
 // The record is a JSON object in the Pod's kPodSettingsAnnotation. It contains the relevant fields of the
 // Cluster's spec and the addresses that Kubernetes assigned. It deliberately omits what the operator
-// generates from the spec, such as the Pod template and the operator's own lines in server.properties. Those
+// generates from the spec, such as the containers' arguments and the operator's own lines in server.properties. Those
 // differ between operator versions, and upgrading the operator must not restart any broker. Such changes take
 // effect when the Pod is next recreated. Until then, its containers start with the Pod's original
 // server.properties.
@@ -47,5 +47,9 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const k8s::Js
 // number of brokers, and ignores default.replication.factor in spec.config. Returns nothing if the annotation
 // does not contain the value.
 std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded);
+
+// Returns the digest of the user's Pod template in `recorded` (see pod_overrides.h), or an empty string if
+// the Pod was created without a template.
+std::string RecordedPodTemplate(std::string_view recorded);
 
 }  // namespace dohle::resources

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <initializer_list>
+#include <optional>
 #include <utility>
 
 #include "operator/api/fields.h"
@@ -30,15 +31,16 @@ Json Port(const Listener& listener) {
       {"name", listener.name}, {"port", listener.port}, {"targetPort", listener.name}, {"protocol", "TCP"}};
 }
 
+// `own` is the metadata of this Service alone, which takes precedence over spec.serviceMetadata.
 DesiredObject Service(const ClusterContext& subject, const std::string& name, Json spec,
-                      std::string_view component = kBrokerComponent) {
+                      std::string_view component = kBrokerComponent, const api::ServiceMetadata& own = {}) {
   Json body = NewClusterObject(subject, k8s::kServices, name, Ownership::kOwned, component);
+  AddPairs(own.labels, body["metadata"]["labels"]);
   AddPairs(subject.spec.service_labels, body["metadata"]["labels"]);
-  if (!subject.spec.service_annotations.empty()) {
-    Json annotations = Json::object();
-    AddPairs(subject.spec.service_annotations, annotations);
-    body["metadata"]["annotations"] = std::move(annotations);
-  }
+  Json annotations = Json::object();
+  AddPairs(own.annotations, annotations);
+  AddPairs(subject.spec.service_annotations, annotations);
+  if (!annotations.empty()) body["metadata"]["annotations"] = std::move(annotations);
   body["spec"] = std::move(spec);
   AddDesiredStateDigest(&body);
   return {k8s::kServices, std::move(body), ""};
@@ -58,33 +60,6 @@ DesiredObject BootstrapService(const ClusterContext& subject) {
                   {"ports", std::move(ports)}});
 }
 
-void AddExternalServices(const ClusterContext& subject, const Listener& listener,
-                         std::vector<DesiredObject>& out) {
-  const char* type = listener.type == ListenerType::kNodePort ? "NodePort" : "LoadBalancer";
-  Json port = Port(listener);
-  if (listener.node_port) port["nodePort"] = *listener.node_port;
-  out.push_back(Service(subject, ExternalBootstrapName(subject.name(), listener.name),
-                        {{"type", type},
-                         {"externalTrafficPolicy", "Cluster"},
-                         {"selector", SelectorLabels(subject)},
-                         {"ports", Json::array({std::move(port)})}}));
-  for (const Member& member : MembersOf(subject, Role::kBroker)) {
-    const int32_t id = member.id;
-    Json selector = SelectorLabels(subject);
-    selector[std::string(kBrokerIdLabel)] = fmt::format("{}", id);
-    // Route to the broker even if it is not ready, because no other broker can serve the partitions that it
-    // leads.
-    DesiredObject service = Service(subject, ExternalBrokerName(subject.name(), listener.name, id),
-                                    {{"type", type},
-                                     {"externalTrafficPolicy", "Local"},
-                                     {"publishNotReadyAddresses", true},
-                                     {"selector", std::move(selector)},
-                                     {"ports", Json::array({Port(listener)})}});
-    service.body["metadata"]["labels"][std::string(kBrokerIdLabel)] = fmt::format("{}", id);
-    out.push_back(std::move(service));
-  }
-}
-
 std::string Replace(std::string text,
                     std::initializer_list<std::pair<std::string_view, std::string>> placeholders) {
   for (const auto& [from, to] : placeholders) {
@@ -93,6 +68,56 @@ std::string Replace(std::string text,
     }
   }
   return text;
+}
+
+// Returns `metadata` with its placeholders replaced. `id` is the broker's id as text.
+api::ServiceMetadata Expanded(const ClusterContext& subject, api::ServiceMetadata metadata,
+                              const std::string& id) {
+  for (api::StringPairs* pairs : {&metadata.labels, &metadata.annotations}) {
+    for (auto& [key, value] : *pairs)
+      value = Replace(value, {{"{id}", id}, {"{cluster}", subject.name()}, {"{namespace}", subject.ns()}});
+  }
+  return metadata;
+}
+
+// Returns the spec of a Service of an external listener, without a selector.
+Json ExternalServiceSpec(const Listener& listener, std::optional<int32_t> node_port,
+                         api::TrafficPolicy default_policy) {
+  Json spec = {{"type", "ClusterIP"}, {"ports", Json::array({Port(listener)})}};
+  if (listener.type == ListenerType::kGateway) return spec;
+  const api::ExternalAccess& access = listener.external;
+  spec["type"] = listener.type == ListenerType::kNodePort ? "NodePort" : "LoadBalancer";
+  spec["externalTrafficPolicy"] =
+      access.traffic_policy.value_or(default_policy) == api::TrafficPolicy::kLocal ? "Local" : "Cluster";
+  if (node_port) spec["ports"].front()["nodePort"] = *node_port;
+  if (!access.source_ranges.empty())
+    spec["loadBalancerSourceRanges"] = ParsedOr(access.source_ranges, Json::array());
+  return spec;
+}
+
+void AddExternalServices(const ClusterContext& subject, const Listener& listener,
+                         std::vector<DesiredObject>& out) {
+  const api::ExternalAccess& access = listener.external;
+  Json bootstrap = ExternalServiceSpec(listener, listener.node_port, api::TrafficPolicy::kCluster);
+  bootstrap["selector"] = SelectorLabels(subject);
+  out.push_back(Service(subject, ExternalBootstrapName(subject.name(), listener.name), std::move(bootstrap),
+                        kBrokerComponent, Expanded(subject, access.bootstrap_service, "")));
+  for (const Member& member : MembersOf(subject, Role::kBroker)) {
+    const std::string id = fmt::format("{}", member.id);
+    std::optional<int32_t> node_port = access.first_broker_node_port;
+    if (node_port) *node_port += member.id;
+    Json spec = ExternalServiceSpec(listener, node_port, api::TrafficPolicy::kLocal);
+    spec["selector"] = SelectorLabels(subject);
+    spec["selector"][std::string(kBrokerIdLabel)] = id;
+    // Route to the broker even if it is not ready, because no other broker can serve the partitions that it
+    // leads.
+    spec["publishNotReadyAddresses"] = true;
+    DesiredObject service =
+        Service(subject, ExternalBrokerName(subject.name(), listener.name, member.id), std::move(spec),
+                kBrokerComponent, Expanded(subject, access.broker_services, id));
+    service.body["metadata"]["labels"][std::string(kBrokerIdLabel)] = id;
+    out.push_back(std::move(service));
+  }
 }
 
 // Encloses an IPv6 address in brackets. An address that the kubelet expands may be IPv6, so it always gets
@@ -107,7 +132,7 @@ struct Address {
   std::string host, port;  // Empty if not known yet.
 };
 
-Address DefaultAddress(const ClusterContext& subject, const Listener& listener,
+Address DefaultAddress(const ClusterContext& subject, const Listener& listener, int32_t id,
                        const ServiceAddresses& facts) {
   const std::string port = fmt::format("{}", listener.port);
   if (Local(subject)) return {"$(POD_IP)", port};
@@ -118,13 +143,17 @@ Address DefaultAddress(const ClusterContext& subject, const Listener& listener,
       return {"$(NODE_IP)", facts.node_port == 0 ? "" : fmt::format("{}", facts.node_port)};
     case ListenerType::kLoadBalancer:
       return {facts.load_balancer, port};
+    case ListenerType::kGateway: {
+      const api::GatewayAccess gateway = listener.external.gateway.value_or(api::GatewayAccess{});
+      return {gateway.host, fmt::format("{}", gateway.tcp_routes.first_broker_port + id)};
+    }
   }
   return {};
 }
 
 Address AddressOf(const ClusterContext& subject, const Listener& listener, int32_t id,
                   const ServiceAddresses& facts) {
-  Address address = DefaultAddress(subject, listener, facts);
+  Address address = DefaultAddress(subject, listener, id, facts);
   const std::string number = fmt::format("{}", id);
   if (listener.advertised_host) {
     address.host = Replace(*listener.advertised_host, {{"{id}", number},
@@ -232,6 +261,10 @@ std::vector<api::ListenerStatus> ListenerAddresses(const ClusterContext& subject
       port = facts.node_port;
     }
     if (listener.type == ListenerType::kLoadBalancer) host = facts.load_balancer;
+    if (const auto& gateway = listener.external.gateway; gateway && listener.type == ListenerType::kGateway) {
+      host = gateway->host;
+      port = gateway->tcp_routes.bootstrap_port;
+    }
     if (Local(subject)) {
       host = "localhost";
       port = listener.port;

@@ -14,7 +14,7 @@ def test_install_by_helm(world):
     pods = world.operator_pods()
     equal(1, len(pods), "the number of operator Pods")
     security = pods[0]["spec"]["securityContext"]
-    equal((True, 65532), (security["runAsNonRoot"], security["runAsUser"]), "runAsNonRoot and runAsUser of the operator")
+    equal((True, None), (security["runAsNonRoot"], security.get("runAsUser")), "runAsNonRoot and runAsUser of the operator")
     for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
         made = world.api.get("customresourcedefinitions", crd)
         equal("keep", made["metadata"]["annotations"]["helm.sh/resource-policy"], f"the Helm resource policy of {crd}")

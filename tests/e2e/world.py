@@ -35,15 +35,18 @@ _CLONE_NEWNET = 0x40000000
 
 
 @contextlib.contextmanager
-def _network_of(pid):
-    """Moves the calling thread into the network namespace of a process until the context ends."""
+def _network_of(path):
+    """Moves the calling thread into the network namespace at `path` until the context ends.
+
+    Yields a path of the thread's previous namespace.
+    """
     def enter(namespace):
         if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), _CLONE_NEWNET) != 0:
             raise Failure(f"Cannot enter the network namespace {namespace.name}: {os.strerror(ctypes.get_errno())}")
-    with open("/proc/thread-self/ns/net") as original, open(f"/proc/{pid}/ns/net") as other:
+    with open("/proc/thread-self/ns/net") as original, open(path) as other:
         enter(other)
         try:
-            yield
+            yield f"/proc/self/fd/{original.fileno()}"
         finally:
             enter(original)
 
@@ -57,6 +60,7 @@ class World:
         self.api = None
         self.python = None  # The Python interpreter that has the Kafka clients.
         self._client_pod_made = False
+        self._machine_network = None
 
     def note(self, text):
         """Prints a measurement. pytest shows it if the test fails, or with the option -s."""
@@ -86,7 +90,7 @@ class World:
                 self.lab.import_image(archive)
         else:
             self.lab.up(nodes, images=images)
-        with pytest.MonkeyPatch.context() as environment, _network_of(self.lab.first_pid()):
+        with pytest.MonkeyPatch.context() as environment, _network_of(f"/proc/{self.lab.first_pid()}/ns/net") as self._machine_network:
             environment.setenv("KUBECONFIG", str(self.lab.kubeconfig))
             # kubectl finds its plugins on the PATH.
             environment.setenv("PATH", f"{labs.programs()}:{PLUGIN.parent}", prepend=":")
@@ -98,6 +102,10 @@ class World:
                 yield
             finally:
                 self.api = None
+
+    def online(self):
+        """Returns a context in which the calling thread is back in the machine's network, for example to download packages."""
+        return _network_of(self._machine_network)
 
     def cordon_spare_nodes(self):
         """Keeps new Pods on the first two nodes, so that stopping another node harms no shared Pod."""

@@ -36,10 +36,19 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 dohle-operator{{ if and $watched (ne $watched .Release.Namespace) }}-{{ $watched }}{{ end }}
 {{- end -}}
 
-{{/* Returns "yes" if the operator may get Nodes. Values that are reused from an older chart lack this key. */}}
-{{- define "dohle.readNodes" -}}
-{{- $wanted := ternary "auto" (toString .Values.rbac.readNodes) (kindIs "invalid" .Values.rbac.readNodes) -}}
-{{- if or (eq $wanted "true") (and (eq $wanted "auto") (not .Values.watch.namespaced)) -}}yes{{- end -}}
+{{/* Returns "yes" if an optional ClusterRole is enabled. The argument has the form (list . "readNodes"). Values that
+are reused from an older chart lack the key. */}}
+{{- define "dohle.clusterRoleEnabled" -}}
+{{- $values := (index . 0).Values -}}
+{{- $wanted := dig (index . 1) "auto" $values.rbac | toString -}}
+{{- if and $values.rbac.create (or (eq $wanted "true") (and (eq $wanted "auto") (not $values.watch.namespaced))) -}}yes{{- end -}}
+{{- end -}}
+
+{{/* Returns the default of podTemplate.userIds. Only OpenShift serves security.openshift.io. */}}
+{{- define "dohle.brokerUserIds" -}}
+{{- $wanted := .Values.brokerUserIds | default "auto" -}}
+{{- $detected := ternary "Platform" "Fixed" (.Capabilities.APIVersions.Has "security.openshift.io/v1") -}}
+{{- ternary $detected $wanted (eq $wanted "auto") -}}
 {{- end -}}
 
 {{/* Returns "yes" if a monitoring object is enabled. The argument has the form (list . "serviceMonitor"). */}}
@@ -55,9 +64,8 @@ readOnlyRootFilesystem: true
 capabilities: {drop: [ALL]}
 {{- end -}}
 
+{{/* The defaults name no user id. The image's own user applies unless the platform assigns another one. */}}
 {{- define "dohle.podSecurity" -}}
-runAsNonRoot: true
-runAsUser: 65532
-runAsGroup: 65532
-seccompProfile: {type: RuntimeDefault}
+{{- $defaults := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- mergeOverwrite $defaults (.Values.podSecurityContext | default dict) | toYaml -}}
 {{- end -}}

@@ -40,6 +40,9 @@ spec:
             {{- end }}
             - --broker-image={{ .Values.brokerImage.repository }}:{{ .Values.brokerImage.tag | default .Chart.AppVersion }}
             - --metrics-port=9404
+            {{- if eq (include "dohle.brokerUserIds" .) "Platform" }}
+            - --user-ids=Platform
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ . | quote }}
             {{- end }}

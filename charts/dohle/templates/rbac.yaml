@@ -28,6 +28,11 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
+  {{- if dig "gatewayRoutes" true .Values.rbac }}
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [tcproutes]
+    verbs: [get, list, create, patch, delete]
+  {{- end }}
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, update, patch]
@@ -53,7 +58,7 @@ subjects:
   - kind: ServiceAccount
     name: {{ include "dohle.serviceAccount" . }}
     namespace: {{ .Release.Namespace }}
-{{- if include "dohle.readNodes" . }}
+{{- if include "dohle.clusterRoleEnabled" (list . "readNodes") }}
 ---
 {{- /* The operator reads Nodes and PersistentVolumes to find racks and lost volumes. They are not namespaced. */}}
 apiVersion: rbac.authorization.k8s.io/v1

@@ -37,6 +37,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   if (dependencies_.options.addressing == resources::Addressing::kDns) {
     const LiveObjects before = dependencies_.live(name);
     observation.racks = co_await FindRacks(&dependencies_.client, cluster, before);
+    if (MayHaveRoutes(*cluster)) observed.routes = co_await ListRoutes(&dependencies_.client, name);
   }
   const LiveObjects for_nodes = dependencies_.live(name);
   observed.nodes =
@@ -48,8 +49,20 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   observation.membership = ComputeMembership(*cluster, observed.live, observation.observed_topology());
   observation.pods = NodePods(*cluster, observation.membership, observed.live);
   observation.listeners = ListenerAddresses(*cluster, observed.live, dependencies_.options);
+  observation.local_mode = dependencies_.options.addressing != resources::Addressing::kDns;
+  if (observed.routes) {
+    observed.live[k8s::kTcpRoutes.plural] = observed.routes->routes;
+    observation.routes_condition = RoutesConditionOf(*cluster, observation.membership, *observed.routes);
+    histories_[name].had_routes = observation.routes_condition.has_value();
+  }
   observation.upgrade = cluster->status.upgrade;
   co_return observed;
+}
+
+bool ClusterObserver::MayHaveRoutes(const ClusterResource& cluster) {
+  if (!cluster.errors.empty()) return false;
+  return HasGatewayListener(cluster.spec) || histories_[cluster.meta.name].had_routes ||
+         api::FindCondition(cluster.status.conditions, kRoutesReadyCondition) != nullptr;
 }
 
 env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResource> cluster,

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,7 @@ struct ClusterSnapshot {
   ClusterObservation observation;  // The fields that the planner and the status reporter set are still empty.
   LiveObjects live;                // The objects that `observation` is based on.
   NodeStates nodes;                // The state of the Kubernetes Nodes, which healing needs.
+  std::optional<ObservedRoutes> routes;  // Set if the Cluster may have routes. `live` then contains them too.
 };
 
 class ClusterObserver {
@@ -56,11 +58,16 @@ class ClusterObserver {
   struct History {
     UnreachableVoterTracker unreachable_voters;
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
+    bool had_routes =
+        false;  // True if the previous pass reported on routes. The cached status may lag behind.
   };
 
   // Asks the ready brokers among `pods` in turn, until one of them describes the Kafka cluster.
   env::Task<void> ObserveKafka(std::shared_ptr<const ClusterResource> cluster, std::vector<PodState> pods,
                                ClusterObservation* observation);
+
+  // Returns true if the Cluster needs routes or may still have some.
+  bool MayHaveRoutes(const ClusterResource& cluster);
 
   const Dependencies dependencies_;
   BrokerVersions versions_;

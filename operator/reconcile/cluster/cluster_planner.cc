@@ -41,6 +41,10 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
   const ClusterResource& cluster = *observation.cluster;
   DesiredState desired{DesiredObjects(cluster, observation.membership, observed.live, options)};
   AddRacks(observation.racks, observed.live, &desired.objects);
+  if (observed.routes) {
+    AddRoutes(cluster, observation.membership, *observed.routes, observation.observed_topology(),
+              &desired.objects);
+  }
   SizeClaims(cluster, volumes, &desired.objects);
   if (observation.observe_status.ok()) HoldEvictions(cluster, observation.topology, &desired.objects);
   desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,

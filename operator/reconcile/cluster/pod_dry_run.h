@@ -23,7 +23,7 @@ env::Task<Status> DryRunPod(k8s::Client* client, std::shared_ptr<const k8s::Json
 bool IsRejection(const Status& status);
 // Returns true if the remaining steps of the plan should still run after `step` has failed with `failure`.
 // That is the case for a rejected Pod or Service, for an invalid Kafka configuration, and for any failure to
-// apply a PodDisruptionBudget.
+// apply a PodDisruptionBudget or a route.
 bool CanContinueAfter(const PlannedStep& step, const Status& failure);
 
 }  // namespace dohle::reconcile

@@ -19,8 +19,9 @@ using k8s::Json;
 
 // The kinds that are deleted when they are no longer desired. Claims hold data and follow the deletion policy
 // instead.
-constexpr std::array<const k8s::Resource*, 4> kPruned = {&k8s::kPods, &k8s::kServices, &k8s::kConfigMaps,
-                                                         &k8s::kPodDisruptionBudgets};
+constexpr std::array<const k8s::Resource*, 6> kPruned = {&k8s::kPods,           &k8s::kTcpRoutes,
+                                                         &k8s::kAlphaTcpRoutes, &k8s::kServices,
+                                                         &k8s::kConfigMaps,     &k8s::kPodDisruptionBudgets};
 
 std::string AnnotationOf(const Json& object, std::string_view name) {
   const Json* annotations = k8s::Find(object, "metadata.annotations");
@@ -158,6 +159,9 @@ class ObjectPlanner {
       for (const auto& [name, object] : ObjectsOfKind(live_, *resource)) {
         if (wanted_.contains({resource->plural, name}) || object->meta.deleting()) continue;
         if (!object->meta.ControlledBy(cluster_.meta.uid)) continue;
+        // The versions of a kind share one entry in `live_`, and the API server may serve only one of them.
+        const std::string version = resource->ApiVersion();
+        if (k8s::FindString(*object->body, "apiVersion", version) != version) continue;
         steps_.prunes.push_back(
             DeleteStep(*resource, object->meta, "Prune", "the Cluster no longer needs the object"));
       }

@@ -24,8 +24,8 @@ struct ObjectSteps {
 // Returns the changes that turn `live` into `desired`, which must be in creation order. The Cluster owns the
 // objects that it controls and the claims that are labelled with its name. Other objects are never changed.
 // If one of them has the name of a desired object, the step for that object is blocked. Only Pods, Services,
-// ConfigMaps and PodDisruptionBudgets are pruned. `removal_reasons` explains for each node ID why the removal
-// annotation of its claims changes.
+// routes, ConfigMaps and PodDisruptionBudgets are pruned. `removal_reasons` explains for each node ID why the
+// removal annotation of its claims changes.
 ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
                         const LiveObjects& live, const std::map<int32_t, std::string>& removal_reasons = {});
 

@@ -217,10 +217,13 @@ class RollPlanner {
                                     plan_.wave.size() == 1 ? "broker" : "brokers", ids, wave.waves_after);
   }
 
+  // Returns the nodes from which the next wave is chosen.
   std::vector<NodeId> Outdated() const {
+    const bool any_first =
+        std::ranges::any_of(nodes_, [](const RollNode& node) { return node.restart && node.first; });
     std::vector<NodeId> ids;
     for (const RollNode& node : nodes_) {
-      if (node.restart) ids.push_back(node.id);
+      if (node.restart && (node.first || !any_first)) ids.push_back(node.id);
     }
     return ids;
   }

@@ -25,6 +25,7 @@ struct RollNode {
   bool changing = false;  // True if the operator has changed the Pod but has not observed the change yet.
   // The reason why the node will not become ready without help, or "" if no reason is known.
   std::string problem;
+  bool first = false;  // True if the node restarts before the other ready nodes that need a restart.
 };
 
 struct RollLimits {

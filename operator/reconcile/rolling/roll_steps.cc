@@ -4,10 +4,15 @@
 
 #include <algorithm>
 #include <iterator>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/rolling/template_trial.h"
+#include "operator/resources/names.h"
+#include "operator/resources/pod_overrides.h"
+#include "operator/resources/pod_settings.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -21,18 +26,38 @@ PlannedStep Election(const RollPlan& roll, const ClusterResource& cluster) {
           KafkaAction(ElectPreferredLeaders{roll.preferred_elections})};
 }
 
+// Plans the trial of the template that the replacements in `pending` have. All of them must have `role`.
+TemplateTrial TrialOf(const RestartInput& input, Role role, const std::vector<PendingRestart>& pending) {
+  for (const PendingRestart& restart : pending) {
+    if (restart.action.replacement == nullptr) continue;
+    const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*restart.action.replacement);
+    if (!meta.ok()) continue;
+    return PlanTemplateTrial(
+        WithRole(input.pods, role),
+        resources::RecordedPodTemplate(meta->Annotation(resources::kPodSettingsAnnotation)),
+        resources::PodTemplateOf(input.cluster.spec, role).trial_seconds, input.now_ms);
+  }
+  return {};
+}
+
 RestartSteps PlanRestartsOfRole(const RestartInput& input, Role role, std::vector<PendingRestart> pending,
                                 const std::string& pause) {
   std::erase_if(pending, [&](const PendingRestart& restart) {
     const int32_t id = restart.action.node.value();
     return resources::RoleOf(id) != role || (role == Role::kController && input.membership.IsLeaving(id));
   });
-  const std::vector<RollNode> nodes = RollNodes(WithRole(input.pods, role), pending, input.changing);
+  const TemplateTrial trial = TrialOf(input, role, pending);
+  std::vector<RollNode> nodes = RollNodes(WithRole(input.pods, role), pending, input.changing);
+  for (RollNode& node : nodes) node.first = Has(trial.restart_first, node.id);
   const api::ClusterSpec& spec = input.cluster.spec;
   const RollLimits limits{
-      .max_unavailable = MaxUnavailable(spec.roll.max_unavailable, static_cast<int32_t>(nodes.size())),
+      .max_unavailable = trial.one_at_a_time
+                             ? 1
+                             : MaxUnavailable(spec.roll.max_unavailable, static_cast<int32_t>(nodes.size())),
       .ready_timeout_ms = spec.roll.ready_timeout_seconds * int64_t{1000}};
-  const RollPlan roll = PlanRoll(nodes, input.topology, limits, input.now_ms, input.hold, pause);
+  const RollPlan roll =
+      PlanRoll(nodes, input.topology, limits, input.now_ms, input.hold.empty() ? trial.hold : input.hold,
+               pause.empty() ? trial.pause : pause);
   DOHLE_CHECK(role == Role::kBroker || !roll.needs_permit || roll.wave.size() == 1);
   return StepsOfRoll(roll, pending, input.cluster, input.now_ms);
 }

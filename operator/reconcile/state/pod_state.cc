@@ -12,6 +12,7 @@
 #include "operator/api/time_text.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/resources/names.h"
+#include "operator/resources/pod_settings.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -45,12 +46,38 @@ std::string TerminationMessage(std::string message) {
   return message.empty() ? "" : fmt::format(" (\"{}\")", message);
 }
 
+// Reads the status of a container that the Pod template or an admission webhook has added. The broker may
+// still serve while such a container fails, so the failure must not be mistaken for a crash of the broker.
+void ReadSidecar(const Json& container, PodState& state) {
+  const int64_t restarts = FindInt(container, "restartCount", 0);
+  const int64_t started_ms =
+      api::ParseTimestamp(FindString(container, "state.running.startedAt")).value_or(0);
+  state.sidecar_restarts += restarts;
+  state.sidecar_started_ms = std::max(state.sidecar_started_ms, started_ms);
+  const bool backs_off = FindString(container, "state.waiting.reason") == "CrashLoopBackOff";
+  // During the back-off, the kubelet often reports the container as terminated instead of waiting.
+  const bool failed_again = restarts > 0 && FindInt(container, "state.terminated.exitCode", 0) != 0;
+  if ((!backs_off && !failed_again) || !state.problem_reason.empty()) return;
+  state.problem_reason = "SidecarCrashLooping";
+  state.problem_message = fmt::format(
+      "the container {0} in Pod {1} keeps exiting with code {2}; see `kubectl logs {1} -c {0}`, and correct "
+      "the Pod template",
+      FindString(container, "name"), state.name,
+      FindInt(container, backs_off ? "lastState.terminated.exitCode" : "state.terminated.exitCode", 0));
+}
+
 // A single restart may be an accident, so a crash is reported only once the container is in CrashLoopBackOff.
 void ReadContainer(const Json& container, PodState& state) {
   state.restarts += FindInt(container, "restartCount", 0);
   const std::string waiting = FindString(container, "state.waiting.reason");
   const std::string message = FindString(container, "state.waiting.message");
-  if (waiting == "CrashLoopBackOff") {
+  const std::string name = FindString(container, "name");
+  const bool sidecar =
+      !name.empty() && name != resources::kBrokerContainer && name != resources::kRackContainer;
+  const std::string owner =
+      sidecar ? fmt::format("container {} in Pod {}", name, state.name) : "Pod " + state.name;
+  if (sidecar) ReadSidecar(container, state);
+  if (waiting == "CrashLoopBackOff" && !sidecar) {
     const int64_t code = FindInt(container, "lastState.terminated.exitCode", 0);
     const std::string reason = FindString(container, "lastState.terminated.reason");
     const bool dedicated = resources::IsDedicated(state.id.value());
@@ -70,13 +97,12 @@ void ReadContainer(const Json& container, PodState& state) {
   } else if (waiting == "ImagePullBackOff" || waiting == "ErrImagePull" || waiting == "InvalidImageName" ||
              waiting == "ErrImageNeverPull") {
     state.problem_reason = "ImageUnavailable";
-    state.problem_message =
-        fmt::format("the image of Pod {} cannot be pulled ({}): {}", state.name, waiting, message);
+    state.problem_message = fmt::format("the image of {} cannot be pulled ({}): {}", owner, waiting, message);
   } else if (waiting == "CreateContainerConfigError" || waiting == "CreateContainerError" ||
              waiting == "RunContainerError") {
     state.problem_reason = "ContainerFailed";
-    state.problem_message =
-        fmt::format("the container of Pod {} cannot start ({}): {}", state.name, waiting, message);
+    state.problem_message = fmt::format("the {}{} cannot start ({}): {}", sidecar ? "" : "container of ",
+                                        owner, waiting, message);
   }
 }
 
@@ -95,6 +121,8 @@ PodState Read(const OwnedObject& pod) {
     state.id = NodeId(number);
   state.name = pod.meta.name.name;
   state.uid = pod.meta.uid;
+  state.template_digest =
+      resources::RecordedPodTemplate(pod.meta.Annotation(resources::kPodSettingsAnnotation));
   state.node = FindString(body, "spec.nodeName");
   state.pod_ip = FindString(body, "status.podIP");
   state.host_ip = FindString(body, "status.hostIP");

@@ -26,13 +26,17 @@ struct PodState {
   int64_t ready_since_ms = 0;    // The time when the Ready condition last changed, or 0 if unknown.
   int64_t started_ms = 0;        // The time when the container started, or else when the Pod was created.
   int64_t restarts = 0;          // The sum over all containers, including sidecars and init containers.
-  bool crash_looping = false;    // True if a container is in CrashLoopBackOff.
+  bool crash_looping = false;    // True if one of the operator's containers is in CrashLoopBackOff.
   int64_t exit_code = 0;         // The last exit code of the broker container.
   bool volume_affinity_conflict = false;  // True if the Pod cannot be scheduled because of its volumes.
   // The reason why the Pod cannot become ready, as a CamelCase reason and a message. Both are "" if no
   // problem is known. The problem may be temporary. For example, a new Pod is "Unschedulable" until its
   // volumes have been provisioned.
   std::string problem_reason, problem_message;
+  std::string template_digest;  // Identifies the user's Pod template. It is "" if the Pod has none.
+  // The restarts of all sidecars and init containers that the operator did not define, and the time when the
+  // last of the running ones started, or 0.
+  int64_t sidecar_restarts = 0, sidecar_started_ms = 0;
 
   resources::Role role() const { return resources::RoleOf(id.value()); }
 };

@@ -1,7 +1,7 @@
 # Computes the status and the events of a Cluster.
 dohle_library(reconcile_status
   SRCS cluster_events.cc cluster_status.cc cluster_summary.cc config_warnings.cc fault_tolerance.cc
-       operation.cc status_reporter.cc
+       operation.cc platform_conditions.cc status_reporter.cc
   DEPS reconcile_balancer reconcile_healing)
 
 dohle_test(reconcile_status_test

@@ -12,6 +12,7 @@
 #include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/kafka/features.h"
 #include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/membership/gateway_routes.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/plan/planned_step.h"
@@ -51,6 +52,8 @@ struct ClusterObservation {
   Status step_failure;  // The error of a failed step, or OK.
   RackFindings racks;   // The racks of `pods`.
   std::vector<api::ListenerStatus> listeners;
+  std::optional<RoutesCondition> routes_condition;  // Set if the Cluster needs or has routes.
+  bool local_mode = false;                          // True if the operator runs without Kubernetes.
 
   std::span<const PodState> brokers() const { return WithRole(pods, Role::kBroker); }
   std::span<const PodState> controllers() const { return WithRole(pods, Role::kController); }

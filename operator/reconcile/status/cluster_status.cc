@@ -19,6 +19,7 @@
 #include "operator/reconcile/status/config_warnings.h"
 #include "operator/reconcile/status/fault_tolerance.h"
 #include "operator/reconcile/status/operation.h"
+#include "operator/reconcile/status/platform_conditions.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
@@ -180,6 +181,8 @@ std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_u
   }
   if (std::string problem = RackProblem(s.racks); !problem.empty())
     problems.push_back({true, kReasonRackUnknown, std::move(problem)});
+  if (const auto& routes = s.routes_condition; routes && !routes->ready)
+    problems.push_back({true, routes->reason, routes->message, routes->transient});
   return problems;
 }
 
@@ -394,6 +397,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.upgrade = s.upgrade;
   status.effective = EffectiveSettings(*s.cluster);
   SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
+  SetPlatformConditions(s, now_ms, &status.conditions);
   for (const PlannedStep& step : s.steps) {
     if (status.plan.size() == api::kMaxPlanSteps) break;
     status.plan.push_back(step.description);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/api/config_keys.h"
+#include "operator/reconcile/status/platform_conditions.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -58,7 +59,8 @@ void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
 
 void EmitConfigWarnings(const ClusterResource& cluster, const std::vector<api::Condition>& before,
                         const std::vector<api::Condition>& after, EventSink* events) {
-  for (const std::string_view type : {kUnknownConfigCondition, kConfigKeptCondition}) {
+  for (const std::string_view type :
+       {kUnknownConfigCondition, kConfigKeptCondition, kIgnoredFieldsCondition}) {
     const api::Condition* now = api::FindCondition(after, type);
     const api::Condition* earlier = api::FindCondition(before, type);
     if (now == nullptr || (earlier != nullptr && earlier->message == now->message)) continue;

@@ -22,8 +22,8 @@ inline constexpr std::string_view kConfigKeptCondition = "ConfigKept";
 void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
                        std::vector<api::Condition>* conditions);
 
-// Emits one Warning event for each of the two conditions that is new in `after` or has another message than
-// in `before`. Must be called on the executor of `events`.
+// Emits one Warning event for each of the two conditions, and for kIgnoredFieldsCondition, if it is new in
+// `after` or has another message than in `before`. Must be called on the executor of `events`.
 void EmitConfigWarnings(const ClusterResource& cluster, const std::vector<api::Condition>& before,
                         const std::vector<api::Condition>& after, EventSink* events);
 

@@ -136,17 +136,42 @@ def go():
     return str(python_venv(requirements).parent / "go")
 
 
+def _go_environment():
+    return {**os.environ, "GOFLAGS": "-mod=readonly -modcacherw", "GOTOOLCHAIN": "local", "GOPATH": str(CACHE / "go"),
+            "GOMODCACHE": str(CACHE / "go/pkg/mod"), "CGO_ENABLED": "0"}
+
+
 def go_program(source):
     """Builds the Go module in the directory `source`, and returns the path of the executable."""
     files = sorted(f for f in source.iterdir() if f.is_file())
 
     def make(directory):
-        environment = {**os.environ, "GOFLAGS": "-mod=readonly -modcacherw", "GOTOOLCHAIN": "local", "GOPATH": str(CACHE / "go"),
-                       "GOMODCACHE": str(CACHE / "go/pkg/mod"), "CGO_ENABLED": "0"}
-        _fetch([go(), "build", "-o", directory / "program", "."], f"the packages of {source.name}", env=environment,
+        _fetch([go(), "build", "-o", directory / "program", "."], f"the packages of {source.name}", env=_go_environment(),
                cwd=source)
 
     return made_once(f"go-{source.name}", "".join(f.read_text() for f in files), make) / "program"
+
+
+def go_module_files(module, version, subdirectory):
+    """Returns a directory that holds a copy of one subdirectory of a Go module."""
+
+    def make(directory):
+        _fetch([go(), "mod", "download", f"{module}@{version}"], f"{module} {version}", env=_go_environment(), cwd=directory)
+        shutil.copytree(CACHE / f"go/pkg/mod/{module}@{version}" / subdirectory, directory / "files")
+
+    return made_once(f"go-{module.rpartition('/')[2]}", f"{module} {version} {subdirectory}", make) / "files"
+
+
+def conda_program(name, version):
+    """Installs a package of conda-forge with micromamba, and returns the path of its program of the same name."""
+
+    def make(directory):
+        with tempfile.TemporaryDirectory(dir=directory) as cache:
+            _fetch(["micromamba", "create", "--yes", "--quiet", "--root-prefix", cache, "--prefix", directory / "conda",
+                    "--override-channels", "--channel", "conda-forge", f"{name}={version}"], f"{name} {version}",
+                   env={**os.environ, "CONDA_PKGS_DIRS": f"{cache}/pkgs", "MAMBA_REGISTER_ENVS": "false"})
+
+    return made_once(name, version, make) / "conda/bin" / name
 
 
 def c_program(source, libraries):

@@ -23,11 +23,8 @@ spec:
   {{- with .Values.test.imagePullSecrets }}
   imagePullSecrets: {{- toYaml . | nindent 4 }}
   {{- end }}
-  securityContext:
-    runAsNonRoot: true
-    runAsUser: 65532
-    runAsGroup: 65532
-    seccompProfile: {type: RuntimeDefault}
+  {{- $security := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") }}
+  securityContext: {{- mergeOverwrite $security (.Values.test.podSecurityContext | default dict) | toYaml | nindent 4 }}
   containers:
     - name: check
       {{- with .Values.test.image }}

@@ -340,6 +340,27 @@ spec:
                 dedicatedControllers:
                   description: "Runs the metadata quorum on separate nodes, named `NAME-controller-1000` and upwards, instead of on the brokers. You can add them to a running cluster: the operator moves the quorum first and then restarts the brokers in their new role. If omitted, existing dedicated controllers stay. To remove them, replace this field with `controllers`."
                   properties:
+                    podTemplate:
+                      description: Replaces `spec.podTemplate` for the controllers. If omitted, they use that template.
+                      properties:
+                        spec:
+                          description: The `securityContext`, `volumes`, `initContainers` and `containers` of a core/v1 PodSpec. The container named `broker` adds `env`, `envFrom`, `volumeMounts` and `securityContext` to the node's own container. All other containers are sidecars.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        trialSeconds:
+                          default: 30
+                          description: Sets how long the first Pod with a changed template must stay ready before the operator restarts the other Pods.
+                          format: int32
+                          maximum: 3600
+                          minimum: 0
+                          type: integer
+                        userIds:
+                          description: With `Fixed`, the Pods run as user and group 65532 unless `spec` names other ids. With `Platform`, the operator sets no ids, as OpenShift requires. If omitted, the operator's default applies.
+                          enum:
+                            - Fixed
+                            - Platform
+                          type: string
+                      type: object
                     replicas:
                       description: The number of dedicated controllers, which must be odd. You can change it while the cluster runs. A new controller votes once it has copied the metadata, and a controller that is removed leaves the quorum first. If omitted, the cluster keeps its controllers.
                       format: int32
@@ -429,17 +450,105 @@ spec:
                   items:
                     properties:
                       advertisedHost:
-                        description: The host that brokers advertise to clients. It may contain the placeholders `{id}`, `{pod}`, `{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the Pod's DNS name, the node's address or the load balancer's address, depending on `type`.
+                        description: The host that brokers advertise to clients. It may contain the placeholders `{id}`, `{pod}`, `{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the Pod's DNS name, the node's address, the load balancer's address or `gateway.host`, depending on `type`.
                         maxLength: 253
                         minLength: 1
                         type: string
                       advertisedPort:
-                        description: The port that brokers advertise to clients. If omitted, brokers advertise their node port for the type `nodePort`, and `port` for the other types.
+                        description: The port that brokers advertise to clients. If omitted, brokers advertise their node port for the type `nodePort`, their port on the Gateway for the type `gateway`, and `port` for the other types.
                         maxLength: 32
                         maximum: 65535
                         minimum: 1
                         pattern: "^([0-9]|[{]id[}]|[{]nodePort[}])+$"
                         x-kubernetes-int-or-string: true
+                      bootstrapService:
+                        description: Metadata for the bootstrap Service of an external listener. It takes precedence over `serviceMetadata`. The values may contain `{cluster}` and `{namespace}`.
+                        properties:
+                          annotations:
+                            description: Additional annotations.
+                            maxProperties: 64
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            description: Additional labels.
+                            maxProperties: 64
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                      brokerServices:
+                        description: Metadata for each broker's Service of an external listener. It takes precedence over `serviceMetadata`. The values may contain `{id}`, `{cluster}` and `{namespace}`.
+                        properties:
+                          annotations:
+                            description: Additional annotations.
+                            maxProperties: 64
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          labels:
+                            description: Additional labels.
+                            maxProperties: 64
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        type: object
+                      externalTrafficPolicy:
+                        description: The policy of all Services of a listener of type `nodePort` or `loadBalancer`. If omitted, the bootstrap Service has `Cluster`, and the Services of the brokers have `Local`.
+                        enum:
+                          - Cluster
+                          - Local
+                        type: string
+                      firstBrokerNodePort:
+                        description: The node port of broker 0 in a listener of type `nodePort`. Broker N uses this port plus N. If omitted, Kubernetes chooses the ports.
+                        format: int32
+                        maximum: 65435
+                        minimum: 1
+                        type: integer
+                      gateway:
+                        description: The Gateway (Gateway API) through which clients reach the brokers. A listener of type `gateway` requires it.
+                        properties:
+                          host:
+                            description: The DNS name or IP address at which clients reach the Gateway. Brokers advertise it.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: The name of the Gateway.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          namespace:
+                            description: The namespace of the Gateway. If omitted, it is the namespace of the Cluster.
+                            maxLength: 63
+                            type: string
+                          tcpRoutes:
+                            description: Creates one TCPRoute for the bootstrap address and one for each broker. The Gateway needs a TCP listener on each of their ports.
+                            properties:
+                              bootstrapPort:
+                                description: The port of the Gateway that leads to any ready broker.
+                                format: int32
+                                maximum: 65535
+                                minimum: 1
+                                type: integer
+                              firstBrokerPort:
+                                description: The port of the Gateway that leads to broker 0. Broker N uses this port plus N.
+                                format: int32
+                                maximum: 65435
+                                minimum: 1
+                                type: integer
+                            required:
+                              - bootstrapPort
+                              - firstBrokerPort
+                            type: object
+                        required:
+                          - name
+                          - host
+                          - tcpRoutes
+                        type: object
+                      loadBalancerSourceRanges:
+                        description: The networks, such as `192.0.2.0/24`, that may connect to a listener of type `loadBalancer`. If omitted, all networks may connect.
+                        items:
+                          type: string
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-list-type: atomic
                       name:
                         description: The name of the listener. Kafka's clients and tools see it in upper case.
                         maxLength: 12
@@ -467,11 +576,12 @@ spec:
                             rule: "self != 9404 && self != 9093"
                       type:
                         default: internal
-                        description: Selects which clients can connect. `internal` serves clients in the Kubernetes cluster. `nodePort` also serves clients that can reach its nodes. `loadBalancer` serves clients through load balancers.
+                        description: Selects which clients can connect. `internal` serves clients in the Kubernetes cluster. `nodePort` also serves clients that can reach its nodes. `loadBalancer` serves clients through load balancers, and `gateway` through a Gateway (Gateway API).
                         enum:
                           - internal
                           - nodePort
                           - loadBalancer
+                          - gateway
                         type: string
                     required:
                       - name
@@ -542,6 +652,27 @@ spec:
                       x-kubernetes-validations:
                         - message: The label prefixes dohle.dev/ and app.kubernetes.io/ are reserved for the operator. Choose another prefix.
                           rule: "self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))"
+                  type: object
+                podTemplate:
+                  description: Adds security settings, environment variables, volumes, init containers and sidecars to the Pods. A change restarts one node first, and the others after its trial.
+                  properties:
+                    spec:
+                      description: The `securityContext`, `volumes`, `initContainers` and `containers` of a core/v1 PodSpec. The container named `broker` adds `env`, `envFrom`, `volumeMounts` and `securityContext` to the node's own container. All other containers are sidecars.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    trialSeconds:
+                      default: 30
+                      description: Sets how long the first Pod with a changed template must stay ready before the operator restarts the other Pods.
+                      format: int32
+                      maximum: 3600
+                      minimum: 0
+                      type: integer
+                    userIds:
+                      description: With `Fixed`, the Pods run as user and group 65532 unless `spec` names other ids. With `Platform`, the operator sets no ids, as OpenShift requires. If omitted, the operator's default applies.
+                      enum:
+                        - Fixed
+                        - Platform
+                      type: string
                   type: object
                 priorityClassName:
                   description: The PriorityClass of the Pods. If omitted, they have the default priority.

@@ -1,0 +1,186 @@
+#include "operator/api/external_access.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "operator/api/cluster.h"
+#include "operator/api/fields.h"
+
+namespace dohle::api {
+namespace {
+
+constexpr std::array<std::string_view, 2> kTrafficPolicyNames = {"Cluster", "Local"};
+// The highest first port that leaves room for the largest cluster.
+constexpr int32_t kMaxFirstBrokerPort = 65535 - kMaxBrokers;
+
+bool HasMetadata(const ServiceMetadata& metadata) {
+  return !metadata.labels.empty() || !metadata.annotations.empty();
+}
+
+void DescribeServiceMetadata(FieldVisitor& v, const Field& field, ServiceMetadata& metadata) {
+  // Empty metadata counts as absent, so that it does not appear in the CRD's default listener.
+  bool present = HasMetadata(metadata);
+  v.Object(field, present, [&](FieldVisitor& w) {
+    w.Pairs({.name = "labels", .doc = "Additional labels.", .max_items = 64, .accepts_any_scalar = true},
+            metadata.labels);
+    w.Pairs({.name = "annotations",
+             .doc = "Additional annotations.",
+             .max_items = 64,
+             .accepts_any_scalar = true},
+            metadata.annotations);
+  });
+}
+
+void DescribeTcpRoutes(FieldVisitor& v, TcpRoutes& routes) {
+  v.Integer32({.name = "bootstrapPort",
+               .doc = "The port of the Gateway that leads to any ready broker.",
+               .required = true,
+               .minimum = 1,
+               .maximum = 65535},
+              routes.bootstrap_port);
+  v.Integer32({.name = "firstBrokerPort",
+               .doc = "The port of the Gateway that leads to broker 0. Broker N uses this port plus N.",
+               .required = true,
+               .minimum = 1,
+               .maximum = kMaxFirstBrokerPort},
+              routes.first_broker_port);
+}
+
+void DescribeGatewayAccess(FieldVisitor& v, GatewayAccess& gateway) {
+  v.PlainText({.name = "name",
+               .doc = "The name of the Gateway.",
+               .required = true,
+               .min_length = 1,
+               .max_length = 253},
+              gateway.name);
+  v.PlainText({.name = "namespace",
+               .doc = "The namespace of the Gateway. If omitted, it is the namespace of the Cluster.",
+               .max_length = 63},
+              gateway.ns);
+  v.PlainText({.name = "host",
+               .doc = "The DNS name or IP address at which clients reach the Gateway. Brokers advertise it.",
+               .required = true,
+               .min_length = 1,
+               .max_length = 253},
+              gateway.host);
+  v.Group({.name = "tcpRoutes",
+           .doc = "Creates one TCPRoute for the bootstrap address and one for each broker. The Gateway needs "
+                  "a TCP listener on each of their ports.",
+           .required = true},
+          [&](FieldVisitor& w) { DescribeTcpRoutes(w, gateway.tcp_routes); });
+}
+
+bool AppliesTo(std::string_view field, ListenerType type) {
+  if (field == "gateway") return type == ListenerType::kGateway;
+  if (field == "firstBrokerNodePort") return type == ListenerType::kNodePort;
+  if (field == "loadBalancerSourceRanges") return type == ListenerType::kLoadBalancer;
+  if (field == "externalTrafficPolicy")
+    return type == ListenerType::kNodePort || type == ListenerType::kLoadBalancer;
+  return type != ListenerType::kInternal;
+}
+
+// Checks the whole range of possible broker ids, so that scaling can never make a valid spec invalid.
+void CheckBootstrapPort(std::string path, int32_t port, int32_t first_broker_port,
+                        std::vector<FieldError>& errors) {
+  if (port < first_broker_port || port >= first_broker_port + kMaxBrokers) return;
+  errors.push_back(
+      {std::move(path), fmt::format("must not be between {} and {}, because these ports are reserved for the "
+                                    "brokers. Choose a port below that range",
+                                    first_broker_port, first_broker_port + kMaxBrokers - 1)});
+}
+
+void CheckGatewayAccess(const std::string& path, const GatewayAccess& gateway,
+                        std::vector<FieldError>& errors) {
+  const auto in_host = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == ':'; };
+  // An IPv6 address has several colons, so a single colon separates a port.
+  if (!std::ranges::all_of(gateway.host, in_host) || std::ranges::count(gateway.host, ':') == 1)
+    errors.push_back({path + ".host", "must be a host name or an IP address, without a port"});
+  const TcpRoutes& routes = gateway.tcp_routes;
+  if (routes.first_broker_port == 0) return;  // Decoding has already reported the missing field.
+  CheckBootstrapPort(path + ".tcpRoutes.bootstrapPort", routes.bootstrap_port, routes.first_broker_port,
+                     errors);
+}
+
+}  // namespace
+
+std::vector<std::string> ExternalAccess::StatedFields() const {
+  std::vector<std::string> fields;
+  if (HasMetadata(bootstrap_service)) fields.emplace_back("bootstrapService");
+  if (HasMetadata(broker_services)) fields.emplace_back("brokerServices");
+  if (first_broker_node_port) fields.emplace_back("firstBrokerNodePort");
+  if (traffic_policy) fields.emplace_back("externalTrafficPolicy");
+  if (!source_ranges.empty()) fields.emplace_back("loadBalancerSourceRanges");
+  if (gateway) fields.emplace_back("gateway");
+  return fields;
+}
+
+void DescribeExternalAccess(FieldVisitor& v, ExternalAccess& access) {
+  v.OptionalInteger32(
+      {.name = "firstBrokerNodePort",
+       .doc = "The node port of broker 0 in a listener of type `nodePort`. Broker N uses this "
+              "port plus N. If omitted, Kubernetes chooses the ports.",
+       .minimum = 1,
+       .maximum = kMaxFirstBrokerPort},
+      access.first_broker_node_port);
+  v.OptionalEnumChoice({.name = "externalTrafficPolicy",
+                        .doc = "The policy of all Services of a listener of type `nodePort` or "
+                               "`loadBalancer`. If omitted, the bootstrap Service has `Cluster`, and the "
+                               "Services of the brokers have `Local`."},
+                       kTrafficPolicyNames, access.traffic_policy);
+  v.Raw({.name = "loadBalancerSourceRanges",
+         .doc = "The networks, such as `192.0.2.0/24`, that may connect to a listener of type "
+                "`loadBalancer`. If omitted, all networks may connect.",
+         .max_items = 64,
+         .raw_list = true,
+         .raw_item_type = "string"},
+        access.source_ranges);
+  DescribeServiceMetadata(
+      v,
+      {.name = "bootstrapService",
+       .doc = "Metadata for the bootstrap Service of an external listener. It takes precedence over "
+              "`serviceMetadata`. The values may contain `{cluster}` and `{namespace}`."},
+      access.bootstrap_service);
+  DescribeServiceMetadata(
+      v,
+      {.name = "brokerServices",
+       .doc = "Metadata for each broker's Service of an external listener. It takes precedence over "
+              "`serviceMetadata`. The values may contain `{id}`, `{cluster}` and `{namespace}`."},
+      access.broker_services);
+  v.OptionalObject({.name = "gateway",
+                    .doc = "The Gateway (Gateway API) through which clients reach the brokers. A listener of "
+                           "type `gateway` requires it."},
+                   access.gateway, DescribeGatewayAccess);
+}
+
+std::vector<FieldError> CheckExternalAccess(const std::string& path, const Listener& listener) {
+  const ExternalAccess& access = listener.external;
+  std::vector<FieldError> errors;
+  for (const std::string& field : access.StatedFields()) {
+    if (AppliesTo(field, listener.type)) continue;
+    errors.push_back({fmt::format("{}.{}", path, field),
+                      fmt::format("does not apply to a listener of type {}. Remove it, or change the type",
+                                  Name(listener.type))});
+  }
+  if (listener.type == ListenerType::kGateway && !access.gateway)
+    errors.push_back({path + ".gateway", "is required for a listener of type gateway"});
+  if (access.gateway) CheckGatewayAccess(path + ".gateway", *access.gateway, errors);
+  if (listener.node_port && access.first_broker_node_port)
+    CheckBootstrapPort(path + ".nodePort", *listener.node_port, *access.first_broker_node_port, errors);
+  for (const StringPairs* pairs : {&access.bootstrap_service.labels, &access.bootstrap_service.annotations}) {
+    for (const auto& [key, value] : *pairs) {
+      if (value.find("{id}") == std::string::npos) continue;
+      errors.push_back(
+          {path + ".bootstrapService",
+           fmt::format("contains {{id}} in the value of {}, but the bootstrap Service belongs to "
+                       "no single broker. Use brokerServices instead",
+                       key)});
+    }
+  }
+  return errors;
+}
+
+}  // namespace dohle::api

@@ -1,0 +1,62 @@
+// The settings with which a listener is exposed outside Kubernetes: its Services and its Gateway API routes.
+// The functions are pure and may be called on any thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "operator/api/field_error.h"
+#include "operator/api/value_types.h"
+
+namespace dohle::api {
+
+class FieldVisitor;
+struct Listener;
+
+// Additional metadata of a Service. The values may contain {cluster} and {namespace}. For the Service of a
+// broker, they may also contain {id}.
+struct ServiceMetadata {
+  StringPairs labels, annotations;
+};
+
+enum class TrafficPolicy { kCluster, kLocal };
+
+// The ports of a Gateway to which the TCPRoutes of a listener attach. Plain TCP carries no host name, so
+// every broker needs a port of its own.
+struct TcpRoutes {
+  int32_t bootstrap_port = 0;
+  int32_t first_broker_port = 0;  // Broker N uses this port plus N.
+};
+
+// The Gateway through which clients reach a listener. The settings of each kind of route are in a field of
+// their own, so that another kind, such as TLSRoute, can become an alternative to `tcp_routes`.
+struct GatewayAccess {
+  std::string name;
+  std::string ns;    // If empty, the Gateway is in the Cluster's namespace.
+  std::string host;  // The name or address at which clients reach the Gateway.
+  TcpRoutes tcp_routes;
+};
+
+// All of these fields are unset for a listener of type internal.
+struct ExternalAccess {
+  ServiceMetadata bootstrap_service, broker_services;
+  // The Service of broker N has this node port plus N. If unset, Kubernetes chooses the ports.
+  std::optional<int32_t> first_broker_node_port;
+  // If unset, the bootstrap Service has the policy Cluster, and the Services of the brokers have Local.
+  std::optional<TrafficPolicy> traffic_policy;
+  RawJson source_ranges;                 // A list of CIDRs that may connect to the load balancers.
+  std::optional<GatewayAccess> gateway;  // In a valid spec, it is set exactly for the type gateway.
+
+  // Returns the names of the fields that are set, as a manifest spells them.
+  std::vector<std::string> StatedFields() const;
+};
+
+// Describes these fields, which a manifest has directly in the listener. See fields.h.
+void DescribeExternalAccess(FieldVisitor& v, ExternalAccess& access);
+
+// Returns the errors in `listener.external`. `path` is the listener's own path, such as "spec.listeners[1]".
+std::vector<FieldError> CheckExternalAccess(const std::string& path, const Listener& listener);
+
+}  // namespace dohle::api

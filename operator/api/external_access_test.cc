@@ -1,0 +1,48 @@
+#include "operator/api/external_access.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+
+#include "operator/api/decode.h"
+
+namespace dohle::api {
+namespace {
+
+// Returns the errors of a spec whose second listener has the given JSON members.
+std::string ExternalListenerErrors(const std::string& members) {
+  const std::string text =
+      R"({"spec":{"listeners":[{"name":"a"},{"name":"b","port":9094,)" + members + "}]}}";
+  return ToString(DecodeClusterSpec(nlohmann::json::parse(text), UnknownFields::kRejected).errors);
+}
+
+TEST(ExternalAccessTest, AcceptsTheFieldsOfEachType) {
+  for (
+      const char* members :
+      {R"("type":"nodePort","nodePort":30099,"firstBrokerNodePort":30100,"externalTrafficPolicy":"Cluster")",
+       R"("type":"loadBalancer","loadBalancerSourceRanges":["10.0.0.0/8"],"brokerServices":{"labels":{"a":"{id}"}})",
+       R"("type":"gateway","gateway":{"name":"g","host":"::1","tcpRoutes":{"bootstrapPort":1,"firstBrokerPort":2}})"}) {
+    EXPECT_EQ(ExternalListenerErrors(members), "");
+  }
+}
+
+TEST(ExternalAccessTest, ExplainsMistakes) {
+  const std::pair<const char*, const char*> cases[] = {
+      {R"("brokerServices":{"labels":{"a":"b"}})",
+       "brokerServices does not apply to a listener of type internal"},
+      {R"("type":"nodePort","loadBalancerSourceRanges":[])", "loadBalancerSourceRanges does not apply"},
+      {R"("type":"nodePort","nodePort":30105,"firstBrokerNodePort":30100)", "between 30100 and 30199"},
+      {R"("type":"nodePort","bootstrapService":{"annotations":{"a":"{id}"}})", "Use brokerServices instead"},
+      {R"("type":"nodePort","brokerServices":{"labels":{"dohle.dev/a":"b"}})", "reserved for the operator"},
+      {R"("type":"gateway")", "spec.listeners[1].gateway is required"},
+      {R"("type":"gateway","advertisedPort":"{nodePort}")", "type gateway has no node port"},
+      {R"("type":"gateway","gateway":{"name":"g","host":"h:1"})", "without a port"},
+      {R"("type":"gateway","gateway":{"name":"g","host":"h","tcpRoutes":{"bootstrapPort":5,"firstBrokerPort":5}})",
+       "bootstrapPort must not be between 5 and 104"}};
+  for (const auto& [members, error] : cases)
+    EXPECT_THAT(ExternalListenerErrors(members), testing::HasSubstr(error)) << members;
+}
+
+}  // namespace
+}  // namespace dohle::api

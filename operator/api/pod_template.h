@@ -1,0 +1,41 @@
+// The user's additions to the Pods of a Cluster (spec.podTemplate). The functions are pure and may be called
+// on any thread. resources/pod_overrides.h applies a template to a Pod.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "operator/api/field_error.h"
+#include "operator/api/value_types.h"
+
+namespace dohle::api {
+
+class FieldVisitor;
+
+// Selects where the user and group ids of a Pod come from, unless its template states them.
+enum class UserIds {
+  kFixed,     // The operator sets runAsUser, runAsGroup and fsGroup.
+  kPlatform,  // The operator omits the ids, so that an admission plugin such as OpenShift's can assign them.
+};
+
+struct PodTemplate {
+  std::optional<UserIds> user_ids;  // If unset, the operator's default applies (--user-ids).
+  // The time for which the first Pod with a changed template must stay ready before other Pods restart.
+  int32_t trial_seconds = 30;
+  // A core/v1 PodSpec that has only securityContext, containers, initContainers and volumes.
+  RawJson spec;
+};
+
+// Describes the fields of a template. See fields.h for how descriptions work.
+void DescribePodTemplate(FieldVisitor& v, PodTemplate& pod_template);
+
+// Returns the errors in a template: unsupported fields, values of the wrong type, and overrides that would
+// break the node. `path` is the template's own path, such as "spec.podTemplate". `ports` are the names and
+// numbers of the ports that the node uses. The API server checks everything else when it receives the Pod.
+std::vector<FieldError> CheckPodTemplate(const std::string& path, const PodTemplate& pod_template,
+                                         const std::vector<std::pair<std::string, int32_t>>& ports);
+
+}  // namespace dohle::api

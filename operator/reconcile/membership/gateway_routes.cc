@@ -1,0 +1,175 @@
+#include "operator/reconcile/membership/gateway_routes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/resources/names.h"
+#include "operator/resources/routes.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::Json;
+
+// Returns the Gateway controller's condition `type` for the present spec of `route`, or null if it has
+// reported none.
+const Json* FindRouteCondition(const OwnedObject& route, std::string_view type) {
+  const Json* parents = k8s::Find(*route.body, "status.parents");
+  if (parents == nullptr || !parents->is_array()) return nullptr;
+  for (const Json& parent : *parents) {
+    const Json* conditions = k8s::Find(parent, "conditions");
+    if (conditions == nullptr || !conditions->is_array()) continue;
+    for (const Json& condition : *conditions) {
+      const int64_t generation = k8s::FindInt(condition, "observedGeneration", route.meta.generation);
+      if (k8s::FindString(condition, "type") == type && generation == route.meta.generation)
+        return &condition;
+    }
+  }
+  return nullptr;
+}
+
+// Returns why the route `name` carries no traffic, or nullopt if its Gateway has accepted it.
+std::optional<RoutesCondition> RouteProblem(const ObservedRoutes& observed, const k8s::ObjectName& name) {
+  const auto found = observed.routes.find(name);
+  if (found == observed.routes.end())
+    return RoutesCondition{false, "RoutePending", fmt::format("TCPRoute {} does not exist yet.", name.name),
+                           true};
+  const OwnedObject& route = *found->second;
+  const Json* parents = k8s::Find(*route.body, "spec.parentRefs");
+  const Json parent =
+      parents != nullptr && parents->is_array() && !parents->empty() ? parents->front() : Json();
+  const std::string gateway =
+      fmt::format("Gateway {}/{}", k8s::FindString(parent, "namespace"), k8s::FindString(parent, "name"));
+  const std::string advice = fmt::format(
+      "Check that the Gateway has a TCP listener on port {} that allows routes from namespace {}.",
+      k8s::FindInt(parent, "port", 0), name.ns);
+  if (FindRouteCondition(route, "Accepted") == nullptr) {
+    return RoutesCondition{false, "RoutePending",
+                           fmt::format("{} has not accepted TCPRoute {}. It may not exist, or its controller "
+                                       "may not support TCPRoutes. {}",
+                                       gateway, name.name, advice),
+                           true};
+  }
+  for (const std::string_view type : {"Accepted", "ResolvedRefs"}) {
+    const Json* condition = FindRouteCondition(route, type);
+    if (condition == nullptr || k8s::FindString(*condition, "status") == "True") continue;
+    const std::string detail = k8s::FindString(*condition, "message");
+    // A controller may see a new route before its Service, and it then reports an unresolved reference.
+    const bool unresolved = type == "ResolvedRefs";
+    return RoutesCondition{false, "RouteRejected",
+                           fmt::format("{} rejects TCPRoute {} ({}{}{}).{}", gateway, name.name,
+                                       k8s::FindString(*condition, "reason"), detail.empty() ? "" : ": ",
+                                       detail, unresolved ? "" : " " + advice),
+                           unresolved};
+  }
+  return std::nullopt;
+}
+
+RoutesCondition ListFailure(const Status& failure) {
+  if (absl::IsNotFound(failure)) {
+    return {false, "GatewayApiMissing",
+            "A listener has the type gateway, but the CRD tcproutes.gateway.networking.k8s.io is not "
+            "installed. Install the Gateway API CRDs, or change the listener. Before version 1.6, only the "
+            "experimental channel has TCPRoute."};
+  }
+  if (absl::IsPermissionDenied(failure)) {
+    return {false, "RoutesForbidden",
+            "The operator may not list TCPRoutes. Grant it access to them (rbac.gatewayRoutes in the Helm "
+            "chart), or remove the listeners of type gateway."};
+  }
+  return {false, "RoutesUnknown",
+          AsSentence(fmt::format("The operator cannot list the TCPRoutes: {}", Message(failure))), true};
+}
+
+std::vector<DesiredObject> WantedRoutes(const ClusterResource& cluster, const Membership& membership,
+                                        const ObservedRoutes& observed) {
+  const resources::Options any_options;  // The routes do not depend on the options.
+  return resources::BuildRoutes(
+      {cluster.meta, cluster.spec, any_options, membership.quorum, membership.members}, observed.resource);
+}
+
+// Returns why the new broker `id` must wait for its routes, or "" if it need not wait.
+std::string RouteBlocker(const ClusterResource& cluster, const ObservedRoutes& observed, int32_t id) {
+  const auto& [ns, name] = cluster.meta.name;
+  for (const api::Listener& listener : cluster.spec.listeners) {
+    if (!listener.external.gateway) continue;
+    if (RouteProblem(observed, {ns, resources::ExternalBootstrapName(name, listener.name)})) continue;
+    const std::string route = resources::ExternalBrokerName(name, listener.name, id);
+    if (RouteProblem(observed, {ns, route}))
+      return fmt::format("the Gateway has not accepted TCPRoute {} yet", route);
+  }
+  return "";
+}
+
+}  // namespace
+
+bool HasGatewayListener(const api::ClusterSpec& spec) {
+  return std::ranges::count(spec.listeners, api::ListenerType::kGateway, &api::Listener::type) > 0;
+}
+
+env::Task<ObservedRoutes> ListRoutes(k8s::Client* client, k8s::ObjectName cluster) {
+  k8s::ListOptions options;
+  options.ns = cluster.ns;
+  options.selector.labels = fmt::format("{}={},{}={}", resources::kManagedByLabel, resources::kManagedBy,
+                                        resources::kClusterLabel, cluster.name);
+  options.limit = 0;  // The numbers of listeners and brokers bound the result.
+  ObservedRoutes observed;
+  StatusOr<k8s::ListPage> page = co_await client->List(observed.resource, options);
+  if (absl::IsNotFound(page.status())) {
+    observed.resource = k8s::kAlphaTcpRoutes;
+    page = co_await client->List(observed.resource, options);
+  }
+  observed.status = page.status();
+  if (!page.ok()) co_return observed;
+  for (const Json& item : page->items) {
+    StatusOr<OwnedObject> route = ReadOwnedObject(item);
+    if (!route.ok()) continue;
+    const k8s::ObjectName name = route->meta.name;
+    observed.routes[name] = std::make_shared<const OwnedObject>(*std::move(route));
+  }
+  co_return observed;
+}
+
+void AddRoutes(const ClusterResource& cluster, const Membership& membership, const ObservedRoutes& observed,
+               const Topology* topology, std::vector<DesiredObject>* desired) {
+  if (!observed.status.ok()) return;
+  for (DesiredObject& object : *desired) {
+    if (object.resource != k8s::kPods || topology == nullptr || !object.blocked_by.empty()) continue;
+    const int32_t id = NodeOf(object);
+    if (resources::IsDedicated(id) || FindBroker(*topology, NodeId(id)) != nullptr) continue;
+    object.blocked_by = RouteBlocker(cluster, observed, id);
+  }
+  for (DesiredObject& route : WantedRoutes(cluster, membership, observed))
+    desired->push_back(std::move(route));
+}
+
+std::optional<RoutesCondition> RoutesConditionOf(const ClusterResource& cluster, const Membership& membership,
+                                                 const ObservedRoutes& observed) {
+  if (!HasGatewayListener(cluster.spec)) {
+    const bool unknown = !observed.status.ok() && ListFailure(observed.status).transient;
+    const bool left = std::ranges::any_of(observed.routes, [&](const auto& entry) {
+      return entry.second->meta.ControlledBy(cluster.meta.uid);
+    });
+    if (!unknown && !left) return std::nullopt;
+    return RoutesCondition{false, "RemovingRoutes",
+                           "No listener has the type gateway, but the TCPRoutes have not been deleted yet.",
+                           true};
+  }
+  if (!observed.status.ok()) return ListFailure(observed.status);
+  std::optional<RoutesCondition> first_problem;
+  for (const DesiredObject& route : WantedRoutes(cluster, membership, observed)) {
+    std::optional<RoutesCondition> problem =
+        RouteProblem(observed, {cluster.meta.name.ns, k8s::FindString(route.body, "metadata.name")});
+    if (problem && !problem->transient) return problem;
+    if (!first_problem) first_problem = std::move(problem);
+  }
+  return first_problem.value_or(
+      RoutesCondition{true, "RoutesAccepted", "The Gateway has accepted all routes."});
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,91 @@
+#include "operator/reconcile/membership/gateway_routes.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/reconcile/membership/testing/test_objects.h"
+
+namespace dohle::reconcile {
+namespace {
+
+class GatewayRoutesTest : public testing::Test {
+ protected:
+  GatewayRoutesTest() { observed_.resource = k8s::kAlphaTcpRoutes; }
+
+  std::vector<DesiredObject> Desired(const Topology* topology = nullptr) const {
+    std::vector<DesiredObject> desired = DesiredObjects(cluster_, live_, {});
+    AddRoutes(cluster_, ComputeMembership(cluster_, live_, nullptr), observed_, topology, &desired);
+    return desired;
+  }
+  // Stores all routes. The Gateway accepts each of them except for `rejected`.
+  void StoreRoutes(const std::string& rejected) {
+    for (const DesiredObject& object : Desired()) {
+      if (object.resource != observed_.resource) continue;
+      k8s::Json status = k8s::ReadJson(R"({"status":{"parents":[{"conditions":[{"type":"Accepted"}]}]}})");
+      status["status"]["parents"][0]["conditions"][0]["status"] =
+          KeyOf(object).name.name == rejected ? "False" : "True";
+      Store(live_, object.resource, object.body, status);
+    }
+    observed_.routes = live_[k8s::kTcpRoutes.plural];
+  }
+  RoutesCondition Condition() const {
+    return RoutesConditionOf(cluster_, ComputeMembership(cluster_, live_, nullptr), observed_)
+        .value_or(RoutesCondition{.reason = "absent"});
+  }
+
+  ClusterResource cluster_ = TestCluster(R"({"brokers":2,"listeners":[{"name":"a"},{"name":"ext","port":9094,
+      "type":"gateway","gateway":{"name":"g","host":"h","tcpRoutes":{"bootstrapPort":10,"firstBrokerPort":20}}}]})");
+  LiveObjects live_ = ConvergedObjects(cluster_);
+  ObservedRoutes observed_;
+};
+
+TEST_F(GatewayRoutesTest, ReportsWhatTheGatewayAccepts) {
+  EXPECT_EQ(Condition().reason, "RoutePending");
+  StoreRoutes("quickstart-ext-1");
+  EXPECT_EQ(Condition().reason, "RouteRejected");
+  EXPECT_THAT(Condition().message, testing::HasSubstr("on port 21"));
+  StoreRoutes("");
+  EXPECT_TRUE(Condition().ready);
+  EXPECT_EQ(ToText(PlanCluster(cluster_, Desired(), live_)), "");
+}
+
+TEST_F(GatewayRoutesTest, PlansNoRoutesIfTheyCannotBeListed) {
+  observed_.status = absl::NotFoundError("");
+  EXPECT_EQ(Condition().reason, "GatewayApiMissing");
+  EXPECT_EQ(ToText(PlanCluster(cluster_, Desired(), live_)), "");
+  observed_.status = absl::PermissionDeniedError("");
+  EXPECT_EQ(Condition().reason, "RoutesForbidden");
+  cluster_ = TestCluster();
+  EXPECT_EQ(Condition().reason, "absent");
+}
+
+TEST_F(GatewayRoutesTest, OnlyANewBrokerWaitsForItsRoute) {
+  const auto blocked = [&](const Topology* topology) {
+    return std::ranges::count_if(Desired(topology),
+                                 [](const DesiredObject& object) { return !object.blocked_by.empty(); });
+  };
+  Topology topology;
+  topology.brokers.emplace_back().id = NodeId(0);
+  EXPECT_EQ(blocked(&topology), 0) << "A Gateway that accepts nothing must not block scaling.";
+  StoreRoutes("quickstart-ext-1");
+  EXPECT_EQ(blocked(&topology), 1);
+  EXPECT_EQ(blocked(nullptr), 0);
+  topology.brokers.emplace_back().id = NodeId(1);
+  EXPECT_EQ(blocked(&topology), 0);
+}
+
+TEST_F(GatewayRoutesTest, PrunesRoutesInTheServedVersion) {
+  StoreRoutes("");
+  cluster_ = TestCluster(R"({"brokers":2})");
+  EXPECT_EQ(Condition().reason, "RemovingRoutes");
+  const PlannedSteps prunes = PlanObjects(cluster_, Desired(), live_).prunes;
+  const auto count = [&](const k8s::Resource& resource) {
+    return std::ranges::count_if(
+        prunes, [&](const PlannedStep& step) { return step.object()->resource == resource; });
+  };
+  EXPECT_EQ(count(k8s::kAlphaTcpRoutes), 3);
+  EXPECT_EQ(count(k8s::kTcpRoutes), 0);
+}
+
+}  // namespace
+}  // namespace dohle::reconcile

@@ -1,0 +1,54 @@
+#include "operator/reconcile/status/platform_conditions.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+#include "operator/reconcile/membership/gateway_routes.h"
+
+namespace dohle::reconcile {
+namespace {
+
+std::vector<std::string> FieldsThatNeedKubernetes(const api::ClusterSpec& spec) {
+  std::vector<std::string> fields;
+  if (spec.pod_template) fields.emplace_back("spec.podTemplate");
+  if (spec.dedicated_controllers && spec.dedicated_controllers->pod_template)
+    fields.emplace_back("spec.dedicatedControllers.podTemplate");
+  for (size_t i = 0; i < spec.listeners.size(); ++i) {
+    for (const std::string& field : spec.listeners[i].external.StatedFields())
+      fields.push_back(fmt::format("spec.listeners[{}].{}", i, field));
+  }
+  return fields;
+}
+
+}  // namespace
+
+void SetPlatformConditions(const ClusterObservation& observation, int64_t now_ms,
+                           std::vector<api::Condition>* conditions) {
+  const ClusterResource& cluster = *observation.cluster;
+  // An invalid spec is decoded only in part, so the conditions keep their previous values.
+  if (!cluster.errors.empty()) return;
+  const auto set = [&](std::string_view type, bool is_true, std::string_view reason, std::string message) {
+    api::SetCondition(*conditions,
+                      {std::string(type), is_true ? "True" : "False", std::string(reason), std::move(message),
+                       cluster.meta.generation},
+                      now_ms);
+  };
+  const auto remove = [&](std::string_view type) {
+    std::erase_if(*conditions, [&](const api::Condition& condition) { return condition.type == type; });
+  };
+  if (const auto& routes = observation.routes_condition) {
+    set(kRoutesReadyCondition, routes->ready, routes->reason, routes->message);
+  } else {
+    remove(kRoutesReadyCondition);
+  }
+  const std::vector<std::string> fields = FieldsThatNeedKubernetes(cluster.spec);
+  if (!observation.local_mode || fields.empty()) return remove(kIgnoredFieldsCondition);
+  set(kIgnoredFieldsCondition, true, "IgnoredInLocalMode",
+      fmt::format("Local mode runs the brokers as plain processes and serves every listener on localhost, so "
+                  "it ignores these fields: {}.",
+                  fmt::join(fields, ", ")));
+}
+
+}  // namespace dohle::reconcile

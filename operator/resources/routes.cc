@@ -1,0 +1,51 @@
+#include "operator/resources/routes.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+#include "operator/resources/names.h"
+#include "operator/resources/pod_parts.h"
+
+namespace dohle::resources {
+namespace {
+
+using k8s::Json;
+
+DesiredObject BuildRoute(const ClusterContext& subject, const k8s::Resource& resource,
+                         const api::Listener& listener, const std::string& service, int32_t gateway_port) {
+  const api::GatewayAccess& gateway = *listener.external.gateway;
+  Json body = NewClusterObject(subject, resource, service);
+  Json parent = {{"group", resource.group},
+                 {"kind", "Gateway"},
+                 {"name", gateway.name},
+                 {"namespace", gateway.ns.empty() ? subject.ns() : gateway.ns},
+                 {"port", gateway_port}};
+  Json backend = {{"name", service}, {"port", listener.port}};
+  Json rule = {{"backendRefs", Json::array({std::move(backend)})}};
+  body["spec"] = {{"parentRefs", Json::array({std::move(parent)})},
+                  {"rules", Json::array({std::move(rule)})}};
+  AddDesiredStateDigest(&body);
+  return {resource, std::move(body), ""};
+}
+
+}  // namespace
+
+std::vector<DesiredObject> BuildRoutes(const ClusterContext& subject, const k8s::Resource& resource) {
+  std::vector<DesiredObject> routes;
+  for (const api::Listener& listener : subject.spec.listeners) {
+    if (!listener.external.gateway) continue;
+    const api::TcpRoutes& ports = listener.external.gateway->tcp_routes;
+    routes.push_back(BuildRoute(subject, resource, listener,
+                                ExternalBootstrapName(subject.name(), listener.name), ports.bootstrap_port));
+    for (const Member& member : MembersOf(subject, Role::kBroker)) {
+      const std::string service = ExternalBrokerName(subject.name(), listener.name, member.id);
+      routes.push_back(BuildRoute(subject, resource, listener, service, ports.first_broker_port + member.id));
+      routes.back().body["metadata"]["labels"][std::string(kBrokerIdLabel)] = fmt::format("{}", member.id);
+    }
+  }
+  return routes;
+}
+
+}  // namespace dohle::resources
