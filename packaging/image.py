@@ -22,7 +22,7 @@ import tarfile
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-USER = 65532  # Distroless images use this ID for their unprivileged user. The chart and the operator expect it.
+USER = 65532  # Distroless images use this ID for their unprivileged user. The operator expects it.
 EPOCH = "1970-01-01T00:00:00Z"
 CERTIFICATES = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
 TIME_ZONES = pathlib.Path("/usr/share/zoneinfo")
@@ -105,7 +105,8 @@ def root_file_system(program, binary):
         "/tmp": (0o1777, 0, None),
     }
     if program.data != "/":
-        files[program.data] = (0o750, USER, None)
+        # Every user may enter the directory, because Pods with other user ids mount their volumes below it.
+        files[program.data] = (0o755, USER, None)
     for path, file in program.files.items():
         files[path] = (0o644, 0, (ROOT / file).read_bytes())
     for path, file in libraries(binary).items():
