@@ -65,6 +65,8 @@ monitoring:
   serviceMonitor: {enabled: auto, labels: {}, interval: 30s}
   # Scrapes the brokers of all Clusters.
   podMonitor: {enabled: auto, labels: {}, interval: 30s}
+  # Makes the PodMonitor add the labels by which Strimzi's Grafana dashboards select series.
+  strimziLabels: false
   # Installs the alerts and the recording rules.
   rules: {enabled: auto, labels: {}}
   # Installs the dashboards as ConfigMaps, which Grafana's sidecar finds by this label.

@@ -49,6 +49,14 @@ spec:
         - {sourceLabels: [__meta_kubernetes_pod_label_dohle_dev_cluster], targetLabel: dohle_cluster}
         # For a dedicated controller, dohle_broker holds the controller's id.
         - {sourceLabels: [__meta_kubernetes_pod_label_dohle_dev_broker_id, __meta_kubernetes_pod_label_dohle_dev_controller_id], separator: "", targetLabel: dohle_broker}
+        {{- if .Values.monitoring.strimziLabels }}
+        - {sourceLabels: [__meta_kubernetes_pod_label_dohle_dev_cluster], targetLabel: strimzi_io_cluster}
+        - {sourceLabels: [__meta_kubernetes_pod_label_dohle_dev_cluster], targetLabel: strimzi_io_name, replacement: $1-kafka}
+        - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: kubernetes_pod_name}
+      metricRelabelings:
+        # Strimzi's dashboards select this one metric by the name that Strimzi gives to its container.
+        - {sourceLabels: [__name__], regex: process_open_fds, targetLabel: container, replacement: kafka}
+        {{- end }}
 {{- end }}
 {{- if include "dohle.monitors" (list . "rules") }}
 {{- range $path, $_ := .Files.Glob "files/rules/*.yaml" }}

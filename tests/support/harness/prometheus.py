@@ -35,6 +35,7 @@ class Target:
     job: str = "dohle"
     path: str = "/metrics"
     honor_labels: bool = False  # If true, the labels of the scraped series take precedence over `labels`.
+    scrape_config: dict = dataclasses.field(default_factory=dict)  # Further settings, such as relabel_configs.
 
 
 @dataclasses.dataclass
@@ -88,7 +89,8 @@ class Prometheus:
         jobs = []
         for i, target in enumerate(self.targets):
             static = {"targets": [target.address], "labels": {**target.labels, "job": target.job}}
-            jobs.append({"job_name": f"{target.job}-{i}", "metrics_path": target.path, "honor_labels": target.honor_labels, "static_configs": [static]})
+            jobs.append({"job_name": f"{target.job}-{i}", "metrics_path": target.path, "honor_labels": target.honor_labels, "static_configs": [static],
+                         **target.scrape_config})
         times = {"scrape_interval": f"{SCRAPE_INTERVAL_S}s", "scrape_timeout": f"{SCRAPE_INTERVAL_S}s",
                  "evaluation_interval": f"{SCRAPE_INTERVAL_S}s"}
         path = self.directory / "prometheus.yml"
