@@ -5,7 +5,6 @@ broker. DOHLE_BROKER and DOHLE_OPERATOR name other executables than those in bui
 """
 
 import contextlib
-import json
 import math
 import pathlib
 import re
@@ -14,6 +13,7 @@ import urllib.request
 
 import pytest
 
+from conformance.dashboards import boards
 from harness import packages, prometheus as promtool
 from harness.broker import Dohle, free_port
 from harness.local_operator import LocalOperator
@@ -201,9 +201,9 @@ spec:
   listeners:
     - {{name: internal, port: {port}, type: internal}}
 """
-# The values that Grafana substitutes for the variables, when the user selects "All" or one item of each.
-CHOICES = {"all": ".*", "one": {"namespace": "default", "cluster": CLUSTER, "broker": "0", "topic": TOPIC, "group": GROUP}}
-RATE_INTERVAL = "30s"
+# The values of the dashboards' variables when the user selects one item of each.
+CHOICES = {"namespace": "default", "cluster": CLUSTER, "broker": "0", "topic": TOPIC, "group": GROUP}
+NEEDS_SCENARIO = re.compile(r"ALERTS|:recent|_autoscaler_|_remaining_seconds|_planned_bytes|requestmetrics_errors_total")
 # The kubelet provides these metrics, and this test has no kubelet.
 FOREIGN = ("kubelet_",)
 
@@ -247,33 +247,24 @@ def operator_prometheus(operator, port, tmp_path_factory):
         yield started
 
 
-def chosen(text, choice):
-    """Substitutes the variables in a query, as Grafana does."""
-    text = text.replace("$__rate_interval", RATE_INTERVAL)
-    for name in CHOICES["one"]:
-        text = text.replace(f"${name}", choice if isinstance(choice, str) else choice[name])
-    check("$" not in text, f"the query contains an unknown variable: {text}")
-    return text
-
-
 def test_boards(operator_prometheus):
-    """Every query and variable of dashboards/*.json has data, both for all clusters and for one."""
+    """Every query and variable of dashboards/*.json runs, both with all items selected and with one.
+
+    A query must also have data, unless it needs an event or a setting that only test_scenario.py provides.
+    """
     prometheus = operator_prometheus
-    paths = sorted((ROOT / "dashboards").glob("*.json"))
-    check(len(paths) >= 5, f"only {len(paths)} dashboards were found")
+    eventually(lambda: has_data(prometheus, "dohle_consumergroup:time_to_loss:seconds") and has_data(prometheus, "dohle_volume:time_to_full:seconds")
+               and has_data(prometheus, "dohle_cluster:traffic_imbalance:ratio"), "the recording rules are evaluated")
     silent = []
-    for path in paths:
-        dashboard = json.loads(path.read_text())
-        for name, choice in CHOICES.items():
-            for panel in dashboard["panels"]:
-                silent += [f"{path.stem}, {panel['title']}, {name}: {target['expr']}" for target in panel.get("targets", [])
-                           if not has_data(prometheus, chosen(target["expr"], choice))]
-            for variable in dashboard["templating"]["list"]:
-                if variable["type"] == "query":
-                    series, label = re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]).groups()
-                    found = {row[label] for row in prometheus.get("series", **{"match[]": chosen(series, choice)}) if label in row}
-                    check(CHOICES["one"][variable["name"]] in found,
-                          f"the variable ${variable['name']} of {path.stem} lacks the expected value and offers {found}")
+    for dashboard in map(boards.load, boards.NAMES):
+        for choices in ({"namespace": "default", "cluster": CLUSTER}, CHOICES):
+            silent += [f"{place}, with {choices}: {query}" for place, query in boards.queries(dashboard)
+                       if not has_data(prometheus, boards.expand(query, dashboard, choices)) and not NEEDS_SCENARIO.search(query)]
+        for variable in dashboard["templating"]["list"]:
+            if variable["type"] == "query":
+                series, label = re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]).groups()
+                found = prometheus.get(f"label/{label}/values", **{"match[]": boards.expand(series, dashboard, CHOICES)})
+                check(CHOICES[variable["name"]] in found, f"the variable ${variable['name']} of {dashboard['title']} offers only {found}")
     check(not silent, "these queries returned no data:\n" + "\n".join(silent))
 
 

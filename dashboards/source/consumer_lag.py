@@ -1,0 +1,60 @@
+"""Describes the dashboard that shows how far consumer groups are behind, why, and whether they will lose records."""
+
+from . import queries as q
+from . import shared, styles
+from .board import GROUPS, TOPICS, board
+from .panels import Column, Series, graph, stat, table
+from .queries import CLUSTER, GROUP, estimate, largest, top_values, total
+from .shared import BY_GROUP, GROUP_AND_TOPIC
+
+
+def _state():
+    return [
+        stat("Largest lag", "The age of the oldest record that a selected group has not read.", styles.LAG, largest(q.LAG_SECONDS, GROUP), width=4),
+        stat("Unread records", "The records that the selected groups have not read.", styles.RECORDS, total(q.LAG_RECORDS, GROUP), width=4),
+        stat("Catches up in", "The estimated time until all selected groups have caught up. A group that is not gaining reads no faster than "
+             "the producers write.", styles.TIME_TO_CATCH_UP, estimate(q.TIME_TO_CATCH_UP, GROUP, function="max"), width=4),
+        stat("Loses data in", "The estimated time until retention deletes a record that a selected group has not read. To gain time, "
+             "lengthen the retention of the topic.", styles.TIME_TO_LOSS, estimate(q.TIME_TO_LOSS, GROUP), width=4),
+        stat("Lost records", "The records after the committed offsets that are already deleted.", styles.LOST, total(q.LOST_RECORDS, GROUP), width=4),
+        stat("Unmeasured partitions", "The partitions whose lag is unknown or outdated because their leader did not respond, and those that "
+             "exceed the limit on series. Above 0, this dashboard may show too little lag.", styles.WARN_IF_ANY,
+             f"({total('dohle_consumergroup_stale_partitions', GROUP)} or vector(0)) + {total('dohle_cluster_lags_left_out')}", width=4)]
+
+
+def _trend():
+    return [
+        "Is the lag growing?",
+        shared.lag_graph(GROUP, width=12),
+        graph("Lag in records", "The unread records, for the ten largest lags. A line also stops rising when retention deletes unread records.",
+              styles.RECORDS, Series(top_values(q.LAG_RECORDS, GROUP, GROUP_AND_TOPIC), BY_GROUP), link="consumergroup",
+              missing="No consumer groups", width=12)]
+
+
+def _causes():
+    lagging = top_values(q.LAG_RECORDS, GROUP, GROUP_AND_TOPIC)
+    # The offsets are gauges that fall when a group is reset, which rate() would turn into a spike.
+    committed = f"max by ({GROUP_AND_TOPIC}) (clamp_min(deriv(kafka_consumergroup_current_offset_sum{{{GROUP}}}[$__rate_interval]), 0))"
+    written = f"{q.rate(q.RECORDS_IN, q.TOPIC, 'topic')} or {largest('dohle_topic_records_in_per_second', q.TOPIC, 'topic')}"
+    members = largest("kafka_consumergroup_members", f'{CLUSTER}, consumergroup=~"$group"', "consumergroup")
+    by = "consumergroup, topic, partition"
+    return [
+        "Why is a group behind?",
+        graph("Records consumed and produced", "The solid lines show how fast the groups with the largest lags commit offsets. A group catches "
+              "up only while its line is above the dashed line of its topic.", styles.RECORD_RATE,
+              Series(f"{committed} and on ({GROUP_AND_TOPIC}) ({lagging})", BY_GROUP),
+              Series(f"({written}) and on (topic) ({lagging})", "Produced to {{topic}}", dashed=True), link="topic", width=12),
+        graph("Members", "The consumers in the groups with the largest lags. A group without members reads nothing, and a number that keeps "
+              "changing causes rebalances.", styles.COUNT, Series(f"{members} and on (consumergroup) ({lagging})", "{{consumergroup}}"),
+              link="consumergroup", width=12),
+        table("Partitions with the largest lag", "The 50 partitions with the most unread records. Lag in a single partition points to a stuck "
+              "consumer or a dominant key. Lag in all partitions means that the group is too slow.", ["consumergroup", "topic", "partition"],
+              Column("Unread records", largest("kafka_consumergroup_lag", GROUP, by), styles.Style("short", styles.BUSY), bar=True),
+              Column("Lag", largest("kafka_consumergroup_lag_seconds", GROUP, by), styles.LAG),
+              Column("Committed offset", largest("kafka_consumergroup_current_offset", GROUP, by), styles.Style("locale")),
+              sort_by="Unread records", limit=50, missing="No consumer groups", height=9)]
+
+
+def build():
+    return board("dohle-consumer-lag", "Consumer groups", "Shows how far the selected groups are behind, and when they will catch up or lose records.",
+                 [GROUPS, TOPICS], _state(), [shared.group_table(GROUP, height=6)], _trend(), _causes())

@@ -1,0 +1,97 @@
+"""Describes the dashboard that an on-call engineer opens first.
+
+Its first screen shows whether the cluster is healthy, how much flows through it, which groups are falling behind,
+and what the operator is doing.
+"""
+
+from . import queries as q
+from . import shared, styles
+from .board import board
+from .panels import Column, Series, graph, stat, table
+from .queries import CLUSTER, USER_TOPICS, estimate, largest, rate, request_time, total
+from .styles import BUSY, CRITICAL, GOOD, WARNING
+
+ACTIVE_CONTROLLERS = total("kafka_controller_kafkacontroller_activecontrollercount")
+FIRING = f'ALERTS{{{CLUSTER}, alertstate="firing"}}'
+
+
+def _health():
+    desired, fenced = largest("dohle_cluster_brokers"), largest("kafka_controller_kafkacontroller_fencedbrokercount")
+    degraded = largest("dohle_cluster_condition", f'{CLUSTER}, condition="Degraded"')
+    # Each state has the conditions that cause it. The first state with a true condition applies.
+    states = [("Hibernated", BUSY, [f"{desired} == 0"]),
+              ("Critical", CRITICAL, [f"{largest(q.OFFLINE_PARTITIONS)} > 0", f"{total(q.UNDER_MIN_ISR)} > 0", f"{ACTIVE_CONTROLLERS} != 1",
+                                      f"{total('kafka_log_logmanager_offlinelogdirectorycount')} > 0", f"{largest('up')} == 0",
+                                      f"{largest('dohle_cluster_brokers_ready')} == 0"]),
+              ("Degraded", WARNING, [f"{total(q.UNDER_REPLICATED)} > 0", f"min(up{{{CLUSTER}}}) == 0", f"{fenced} > 0", f"{degraded} == 1"]),
+              ("Healthy", GOOD, [largest("kafka_brokers")])]
+    query = "\nor ".join(f"(vector({code}) and ({' or '.join(conditions)}))" for code, (_, _, conditions) in enumerate(states))
+    return stat("Cluster health", "Critical: a partition is offline or below min.insync.replicas, a log directory has failed, no broker is "
+                "up, or there is not exactly one active controller. Degraded: a broker is down, a replica is out of sync, or the Cluster "
+                "has the condition Degraded. Consumer lag does not count.",
+                styles.Style("none", words={code: (name, color) for code, (name, color, _) in enumerate(states)}), query, opens="dohle-broker")
+
+
+def _state():
+    registered = " + ".join(largest(f"kafka_controller_kafkacontroller_{kind}brokercount") for kind in ("active", "fenced"))
+    return [
+        _health(),
+        stat("Firing alerts", "The alerts that are firing for this cluster. A table further down names them.", styles.WARN_IF_ANY,
+             q.or_zero(f"count({FIRING})", f"up{{{CLUSTER}}}")),
+        stat("Brokers", "The brokers that are ready, and the number that the Cluster specifies. Without the operator, these are the "
+             "unfenced and the registered brokers.", styles.COUNT,
+             Series(f"{largest('dohle_cluster_brokers_ready')} or {largest('kafka_brokers')}", "Ready"),
+             Series(f"{largest('dohle_cluster_brokers')} or {registered}", "Desired"), opens="dohle-broker"),
+        stat("Active controllers", "Exactly one controller must be active. Without one, the cluster cannot elect leaders. Two can appear "
+             "for one scrape after an election, and for longer if the quorum is split.", styles.EXACTLY_ONE, ACTIVE_CONTROLLERS, opens="dohle-broker"),
+        stat("Offline partitions", "The partitions without a leader. Clients can neither write to them nor read from them.",
+             styles.CRITICAL_IF_ANY, largest(q.OFFLINE_PARTITIONS), opens="dohle-broker"),
+        stat("Under-replicated", "The partitions with a replica that is out of sync. This is normal for a short time after a restart.",
+             styles.WARN_IF_ANY, total(q.UNDER_REPLICATED), opens="dohle-topics"),
+        stat("Fullest disk", "The used share of the fullest volume of any broker.", styles.UTILIZATION,
+             largest("dohle_volume:used:ratio"), opens="dohle-broker"),
+        stat("Disk full in", "The estimated time until the first volume is full, based on the growth in the last hour.", styles.TIME_TO_FULL,
+             estimate("dohle_volume:time_to_full:seconds"), opens="dohle-broker")]
+
+
+def _traffic():
+    return [
+        graph("Throughput", "The bytes that producers write and consumers read. Replication and internal topics are not included.", styles.BYTE_RATE,
+              Series(q.or_zero(rate(q.BYTES_IN, USER_TOPICS), q.BROKERS_SCRAPED), "In", color="green"),
+              Series(q.or_zero(rate(q.BYTES_OUT, USER_TOPICS), q.BROKERS_SCRAPED), "Out", color="blue"), width=6),
+        graph("Records in by topic", "The records that producers write to the ten busiest topics. Click a line to open that topic.",
+              styles.RECORD_RATE, Series(q.top_rates(q.RECORDS_IN, USER_TOPICS, "topic"), "{{topic}}"), link="topic", stacked=True, width=6),
+        graph("Produce latency", "The time that the slowest broker takes to respond to a write, including the wait for replicas. The "
+              "quantiles cover the last one to two minutes.", styles.MILLISECONDS,
+              Series(request_time("total", "Produce", "0.99"), "p99", color="yellow"),
+              Series(request_time("total", "Produce", "0.50"), "Median", color="green"), width=6),
+        shared.lag_graph(CLUSTER, width=6)]
+
+
+def _groups_and_operator():
+    tile = {"opens": "dohle-operator", "width": 4}
+    return [shared.group_table(CLUSTER, width=16, height=6), shared.activity(**tile), shared.time_remaining(**tile),
+            shared.reassignment_progress(**tile), shared.imbalance(**tile)]
+
+
+def _problems():
+    return [
+        "What is failing?",
+        table("Firing alerts by name", "The alerts that are firing for this cluster. Each has a runbook of the same name in the documentation.",
+              ["alertname", "severity"], Column("Count", f"count by (alertname, severity) ({FIRING})", styles.COUNT),
+              missing="No alert is firing", width=10),
+        graph("Unhealthy partitions", "Under-replicated partitions still serve clients. Those below min.insync.replicas reject writes with "
+              "acks=all, and offline partitions reject all requests.", styles.COUNT,
+              Series(total(q.UNDER_REPLICATED), "Under-replicated", color="yellow"),
+              Series(total(q.UNDER_MIN_ISR), "Below min.insync.replicas", color="orange"),
+              Series(largest(q.OFFLINE_PARTITIONS), "Offline", color="red"), width=7),
+        shared.failed_requests(CLUSTER, width=7)]
+
+
+def build():
+    return board(
+        "dohle-overview", "Overview", "Shows the health, the traffic, the consumer lag and the operator's work of one cluster.", [],
+        _state(), _traffic(), _groups_and_operator(), _problems(),
+        ["Which broker is affected?", shared.broker_table(CLUSTER, height=6), shared.broker_bytes_in(CLUSTER), shared.broker_bytes_out(CLUSTER),
+         shared.disk_use(CLUSTER)],
+        ["Which topics cause the load?", shared.topic_table(USER_TOPICS)])

@@ -1,0 +1,133 @@
+"""Checks the dashboards' JSON against its sources, Grafana's schema and the project's conventions."""
+
+import json
+import pathlib
+import re
+
+import pytest
+
+from conformance.dashboards import boards
+from harness import packages
+from harness.process import run
+from harness.scenario import check, contains, equal
+
+each_dashboard = pytest.mark.parametrize("name", boards.NAMES)
+# A restart of a Pod does not change the values of these labels.
+STABLE_LABELS = {"dohle_broker", "topic", "consumergroup", "request", "error", "controller", "verb", "metric"}
+
+
+@pytest.mark.quick
+def test_generated():
+    equal(boards.NAMES, sorted(path.stem for path in (boards.ROOT / "dashboards").glob("*.json")), "the dashboards")
+    run([boards.ROOT / "dashboards/generate", "--check"], timeout_s=900)
+
+
+def schema_violations(dashboard):
+    validator = packages.go_program(pathlib.Path(__file__).parent / "schema")
+    code, _, err = run([validator], stdin=json.dumps(dashboard), check=False)
+    return f"exit code {code}: {err}" if code else ""
+
+
+@each_dashboard
+def test_schema(name):
+    equal("", schema_violations(boards.load(name)), "the violations of Grafana's schema")
+
+
+@pytest.mark.parametrize("kind, path, value, message", [
+    (None, "refreshRate", "5s", "refreshRate"),
+    (None, "templating.list.1.multi", "yes", "multi"),
+    (None, "annotations.list.0.enabled", True, "enabled"),
+    ("stat", "type", "statistic", "statistic"),
+    ("stat", "gridPos.w", 25, "<= 24"),
+    ("stat", "options.colourMode", "value", "colourMode"),
+    ("stat", "fieldConfig.defaults.units", "s", "units"),
+    ("stat", "fieldConfig.defaults.thresholds.steps.0.color", None, "color"),
+    ("timeseries", "targets.0.legend", "In", "legend"),
+    ("timeseries", "fieldConfig.defaults.custom.lineWidth", "thick", "lineWidth"),
+    ("table", "options.sortBy", "Lag", "cannot unmarshal string"),
+])
+def test_schema_rejects(kind, path, value, message):
+    """Sets one invalid value in the overview, or in its first panel of the type `kind`."""
+    dashboard = boards.load("cluster-overview")
+    place = next(panel for panel in dashboard["panels"] if panel["type"] == kind) if kind else dashboard
+    *parents, last = path.split(".")
+    for key in parents:
+        place = place[int(key) if key.isdigit() else key]
+    place[last] = value
+    contains(schema_violations(dashboard), message, "the violations of Grafana's schema")
+
+
+def column_properties(panel):
+    """Returns {column title: {property: value}} for a table."""
+    return {override["matcher"]["options"]: {item["id"]: item["value"] for item in override["properties"]}
+            for override in panel["fieldConfig"]["overrides"]}
+
+
+def column_titles(panel):
+    """Returns {label or value field: column title} for a table."""
+    return panel["transformations"][-1]["options"]["renameByName"]
+
+
+@each_dashboard
+def test_descriptions_and_units(name):
+    panels = boards.panels(boards.load(name))
+    equal(len(panels), len({panel["title"] for panel in panels}), "the number of distinct titles")
+    for panel in panels:
+        title, defaults = panel["title"], panel["fieldConfig"]["defaults"]
+        check(re.fullmatch(r"[A-Z].{25,}\.", panel.get("description", "")), f"{title} needs a description in complete sentences")
+        check(defaults.get("unit"), f"{title} has no unit")
+        if panel["type"] == "stat":
+            check(any(mapping["type"] == "special" for mapping in defaults["mappings"]), f"{title} would colour a missing value like a real one")
+        if panel["type"] == "table":
+            columns = [column for field, column in column_titles(panel).items() if field.startswith("Value")]
+            equal(len(panel["targets"]), len(columns), f"the number of titled columns in {title}")
+            check(all("unit" in column_properties(panel)[column] for column in columns), f"a column of {title} has no unit")
+
+
+@each_dashboard
+def test_legends_are_stable(name):
+    """test_scenario.py also checks the labels that the queries return."""
+    for panel in boards.panels(boards.load(name)):
+        for target in panel["targets"]:
+            check(not re.search(r"\b(instance|pod)\b", target["expr"]), f"a query of {panel['title']} depends on a Pod's address or name")
+            if target.get("format") != "table":
+                legend = target.get("legendFormat", "__auto")
+                check(legend != "__auto" and set(re.findall(r"\{\{(.*?)\}\}", legend)) <= STABLE_LABELS,
+                      f"the legend '{legend}' of {panel['title']} can change when a Pod restarts")
+
+
+def links(dashboard):
+    """Returns pairs of a URL and the panel that has the link, which is None for the links of the dashboard."""
+    found = [(link["url"], None) for link in dashboard["links"]]
+    for panel in boards.panels(dashboard):
+        in_columns = [link for properties in column_properties(panel).values() for link in properties.get("links", [])]
+        found += [(link["url"], panel) for link in panel["fieldConfig"]["defaults"].get("links", []) + in_columns]
+    return found
+
+
+@each_dashboard
+def test_links(name):
+    """Each link names a dashboard and its variables, keeps the cluster, and uses only labels that its series have."""
+    variables = {other["uid"]: {variable["name"] for variable in other["templating"]["list"]} for other in map(boards.load, boards.NAMES)}
+    for url, panel in links(boards.load(name)):
+        uid = re.match(r"/d/([\w-]+)\?", url)[1]
+        check(uid in variables, f"{url} names no dashboard")
+        equal(["datasource", "namespace", "cluster"], re.findall(r"\$\{(\w+):queryparam\}", url), f"the variables that {url} keeps")
+        check(set(re.findall(r"&var-(\w+)=", url)) <= variables[uid], f"{url} sets a variable that its dashboard lacks")
+        check(panel is None or "${__url_time_range}" in url, f"{url} loses the time range")
+        for label in re.findall(r"__field\.labels\.(\w+)", url):
+            check(all("{{" + label + "}}" in target["legendFormat"] for target in panel["targets"]), f"a series of {panel['title']} lacks {label}")
+
+
+def test_overview_drills_down():
+    """A broker, a topic and a group are one click away from the overview."""
+    selected = {variable for url, _ in links(boards.load("cluster-overview")) for variable in re.findall(r"&var-(\w+)=", url)}
+    equal({"broker", "topic", "group"}, selected, "the variables that the overview's links set")
+
+
+@each_dashboard
+def test_layout(name):
+    """The panels fill the grid without gaps or overlaps."""
+    positions = [panel["gridPos"] for panel in boards.load(name)["panels"]]
+    cells = sorted((y, x) for p in positions for y in range(p["y"], p["y"] + p["h"]) for x in range(p["x"], p["x"] + p["w"]))
+    check(cells == [(y, x) for y in range(cells[-1][0] + 1) for x in range(24)], f"the panels of {name} overlap or leave a gap")
