@@ -67,8 +67,9 @@ monitoring:
   podMonitor: {enabled: auto, labels: {}, interval: 30s}
   # Makes the PodMonitor add the labels by which Strimzi's Grafana dashboards select series.
   strimziLabels: false
-  # Installs the alerts and the recording rules.
-  rules: {enabled: auto, labels: {}}
+  # Installs the alerts and the recording rules. If runbookUrl is set, each alert gets it as the annotation
+  # runbook_url, with {alert} replaced by the name of the alert.
+  rules: {enabled: auto, labels: {}, runbookUrl: ""}
   # Installs the dashboards as ConfigMaps, which Grafana's sidecar finds by this label.
   dashboards:
     enabled: auto
