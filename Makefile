@@ -6,7 +6,7 @@ SHELL := /bin/bash
 .PHONY: run demo run-broker programs build configure image package push manifests clean help
 .PHONY: test test-all unit unit-all conformance robustness local interop chaos soak e2e install-tests sanitizers fuzz sim bench
 .PHONY: format format-check tidy
-.PHONY: docs
+.PHONY: docs screenshots
 
 JOBS ?= $(shell nproc)
 export JOBS
@@ -61,11 +61,16 @@ package: deps-package programs  ## Writes a Debian package and a relocatable arc
 push: $(if $(REGISTRY),$(if $(ENGINE),,deps-package image))  ## Publishes the images and charts to REGISTRY (ENGINE=docker, PLAIN_HTTP=1)
 	@python3 packaging/push.py --registry '$(REGISTRY)' $(if $(ENGINE),--engine '$(ENGINE)') $(if $(filter-out 0,$(PLAIN_HTTP)),--plain-http)
 
-manifests: deps-e2e  ## Regenerates the derived files in charts/ and manifests/
+manifests: deps-e2e  ## Regenerates the derived files in dashboards/, charts/ and manifests/
+	@dashboards/generate
 	@PATH="$$(tests/e2e/kube/lab programs | tail -1):$$PATH" charts/generate
 
 docs: deps-docs  ## Builds the documentation site into build/site, and fails on broken links
 	@PYTHONDONTWRITEBYTECODE=1 mkdocs build --strict
+
+screenshots: deps-demo deps-pictures programs  ## Renders the dashboards from the demo's metrics into docs/images (ARGS=--help)
+	@dashboards/generate
+	@dashboards/screenshots.py $(ARGS)
 
 clean:  ## Removes the build directories, but no data
 	@rm -rf build build-*

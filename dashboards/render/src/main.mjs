@@ -15,6 +15,9 @@ async function bundle() {
   const { outputFiles } = await require('esbuild').build({
     entryPoints: [fileURLToPath(new URL('page.jsx', import.meta.url))], bundle: true, write: false, outdir: '/', jsx: 'automatic',
     nodePaths: [settings.modules], loader: { '.woff': 'empty', '.woff2': 'dataurl' }, logLevel: 'error',
+    external: ['monaco-editor'], // No panel uses this large editor.
+    // The ES modules of these packages rely on webpack's handling of default imports, so the CommonJS builds are used.
+    alias: Object.fromEntries(['@grafana/data', '@grafana/ui'].map((name) => [name, require.resolve(name)])),
     define: { 'process.env.NODE_ENV': '"production"', global: 'window' },
   });
   return new Map(outputFiles.map((file) => [file.path, file.text]));

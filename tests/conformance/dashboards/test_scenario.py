@@ -7,16 +7,13 @@ which the tests then use instead.
 import math
 import os
 import pathlib
-import sys
 
 import pytest
 
 from conformance.dashboards import boards
+from dashboards import screenshots
 from harness.local_operator import PROGRAM
 from harness.scenario import check, equal
-
-sys.path.insert(0, str(boards.ROOT))
-from dashboards import screenshots  # noqa: E402
 
 CHOICES = {"namespace": "default", "cluster": "demo"}
 
