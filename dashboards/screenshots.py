@@ -2,7 +2,7 @@
 """Renders the dashboards from the metrics of `make demo`, and updates the pictures in docs/images.
 
 The first run plays the demo for seven minutes and keeps the data of its Prometheus. Later runs reuse that
-recording, so a change of a dashboard can be seen within a minute.
+recording.
 
 The pictures do not come from a Grafana server. The program in render/ draws the panels with Grafana's React
 components in headless Chromium.
@@ -51,14 +51,26 @@ class Replay(Prometheus):
         self.first = int((directory / "start").read_text())
         self.last = self.first + STORY_SECONDS
 
+    def last_reassignment(self):
+        """Returns the last time at which a reassignment had much left to copy, or else the end of the recording."""
+        query = "dohle_cluster_reassignment_remaining_seconds > 5 and dohle_cluster_reassignment_remaining_bytes > 1e6"
+        rows = self.get("query_range", query=query, start=self.first, end=self.last, step=SCRAPE_SECONDS)["result"]
+        return max((row["values"][-1][0] for row in rows), default=self.last)
 
-def render(replay, output, end):
-    """Writes a PNG file of each dashboard to `output`, as it looked at the time `end`. Raises Failure if one fails."""
+
+def render(replay, output, end=None):
+    """Writes a PNG file of each dashboard to `output`, as it looked at the time `end`. Raises Failure if one fails.
+
+    By default, the dashboards that show the operator's work end during a reassignment, and the others end with the demo.
+    """
+    ends = {} if end else dict.fromkeys(["dohle-overview", "dohle-operator"], replay.last_reassignment())
     output.mkdir(parents=True, exist_ok=True)
     settings = {"modules": str(packages.node_modules(HERE / "render") / "node_modules"), "output": str(output),
                 "chromium": packages.command("chromium", "chromium"),
                 "dashboards": [json.loads(path.read_text()) for path in sorted(HERE.glob("*.json"))],
-                "prometheus": {"url": f"http://127.0.0.1:{replay.port}", "from": replay.first, "to": end, "scrapeSeconds": SCRAPE_SECONDS}}
+                "prometheus": {"url": f"http://127.0.0.1:{replay.port}", "from": replay.first, "to": end or replay.last,
+                               "scrapeSeconds": SCRAPE_SECONDS},
+                "ends": ends}
     run([packages.command("node", "nodejs"), HERE / "render/src/main.mjs"], stdin=json.dumps(settings), timeout_s=900)
 
 
@@ -68,17 +80,17 @@ def main():
                         help="keep the recording and all pictures here (default: build/screenshots)")
     parser.add_argument("--programs", type=pathlib.Path, default=ROOT / "build/bin", help="run the demo with these executables (default: build/bin)")
     parser.add_argument("--record", action="store_true", help="play the demo again even if a recording exists")
-    parser.add_argument("--until", type=int, default=STORY_SECONDS, metavar="SECONDS",
-                        help="show the dashboards this long after the start of the demo (default: %(default)s)")
+    parser.add_argument("--until", type=int, metavar="SECONDS",
+                        help="show the dashboards this long after the start of the demo")
     options = parser.parse_args()
-    if not 0 < options.until <= STORY_SECONDS:
+    if options.until is not None and not 0 < options.until <= STORY_SECONDS:
         parser.error(f"--until must be between 1 and {STORY_SECONDS}")
     directory = options.directory.resolve()
     if options.record or not (directory / "start").exists():
         print(f"Playing the demo for {STORY_SECONDS} seconds.", flush=True)
         record(directory, options.programs.resolve())
     with Replay(directory) as replay:
-        render(replay, directory, replay.first + options.until)
+        render(replay, directory, options.until and replay.first + options.until)
     for name in PUBLISHED:
         run([packages.command("pngquant", "pngquant"), "--force", "--strip", "--nofs", "--output", ROOT / f"docs/images/dashboard-{name}.png",
              directory / f"{name}.png"])

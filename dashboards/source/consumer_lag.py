@@ -46,7 +46,7 @@ def _causes():
               Series(f"({written}) and on (topic) ({lagging})", "Produced to {{topic}}", dashed=True), link="topic", width=12),
         graph("Members", "The consumers in the groups with the largest lags. A group without members reads nothing, and a number that keeps "
               "changing causes rebalances.", styles.COUNT, Series(f"{members} and on (consumergroup) ({lagging})", "{{consumergroup}}"),
-              link="consumergroup", width=12),
+              link="consumergroup", bridged=True, width=12),
         table("Partitions with the largest lag", "The 50 partitions with the most unread records. Lag in a single partition points to a stuck "
               "consumer or a dominant key. Lag in all partitions means that the group is too slow.", ["consumergroup", "topic", "partition"],
               Column("Unread records", largest("kafka_consumergroup_lag", GROUP, by), styles.Style("short", styles.BUSY), bar=True),

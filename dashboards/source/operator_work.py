@@ -12,7 +12,12 @@ PHASES = {"Ready": GOOD, "Pending": BUSY, "Creating": BUSY, "Updating": BUSY, "H
 # A reason that is missing here appears with the name that it has in the status.
 DECISIONS = {"WithinTargets": ("Within targets", GOOD), "Stabilizing": ("Stabilizing", BUSY), "Cooldown": ("Cooling down", BUSY),
              "ClusterIsBusy": ("Cluster is busy", BUSY), "AtMaxBrokers": ("At maximum", WARNING),
-             "BytesPerSecond": ("Scaling for traffic", BUSY), "Cpu": ("Scaling for CPU", BUSY), "Disk": ("Scaling for disk", BUSY)}
+             "BytesPerSecond": ("Scaling for traffic", BUSY), "Cpu": ("Scaling for CPU", BUSY), "Disk": ("Scaling for disk", BUSY),
+             "FewerBrokersDo": ("Scaling in", BUSY), "MinBrokers": ("Below minimum", BUSY), "MaxBrokers": ("Above maximum", BUSY),
+             "NothingKnownYet": ("Measuring", NEUTRAL), "Lag": ("Scaling for lag", BUSY), "MaxPartitions": ("At maximum", WARNING),
+             "ClusterIsFull": ("The cluster has no room", WARNING), "KeyOrderStrict": ("Blocked by keyOrder: Strict", WARNING),
+             "FewerConsumersThanPartitions": ("The group needs more consumers", WARNING), "ConsumerStuck": ("A consumer is stuck", WARNING),
+             "ConsumersUnknown": ("The consumers are unknown", NEUTRAL), "FewPartitionsBehind": ("Only a few partitions lag", WARNING)}
 NO_AUTOSCALING = "No autoscaling"
 
 
@@ -39,9 +44,9 @@ def _scaling():
         "Does the cluster have the right number of brokers?",
         graph("Desired and ready brokers", "The brokers that are ready, the number that the Cluster specifies, and the autoscaler's upper limit. "
               "A lasting gap means that a broker cannot start.", styles.COUNT,
-              Series(largest("dohle_cluster_brokers_ready"), "Ready", color="green"),
+              Series(largest("dohle_cluster_autoscaler_max_brokers"), "Maximum", dashed=True, color=NEUTRAL),
               Series(largest("dohle_cluster_brokers"), "Desired", dashed=True, color="blue"),
-              Series(largest("dohle_cluster_autoscaler_max_brokers"), "Maximum", dashed=True, color=NEUTRAL), width=10, height=6),
+              Series(largest("dohle_cluster_brokers_ready"), "Ready", color="green"), width=10, height=6),
         graph("Autoscaler inputs as a share of their targets", "The mean load of a broker, divided by its target in spec.autoscaling. The "
               "autoscaler adds brokers if an input stays above the dashed line.", styles.SHARE_OF_TARGET,
               Series(_share_of_target("cluster", "metric"), "{{metric}}"), missing=NO_AUTOSCALING, width=10, height=6,
@@ -90,13 +95,13 @@ def _topics():
               "Topic's spec.autoscaling. The operator adds partitions if an input stays above its target.", styles.RATIO,
               *(Series(_share_of_target("topic", "topic", f'{CLUSTER}, metric="{metric}"'), "{{topic}}: " + name)
                 for metric, name in (("bytes_per_second", "traffic"), ("lag_seconds", "lag"))),
-              Series(f"1 + 0 * count({scaled})", "Target", dashed=True, color=WARNING), missing=NO_AUTOSCALING, width=12),
+              Series(f"1 + 0 * count({scaled})", "Target", dashed=True, color=WARNING), missing=NO_AUTOSCALING, bridged=True, width=12),
         table("Partition autoscaler", "The latest decision for each topic with spec.autoscaling. The Topic's status explains the reason.",
               ["topic", "reason"],
               *(Column(title, f"{largest('dohle_topic_autoscaler_decision', by='topic, reason')} * on (topic) group_left () {query}", styles.COUNT)
                 for title, query in (("Partitions", largest("dohle_topic:partitions:max", by="topic")),
                                      ("Wanted", largest("dohle_topic_autoscaler_wanted_partitions", by="topic")), ("Maximum", scaled))),
-              missing=NO_AUTOSCALING, width=16, height=5),
+              words={"reason": DECISIONS}, missing=NO_AUTOSCALING, width=16, height=5),
         table("Topics that are not Ready", "The Topic resources in this namespace that the operator cannot apply. `kubectl describe` shows the reason.",
               ["topic"], Column("Ready", not_ready, styles.Style("none", words={0: ("False", CRITICAL), -1: ("Unknown", WARNING)})),
               missing="All Topics are Ready", width=8, height=5)]

@@ -12,23 +12,30 @@ from .queries import CLUSTER, USER_TOPICS, estimate, largest, rate, request_time
 from .styles import BUSY, CRITICAL, GOOD, WARNING
 
 ACTIVE_CONTROLLERS = total("kafka_controller_kafkacontroller_activecontrollercount")
-FIRING = f'ALERTS{{{CLUSTER}, alertstate="firing"}}'
+FIRING = f'{CLUSTER}, alertstate="firing"'
+
+
+def _alerts(severity):
+    return q.or_zero(f"count(ALERTS{{{FIRING}, {severity}}})", f"up{{{CLUSTER}}}")
 
 
 def _health():
     desired, fenced = largest("dohle_cluster_brokers"), largest("kafka_controller_kafkacontroller_fencedbrokercount")
     degraded = largest("dohle_cluster_condition", f'{CLUSTER}, condition="Degraded"')
+    # An election or one missed scrape changes the number of controllers for a moment, which is no emergency.
+    no_controller = f"({ACTIVE_CONTROLLERS} != 1 unless count_over_time(({ACTIVE_CONTROLLERS} == 1)[1m:10s]))"
     # Each state has the conditions that cause it. The first state with a true condition applies.
     states = [("Hibernated", BUSY, [f"{desired} == 0"]),
-              ("Critical", CRITICAL, [f"{largest(q.OFFLINE_PARTITIONS)} > 0", f"{total(q.UNDER_MIN_ISR)} > 0", f"{ACTIVE_CONTROLLERS} != 1",
+              ("Critical", CRITICAL, [f"{largest(q.OFFLINE_PARTITIONS)} > 0", f"{total(q.UNDER_MIN_ISR)} > 0", no_controller,
                                       f"{total('kafka_log_logmanager_offlinelogdirectorycount')} > 0", f"{largest('up')} == 0",
                                       f"{largest('dohle_cluster_brokers_ready')} == 0"]),
-              ("Degraded", WARNING, [f"{total(q.UNDER_REPLICATED)} > 0", f"min(up{{{CLUSTER}}}) == 0", f"{fenced} > 0", f"{degraded} == 1"]),
+              ("Degraded", WARNING, [f"{total(q.UNDER_REPLICATED)} > 0", f"min(up{{{CLUSTER}}}) == 0", f"{fenced} > 0", f"{degraded} == 1",
+                                     f"{ACTIVE_CONTROLLERS} != 1"]),
               ("Healthy", GOOD, [largest("kafka_brokers")])]
     query = "\nor ".join(f"(vector({code}) and ({' or '.join(conditions)}))" for code, (_, _, conditions) in enumerate(states))
     return stat("Cluster health", "Critical: a partition is offline or below min.insync.replicas, a log directory has failed, no broker is "
-                "up, or there is not exactly one active controller. Degraded: a broker is down, a replica is out of sync, or the Cluster "
-                "has the condition Degraded. Consumer lag does not count.",
+                "up, or there has not been exactly one active controller for a minute. Degraded: a broker is down, a replica is out of "
+                "sync, the controller is changing, or the Cluster has the condition Degraded. Lag and disk use do not count.",
                 styles.Style("none", words={code: (name, color) for code, (name, color, _) in enumerate(states)}), query, opens="dohle-broker")
 
 
@@ -37,7 +44,8 @@ def _state():
     return [
         _health(),
         stat("Firing alerts", "The alerts that are firing for this cluster. A table further down names them.", styles.WARN_IF_ANY,
-             q.or_zero(f"count({FIRING})", f"up{{{CLUSTER}}}")),
+             Series(_alerts('severity="critical"'), "Critical", style=styles.CRITICAL_IF_ANY),
+             Series(_alerts('severity!="critical"'), "Other")),
         stat("Brokers", "The brokers that are ready, and the number that the Cluster specifies. Without the operator, these are the "
              "unfenced and the registered brokers.", styles.COUNT,
              Series(f"{largest('dohle_cluster_brokers_ready')} or {largest('kafka_brokers')}", "Ready"),
@@ -78,7 +86,8 @@ def _problems():
     return [
         "What is failing?",
         table("Firing alerts by name", "The alerts that are firing for this cluster. Each has a runbook of the same name in the documentation.",
-              ["alertname", "severity"], Column("Count", f"count by (alertname, severity) ({FIRING})", styles.COUNT),
+              ["alertname", "severity"], Column("Count", f"count by (alertname, severity) (ALERTS{{{FIRING}}})", styles.COUNT),
+              words={"severity": {"critical": ("Critical", CRITICAL), "warning": ("Warning", WARNING)}},
               missing="No alert is firing", width=10),
         graph("Unhealthy partitions", "Under-replicated partitions still serve clients. Those below min.insync.replicas reject writes with "
               "acks=all, and offline partitions reject all requests.", styles.COUNT,

@@ -16,13 +16,15 @@ from grafana_foundation_sdk.models import common
 from grafana_foundation_sdk.models import dashboard as model
 from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
-from .styles import NEUTRAL, Style
+from .styles import NEUTRAL, Style, states
 
 DATASOURCE = common.DataSourceRef("prometheus", "${datasource}")
 # Maps a label to its column title, and to the dashboard and the variable that show one of its values.
 DRILL_DOWNS = {"dohle_broker": ("Broker", "dohle-broker", "broker"),
                "topic": ("Topic", "dohle-topics", "topic"),
                "consumergroup": ("Consumer group", "dohle-consumer-lag", "group")}
+_OTHER_TITLES = {"alertname": "Alert"}
+_MIN_WIDTHS_PX = {"topic": 140, "consumergroup": 140, "alertname": 300, "reason": 220}
 
 
 @dataclasses.dataclass
@@ -32,7 +34,8 @@ class Series:
     query: str
     legend: str
     dashed: bool = False  # Targets and limits are dashed.
-    color: str | None = None
+    color: str | None = None  # Only graphs use this colour.
+    style: Style | None = None  # Only stats use this style, whose thresholds replace those of the panel.
 
 
 @dataclasses.dataclass
@@ -70,8 +73,6 @@ def _describe(panel, title, description, style, width, height):
     thresholds = style.thresholds()
     panel.title(title).description(description).datasource(DATASOURCE).span(width).height(height).unit(style.unit)
     panel.thresholds(dashboard.ThresholdsConfig().mode(thresholds.mode).steps(thresholds.steps))
-    if style.decimals is not None:
-        panel.decimals(style.decimals)
     if style.maximum is not None:
         panel.max(style.maximum)
     return panel
@@ -88,6 +89,10 @@ def stat(title, description, style, *queries, label=None, missing="No data", ope
         series = query if isinstance(query, Series) else Series(query, title)
         target = _target(index, series.query).instant()
         panel.with_target(target.format(PromQueryFormat.TABLE) if label else target.legend_format(series.legend))
+        if series.style:
+            panel.override_by_query(target.build().ref_id, _properties({"thresholds": series.style.thresholds()}))
+    if style.decimals is not None:
+        panel.decimals(style.decimals)
     if opens:
         panel.data_links([_link("Show the details", opens)])
     named = len(queries) > 1
@@ -100,11 +105,12 @@ def stat(title, description, style, *queries, label=None, missing="No data", ope
             .orientation(common.VizOrientation.VERTICAL).wide_layout(False))
 
 
-def graph(title, description, style, *series, link=None, missing="No data", stacked=False, names=None, width=8, height=7):
+def graph(title, description, style, *series, link=None, missing="No data", stacked=False, names=None, bridged=False, width=8, height=7):
     """Returns a time series panel, in which the thresholds of `style` are dashed lines.
 
     `link` is the label in DRILL_DOWNS whose dashboard a click on a series opens. `names` replaces legends, for
-    labels whose values are identifiers.
+    labels whose values are identifiers. `bridged` joins gaps of up to a minute, which a series has when another
+    broker starts to report it.
     """
     panel = _describe(timeseries.Panel(), title, description, style, width, height).no_value(missing)
     for index, one in enumerate(series):
@@ -117,16 +123,21 @@ def graph(title, description, style, *series, link=None, missing="No data", stac
             panel.override_by_query(target.build().ref_id, _properties(look))
     for legend, name in (names or {}).items():
         panel.override_by_name(legend, _properties({"displayName": name}))
+    if bridged:
+        panel.span_nulls(60_000)
     if link:
         panel.data_links([_drill_down(link, f"__field.labels.{link}")])
     if style.steps and style.unit != "none":
         panel.thresholds_style(options.GraphThresholdsStyleConfig().mode(common.GraphThresholdsStyleMode.DASHED))
-    if style.unit == "none":  # A count changes in steps.
-        panel.line_interpolation(common.LineInterpolation.STEP_AFTER)
+    if style.unit == "none":  # A count changes in whole steps.
+        panel.line_interpolation(common.LineInterpolation.STEP_AFTER).decimals(0)
     # The soft maximum keeps Grafana from drawing an axis from 0 to 100 for a series that is always 0.
     if style.unit in ("none", "short", "reqps", "ops"):
-        panel.axis_soft_max(1)
-    return (panel.min(0).line_width(1 if stacked else 2).fill_opacity(45 if stacked else 6).show_points(common.VisibilityMode.NEVER)
+        panel.axis_soft_max(2 if style.unit == "none" else 1)
+    # The areas below many overlapping lines would blend into one colour. A stack has no lines, because that of an
+    # empty series would hide the colour of the series below it.
+    fill = 70 if stacked else 0 if any("{{" in one.legend for one in series) else 10
+    return (panel.min(0).line_width(0 if stacked else 2).fill_opacity(fill).show_points(common.VisibilityMode.NEVER)
             .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.PALETTE_CLASSIC))
             .stacking(options.StackingConfig().mode(common.StackingMode.NORMAL if stacked else common.StackingMode.NONE))
             .legend(options.VizLegendOptions().show_legend(True).display_mode(common.LegendDisplayMode.LIST).placement(common.LegendPlacement.BOTTOM))
@@ -142,23 +153,27 @@ def _column_properties(column):
         cell = common.TableColorTextCellOptions()
     return _properties({"unit": style.unit, "decimals": style.decimals, "min": 0 if column.bar else None, "max": style.maximum,
                         "thresholds": style.thresholds(), "mappings": style.mappings("–"), "custom.cellOptions": cell,
-                        "custom.minWidth": 150 if column.bar else None,
+                        "custom.minWidth": 190 if column.bar else None, "fieldMinMax": column.bar or None,
                         "links": [_drill_down(column.link, "__value.raw").build()] if column.link else None})
 
 
-def table(title, description, labels, *columns, sort_by=None, limit=None, missing="No data", width=24, height=7):
+def table(title, description, labels, *columns, sort_by=None, limit=None, words=None, missing="No data", width=24, height=7):
     """Returns a table with one row for each combination of `labels`, by which every column's query must group.
 
     `labels` is a list of labels, and those in DRILL_DOWNS become links. `sort_by` is the title of the column
-    whose largest values come first. With `limit`, only that many rows are queried.
+    whose largest values come first. With `limit`, only that many rows are queried. `words` maps a label to the
+    texts and colours of its values.
     """
     panel = _describe(table_panel.Panel(), title, description, Style("string", NEUTRAL), width, height).no_value(missing)
-    names = {label: DRILL_DOWNS[label][0] if label in DRILL_DOWNS else label.replace("_", " ").replace("name", " name").capitalize()
-             for label in labels}
+    names = {label: DRILL_DOWNS[label][0] if label in DRILL_DOWNS else _OTHER_TITLES.get(label, label.capitalize()) for label in labels}
     for label in labels:
+        look = {"custom.minWidth": _MIN_WIDTHS_PX.get(label)}
         if label in DRILL_DOWNS:
-            panel.override_by_name(names[label], _properties({"links": [_drill_down(label, "__value.raw").build()],
-                                                              "custom.minWidth": None if label == "dohle_broker" else 140}))
+            look["links"] = [_drill_down(label, "__value.raw").build()]
+        if label in (words or {}):
+            look |= {"mappings": states(words[label]).mappings("–"), "custom.cellOptions": common.TableColorTextCellOptions()}
+        if _properties(look):
+            panel.override_by_name(names[label], _properties(look))
     for index, column in enumerate(columns):
         query = column.query
         if limit:

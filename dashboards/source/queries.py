@@ -76,7 +76,7 @@ def top_values(metric, where, by, function="max"):
 
 
 def or_zero(expression, while_exists):
-    """Returns 0 in place of an empty result, but only while `while_exists` shows that the source is scraped."""
+    """Returns 0 in place of an empty result, but only while the selector `while_exists` has a series."""
     return f"{expression} or 0 * count({while_exists})"
 
 

@@ -74,7 +74,7 @@ def group_table(where, **size):
     by = GROUP_AND_TOPIC
     return table(
         "Consumer groups by lag", "The lag is the age of the oldest unread record. The two estimates assume that producers and consumers "
-        "keep their present speed. Lost records were deleted before the group read them. Click a name to open that group or topic.",
+        "keep their speed of the last few minutes. Lost records were deleted before the group read them. Click a name to open that group or topic.",
         ["consumergroup", "topic"],
         Column("Lag", largest(q.LAG_SECONDS, where, by), styles.LAG),
         Column("Unread records", largest(q.LAG_RECORDS, where, by), styles.RECORDS),
@@ -118,9 +118,9 @@ def reassignment_progress(**options):
 
 def imbalance(**options):
     return stat("Traffic imbalance", "The largest deviation of a broker's incoming bytes from the mean of all brokers. The operator "
-                "dashboard compares it with the tolerance of the Cluster.", styles.Style("percentunit", GOOD, ((0.5, WARNING),), decimals=0),
+                "dashboard compares it with the tolerance of the Cluster.", styles.Style("percentunit", styles.NEUTRAL, ((0.5, WARNING),), decimals=0),
                 largest("dohle_cluster:traffic_imbalance:ratio", f'{CLUSTER}, direction="in"'), **options)
 
 
 def partition_counts(query, description, **options):
-    return graph("Partitions by topic", description, styles.COUNT, Series(query, "{{topic}}"), link="topic", **options)
+    return graph("Partitions by topic", description, styles.COUNT, Series(query, "{{topic}}"), link="topic", bridged=True, **options)

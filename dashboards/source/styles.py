@@ -49,7 +49,7 @@ OPERATION_RATE = Style("ops")
 SECONDS = Style("s")
 MILLISECONDS = Style("ms")
 RATIO = Style("percentunit")
-CORES = Style("suffix: cores", decimals=2)
+CORES = Style("suffix:cores", decimals=2)
 
 WARN_IF_ANY = Style("none", GOOD, ((1, WARNING),), decimals=0)
 CRITICAL_IF_ANY = Style("none", GOOD, ((1, CRITICAL),), decimals=0)

@@ -45,7 +45,7 @@ def _storage_and_errors():
         "How much is stored, and do requests fail?",
         _topic_graph("Size", "The size of all replicas of the ten largest topics. It drops when retention deletes a segment.", styles.BYTES, size),
         _topic_graph("Retained records", "The offsets between the start and the end of the ten largest topics. Records that compaction has "
-                     "removed are included.", styles.RECORDS, f"sum by (topic) ({retained}) and on (topic) ({size})"),
+                     "removed are included.", styles.RECORDS, f"sum by (topic) ({retained}) and on (topic) ({size})", bridged=True),
         graph("Failed reads and writes", "The reads and writes of a partition that failed, in all selected topics. The dashboard for brokers "
               "shows the error codes.", styles.REQUEST_RATE,
               Series(rate("kafka_server_brokertopicmetrics_failedproducerequests_total", TOPIC), "Writes", color="red"),

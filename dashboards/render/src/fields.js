@@ -10,7 +10,7 @@ standardTransformersRegistry.setInit(() =>
   [...new Set(Object.values(standardTransformers))].map((transformation) => ({ id: transformation.id, name: transformation.name, transformation })));
 locationUtil.initialize({ config: { appSubUrl: '' }, getTimeRangeForUrl: () => ({}), getVariablesUrlParams: () => ({}) });
 
-const STANDARD = ['displayName', 'unit', 'decimals', 'min', 'max', 'noValue', 'color', 'thresholds', 'mappings', 'links'];
+const STANDARD = ['displayName', 'unit', 'decimals', 'min', 'max', 'fieldMinMax', 'noValue', 'color', 'thresholds', 'mappings', 'links'];
 
 function checked(path, value) {
   if (path === 'unit' && value && !value.startsWith('suffix:') && !(value in getValueFormatterIndex())) {

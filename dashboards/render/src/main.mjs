@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 const settings = JSON.parse(readFileSync(0, 'utf8'));
 const require = createRequire(path.join(settings.modules, 'resolver.js'));
 const ORIGIN = 'http://localhost';
-const HTML = '<!doctype html><meta charset="utf-8"><base href="/"><link rel="stylesheet" href="page.css"><div id="root"></div><script src="page.js"></script>';
+const HTML = '<!doctype html><meta charset="utf-8"><base href="/"><link rel="stylesheet" href="page.css"><body style="margin: 0"><div id="root"></div><script src="page.js"></script>';
 
 async function bundle() {
   const { outputFiles } = await require('esbuild').build({

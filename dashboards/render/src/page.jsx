@@ -73,9 +73,9 @@ async function load(panel, source) {
 }
 
 async function show() {
-  const { dashboards, prometheus } = window.settings;
+  const { dashboards, prometheus, ends } = window.settings;
   const dashboard = dashboards.find(({ uid }) => location.pathname === `/d/${uid}`);
-  const source = new DataSource(prometheus);
+  const source = new DataSource({ ...prometheus, to: ends[dashboard.uid] ?? prometheus.to });
   await source.chooseVariables(dashboard.templating.list, new URLSearchParams(location.search));
   const events = (await Promise.all(dashboard.annotations.list.map((annotation) => source.events(annotation)))).flat();
   const contents = await Promise.all(dashboard.panels.map((panel) => (panel.type === 'row' ? null : load(panel, source))));

@@ -23,6 +23,13 @@ def queries(dashboard):
     return [(f"{dashboard['title']}, {title}", expression) for title, expression in found]
 
 
+def health():
+    """Returns the query of the overview's panel "Cluster health", and {value: the state that the panel shows}."""
+    panel = next(panel for panel in panels(load("cluster-overview")) if panel["title"] == "Cluster health")
+    words = panel["fieldConfig"]["defaults"]["mappings"][0]["options"]
+    return panel["targets"][0]["expr"], {int(value): result["text"] for value, result in words.items()}
+
+
 def expand(text, dashboard, choices):
     """Substitutes the variables as Grafana does. A variable that is not in `choices` has the value "All"."""
     values = {"__rate_interval": "30s", "__interval": "15s", "__range": "1h"}

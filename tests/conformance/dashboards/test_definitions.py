@@ -7,7 +7,7 @@ import re
 import pytest
 
 from conformance.dashboards import boards
-from harness import packages
+from harness import packages, prometheus as promtool
 from harness.process import run
 from harness.scenario import check, contains, equal
 
@@ -123,6 +123,33 @@ def test_overview_drills_down():
     """A broker, a topic and a group are one click away from the overview."""
     selected = {variable for url, _ in links(boards.load("cluster-overview")) for variable in re.findall(r"&var-(\w+)=", url)}
     equal({"broker", "topic", "group"}, selected, "the variables that the overview's links set")
+
+
+CONTROLLERS = "kafka_controller_kafkacontroller_activecontrollercount"
+
+
+@pytest.mark.parametrize("state, changes", [
+    ("Healthy", {}),
+    ("Degraded", {"kafka_server_replicamanager_underreplicatedpartitions": "3x8"}),
+    ("Degraded", {"kafka_controller_kafkacontroller_fencedbrokercount": "1x8"}),
+    ("Degraded", {CONTROLLERS: "1x7 0"}),
+    ("Critical", {CONTROLLERS: "1 0x7"}),
+    ("Critical", {CONTROLLERS: "2x8"}),
+    ("Critical", {"kafka_controller_kafkacontroller_offlinepartitionscount": "1x8"}),
+    ("Critical", {"kafka_server_replicamanager_underminisrpartitioncount": "1x8"}),
+    ("Critical", {"up": "0x8"}),
+    ("Hibernated", {"dohle_cluster_brokers": "0x8", "dohle_cluster_brokers_ready": "0x8"}),
+])
+def test_health(state, changes, tmp_path):
+    """promtool evaluates the overview's verdict after two minutes in which some metrics differ from a healthy cluster."""
+    query, words = boards.health()
+    values = {"up": "1x8", "kafka_brokers": "3x8", CONTROLLERS: "1x8", **changes}
+    series = [{"series": name + '{namespace="a", dohle_cluster="b"}', "values": samples} for name, samples in values.items()]
+    expected = {"expr": boards.expand(query, boards.load("cluster-overview"), {"namespace": "a", "cluster": "b"}), "eval_time": "2m",
+                "exp_samples": [{"labels": "{}", "value": value} for value, word in words.items() if word == state]}
+    path = tmp_path / "health_test.yaml"
+    path.write_text(json.dumps({"tests": [{"interval": "15s", "input_series": series, "promql_expr_test": [expected]}]}))
+    promtool.test_rules(path)
 
 
 @each_dashboard

@@ -58,8 +58,16 @@ def test_scenario_annotations(replay):
     equal({1}, {len(values) for _, values in marks["Restarts"] + marks["Partition growth"]}, "the number of marks for each event")
 
 
+def test_scenario_health(replay):
+    """The overview reports the brokers that the rolling restart stops, and a healthy cluster afterwards."""
+    query, words = boards.health()
+    (_, values), = history(replay, boards.load("cluster-overview"), query)
+    states = [words[value] for value in values]
+    check("Degraded" in states and states[-1] == "Healthy", f"the health of the cluster was {states}")
+
+
 def test_scenario_renders(replay, tmp_path):
     """Grafana's components draw every dashboard, and the links of the overview open a broker, a topic and a group."""
-    screenshots.render(replay, tmp_path, replay.last)
+    screenshots.render(replay, tmp_path)
     equal(["broker", "consumer-lag", "first-screen", "one-broker", "one-group", "one-topic", "operator", "overview", "topics"],
           sorted(path.stem for path in tmp_path.glob("*.png")), "the pictures")
