@@ -62,7 +62,7 @@ def topic_table(where, **size):
         "group. Click a name to open that topic.", [by],
         Column("Partitions", largest("kafka_topic_partitions", where, by), styles.COUNT),
         Column("Replicas", f"min by (topic) (kafka_topic_partition_replicas{{{where}}})", styles.COUNT),
-        Column("Under-replicated", total("kafka_topic_partition_under_replicated_partition", where, by), styles.WARN_IF_ANY),
+        Column("Under-replicated", total("kafka_cluster_partition_underreplicated", where, by), styles.WARN_IF_ANY),
         Column("Records in", rate(q.RECORDS_IN, where, by, TABLE_WINDOW), styles.RECORD_RATE),
         Column("Bytes in", rate(q.BYTES_IN, where, by, TABLE_WINDOW), styles.BYTE_RATE),
         Column("Bytes out", rate(q.BYTES_OUT, where, by, TABLE_WINDOW), styles.BYTE_RATE),

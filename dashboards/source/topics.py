@@ -27,7 +27,8 @@ def _partitions():
     return [
         "Is the load spread over the partitions?",
         table("Busiest partitions", "The 50 partitions with the most incoming bytes. If one is far above the others of its topic, a few "
-              "keys dominate, and more partitions will not help. The size is that of one replica.", ["topic", "partition"],
+              "keys dominate, and more partitions will not help. The size is that of one replica. Replicas that are being added "
+              "count as out of sync.", ["topic", "partition"],
               Column("Bytes in", rate("dohle_partition_bytes_in_total", TOPIC, by, TABLE_WINDOW), styles.Style("binBps", styles.BUSY), bar=True),
               Column("Leader", largest("kafka_topic_partition_leader", TOPIC, by), styles.COUNT, link="dohle_broker"),
               Column("Replicas", largest("kafka_topic_partition_replicas", TOPIC, by), styles.COUNT),
