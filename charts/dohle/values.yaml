@@ -75,6 +75,8 @@ monitoring:
   serviceMonitor: {enabled: auto, labels: {}, interval: 30s}
   # Scrapes the brokers of all Clusters.
   podMonitor: {enabled: auto, labels: {}, interval: 30s}
+  # Makes the PodMonitor add the labels by which Strimzi's Grafana dashboards select series.
+  strimziLabels: false
   # Installs the alerts and the recording rules. If runbookUrl is set, each alert gets it as the annotation
   # runbook_url, with {alert} replaced by the name of the alert.
   rules: {enabled: auto, labels: {}, runbookUrl: ""}
