@@ -1,6 +1,7 @@
 #include "operator/reconcile/cluster/cluster_observer.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "lib/env/with_timeout.h"
@@ -13,7 +14,15 @@
 namespace dohle::reconcile {
 namespace {
 
-constexpr absl::Duration kObserveTimeoutWithMissingBrokers = absl::Seconds(3);
+constexpr absl::Duration kObserveTimeoutWithMissingNodes = absl::Seconds(3);
+
+// Returns true if the Cluster has dedicated controllers, and at most half of them are ready.
+bool LacksControllerMajority(const ClusterResource& cluster, const LiveObjects& live) {
+  const std::vector<PodState> pods = NodePods(cluster, ComputeMembership(cluster, live, nullptr), live);
+  const std::span<const PodState> controllers = WithRole(pods, Role::kController);
+  const auto ready = std::ranges::count(controllers, true, &PodState::ready);
+  return !controllers.empty() && 2 * ready <= std::ssize(controllers);
+}
 
 }  // namespace
 
@@ -72,21 +81,25 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   for (const PodState& pod : pods) {
     if (pod.ready) addresses.push_back(ProbeAddress(*cluster, pod));
   }
-  // A missing broker may be the only controller, in which case the others do not respond. Use a short
-  // timeout, so that the missing Pod is recreated soon.
+  // Without a quorum, the brokers do not respond, and a missing broker may be the only controller. Use a
+  // short timeout, so that the missing Pod is recreated soon.
+  const bool quorum_in_doubt = LacksControllerMajority(*cluster, dependencies_.live(cluster->meta.name));
   const bool all_brokers_ready = std::ssize(addresses) >= cluster->spec.brokers;
   const absl::Duration timeout =
-      all_brokers_ready ? absl::InfiniteDuration() : kObserveTimeoutWithMissingBrokers;
+      all_brokers_ready && !quorum_in_doubt ? absl::InfiniteDuration() : kObserveTimeoutWithMissingNodes;
   History& history = histories_[cluster->meta.name];
   std::stable_partition(addresses.begin(), addresses.end(),
                         [&](const std::string& address) { return address == history.last_responder; });
   for (const std::string& address : addresses) {
-    // Run the canary first, so that the observed state of the replicas is as fresh as possible.
-    co_await dependencies_.rolls.RunCanaryIfDue(cluster, address);
+    // Run the canary first, so that the observed state of the replicas is as fresh as possible. The
+    // canary needs the quorum to create its topic, however, so it runs last while the quorum is in doubt.
+    if (!quorum_in_doubt) co_await dependencies_.rolls.RunCanaryIfDue(cluster, address);
     env::Task<StatusOr<Topology>> observe_task = dependencies_.kafka.Observe(address);
     StatusOr<Topology> topology = co_await env::WithTimeout(timeout, std::move(observe_task));
     observation->observe_status = topology.status();
+    if (!topology.ok() && quorum_in_doubt) break;  // Every other broker would time out too.
     if (!topology.ok()) continue;
+    if (quorum_in_doubt) co_await dependencies_.rolls.RunCanaryIfDue(cluster, address);
     observation->topology = *std::move(topology);
     history.unreachable_voters.Observe(dependencies_.clock.Now().nanoseconds() / 1'000'000,
                                        &observation->topology.quorum);

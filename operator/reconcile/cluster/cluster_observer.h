@@ -58,8 +58,8 @@ class ClusterObserver {
   struct History {
     UnreachableVoterTracker unreachable_voters;
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
-    bool had_routes =
-        false;  // True if the previous pass reported on routes. The cached status may lag behind.
+    // True if the previous pass set the condition RoutesReady, which the cached status may not show yet.
+    bool had_routes = false;
   };
 
   // Asks the ready brokers among `pods` in turn, until one of them describes the Kafka cluster.

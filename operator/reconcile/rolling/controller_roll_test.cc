@@ -104,6 +104,19 @@ TEST_F(ControllerRollTest, RestartsUnreadyControllersFirst) {
   EXPECT_EQ(Plan(nullptr).substr(0, 17), "1000 1001 1002 | ");
 }
 
+// A faulty sidecar keeps the Pod unready although its controller votes. Only a restart removes the sidecar.
+TEST_F(ControllerRollTest, RestartsVoterThatStaysUnready) {
+  const std::vector<RollNode> nodes = {{.id = NodeId(1000), .ready = true},
+                                       {.id = NodeId(1001), .ready = true},
+                                       {.id = NodeId(1002), .since_ms = 1'000, .restart = true}};
+  EXPECT_TRUE(PlanRoll(nodes, &*topology_, {}, 2'000).wave.empty()) << "the Pod may still become ready";
+  const RollPlan plan = PlanRoll(nodes, &*topology_, {}, 60'000);
+  EXPECT_EQ(plan.wave, std::vector<NodeId>{NodeId(1002)});
+  EXPECT_TRUE(plan.needs_permit);
+  topology_.SetLag(1001, 60'000);
+  EXPECT_TRUE(PlanRoll(nodes, &*topology_, {}, 60'000).wave.empty()) << "the quorum needs the controller";
+}
+
 TEST_F(ControllerRollTest, ReportsWhyRollIsHalted) {
   pod_states_ = {{1002, "it can't be started"}};
   EXPECT_TRUE(Plan(&*topology_).ends_with("| it can't be started"));

@@ -19,7 +19,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// The time for which a Pod may be unready while its broker still serves, before it is restarted out of turn.
+// The time for which a Pod may be unready while its node still serves, before it is restarted out of turn.
 constexpr int64_t kSettleMs = 30'000;
 
 bool IsUnderReplicated(const PartitionInfo& partition) {
@@ -62,7 +62,7 @@ class RollPlanner {
     if (plan_.halted.empty()) plan_.halted = hold;
     if (plan_.wait_reason.empty()) plan_.wait_reason = hold.empty() ? pause : hold;
     if (!plan_.wait_reason.empty()) {
-      if (!controllers_) SelectUnreadyBroker();
+      SelectUnreadyNode();
       return std::move(plan_);
     }
     DOHLE_CHECK(topology_ != nullptr && std::ranges::all_of(nodes_, &RollNode::ready));
@@ -116,12 +116,13 @@ class RollPlanner {
     SetWave(std::move(down), false, "the Pod is not ready");
   }
 
-  // Selects an outdated broker whose Pod has been unready for a while. Its old configuration may be the
-  // cause, and waiting for it would then block the rolling restart forever.
-  void SelectUnreadyBroker() {
+  // Selects an outdated node whose Pod has been unready for a while. Its old configuration, such as a faulty
+  // sidecar, may be the cause, and waiting for the node would then block the rolling restart forever.
+  void SelectUnreadyNode() {
     if (topology_ == nullptr || std::ranges::any_of(nodes_, IsChanging)) return;
     for (const RollNode& node : nodes_) {
       if (!node.restart || node.ready || Age(node) < kSettleMs) continue;
+      if (controllers_ && !QuorumBlocker(node.id).empty()) continue;
       return SetWave({node.id}, true, "the Pod is not ready, which the new configuration may fix");
     }
   }
