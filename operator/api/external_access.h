@@ -53,7 +53,7 @@ struct ExternalAccess {
   std::vector<std::string> StatedFields() const;
 };
 
-// Describes these fields, which a manifest has directly in the listener. See fields.h.
+// Describes the fields of `access` (see fields.h). In a manifest, they are direct fields of the listener.
 void DescribeExternalAccess(FieldVisitor& v, ExternalAccess& access);
 
 // Returns the errors in `listener.external`. `path` is the listener's own path, such as "spec.listeners[1]".

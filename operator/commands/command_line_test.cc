@@ -39,6 +39,14 @@ TEST(OperatorCommandTest, PartitionMetricsCanBeDisabled) {
   EXPECT_EQ(Message(wrong.status()), "--partition-metrics must be true or false, not \"no\"");
 }
 
+TEST(OperatorCommandTest, SelectsUserIds) {
+  EXPECT_FALSE(Parse({})->platform_user_ids);
+  EXPECT_FALSE(Parse({"--user-ids=Fixed"})->platform_user_ids);
+  EXPECT_TRUE(Parse({"--user-ids=Platform"})->platform_user_ids);
+  EXPECT_EQ(Message(Parse({"--user-ids=1000"}).status()),
+            "--user-ids must be Fixed or Platform, not \"1000\"");
+}
+
 TEST(OperatorCommandTest, RejectsUnknownLogLevelAndFormat) {
   EXPECT_TRUE(Parse({"--log-level=warning", "--log-format=json"}).ok());
   EXPECT_EQ(Message(Parse({"--log-level=loud"}).status()),

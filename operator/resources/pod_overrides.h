@@ -2,8 +2,8 @@
 // be called on any thread.
 //
 // The template's security contexts are merged into the operator's, and its lists are appended to the
-// operator's. An added container drops all capabilities and cannot escalate its privileges unless the
-// template says otherwise, so the Pod still meets the "restricted" Pod Security Standard.
+// operator's. By default, an added container drops all capabilities and cannot escalate its privileges. A
+// template can override that and can mount any volume. Only Kubernetes' admission control limits it.
 #pragma once
 
 #include <string>

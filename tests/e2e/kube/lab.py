@@ -104,8 +104,7 @@ class Lab:
             (self.state / part).mkdir(parents=True)
         self.state.chmod(0o700)  # The directory holds private keys.
         for i, archive in enumerate(images):
-            os.link(archive, self.state / f"images/{i}.tar") if _same_device(archive, self.state) else shutil.copy(
-                archive, self.state / f"images/{i}.tar")
+            _link_or_copy(archive, self.state / f"images/{i}.tar")
         self._enter_namespaces(binaries)
         environment = {**os.environ, "BIN": str(binaries), "STATE": str(self.state), "RUN": RUN, "NODES": str(nodes),
                        "CGROUP": self.control_group, "PYTHON": sys.executable}
@@ -238,8 +237,11 @@ class Lab:
             yield
 
 
-def _same_device(a, b):
-    return os.stat(a).st_dev == os.stat(b).st_dev
+def _link_or_copy(source, target):
+    try:
+        os.link(source, target)
+    except OSError:  # A hard link cannot cross mounts, even if they are on the same device.
+        shutil.copy(source, target)
 
 
 def _is(pid, program_end):
