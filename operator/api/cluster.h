@@ -278,6 +278,17 @@ struct FaultToleranceStatus {
   std::vector<TopicAtRisk> topics;  // Lists at most kMaxListedTopicsAtRisk of them, sorted by name.
 };
 
+// The progress of a long operation, such as a rolling restart.
+struct ProgressStatus {
+  std::string operation;  // The kind of operation in CamelCase.
+  std::string unit;       // The thing that is counted, in the singular, such as "replica".
+  int64_t total = 0, remaining = 0;
+  int64_t total_bytes = 0, remaining_bytes = 0;
+};
+
+// The operator writes an unchanged status of a Cluster again after this time, to show that it is running.
+inline constexpr int64_t kHeartbeatIntervalMs = 60'000;
+
 struct ClusterStatus {
   int64_t observed_generation = 0;
   // One of Pending, Creating, Ready, Updating, Degraded, Paused, Hibernated, Deleting and Invalid.
@@ -285,6 +296,9 @@ struct ClusterStatus {
   std::vector<Condition> conditions;
   // The number of brokers that have a Pod, and the number of brokers that serve clients.
   int32_t replicas = 0, ready_replicas = 0;
+  std::string brokers_summary;  // The ready and the desired brokers, such as "2/3".
+  int64_t heartbeat_ms = 0;     // The Unix time at which the status was written, or 0 if unknown.
+  std::optional<ProgressStatus> progress;
   std::string selector;  // The label selector of the broker Pods, for the scale subresource.
   std::string cluster_id;
   std::vector<BrokerStatus> brokers;

@@ -3,6 +3,7 @@
 
 #include "operator/api/controller_fields.h"
 #include "operator/api/fields.h"
+#include "operator/api/progress_fields.h"
 
 namespace dohle::api {
 namespace {
@@ -88,6 +89,7 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   v.Integer32({.name = "replicas", .doc = "The number of brokers that have a Pod."}, s.replicas);
   v.Integer32({.name = "readyReplicas", .doc = "The number of brokers that serve clients."},
               s.ready_replicas);
+  DescribeProgress(v, s);
   v.PlainText(
       {.name = "selector", .doc = "The label selector of the broker Pods, for the scale subresource."},
       s.selector);

@@ -29,16 +29,23 @@ constexpr Column kMessage = {"Message", "string", ".status.conditions[?(@.type==
 constexpr Column kAge = {"Age", "date", ".metadata.creationTimestamp"};
 constexpr Column kClusterColumns[] = {kReady,
                                       {"Phase", "string", ".status.phase"},
-                                      {"Brokers", "integer", ".status.readyReplicas"},
+                                      {"Brokers", "string", ".status.summary.brokers"},
                                       {"Version", "string", ".status.brokers[0].version"},
                                       {"Bootstrap", "string", ".status.listeners[0].bootstrap"},
                                       kAge,
                                       kMessage};
-constexpr Column kTopicColumns[] = {
-    {"Cluster", "string", ".spec.cluster"},           {"Partitions", "integer", ".status.partitions"},
-    {"Replicas", "integer", ".status.replicas"},      kReady,
-    {"Lag", "integer", ".status.largestLag.records"}, kAge,
-    {"Topic", "string", ".status.topicName", true},   kMessage};
+constexpr Column kTopicColumns[] = {{"Cluster", "string", ".spec.cluster"},
+                                    {"Partitions", "integer", ".status.partitions"},
+                                    {"Replicas", "integer", ".status.replicas"},
+                                    kReady,
+                                    {"In", "string", ".status.summary.in"},
+                                    {"Out", "string", ".status.summary.out"},
+                                    {"Lag", "string", ".status.summary.lag"},
+                                    kAge,
+                                    {"Lag-Records", "integer", ".status.largestLag.records", true},
+                                    {"Lag-Group", "string", ".status.largestLag.group", true},
+                                    {"Topic", "string", ".status.topicName", true},
+                                    kMessage};
 
 Json Columns(std::span<const Column> columns) {
   Json list = Json::array();

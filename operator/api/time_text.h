@@ -15,4 +15,8 @@ std::string FormatTimestamp(int64_t ms);
 // second and offsets from UTC are accepted.
 std::optional<int64_t> ParseTimestamp(std::string_view text);
 
+// Formats a duration in the way that kubectl formats an age, such as "45s", "3m20s", "5h" or "2d4h". A negative
+// duration counts as 0.
+std::string ShortDuration(int64_t seconds);
+
 }  // namespace dohle::api

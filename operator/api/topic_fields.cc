@@ -1,7 +1,10 @@
 #include <array>
+#include <cmath>
 
+#include "lib/base/byte_size_text.h"
 #include "operator/api/fields.h"
 #include "operator/api/string_formats.h"
+#include "operator/api/time_text.h"
 
 namespace dohle::api {
 namespace {
@@ -176,6 +179,20 @@ void DescribeOwnership(FieldVisitor& v, TopicStatus& s) {
                        DeletionPolicyNames(), s.deletion_policy);
 }
 
+// The texts are derived from the figures whenever a status is encoded, so they never cause a write themselves.
+void DescribeSummary(FieldVisitor& v, const TopicStatus& s) {
+  std::string in = BytesText(s.bytes_in_per_second) + "/s";
+  std::string out = BytesText(s.bytes_out_per_second) + "/s";
+  std::string lag = s.largest_lag ? ShortDuration(std::llround(s.largest_lag->seconds)) : "-";
+  v.PlainText({.name = "in", .doc = "`bytesInPerSecond` with a unit, such as `1.5 MiB/s`."}, in);
+  v.PlainText({.name = "out", .doc = "`bytesOutPerSecond` with a unit."}, out);
+  v.PlainText(
+      {.name = "lag",
+       .doc = "`largestLag.seconds` as a duration, such as `45s` or `3m20s`. It is `-` if no consumer "
+              "group reads the topic."},
+      lag);
+}
+
 void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
   v.Integer64({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
               s.observed_generation);
@@ -197,6 +214,8 @@ void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
            s.records_in_per_second);
   v.OptionalObject({.name = "largestLag", .doc = "The consumer group that is furthest behind."},
                    s.largest_lag, DescribeLag);
+  v.Group({.name = "summary", .doc = "The texts that `kubectl get` shows. Programs should not parse them."},
+          [&](FieldVisitor& w) { DescribeSummary(w, s); });
   DescribeAutoscaling(v, s.autoscaling);
 }
 

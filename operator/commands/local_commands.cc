@@ -12,6 +12,7 @@
 #include "lib/kafka/client/cluster_client.h"
 #include "operator/api/crd.h"
 #include "operator/commands/local_delete.h"
+#include "operator/commands/resource_table.h"
 #include "operator/k8s/object.h"
 #include "operator/local/kinds.h"
 #include "operator/local/manifest_directory.h"
@@ -68,15 +69,19 @@ std::string ReadyText(const Json& object) {
   return "-";
 }
 
-std::string ListText(const Json& objects, const std::string& kind, const std::string& name) {
-  std::string text = fmt::format("{:<40} {:<8} {}\n", "NAME", "READY", "DETAILS");
+std::string ListText(const Json& objects, const std::string& kind, const std::string& name, int64_t now_ms) {
+  std::vector<const Json*> selected;
   for (const Json& object : objects) {
-    if (FindString(object, "kind") != kind) continue;
+    if (FindString(object, "kind") == kind && (name.empty() || FindString(object, "metadata.name") == name))
+      selected.push_back(&object);
+  }
+  if (kind == "Cluster") return ResourceTable(api::ClusterCrd(), selected, now_ms);
+  if (kind == "Topic") return ResourceTable(api::TopicCrd(), selected, now_ms);
+  std::string text = fmt::format("{:<40} {:<8} {}\n", "NAME", "READY", "DETAILS");
+  for (const Json* item : selected) {
+    const Json& object = *item;
     const std::string own = FindString(object, "metadata.name");
-    if (!name.empty() && own != name) continue;
     std::string details;
-    if (kind == "Cluster") details = FindString(object, "status.phase");
-    if (kind == "Topic") details = fmt::format("{} partitions", k8s::FindInt(object, "status.partitions", 0));
     if (kind == "Pod") details = FindString(object, "status.podIP");
     if (kind == "Event") {
       details = fmt::format("{} {}: {}", FindString(object, "regarding.name"), FindString(object, "reason"),
@@ -203,7 +208,8 @@ env::Task<StatusOr<std::string>> RunLocalCommand(env::Env* env, OperatorCommand 
   }
   if (!objects.ok()) co_return objects.status();
   const std::string kind_name((*kind)->resource.kind);
-  if (command.action == Action::kGet) co_return ListText(*objects, kind_name, command.name);
+  if (command.action == Action::kGet)
+    co_return ListText(*objects, kind_name, command.name, env->clock.WallTimeMs());
   co_return Description(*objects, kind_name, command.name);
 }
 

@@ -1,7 +1,7 @@
 """Runs the commands of docs/getting-started.md, and compares their output with the guide.
 
 The test runs each line that starts with `$ ` in a `console` block. The following lines are the expected output.
-Differences in white space are ignored. A comment before a block changes how it runs:
+Differences in white space and in the measurements of `dohle-operator get` are ignored. A comment before a block changes how it runs:
 
     <!-- test: background -->   The command keeps running until the block that is marked `stop`.
     <!-- test: retry -->        The commands only read, so they are repeated until their output matches.
@@ -27,6 +27,8 @@ GUIDE = ROOT / "docs/getting-started.md"
 BLOCK = re.compile(r"(?:<!-- test: (\w+) -->\n)?```console\n(.*?)```", re.DOTALL)
 CLIENT_PORT, EXTERNAL_PORT, METRICS_PORT = "9092", "9094", "9404"
 TIMEOUT_S = 120
+# Matches the last columns of a table, which hold the throughput, the lag and the age.
+MEASUREMENTS = re.compile(r"(( +[\d.]+ \w*B/s){2} +\S+)? {2,}(\d+[smh])+$", re.MULTILINE)
 
 
 def _commands(block):
@@ -72,7 +74,8 @@ class Checkout:
 
     def check_output(self, command, expected):
         output = run(["bash", "-o", "pipefail", "-c", command], TIMEOUT_S, env=self._environment, cwd=self._directory)[1]
-        check(expected.split() == output.split(), f"`{command}` printed:\n{output}\nThe guide shows:\n{expected}")
+        check(MEASUREMENTS.sub("", expected).split() == MEASUREMENTS.sub("", output).split(),
+              f"`{command}` printed:\n{output}\nThe guide shows:\n{expected}")
         return True
 
     def describe_failure(self):

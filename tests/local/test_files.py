@@ -65,10 +65,11 @@ def test_files_mistakes(world):
 
 
 def test_commands_get_and_describe(world):
-    contains(world.command("get", "clusters"), "quickstart", "the output of `get clusters`")
+    contains(" ".join(world.command("get", "clusters").split()), "quickstart True Ready 1/1", "the output of `get clusters`")
     out = world.command("get", "topics")
     contains(out, "orders", "the output of `get topics`")
-    contains(out, "6 partitions", "the output of `get topics`")
+    contains(" ".join(out.split()), "NAME CLUSTER PARTITIONS REPLICAS READY IN OUT LAG AGE clicks quickstart 6 1 True 0 B/s 0 B/s -",
+             "the output of `get topics`")
     contains(world.command("get", "Topic", "clicks"), "clicks", "the output of `get Topic clicks`")
     contains(world.command("get", "pods"), "quickstart-broker-0", "the output of `get pods`")
     world.event("orders", "TopicCreated")

@@ -142,8 +142,11 @@ TEST_P(ClusterControllerTest, BecomesReadyAndThenStopsWriting) {
   EXPECT_EQ(status["brokers"][0]["version"], "1.2.3");
   world_.RunFor(absl::Seconds(30));
   const int64_t writes = faulty_->writes();
+  const int64_t heartbeats = faulty_->heartbeats();
   world_.RunFor(absl::Minutes(30));
   EXPECT_EQ(faulty_->writes(), writes) << "the operator wrote although nothing changed";
+  EXPECT_GE(faulty_->heartbeats() - heartbeats, 25);
+  EXPECT_LE(faulty_->heartbeats() - heartbeats, 31);
 }
 
 TEST_P(ClusterControllerTest, ConvergesDespiteFaultsAndOperatorRestarts) {

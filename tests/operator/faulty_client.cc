@@ -120,7 +120,18 @@ env::Task<StatusOr<k8s::Json>> FaultyClient::Apply(k8s::Resource resource, k8s::
                                                    k8s::ApplyOptions options) {
   if (!rejected_name_.empty() && object["metadata"]["name"] == rejected_name_) return Invalid();
   const bool write = !options.dry_run;
+  if (resource == k8s::kClusters && options.subresource == k8s::Subresource::kStatus)
+    return ApplyClusterStatus(std::move(object), std::move(options));
   return WithFaults(write, inner_.Apply(resource, std::move(object), std::move(options)));
+}
+env::Task<StatusOr<k8s::Json>> FaultyClient::ApplyClusterStatus(k8s::Json object, k8s::ApplyOptions options) {
+  k8s::Json content = object;
+  content["status"].erase("lastHeartbeatTime");
+  StatusOr<k8s::Json> result = co_await WithFaults(true, inner_.Apply(k8s::kClusters, object, options));
+  if (!result.ok()) co_return result;
+  const std::string text = k8s::WriteJson(content);
+  if (std::exchange(statuses_[k8s::WriteJson(content["metadata"])], text) == text) ++heartbeats_;
+  co_return result;
 }
 env::Task<StatusOr<k8s::Json>> FaultyClient::MergePatch(k8s::Resource resource, k8s::ObjectName name,
                                                         k8s::Json patch, k8s::Subresource subresource) {

@@ -3,6 +3,7 @@
 // simulation.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -31,8 +32,10 @@ class FaultyClient : public k8s::Client {
   void Set(const Faults& faults) { faults_ = faults; }
   // Rejects every Apply() of an object with this name as invalid. An empty name turns this off.
   void RejectApply(std::string name) { rejected_name_ = std::move(name); }
-  // Returns the number of writes that the inner client has completed successfully.
-  int64_t writes() const { return writes_; }
+  // Returns the number of writes that the inner client has completed successfully, except for heartbeats.
+  int64_t writes() const { return writes_ - heartbeats_; }
+  // Returns the number of writes that changed nothing but the heartbeat in the status of a Cluster.
+  int64_t heartbeats() const { return heartbeats_; }
 
   env::Task<StatusOr<k8s::Json>> Get(k8s::Resource resource, k8s::ObjectName name) override;
   env::Task<StatusOr<k8s::ListPage>> List(k8s::Resource resource, k8s::ListOptions options) override;
@@ -51,6 +54,7 @@ class FaultyClient : public k8s::Client {
   friend class FaultyWatch;
   bool Happens(double chance);
   env::Task<Status> Before(bool write);
+  env::Task<StatusOr<k8s::Json>> ApplyClusterStatus(k8s::Json object, k8s::ApplyOptions options);
   Status After(bool write);
   template <typename T>
   env::Task<T> WithFaults(bool write, env::Task<T> call);
@@ -59,7 +63,8 @@ class FaultyClient : public k8s::Client {
   env::Random& random_;
   Faults faults_;
   std::string rejected_name_;
-  int64_t writes_ = 0;
+  int64_t writes_ = 0, heartbeats_ = 0;
+  std::map<std::string, std::string> statuses_;  // The last status of each Cluster, without its heartbeat.
 };
 
 }  // namespace dohle::tests

@@ -6,10 +6,10 @@
 #include <cmath>
 #include <utility>
 
+#include "lib/base/byte_size_text.h"
 #include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/autoscaling/number_format.h"
-#include "operator/reconcile/common/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile::autoscaling {

@@ -7,13 +7,13 @@
 #include <string>
 #include <utility>
 
+#include "lib/base/byte_size_text.h"
 #include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_summary.h"
 #include "operator/reconcile/balancing/balance_wave.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
-#include "operator/reconcile/common/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/plan_id.h"
 #include "operator/reconcile/kafka/topology_queries.h"

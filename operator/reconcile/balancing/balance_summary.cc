@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "operator/reconcile/common/byte_size_text.h"
+#include "lib/base/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {

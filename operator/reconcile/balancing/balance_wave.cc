@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "lib/base/byte_size_text.h"
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/balance_goals.h"
 #include "operator/reconcile/balancing/disks.h"
-#include "operator/reconcile/common/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -129,11 +130,15 @@ std::map<k8s::ObjectName, int64_t> ClusterReconciler::DueSteps() const {
 }
 
 env::Task<Status> ClusterReconciler::WriteStatus(Ref cluster, api::ClusterStatus status) {
-  k8s::Json encoded = api::EncodeStatus(status);
-  if (encoded == api::EncodeStatus(cluster->status)) co_return OkStatus();
+  const int64_t now_ms = dependencies_.clock.WallTimeMs();
+  status.heartbeat_ms = cluster->status.heartbeat_ms;
+  // The heartbeat lies in the future if a clock has been set back.
+  const bool recent = std::abs(now_ms - status.heartbeat_ms) < api::kHeartbeatIntervalMs;
+  if (recent && api::EncodeStatus(status) == api::EncodeStatus(cluster->status)) co_return OkStatus();
+  status.heartbeat_ms = now_ms;
   k8s::Json object = k8s::NewObject(k8s::kClusters, cluster->meta.name);
   object["metadata"]["uid"] = cluster->meta.uid;
-  object["status"] = std::move(encoded);
+  object["status"] = api::EncodeStatus(std::move(status));
   k8s::ApplyOptions options;
   options.field_manager = kFieldManager;
   options.subresource = k8s::Subresource::kStatus;

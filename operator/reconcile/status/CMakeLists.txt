@@ -1,9 +1,10 @@
 # Computes the status and the events of a Cluster.
 dohle_library(reconcile_status
   SRCS cluster_events.cc cluster_status.cc cluster_summary.cc config_warnings.cc fault_tolerance.cc
-       operation.cc status_reporter.cc
+       operation.cc progress.cc status_reporter.cc
   DEPS reconcile_balancer reconcile_healing)
 
 dohle_test(reconcile_status_test
-  SRCS cluster_status_test.cc config_warnings_test.cc fault_tolerance_test.cc status_reporter_test.cc
+  SRCS cluster_status_test.cc config_warnings_test.cc fault_tolerance_test.cc progress_test.cc
+       status_reporter_test.cc
   DEPS reconcile_status)

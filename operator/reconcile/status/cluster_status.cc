@@ -375,6 +375,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.replicas = static_cast<int32_t>(
       std::ranges::count_if(s.brokers(), [](const PodState& pod) { return !pod.name.empty(); }));
   status.ready_replicas = ReadyPods(s);
+  status.brokers_summary = fmt::format("{}/{}", status.ready_replicas, s.cluster->spec.brokers);
   // The selector matches only brokers, because a HorizontalPodAutoscaler scales by their load.
   const resources::Options any_options;  // The labels do not depend on the options.
   status.selector = resources::SelectorText({s.cluster->meta, s.cluster->spec, any_options});

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "operator/reconcile/common/byte_size_text.h"
+#include "lib/base/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/plan/planned_step.h"

@@ -6,6 +6,7 @@
 
 #include "lib/base/log.h"
 #include "operator/reconcile/status/config_warnings.h"
+#include "operator/reconcile/status/progress.h"
 
 namespace dohle::reconcile {
 
@@ -41,6 +42,7 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   observed->in_grace_period = since && clock_.Now() - *since < absl::Milliseconds(kTransientProblemGraceMs);
 
   const api::ClusterStatus previous = std::exchange(status, StatusOf(*observed, clock_.WallTimeMs()));
+  status.progress = NextProgress(*observed, previous.progress);
   EmitConfigWarnings(cluster, previous.conditions, status.conditions, &events_);
   if (status.phase != previous.phase)
     log::Info("operator", "Cluster {} is in phase {}.", ToString(name), status.phase);

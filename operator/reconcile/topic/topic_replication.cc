@@ -4,10 +4,10 @@
 
 #include <utility>
 
+#include "lib/base/byte_size_text.h"
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_wave.h"
-#include "operator/reconcile/common/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
 

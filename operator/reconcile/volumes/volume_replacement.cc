@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/byte_size_text.h"
 #include "lib/base/check.h"
 #include "operator/api/quantity.h"
-#include "operator/reconcile/common/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/resources/names.h"

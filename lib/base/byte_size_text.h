@@ -1,4 +1,4 @@
-// Formats sizes for the messages in statuses and events.
+// Formats sizes for people to read.
 #pragma once
 
 #include <fmt/core.h>
@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace dohle::reconcile {
+namespace dohle {
 
 // Returns `bytes` in the largest binary unit that fits, such as "512 B", "1.2 GiB" or "300 MiB".
 inline std::string BytesText(double bytes) {
@@ -20,4 +20,4 @@ inline std::string BytesText(double bytes) {
   return fmt::format("{:.{}f} {}", bytes, unit == 0 || bytes >= 100 ? 0 : 1, kUnits[unit]);
 }
 
-}  // namespace dohle::reconcile
+}  // namespace dohle

@@ -1,0 +1,62 @@
+#include "operator/commands/resource_table.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/ascii.h"
+#include "lib/base/aligned_text.h"
+#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
+
+namespace dohle {
+namespace {
+
+using k8s::FindString;
+using k8s::Json;
+
+// Returns the item of `list` that `selector` selects, which is `0` or has the form `?(@.KEY=="VALUE")`.
+const Json* SelectItem(const Json& list, std::string_view selector) {
+  if (!list.is_array() || list.empty()) return nullptr;
+  if (selector == "0") return &list.front();
+  constexpr size_t kKeyStart = std::string_view("?(@.").size();
+  const std::string_view key = selector.substr(kKeyStart, selector.find("==") - kKeyStart);
+  const size_t quote = selector.find('"');
+  const std::string_view value = selector.substr(quote + 1, selector.rfind('"') - quote - 1);
+  const auto item = std::ranges::find_if(list, [&](const Json& i) { return FindString(i, key) == value; });
+  return item == list.end() ? nullptr : &*item;
+}
+
+// Evaluates the subset of JSONPath that api/crd.cc uses. Returns null if there is no such value.
+const Json* Evaluate(const Json& object, std::string_view path) {
+  path.remove_prefix(1);  // A path starts with a dot.
+  const size_t open = path.find('[');
+  const Json* value = k8s::Find(object, path.substr(0, open));
+  if (value == nullptr || open == std::string_view::npos) return value;
+  const size_t close = path.find(']');
+  const Json* item = SelectItem(*value, path.substr(open + 1, close - open - 1));
+  return item == nullptr ? nullptr : Evaluate(*item, path.substr(close + 1));
+}
+
+std::string Cell(const Json& object, const Json& column, int64_t now_ms) {
+  const Json* value = Evaluate(object, FindString(column, "jsonPath"));
+  if (value == nullptr) return "";
+  if (!value->is_string()) return k8s::WriteJson(*value);
+  const auto& text = value->get_ref<const std::string&>();
+  if (FindString(column, "type") != "date") return text;
+  return api::ShortDuration((now_ms - api::ParseTimestamp(text).value_or(now_ms)) / 1000);
+}
+
+}  // namespace
+
+std::string ResourceTable(const Json& definition, const std::vector<const Json*>& objects, int64_t now_ms) {
+  std::vector<TextRow> rows = {{"NAME"}};
+  for (const Json* object : objects) rows.push_back({FindString(*object, "metadata.name")});
+  for (const Json& column : *Evaluate(definition, ".spec.versions[0].additionalPrinterColumns")) {
+    if (column.contains("priority")) continue;
+    rows[0].push_back(absl::AsciiStrToUpper(FindString(column, "name")));
+    for (size_t i = 0; i < objects.size(); ++i) rows[i + 1].push_back(Cell(*objects[i], column, now_ms));
+  }
+  return AlignedText(rows);
+}
+
+}  // namespace dohle
