@@ -40,6 +40,7 @@ nav:
           - how-to/dedicated-controllers.md
           - how-to/deploy-operator.md
           - how-to/migrate-from-kafka.md
+          - how-to/coming-from-strimzi.md
       - Handle more load:
           - how-to/scale.md
           - how-to/autoscale.md

@@ -1,6 +1,7 @@
 // The entry point of kubectl-dohle, the kubectl plugin.
 
 #include <cstdio>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 
@@ -8,11 +9,15 @@
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
+#include "lib/env/posix/standard_streams.h"
 #include "lib/env/run_and_wait.h"
 #include "operator/k8s/kubeconfig.h"
 #include "operator/k8s/rest_client.h"
+#include "operator/local/yaml_document.h"
+#include "operator/plugin/import_command.h"
 #include "operator/plugin/plugin.h"
 #include "operator/plugin/plugin_command.h"
+#include "operator/plugin/status_watch.h"
 #include "operator/version.h"
 
 namespace dohle::plugin {
@@ -39,6 +44,55 @@ int ShowLogs(env::FileSystem& files, const std::string& kubeconfig, const Plugin
   return Fail(env::ExecProgram(arguments));
 }
 
+// Returns false if the text could not be written completely.
+bool Write(std::FILE* stream, std::string_view text) {
+  return std::fwrite(text.data(), 1, text.size(), stream) == text.size() && std::fflush(stream) == 0;
+}
+
+int PrintImport(const std::vector<k8s::Json>& objects, const PluginCommand& command) {
+  const ImportOutput output = RunImport(objects, command);
+  if (!Write(stdout, output.manifests))
+    return Fail(MakeStatus(StatusCode::kUnavailable, "cannot write the manifests to standard output"));
+  Write(stderr, output.report);
+  return output.manifests.empty() ? 1 : 0;
+}
+
+// Files are converted without a kubeconfig or an API server.
+int ImportFiles(const PluginCommand& command) {
+  std::vector<k8s::Json> objects;
+  for (const std::string& file : command.files) {
+    const StatusOr<std::string> text = env::ReadStream(file, local::kMaxYamlBytes);
+    const Status status = text.ok() ? ParseImportFile(file, *text, objects) : text.status();
+    if (!status.ok()) return Fail(status);
+  }
+  return PrintImport(objects, command);
+}
+
+std::optional<Screen> CurrentScreen() {
+  const std::optional<env::TerminalSize> size = env::StandardOutputTerminal();
+  return size ? std::optional(Screen{size->columns, size->rows}) : std::nullopt;
+}
+
+// Executes a command that needs the API server, and returns the exit code.
+int Execute(env::Env& env, k8s::Client* client, const PluginCommand& command, const std::string& ns) {
+  env::Executor& executor = *env.executors[0];
+  if (command.action == PluginCommand::Action::kImport) {
+    const auto objects = env::RunAndWait(executor, ListStrimziResources(client, ns));
+    return objects.ok() ? PrintImport(*objects, command) : Fail(objects.status());
+  }
+  if (command.watch) {
+    const WatchOutput output{CurrentScreen, [](std::string_view text) { return Write(stdout, text); }};
+    const Status status =
+        env::RunAndWait(executor, WatchStatus(client, &env.clock, {ns, command.cluster}, output));
+    return status.ok() ? 0 : Fail(status);
+  }
+  const StatusOr<std::string> text =
+      env::RunAndWait(executor, RunPlugin(client, command, ns, env.clock.WallTimeMs()));
+  if (!text.ok()) return Fail(text.status());
+  Write(stdout, *text);
+  return 0;
+}
+
 int Run(const PluginCommand& command) {
   log::LogToStderr();
   // Without own_process, Ctrl-C terminates this process and any credential plugin that it runs.
@@ -56,12 +110,9 @@ int Run(const PluginCommand& command) {
   auto client = k8s::RestClient::Open(*access, std::move(options), env);
   if (!client.ok()) return Fail(client.status());
   posix.Start();
-  const StatusOr<std::string> text =
-      env::RunAndWait(*env.executors[0], RunPlugin(client->get(), command, ns, env.clock.WallTimeMs()));
+  const int exit_code = Execute(env, client->get(), command, ns);
   posix.Stop();
-  if (!text.ok()) return Fail(text.status());
-  std::fwrite(text->data(), 1, text->size(), stdout);
-  return 0;
+  return exit_code;
 }
 
 int Main(int argc, char** argv) {
@@ -75,7 +126,7 @@ int Main(int argc, char** argv) {
     std::fwrite(PluginHelpText().data(), 1, PluginHelpText().size(), stdout);
     return 0;
   }
-  return Run(*command);
+  return command->files.empty() ? Run(*command) : ImportFiles(*command);
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ void DescribeProgress(FieldVisitor& v, ClusterStatus& s) {
           .doc = "The time at which the operator last wrote this status. It writes an unchanged status again "
                  "after a minute, so a time that is more than two minutes old means that it has stopped."},
          s.heartbeat_ms);
-  v.OptionalObject({.name = "progress", .doc = "The progress of the long operation that is under way."},
+  v.OptionalObject({.name = "progress", .doc = "The progress of the long operation that is running."},
                    s.progress, DescribeOperation);
   v.Group({.name = "summary", .doc = "The texts that `kubectl get` shows. Programs should not parse them."},
           [&](FieldVisitor& w) {

@@ -69,10 +69,10 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const k8s::ObjectMeta& 
       return Change{Annotate(resources::kApproveAnnotation, command.plan_id),
                     fmt::format("{}: approved plan {}\n", name, command.plan_id)};
     case Action::kRoll:
-      return Change{
-          Annotate(resources::kRollAnnotation, k8s::FormatTime(now_ms)),
-          fmt::format("{}: the brokers will be restarted. Run `kubectl dohle plan` to follow the progress.\n",
-                      name)};
+      return Change{Annotate(resources::kRollAnnotation, k8s::FormatTime(now_ms)),
+                    fmt::format("{}: the brokers will be restarted. Run `kubectl dohle status {} --watch` to "
+                                "follow the progress.\n",
+                                name, cluster.name.name)};
     case Action::kHibernate:
       return Change{{{"spec", {{"hibernated", true}}}},
                     fmt::format("{}: the brokers will be stopped\n", name)};
@@ -90,20 +90,6 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const k8s::ObjectMeta& 
   patch["metadata"]["resourceVersion"] = cluster.resource_version;
   return Change{std::move(patch),
                 fmt::format("{}: fenced brokers: {}\n", name, fenced.empty() ? "none" : Joined(fenced))};
-}
-
-// Lists the objects of all pages.
-env::Task<StatusOr<std::vector<Json>>> ListAll(k8s::Client* client, k8s::Resource resource,
-                                               k8s::ListOptions options) {
-  std::vector<Json> all;
-  do {
-    const k8s::ListOptions page_options = options;
-    StatusOr<k8s::ListPage> page = co_await client->List(resource, page_options);
-    if (!page.ok()) co_return page.status();
-    std::move(page->items.begin(), page->items.end(), std::back_inserter(all));
-    options.continue_token = page->continue_token;
-  } while (!options.continue_token.empty());
-  co_return all;
 }
 
 bool RegardsOneOf(const Json& event, const std::vector<Json>& objects) {
@@ -140,14 +126,9 @@ env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::
 env::Task<StatusOr<std::string>> RunOnce(k8s::Client* client, PluginCommand command, std::string ns,
                                          int64_t now_ms) {
   const k8s::ObjectName name{ns, command.cluster};
-  StatusOr<Json> cluster = co_await client->Get(k8s::kClusters, name);
-  if (absl::IsNotFound(cluster.status())) {
-    co_return MakeStatus(StatusCode::kNotFound,
-                         "there is no Cluster {} in the namespace {}. Use -n to select another namespace",
-                         name.name, ns);
-  }
+  StatusOr<Json> cluster = co_await GetCluster(client, name);
   if (!cluster.ok()) co_return cluster.status();
-  if (command.action == Action::kStatus) co_return StatusText(*cluster);
+  if (command.action == Action::kStatus) co_return StatusText(*cluster, now_ms);
   if (command.action == Action::kPlan) co_return PlanText(*cluster);
   if (command.action == Action::kReport) co_return co_await Report(client, *std::move(cluster), name);
   const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*cluster);
@@ -161,6 +142,27 @@ env::Task<StatusOr<std::string>> RunOnce(k8s::Client* client, PluginCommand comm
 }
 
 }  // namespace
+
+env::Task<StatusOr<std::vector<Json>>> ListAll(k8s::Client* client, k8s::Resource resource,
+                                               k8s::ListOptions options) {
+  std::vector<Json> all;
+  do {
+    const k8s::ListOptions page_options = options;
+    StatusOr<k8s::ListPage> page = co_await client->List(resource, page_options);
+    if (!page.ok()) co_return page.status();
+    std::move(page->items.begin(), page->items.end(), std::back_inserter(all));
+    options.continue_token = page->continue_token;
+  } while (!options.continue_token.empty());
+  co_return all;
+}
+
+env::Task<StatusOr<Json>> GetCluster(k8s::Client* client, k8s::ObjectName name) {
+  StatusOr<Json> cluster = co_await client->Get(k8s::kClusters, name);
+  if (!absl::IsNotFound(cluster.status())) co_return cluster;
+  co_return MakeStatus(StatusCode::kNotFound,
+                       "there is no Cluster {} in the namespace {}. Use -n to select another namespace",
+                       name.name, name.ns);
+}
 
 env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand command, std::string ns,
                                            int64_t now_ms) {

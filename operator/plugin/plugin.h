@@ -15,10 +15,16 @@ namespace dohle::plugin {
 
 // Executes `command` for a Cluster in the namespace `ns`, and returns the text to print. `now_ms` is the
 // current Unix time, which kRoll writes into the annotation that requests a restart. Returns kNotFound if the
-// Cluster does not exist. The caller must handle the actions kLogs, kHelp and kVersion itself. The task must
+// Cluster does not exist. The caller must handle --watch and the actions kImport, kLogs, kHelp and kVersion itself. The task must
 // run on the executor of `client`, and `client` must outlive it.
 env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand command, std::string ns,
                                            int64_t now_ms);
+
+// Reads a Cluster. If it does not exist, returns kNotFound with advice for the user.
+env::Task<StatusOr<k8s::Json>> GetCluster(k8s::Client* client, k8s::ObjectName name);
+// Lists the objects of all pages.
+env::Task<StatusOr<std::vector<k8s::Json>>> ListAll(k8s::Client* client, k8s::Resource resource,
+                                                    k8s::ListOptions options);
 
 // Returns the arguments with which kubectl shows the logs that `command` requests.
 std::vector<std::string> LogsArguments(const PluginCommand& command, const std::string& ns);

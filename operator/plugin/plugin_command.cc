@@ -13,7 +13,7 @@ using Action = PluginCommand::Action;
 
 constexpr std::string_view kProgram = "kubectl dohle";
 constexpr cli::Command<Action> kCommands[] = {
-    {"status", Action::kStatus, 1, 1, "CLUSTER"},
+    {"status", Action::kStatus, 1, 1, "CLUSTER [--watch]"},
     {"plan", Action::kPlan, 1, 1, "CLUSTER"},
     {"approve", Action::kApprove, 2, 2, "CLUSTER PLAN-ID"},
     {"roll", Action::kRoll, 1, 1, "CLUSTER"},
@@ -23,6 +23,7 @@ constexpr cli::Command<Action> kCommands[] = {
     {"wake", Action::kWake, 1, 1, "CLUSTER"},
     {"logs", Action::kLogs, 1, 2, "CLUSTER [BROKER] [--follow]"},
     {"report", Action::kReport, 1, 1, "CLUSTER"},
+    {"import", Action::kImport, 0, 1, "[KAFKA] [-f FILE]... [--name NAME] [--allow-plaintext]"},
 };
 
 bool IsBrokerId(std::string_view text) {
@@ -40,19 +41,42 @@ StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::
   return words;
 }
 
+std::vector<cli::Option> OptionsOf(std::string_view verb, PluginCommand& command) {
+  std::vector<cli::Option> options = {{"-n,--namespace", &command.ns},
+                                      {"--kubeconfig", &command.kubeconfig},
+                                      {"--context", &command.context}};
+  if (verb == "status") options.push_back({"-w,--watch", &command.watch});
+  if (verb == "logs") options.push_back({"-f,--follow", &command.follow});
+  if (verb == "import") {
+    options.push_back({"-f,--filename", &command.files});
+    options.push_back({"--name", &command.new_name});
+    options.push_back({"--allow-plaintext", &command.allow_plaintext});
+  }
+  return options;
+}
+
+// Returns the first word that is neither an option nor the value of a common option. The command must be
+// known before parsing, because -f takes a value for import but not for logs.
+std::string_view VerbOf(std::span<const char* const> arguments) {
+  for (size_t i = 0; i < arguments.size(); ++i) {
+    const std::string_view word = arguments[i];
+    if (!word.starts_with('-')) return word;
+    if (word == "-n" || word == "--namespace" || word == "--kubeconfig" || word == "--context") ++i;
+  }
+  return {};
+}
+
 }  // namespace
 
 StatusOr<PluginCommand> ParsePluginCommand(std::span<const char* const> arguments) {
   PluginCommand command;
-  const std::vector<cli::Option> options = {{"-n,--namespace", &command.ns},
-                                            {"--kubeconfig", &command.kubeconfig},
-                                            {"--context", &command.context},
-                                            {"-f,--follow", &command.follow}};
-  DOHLE_ASSIGN_OR_RETURN(const cli::Arguments parsed, cli::Parse(kProgram, arguments, options));
+  DOHLE_ASSIGN_OR_RETURN(const cli::Arguments parsed,
+                         cli::Parse(kProgram, arguments, OptionsOf(VerbOf(arguments), command)));
   const std::vector<std::string>& words = parsed.words;
   if (parsed.version) return PluginCommand{.action = Action::kVersion};
   if (parsed.help || words.empty()) return PluginCommand{.action = Action::kHelp};
   DOHLE_ASSIGN_OR_RETURN(command.action, cli::FindCommand(kProgram, kCommands, words));
+  if (words.size() == 1) return command;
   command.cluster = words[1];
   if (command.action == Action::kApprove) {
     command.plan_id = words[2];
@@ -66,6 +90,7 @@ std::string_view PluginHelpText() {
   return R"(kubectl dohle: inspects and operates Dohle Clusters.
 
   kubectl dohle status CLUSTER               Shows the brokers, the conditions and the pending steps.
+        -w, --watch   Keeps showing the status, with progress bars for restarts and reassignments.
   kubectl dohle plan CLUSTER                 Shows the operator's next steps and what blocks them.
   kubectl dohle approve CLUSTER PLAN-ID      Approves a plan that is waiting for approval.
   kubectl dohle roll CLUSTER                 Starts a rolling restart of all brokers.
@@ -75,6 +100,10 @@ std::string_view PluginHelpText() {
   kubectl dohle wake CLUSTER                 Starts a hibernated cluster again.
   kubectl dohle logs CLUSTER [BROKER] [-f]   Prints the logs of one broker or of all brokers.
   kubectl dohle report CLUSTER               Prints a JSON report for support requests, with secrets redacted.
+  kubectl dohle import [KAFKA]               Converts Strimzi's resources and prints them. It changes nothing.
+        -f, --filename FILE   Reads a file instead of the namespace. Repeat it for more. "-" is standard input.
+        --name NAME           Gives the Cluster another name than the Kafka resource has.
+        --allow-plaintext     Converts secured listeners to listeners without encryption or access control.
 
 Flags: -n, --namespace NAMESPACE; --context CONTEXT; --kubeconfig FILE; --version; --help
 )";

@@ -22,15 +22,21 @@ struct PluginCommand {
     kWake,
     kLogs,
     kReport,
+    kImport,
     kHelp,
     kVersion,
   };
   Action action = Action::kHelp;
-  std::string cluster;
+  std::string cluster;  // For import, it names a Kafka resource, and empty means all of them.
   // The broker ids. For fence and unfence, a single "*" means all brokers. For logs, there is at most one.
   std::vector<std::string> brokers;
-  std::string plan_id;     // Used only by approve.
-  bool follow = false;     // Used only by logs.
+  std::string plan_id;  // Used only by approve.
+  bool follow = false;  // Used only by logs.
+  bool watch = false;   // Used only by status.
+  // These are used only by import. Without files, it reads the API server. The file "-" is standard input.
+  std::vector<std::string> files;
+  std::string new_name;
+  bool allow_plaintext = false;
   std::string ns;          // If empty, the namespace of the kubeconfig's context applies.
   std::string kubeconfig;  // If empty, $KUBECONFIG or else ~/.kube/config applies.
   std::string context;     // If empty, the current context applies.

@@ -33,6 +33,10 @@ TEST(PluginCommandTest, ParsesArgumentsOfEachCommand) {
   EXPECT_EQ(Parse({"approve", "main", "3f"})->plan_id, "3f");
   EXPECT_TRUE(Parse({"logs", "main", "1", "-f"})->follow);
   EXPECT_EQ(Parse({"status", "status", "-n=kafka"})->ns, "kafka");
+  EXPECT_TRUE(Parse({"-n", "logs", "status", "main", "-w"})->watch);
+  EXPECT_THAT(Parse({"import", "-f", "a", "-f", "-"})->files, ElementsAre("a", "-"));
+  EXPECT_EQ(Parse({"import", "old", "--name", "new"})->new_name, "new");
+  EXPECT_EQ(ErrorOf({"roll", "main", "--watch"}), "unknown flag --watch; see kubectl dohle --help");
   EXPECT_EQ(Parse({})->action, Action::kHelp);
   EXPECT_EQ(Parse({"status", "main", "-h"})->action, Action::kHelp);
   EXPECT_EQ(Parse({"--version"})->action, Action::kVersion);
@@ -40,8 +44,8 @@ TEST(PluginCommandTest, ParsesArgumentsOfEachCommand) {
 
 TEST(PluginCommandTest, ExplainsUsageErrors) {
   EXPECT_EQ(ErrorOf({"stat", "main"}), "unknown command stat; see kubectl dohle --help");
-  EXPECT_EQ(ErrorOf({"status"}), "usage: kubectl dohle status CLUSTER");
-  EXPECT_EQ(ErrorOf({"status", "main", "0"}), "usage: kubectl dohle status CLUSTER");
+  EXPECT_EQ(ErrorOf({"status"}), "usage: kubectl dohle status CLUSTER [--watch]");
+  EXPECT_EQ(ErrorOf({"status", "main", "0"}), "usage: kubectl dohle status CLUSTER [--watch]");
   EXPECT_EQ(ErrorOf({"fence", "main"}), "usage: kubectl dohle fence CLUSTER BROKER... (or all)");
   EXPECT_EQ(ErrorOf({"fence", "main", "main-broker-0"}),
             "expected a broker id such as 0 or 1, not \"main-broker-0\"");

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
@@ -11,8 +12,11 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/ascii.h"
 #include "lib/base/aligned_text.h"
+#include "lib/base/byte_size_text.h"
 #include "operator/k8s/object.h"
+#include "operator/plugin/cluster_progress.h"
 #include "operator/resources/names.h"
+#include "operator/resources/quorum.h"
 
 namespace dohle::plugin {
 namespace {
@@ -27,12 +31,6 @@ constexpr std::array<std::string_view, 7> kSecretWords = {"password", "passwd", 
                                                           "token",    "private", "keystore.key"};
 
 std::string OrDash(std::string text) { return text.empty() ? "-" : text; }
-
-const Json& ListAt(const Json& object, std::string_view path) {
-  static const Json* const kNone = new Json(Json::array());
-  const Json* list = Find(object, path);
-  return list != nullptr && list->is_array() ? *list : *kNone;
-}
 
 bool MayBeSecret(std::string_view key) {
   const std::string lower = absl::AsciiStrToLower(std::string(key));
@@ -140,9 +138,54 @@ std::string ControllersText(const Json& cluster) {
   return rows.size() == 1 ? "" : AlignedText(rows) + "\n";
 }
 
+std::string FenceAnnotation(const Json& cluster) {
+  const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(cluster);
+  return meta.ok() ? std::string(meta->Annotation(resources::kFenceAnnotation)) : "";
+}
+
+// Returns a table of the brokers. It includes fenced brokers, which the status omits because they have no Pod.
+std::string BrokersText(const Json& cluster) {
+  std::map<int64_t, TextRow> brokers;
+  for (const Json& broker : ListAt(cluster, "status.brokers")) {
+    const int64_t id = FindInt(broker, "id", -1);
+    brokers[id] = {fmt::format("{}", id),
+                   OrDash(FindString(broker, "pod")),
+                   OrDash(FindString(broker, "node")),
+                   YesOrNo(k8s::FindBool(broker, "ready", false)),
+                   fmt::format("{}", FindInt(broker, "leaders", 0)),
+                   fmt::format("{}", FindInt(broker, "replicas", 0)),
+                   BytesText(static_cast<double>(FindInt(broker, "bytes", 0))),
+                   OrDash(FindString(broker, "version"))};
+  }
+  for (const int32_t id : resources::ParseIds(FenceAnnotation(cluster))) {
+    if (!resources::IsDedicated(id))
+      brokers.try_emplace(id, TextRow{fmt::format("{}", id), "-", "-", "fenced", "-", "-", "-", "-"});
+  }
+  std::vector<TextRow> rows = {{"BROKER", "POD", "NODE", "READY", "LEADERS", "REPLICAS", "SIZE", "VERSION"}};
+  for (auto& [id, row] : brokers) rows.push_back(std::move(row));
+  return AlignedText(rows);
+}
+
 }  // namespace
 
-std::string StatusText(const Json& cluster) {
+const Json& ListAt(const Json& object, std::string_view path) {
+  static const Json* const kNone = new Json(Json::array());
+  const Json* list = Find(object, path);
+  return list != nullptr && list->is_array() ? *list : *kNone;
+}
+
+std::string BrokerCountText(const Json& cluster) {
+  return fmt::format("{} of {} ready, {} desired", FindInt(cluster, "status.readyReplicas", 0),
+                     FindInt(cluster, "status.replicas", 0), FindInt(cluster, "spec.brokers", 1));
+}
+
+std::string FencedText(const Json& cluster) {
+  const std::string annotation = FenceAnnotation(cluster);
+  if (annotation == "*") return "all brokers";
+  return fmt::format("{}", fmt::join(resources::ParseIds(annotation), ", "));
+}
+
+std::string StatusText(const Json& cluster, int64_t now_ms) {
   std::vector<TextRow> facts;
   const auto fact = [&](std::string name, std::string value) {
     facts.push_back({std::move(name), OrDash(std::move(value))});
@@ -150,9 +193,10 @@ std::string StatusText(const Json& cluster) {
   fact("Cluster",
        fmt::format("{}/{}", FindString(cluster, "metadata.namespace"), FindString(cluster, "metadata.name")));
   fact("Phase", FindString(cluster, "status.phase"));
+  if (const std::optional<ProgressBar> bar = ProgressBarOf(cluster)) fact(bar->operation, bar->text);
   fact("Cluster id", FindString(cluster, "status.clusterId"));
-  fact("Brokers", fmt::format("{} of {} ready, {} desired", FindInt(cluster, "status.readyReplicas", 0),
-                              FindInt(cluster, "status.replicas", 0), FindInt(cluster, "spec.brokers", 1)));
+  fact("Brokers", BrokerCountText(cluster));
+  if (std::string fenced = FencedText(cluster); !fenced.empty()) fact("Fenced", std::move(fenced));
   fact("Partitions",
        fmt::format("{} offline, {} under-replicated", FindInt(cluster, "status.offlinePartitions", 0),
                    FindInt(cluster, "status.underReplicatedPartitions", 0)));
@@ -165,16 +209,11 @@ std::string StatusText(const Json& cluster) {
          fmt::format("{} ({}) {}", FindString(condition, "status"), FindString(condition, "reason"),
                      FindString(condition, "message")));
   }
-  std::vector<TextRow> brokers = {
-      {"BROKER", "POD", "NODE", "READY", "LEADERS", "REPLICAS", "BYTES", "VERSION"}};
-  for (const Json& broker : ListAt(cluster, "status.brokers")) {
-    brokers.push_back(
-        {fmt::format("{}", FindInt(broker, "id", -1)), OrDash(FindString(broker, "pod")),
-         OrDash(FindString(broker, "node")), YesOrNo(k8s::FindBool(broker, "ready", false)),
-         fmt::format("{}", FindInt(broker, "leaders", 0)), fmt::format("{}", FindInt(broker, "replicas", 0)),
-         fmt::format("{}", FindInt(broker, "bytes", 0)), OrDash(FindString(broker, "version"))});
-  }
-  return AlignedText(facts) + "\n" + AlignedText(brokers) + "\n" + ControllersText(cluster) +
+  std::string warnings;
+  for (const std::string& warning : StalenessWarnings(cluster, now_ms))
+    warnings += "Warning: " + warning + "\n";
+  if (!warnings.empty()) warnings += "\n";
+  return warnings + AlignedText(facts) + "\n" + BrokersText(cluster) + "\n" + ControllersText(cluster) +
          PlanText(cluster);
 }
 

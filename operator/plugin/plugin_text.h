@@ -2,15 +2,25 @@
 // missing text field is shown as "-".
 #pragma once
 
+#include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "operator/k8s/json.h"
 
 namespace dohle::plugin {
 
-// Returns a summary of the Cluster, followed by its brokers, its dedicated controllers and its plan.
-std::string StatusText(const k8s::Json& cluster);
+// Returns the list at `path`, or an empty list if there is none.
+const k8s::Json& ListAt(const k8s::Json& object, std::string_view path);
+
+// Returns a summary of the Cluster, followed by its brokers, its dedicated controllers and its plan. It
+// begins with warnings if the status is stale at the Unix time `now_ms`.
+std::string StatusText(const k8s::Json& cluster, int64_t now_ms);
+// Returns a text such as "2 of 3 ready, 3 desired".
+std::string BrokerCountText(const k8s::Json& cluster);
+// Returns the nodes that the user has fenced, such as "1, 2" or "all brokers", or an empty string.
+std::string FencedText(const k8s::Json& cluster);
 // Returns the numbered steps in the Cluster's status.plan.
 std::string PlanText(const k8s::Json& cluster);
 

@@ -13,26 +13,30 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 
 constexpr char kCluster[] = R"({
-  "kind": "Cluster", "metadata": {"name": "main", "namespace": "kafka", "managedFields": [{"manager": "x"}]},
+  "kind": "Cluster", "metadata": {"name": "main", "namespace": "kafka", "annotations": {"dohle.dev/fence": "2"},
+    "managedFields": [{"manager": "x"}]},
   "spec": {"brokers": 3, "config": {"log.retention.hours": "1", "ssl.keystore.password": "hush"}},
   "status": {
-    "phase": "Updating", "clusterId": "abc", "replicas": 3, "readyReplicas": 2, "underReplicatedPartitions": 4,
+    "progress": {"operation": "RollingRestart", "unit": "restart", "total": 3, "remaining": 2},
+    "observedGeneration": 1, "phase": "Updating", "clusterId": "abc", "replicas": 3, "readyReplicas": 2, "underReplicatedPartitions": 4,
     "upgrade": {"image": "dohle-broker:2", "version": "0.2.0", "since": "2026-11-21T12:00:00Z",
       "levels": {"kraft.version": "1", "metadata.version": "30"}, "availableImage": "dohle-broker:3"},
     "listeners": [{"name": "internal", "bootstrap": "main-bootstrap.kafka.svc:9092"}],
     "conditions": [{"type": "Ready", "status": "False", "reason": "StepsPending", "message": "2 steps to take"}],
-    "brokers": [{"id": 0, "pod": "main-broker-0", "node": "n1", "ready": true, "leaders": 5, "replicas": 9, "bytes": 77}],
+    "brokers": [{"id": 0, "pod": "main-broker-0", "node": "n1", "ready": true, "leaders": 5, "replicas": 9, "bytes": 1610612736}],
     "plan": [
       {"action": "RestartBroker", "object": "Pod/main-broker-1", "reason": "its configuration has changed"},
       {"action": "RestartBroker", "object": "Pod/main-broker-2", "reason": "likewise", "blockedBy": "broker 1 restarts"}]}})";
 
 TEST(PluginTextTest, Status) {
   EXPECT_EQ(
-      StatusText(k8s::ReadJson(kCluster)),
+      StatusText(k8s::ReadJson(kCluster), 0),
       "Cluster            kafka/main\n"
       "Phase              Updating\n"
+      "Rolling restart    [######--------------] 33%, 1 of 3 restarts\n"
       "Cluster id         abc\n"
       "Brokers            2 of 3 ready, 3 desired\n"
+      "Fenced             2\n"
       "Partitions         0 offline, 4 under-replicated\n"
       "Version            0.2.0, image dohle-broker:2, since 2026-11-21T12:00:00Z\n"
       "Feature levels     kraft.version 1, metadata.version 30\n"
@@ -40,8 +44,9 @@ TEST(PluginTextTest, Status) {
       "Listener internal  main-bootstrap.kafka.svc:9092\n"
       "Ready              False (StepsPending) 2 steps to take\n"
       "\n"
-      "BROKER  POD            NODE  READY  LEADERS  REPLICAS  BYTES  VERSION\n"
-      "0       main-broker-0  n1    yes    5        9         77     -\n"
+      "BROKER  POD            NODE  READY   LEADERS  REPLICAS  SIZE     VERSION\n"
+      "0       main-broker-0  n1    yes     5        9         1.5 GiB  -\n"
+      "2       -              -     fenced  -        -         -        -\n"
       "\n"
       "Plan: 2 steps\n"
       "  1. RestartBroker Pod/main-broker-1: its configuration has changed\n"
@@ -56,7 +61,7 @@ TEST(PluginTextTest, DedicatedControllersHaveATable) {
   const Json cluster = k8s::ReadJson(R"({"status":{"controllers":[
     {"id":1000,"pod":"main-controller-1000","node":"n1","ready":true,"votes":true,"active":true,"version":"0.2.0"},
     {"id":1001,"pod":"main-controller-1001","ready":false}]}})");
-  EXPECT_THAT(StatusText(cluster),
+  EXPECT_THAT(StatusText(cluster, 0),
               HasSubstr("CONTROLLER  POD                   NODE  READY  VOTES  ACTIVE  VERSION\n"
                         "1000        main-controller-1000  n1    yes    yes    yes     0.2.0\n"
                         "1001        main-controller-1001  -     no     no     no      -\n"
@@ -70,7 +75,7 @@ TEST(PluginTextTest, HandlesMalformedObjects) {
       const char* text :
       {"{}", "[]", "7",
        R"({"status":{"plan":[1,"x",null],"brokers":{},"conditions":[[]],"upgrade":{"image":"x","levels":{"a":7}}}})"}) {
-    EXPECT_THAT(StatusText(k8s::ReadJson(text)), HasSubstr("Cluster")) << text;
+    EXPECT_THAT(StatusText(k8s::ReadJson(text), 0), HasSubstr("Cluster")) << text;
     EXPECT_THAT(ReportText({k8s::ReadJson(text)}), HasSubstr("List")) << text;
   }
 }

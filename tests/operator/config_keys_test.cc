@@ -7,6 +7,9 @@
 #include <vector>
 
 #include "broker/server/config/config_def.h"
+#include "operator/api/owned_config.h"
+#include "operator/strimzi/config.h"
+#include "operator/strimzi/security.h"
 
 namespace dohle {
 namespace {
@@ -31,6 +34,16 @@ TEST(ConfigKeysTest, TheOperatorKnowsEveryTopicKey) {
   }
   EXPECT_THAT(keys, testing::ContainerEq(NamesOf(server::ConfigResource::kTopic)))
       << "Update operator/api/config_keys.cc.";
+}
+
+TEST(ConfigKeysTest, TheImportFromStrimziReportsExactlyTheKeysWithoutEffect) {
+  for (const auto resource : {server::ConfigResource::kBroker, server::ConfigResource::kTopic}) {
+    for (const server::ConfigKey& key : server::KeysOf(resource)) {
+      if (strimzi::IsSecurityProperty(key.name) || api::FindOwnedBrokerConfig(key.name) != nullptr) continue;
+      EXPECT_EQ(strimzi::LacksEffect(key.name), key.treatment != server::Treatment::kHonoured)
+          << "Update operator/strimzi/config.cc for " << key.name;
+    }
+  }
 }
 
 }  // namespace

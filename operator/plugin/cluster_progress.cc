@@ -1,0 +1,95 @@
+#include "operator/plugin/cluster_progress.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "lib/base/byte_size_text.h"
+#include "operator/api/cluster.h"
+#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
+
+namespace dohle::plugin {
+namespace {
+
+using k8s::FindInt;
+using k8s::FindString;
+using k8s::Json;
+
+// A heartbeat can be late by the operator's resync interval and by a change of its leader.
+constexpr int64_t kMaxHeartbeatAgeMs = 2 * api::kHeartbeatIntervalMs;
+// Below this size, the number of replicas describes the progress better than their bytes do.
+constexpr int64_t kSignificantBytes = 1 << 20;
+constexpr int kBarWidth = 20;
+
+// Turns "RollingRestart" into "Rolling restart".
+std::string InWords(std::string_view camel_case) {
+  std::string words;
+  for (const char c : camel_case) {
+    const bool starts_word = !words.empty() && absl::ascii_isupper(c);
+    if (starts_word) words += ' ';
+    words += starts_word ? absl::ascii_tolower(c) : c;
+  }
+  return words;
+}
+
+struct Amount {
+  int64_t done = 0;
+  int64_t total = 0;
+};
+
+Amount AmountOf(const Json& progress, std::string_view total_field, std::string_view remaining_field) {
+  const int64_t total = std::max<int64_t>(FindInt(progress, total_field, 0), 0);
+  return {total - std::clamp<int64_t>(FindInt(progress, remaining_field, 0), 0, total), total};
+}
+
+}  // namespace
+
+std::vector<std::string> StalenessWarnings(const Json& cluster, int64_t now_ms) {
+  const int64_t observed = FindInt(cluster, "status.observedGeneration", 0);
+  if (observed == 0) {
+    return {
+        "No operator has reported on this Cluster yet. If that lasts, check that the operator is running and "
+        "watches this namespace."};
+  }
+  std::vector<std::string> warnings;
+  const std::string heartbeat = FindString(cluster, "status.lastHeartbeatTime");
+  if (now_ms - api::ParseTimestamp(heartbeat).value_or(now_ms) > kMaxHeartbeatAgeMs) {
+    warnings.push_back(
+        fmt::format("The status is stale, because the operator has not confirmed it since {}. Check that the "
+                    "operator is running, and that your clock is right.",
+                    heartbeat));
+  }
+  if (const int64_t generation = FindInt(cluster, "metadata.generation", 0); generation > observed) {
+    warnings.push_back(fmt::format(
+        "The status describes generation {} of the spec. The operator has not processed generation {} yet.",
+        observed, generation));
+  }
+  return warnings;
+}
+
+std::optional<ProgressBar> ProgressBarOf(const Json& cluster) {
+  const Json* progress = k8s::Find(cluster, "status.progress");
+  if (progress == nullptr) return std::nullopt;
+  const Amount items = AmountOf(*progress, "total", "remaining");
+  const Amount bytes = AmountOf(*progress, "totalBytes", "remainingBytes");
+  if (items.total == 0) return std::nullopt;
+  const bool by_bytes = bytes.total >= kSignificantBytes;
+  const Amount& measure = by_bytes ? bytes : items;
+  ProgressBar bar{.operation = InWords(FindString(*progress, "operation"))};
+  // All bytes can be copied before the new replicas are in sync, and the operation is not finished then.
+  bar.percent = std::min(
+      static_cast<int>(100 * static_cast<double>(measure.done) / static_cast<double>(measure.total)), 99);
+  std::string cells(static_cast<size_t>(bar.percent * kBarWidth / 100), '#');
+  cells.resize(kBarWidth, '-');
+  bar.text = fmt::format("[{}] {}%, {} of {} {}{}", cells, bar.percent, items.done, items.total,
+                         FindString(*progress, "unit"), items.total == 1 ? "" : "s");
+  if (by_bytes) {
+    bar.text += fmt::format(", {} of {}", BytesText(static_cast<double>(bytes.done)),
+                            BytesText(static_cast<double>(bytes.total)));
+  }
+  return bar;
+}
+
+}  // namespace dohle::plugin

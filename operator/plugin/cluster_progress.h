@@ -1,0 +1,27 @@
+// Interprets the status of a Cluster for `kubectl dohle status`: whether it can be trusted, and how far the
+// operator has come. The functions are pure and accept any JSON.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "operator/k8s/json.h"
+
+namespace dohle::plugin {
+
+// Returns one warning for each reason why the status may be out of date at the Unix time `now_ms`. The
+// warnings depend only on the Cluster, so they also work for users who cannot see the operator's namespace.
+// Their texts do not change as time passes.
+std::vector<std::string> StalenessWarnings(const k8s::Json& cluster, int64_t now_ms);
+
+struct ProgressBar {
+  std::string operation;  // The name of the operation for people, such as "Rolling restart".
+  int percent = 0;
+  std::string text;  // The bar and its figures, such as "[######--------------] 33%, 1 of 3 restarts".
+};
+// Returns the bar for status.progress, or nothing if no long operation is in progress.
+std::optional<ProgressBar> ProgressBarOf(const k8s::Json& cluster);
+
+}  // namespace dohle::plugin

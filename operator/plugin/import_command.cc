@@ -1,0 +1,83 @@
+#include "operator/plugin/import_command.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "operator/api/yaml.h"
+#include "operator/k8s/object.h"
+#include "operator/local/yaml_document.h"
+#include "operator/plugin/plugin.h"
+#include "operator/strimzi/import.h"
+
+namespace dohle::plugin {
+namespace {
+
+using k8s::Json;
+
+constexpr std::string_view kStrimziGroup = "kafka.strimzi.io";
+constexpr k8s::Resource kStrimziKinds[] = {{kStrimziGroup, "v1", "Kafka", "kafkas"},
+                                           {kStrimziGroup, "v1", "KafkaNodePool", "kafkanodepools"},
+                                           {kStrimziGroup, "v1", "KafkaTopic", "kafkatopics"},
+                                           {kStrimziGroup, "v1", "KafkaUser", "kafkausers"}};
+
+}  // namespace
+
+Status ParseImportFile(std::string_view file, std::string_view text, std::vector<Json>& objects) {
+  std::vector<local::YamlDocument> documents;
+  std::vector<local::YamlError> errors;
+  local::ParseYaml(text, &documents, &errors);
+  for (const local::YamlDocument& document : documents) {
+    errors.insert(errors.end(), document.warnings.begin(), document.warnings.end());
+    objects.push_back(*document.value);
+  }
+  if (errors.empty()) return OkStatus();
+  const local::YamlError& error = errors.front();
+  return MakeStatus(StatusCode::kInvalidArgument, "{}:{}: {}{}{}", file == "-" ? "standard input" : file,
+                    error.line, error.field, error.field.empty() ? "" : ": ", error.message);
+}
+
+env::Task<StatusOr<std::vector<Json>>> ListStrimziResources(k8s::Client* client, std::string ns) {
+  k8s::ListOptions options;
+  options.ns = ns;
+  std::vector<Json> objects;
+  bool installed = false;
+  for (k8s::Resource resource : kStrimziKinds) {
+    StatusOr<std::vector<Json>> listed = co_await ListAll(client, resource, options);
+    if (absl::IsNotFound(listed.status())) {
+      resource.version = "v1beta2";
+      listed = co_await ListAll(client, resource, options);
+    }
+    // Older versions of Strimzi have no node pools.
+    if (absl::IsNotFound(listed.status())) continue;
+    if (!listed.ok()) co_return listed.status();
+    installed = true;
+    std::ranges::move(*listed, std::back_inserter(objects));
+  }
+  if (installed) co_return objects;
+  co_return MakeStatus(StatusCode::kNotFound,
+                       "Strimzi's resources are not installed in this Kubernetes cluster. Use --context to "
+                       "select another cluster, or -f to read files");
+}
+
+ImportOutput RunImport(const std::vector<Json>& objects, const PluginCommand& command) {
+  const strimzi::Imported imported = strimzi::Import(objects, {.ns = command.ns,
+                                                               .kafka = command.cluster,
+                                                               .new_name = command.new_name,
+                                                               .allow_plaintext = command.allow_plaintext});
+  ImportOutput output{.report = strimzi::FindingsText(imported.findings)};
+  size_t clusters = 0;
+  for (const Json& manifest : imported.manifests) {
+    output.manifests += "---\n" + api::ToYaml(manifest);
+    clusters += k8s::FindString(manifest, "kind") == k8s::kClusters.kind ? 1 : 0;
+  }
+  const size_t topics = imported.manifests.size() - clusters;
+  output.report += imported.manifests.empty()
+                       ? "Nothing was converted because of these errors.\n"
+                       : fmt::format("Converted {} Cluster{} and {} Topic{}. No records were copied.\n",
+                                     clusters, clusters == 1 ? "" : "s", topics, topics == 1 ? "" : "s");
+  return output;
+}
+
+}  // namespace dohle::plugin

@@ -1,0 +1,106 @@
+#include "operator/plugin/watch_display.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "operator/k8s/object.h"
+#include "operator/plugin/cluster_progress.h"
+#include "operator/plugin/plugin_text.h"
+
+namespace dohle::plugin {
+namespace {
+
+using k8s::FindString;
+using k8s::Json;
+
+constexpr std::string_view kCursorHome = "\x1b[H";
+constexpr std::string_view kEraseLine = "\x1b[2K";
+constexpr std::string_view kEraseBelow = "\x1b[J";
+// A long reassignment changes its figures every second, which would flood a log.
+constexpr int kLoggedPercentStep = 5;
+
+// Returns the control sequences that draw `text` over the screen. Text that scrolls could not be drawn over
+// again, so long lines are wrapped here and the rows that do not fit are left out.
+std::string Frame(std::string_view text, Screen screen) {
+  std::vector<std::string_view> rows;
+  while (!text.empty()) {
+    size_t size = std::min(text.find('\n'), text.size());
+    if (size > screen.columns) {
+      const size_t space = text.rfind(' ', screen.columns);
+      size = space == std::string_view::npos || space == 0 ? screen.columns : space;
+    }
+    rows.push_back(text.substr(0, size));
+    text.remove_prefix(size);
+    if (text.starts_with('\n') || text.starts_with(' ')) text.remove_prefix(1);
+  }
+  const size_t room = std::max<size_t>(screen.rows, 2) - 1;  // The cursor needs the last row.
+  std::string hint;
+  if (rows.size() > room) {
+    hint = fmt::format("({} more lines do not fit.)", rows.size() - room + 1).substr(0, screen.columns);
+    rows.resize(room);
+    rows.back() = hint;
+  }
+  std::string frame(kCursorHome);
+  for (const std::string_view row : rows) frame += fmt::format("{}{}\n", kEraseLine, row);
+  return frame + std::string(kEraseBelow);
+}
+
+// Returns one line about each subject whose changes are logged, except for the progress.
+std::map<std::string, std::string> LinesOf(const Json& cluster, const std::string& problem, int64_t now_ms) {
+  std::map<std::string, std::string> lines;
+  lines["phase"] = fmt::format("Phase {}, brokers: {}", FindString(cluster, "status.phase", "-"),
+                               BrokerCountText(cluster));
+  const std::string fenced = FencedText(cluster);
+  lines["fenced"] = "Fenced: " + (fenced.empty() ? "none" : fenced);
+  std::vector<std::string> warnings = StalenessWarnings(cluster, now_ms);
+  if (!problem.empty()) warnings = {problem};
+  lines["warning"] =
+      warnings.empty() ? "The status is up to date." : fmt::format("Warning: {}", fmt::join(warnings, " "));
+  const bool has_bar = ProgressBarOf(cluster).has_value();
+  for (const Json& condition : ListAt(cluster, "status.conditions")) {
+    const std::string type = FindString(condition, "type");
+    // These messages repeat the number of brokers, or the progress with an estimate that keeps changing.
+    const bool repeats =
+        FindString(condition, "status") == "True" && (type == "Ready" || (type == "Progressing" && has_bar));
+    lines["condition " + type] =
+        fmt::format("{} {} ({}){}", type, FindString(condition, "status"), FindString(condition, "reason"),
+                    repeats ? "" : " " + FindString(condition, "message"));
+  }
+  return lines;
+}
+
+}  // namespace
+
+std::string WatchDisplay::Update(const Json& cluster, const std::string& problem, int64_t now_ms,
+                                 std::optional<Screen> screen) {
+  if (screen) {
+    const std::string warning = problem.empty() ? "" : "Warning: " + problem + "\n\n";
+    const std::string frame = Frame(warning + StatusText(cluster, now_ms), *screen);
+    return std::exchange(frame_, frame) == frame ? "" : frame;
+  }
+  const std::string changes = LogChanges(cluster, problem, now_ms);
+  return std::exchange(started_, true) ? changes : StatusText(cluster, now_ms) + "\n";
+}
+
+std::string WatchDisplay::LogChanges(const Json& cluster, const std::string& problem, int64_t now_ms) {
+  std::map<std::string, std::string> lines = LinesOf(cluster, problem, now_ms);
+  if (const std::optional<ProgressBar> bar = ProgressBarOf(cluster)) {
+    std::string& line = lines["progress"] = lines_["progress"];
+    if (!line.starts_with(bar->operation) || std::abs(bar->percent - logged_percent_) >= kLoggedPercentStep) {
+      line = bar->operation + " " + bar->text;
+      logged_percent_ = bar->percent;
+    }
+  }
+  std::string text;
+  for (const auto& [subject, line] : lines) {
+    if (lines_[subject] != line) text += fmt::format("{}  {}\n", k8s::FormatTime(now_ms), line);
+  }
+  lines_ = std::move(lines);
+  return text;
+}
+
+}  // namespace dohle::plugin

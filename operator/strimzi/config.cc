@@ -1,0 +1,178 @@
+#include "operator/strimzi/config.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/numbers.h"
+#include "operator/api/config_keys.h"
+#include "operator/api/owned_config.h"
+#include "operator/k8s/object.h"
+#include "operator/strimzi/metadata.h"
+#include "operator/strimzi/security.h"
+
+namespace dohle::strimzi {
+namespace {
+
+// The following lists hold prefixes of keys.
+constexpr std::string_view kTransactions[] = {"transaction.", "transactional.", "add.partitions.to.txn."};
+constexpr std::string_view kGroupProtocols[] = {"group.consumer.", "group.coordinator.rebalance.protocols",
+                                                "group.share.", "group.streams.", "share."};
+constexpr std::string_view kTieredStorage[] = {"remote.", "local.retention.", "log.local.retention.",
+                                               "follower.fetch.last.tiered."};
+constexpr std::string_view kPlugins[] = {"alter.config.policy.", "client.quota.callback.",
+                                         "config.providers",     "create.topic.policy.",
+                                         "kafka.metrics.",       "metric.reporters"};
+constexpr std::string_view kInternals[] = {"alter.log.dirs.replication.quota.",
+                                           "background.threads",
+                                           "controller.performance.",
+                                           "controller.quorum.append.",
+                                           "controller.quorum.fetch.max.",
+                                           "controller.quorum.fetch.snapshot.",
+                                           "controller.quota.",
+                                           "cruise.control.",
+                                           "delete.records.purgatory.",
+                                           "fetch.purgatory.",
+                                           "group.coordinator.append.",
+                                           "group.coordinator.background.",
+                                           "group.coordinator.cached.",
+                                           "group.coordinator.threads",
+                                           "internal.metadata.delete.",
+                                           "internal.metadata.max.batch.",
+                                           "log.cleaner.io.buffer.",
+                                           "log.cleaner.threads",
+                                           "log.dir.failure.",
+                                           "log.flush.start.offset.",
+                                           "log.preallocate",
+                                           "metrics.num.",
+                                           "metrics.recording.",
+                                           "metrics.sample.",
+                                           "num.io.threads",
+                                           "num.network.threads",
+                                           "num.replica.alter.log.dirs.",
+                                           "offsets.load.",
+                                           "preallocate",
+                                           "producer.purgatory.",
+                                           "queued.max.requests",
+                                           "replica.high.watermark.",
+                                           "replica.socket.receive.",
+                                           "replication.quota.",
+                                           "server.max.startup.",
+                                           "socket.connection.setup.",
+                                           "socket.listen.",
+                                           "telemetry.",
+                                           "unstable."};
+constexpr std::string_view kRemovedFromKafka[] = {
+    "inter.broker.protocol.version", "log.message.format.version", "message.format.version", "zookeeper."};
+
+struct Gap {
+  std::span<const std::string_view> prefixes;
+  Outcome outcome;
+  std::string_view advice;
+};
+constexpr Gap kGaps[] = {
+    {kTransactions, Outcome::kNotConverted,
+     "Dohle does not support transactions. Check that no client uses them or exactly-once processing."},
+    {kGroupProtocols, Outcome::kNotConverted,
+     "Dohle supports only the classic group protocol. Set group.protocol=classic in your consumers."},
+    {kTieredStorage, Outcome::kNotConverted,
+     "Dohle has no tiered storage. Make the volumes large enough for all retained records."},
+    {kPlugins, Outcome::kNotConverted,
+     "Dohle cannot load Java plugins. Check whether you depend on this one."},
+    {kInternals, Outcome::kNotNeeded, "This property tunes a part of Apache Kafka that Dohle does not have."},
+    {kRemovedFromKafka, Outcome::kNotNeeded,
+     "This property does not exist in Kafka 4, which Dohle follows."}};
+
+constexpr std::string_view kReplicaSelectors[] = {"org.apache.kafka.common.replica.RackAwareReplicaSelector",
+                                                  "org.apache.kafka.common.replica.LeaderSelector"};
+
+const Gap* FindGap(std::string_view key) {
+  const auto* gap = std::ranges::find_if(kGaps, [&](const Gap& g) { return StartsWithAny(key, g.prefixes); });
+  return gap == std::end(kGaps) ? nullptr : gap;
+}
+
+// Copies a scalar, or a list of strings in the form that Kafka expects. Other values stay unsettled.
+void CopyProperty(const Field& property, Json& spec) {
+  const Json& value = property.Peek();
+  if (value.is_primitive()) return property.CopyTo(spec["config"][property.key()], "");
+  if (!value.is_array() ||
+      !std::all_of(value.begin(), value.end(), [](const Json& v) { return v.is_string(); }))
+    return;
+  std::vector<std::string> items;
+  for (const Field& item : property.Items()) items.push_back(item.TakeString().value_or(""));
+  spec["config"][property.key()] = fmt::format("{}", fmt::join(items, ","));
+}
+
+void ConvertBrokerProperty(const Field& property, std::span<const std::string> listeners, Json& spec) {
+  const std::string& key = property.key();
+  if (const api::OwnedConfig* owned = api::FindOwnedBrokerConfig(key)) {
+    property.Report(Outcome::kNotConverted,
+                    fmt::format("A Cluster cannot set this property. {}", owned->advice));
+  } else if (IsSecurityProperty(key)) {
+    ConvertSecurityProperty(property);
+  } else if (const Gap* gap = FindGap(key)) {
+    property.Report(gap->outcome, gap->advice);
+  } else if (key == "replica.selector.class" &&
+             std::ranges::count(kReplicaSelectors, property.PeekString()) == 0) {
+    property.Report(Outcome::kNotConverted,
+                    fmt::format("Dohle cannot load Java plugins. Use {} instead.", kReplicaSelectors[0]));
+  } else if (!api::IsKnownBrokerKey(key, listeners)) {
+    property.Report(Outcome::kNotConverted, api::ExplainUnknownBrokerKey(key, listeners));
+  } else if (property.PeekString().find("${") != std::string::npos) {
+    property.Report(Outcome::kNotConverted,
+                    "Dohle has no configuration providers. Write the value itself into spec.config.");
+  } else {
+    CopyProperty(property, spec);
+  }
+}
+
+}  // namespace
+
+void ConvertBrokerConfig(const Field& config, Json& spec) {
+  std::vector<std::string> listeners;
+  for (const Json& listener : spec["listeners"]) listeners.push_back(k8s::FindString(listener, "name"));
+  for (const Field& property : config.Members()) ConvertBrokerProperty(property, listeners, spec);
+  const int64_t brokers = k8s::FindInt(spec, "brokers", 1);
+  if (brokers > 1 && !config["default.replication.factor"].present()) {
+    config["default.replication.factor"].Remark(Outcome::kChanged,
+                                                "This property is not set. Its default is 1 in Strimzi, but "
+                                                "up to 3 in Dohle, which needs more disk space.");
+  }
+  if (brokers >= 3 && !config["min.insync.replicas"].present()) {
+    config["min.insync.replicas"].Remark(Outcome::kChanged,
+                                         "This property is not set. Its default is 1 in Strimzi, but 2 in "
+                                         "Dohle. Give your topics three replicas, "
+                                         "so that they accept writes while a broker is down.");
+  }
+}
+
+void ConvertTopicConfig(const Field& config, Json& spec) {
+  for (const Field& property : config.Members()) {
+    const std::string& key = property.key();
+    if (const Gap* gap = FindGap(key)) {
+      property.Report(gap->outcome, gap->advice);
+    } else if (key.ends_with(".replication.throttled.replicas")) {
+      property.Report(Outcome::kNotNeeded, "The operator throttles its reassignments itself.");
+    } else if (std::ranges::count(api::TopicKeys(), key, &api::TopicKey::name) == 0) {
+      property.Report(
+          Outcome::kNotConverted,
+          "This is not a topic property of Kafka 4, which Dohle follows. Look up its replacement.");
+    } else {
+      CopyProperty(property, spec);
+    }
+  }
+}
+
+std::optional<int32_t> DefaultPartitions(Source& kafka) {
+  const Field property = kafka.root()["spec"]["kafka"]["config"]["num.partitions"];
+  if (!property.present()) return 1;
+  const std::string text =
+      property.Peek().is_string() ? property.PeekString() : k8s::WriteJson(property.Peek());
+  int32_t count = 0;
+  return absl::SimpleAtoi(text, &count) ? std::optional(count) : std::nullopt;
+}
+
+bool LacksEffect(std::string_view key) { return FindGap(key) != nullptr; }
+
+}  // namespace dohle::strimzi

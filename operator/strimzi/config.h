@@ -1,0 +1,25 @@
+// Converts the Kafka properties of brokers and topics.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "operator/strimzi/source.h"
+
+namespace dohle::strimzi {
+
+// Copy the properties in `config` that take effect in Dohle to `spec.config`, and report the others. A
+// Cluster's `spec` must already have its brokers and listeners.
+void ConvertBrokerConfig(const Field& config, Json& spec);
+void ConvertTopicConfig(const Field& config, Json& spec);
+
+// Returns the number of partitions that the brokers of the Kafka resource give a topic by default, or nothing
+// if its num.partitions is not a number.
+std::optional<int32_t> DefaultPartitions(Source& kafka);
+
+// Returns true if Dohle's brokers ignore or refuse the broker or topic property `key`. Properties for security
+// are not included (see security.h). tests/operator/config_keys_test.cc compares this with the broker's tables.
+bool LacksEffect(std::string_view key);
+
+}  // namespace dohle::strimzi

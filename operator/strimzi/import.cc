@@ -1,0 +1,154 @@
+#include "operator/strimzi/import.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "operator/api/decode.h"
+#include "operator/k8s/object.h"
+#include "operator/strimzi/config.h"
+#include "operator/strimzi/kafka.h"
+#include "operator/strimzi/metadata.h"
+#include "operator/strimzi/security.h"
+#include "operator/strimzi/source.h"
+
+namespace dohle::strimzi {
+namespace {
+
+// Strimzi and its helpers create these topics for themselves.
+constexpr std::string_view kInternalTopicPrefixes[] = {"__", "strimzi.cruisecontrol."};
+
+// The resources that belong to one Kafka resource, which may itself be missing from the input.
+struct Family {
+  Source* kafka = nullptr;
+  std::vector<Source*> pools, topics, users;
+};
+
+// Returns the name of the Kafka resource to which `source` belongs, or "".
+std::string KafkaOf(Source& source) {
+  if (source.kind() == "Kafka") return source.name();
+  return source.root()["metadata"]["labels"][kClusterLabel].PeekString();
+}
+
+void AddToFamily(Source& source, std::map<k8s::ObjectName, Family>& families) {
+  const std::string& kind = source.kind();
+  const Field root = source.root();
+  if (kind != "Kafka" && kind != "KafkaNodePool" && kind != "KafkaTopic" && kind != "KafkaUser") {
+    return root.Report(Outcome::kNotConverted,
+                       "The import converts only Kafka, KafkaNodePool and KafkaTopic of kafka.strimzi.io/v1 "
+                       "and v1beta2. Keep this resource if you still need it.");
+  }
+  if (source.name().empty()) return root.Report(Outcome::kError, "Set metadata.name.");
+  if (KafkaOf(source).empty()) {
+    return root.Report(Outcome::kNotConverted,
+                       "The resource belongs to no cluster. Add the label strimzi.io/cluster to convert it.");
+  }
+  Family& family = families[{source.ns(), KafkaOf(source)}];
+  if (kind == "Kafka") family.kafka = &source;
+  if (kind == "KafkaNodePool") family.pools.push_back(&source);
+  if (kind == "KafkaTopic") family.topics.push_back(&source);
+  if (kind == "KafkaUser") family.users.push_back(&source);
+}
+
+void ReportInvalid(Source& source, const std::vector<api::FieldError>& errors) {
+  if (errors.empty()) return;
+  source.root().Remark(
+      Outcome::kError,
+      fmt::format(
+          "The converted resource would be invalid: {}. Change the input accordingly, or use --name if "
+          "the name of the Cluster is the problem.",
+          api::ToString(errors)));
+}
+
+// `kafka` is null if the input does not contain the Kafka resource.
+void ConvertTopic(Source& source, Source* kafka, const std::string& cluster, std::vector<Json>& topics) {
+  const Field spec = source.root()["spec"];
+  const std::string name = spec["topicName"].present() ? spec["topicName"].PeekString() : source.name();
+  if (StartsWithAny(name, kInternalTopicPrefixes))
+    return source.root().Report(Outcome::kNotNeeded, "The topic is internal to Kafka or to Strimzi.");
+  Json topic = ConvertMetadata(source, k8s::kTopics, source.name());
+  Json& out = topic["spec"] = {{"cluster", cluster}};
+  for (const char* key : {"topicName", "partitions", "replicas"}) spec[key].CopyTo(out, key);
+  if (!out.contains("partitions")) {
+    // Strimzi leaves the number to the brokers, whereas a Topic defaults to one partition.
+    if (const std::optional<int32_t> count = kafka ? DefaultPartitions(*kafka) : std::nullopt) {
+      out["partitions"] = *count;
+    } else {
+      spec["partitions"].Remark(
+          Outcome::kChanged,
+          "The brokers' num.partitions is unknown, so the topic gets one partition. Set "
+          "spec.partitions if it has more.");
+    }
+  }
+  ConvertTopicConfig(spec["config"], out);
+  ReportInvalid(source, api::DecodeTopicSpec(topic, api::UnknownFields::kRejected).errors);
+  topics.push_back(std::move(topic));
+}
+
+void ConvertFamily(const Family& family, const std::string& name, const ImportOptions& options,
+                   std::vector<Json>& clusters, std::vector<Json>& topics) {
+  if (family.kafka != nullptr) {
+    Json cluster = ConvertMetadata(*family.kafka, k8s::kClusters, name);
+    cluster["spec"] = ConvertKafka(*family.kafka, family.pools, name, options);
+    ReportInvalid(*family.kafka, api::DecodeClusterSpec(cluster, api::UnknownFields::kRejected).errors);
+    clusters.push_back(std::move(cluster));
+  } else {
+    for (Source* pool : family.pools) {
+      pool->root().Report(
+          Outcome::kError,
+          "The input lacks the Kafka resource of this pool. Add it with another -f, and check "
+          "that both have the same namespace.");
+    }
+  }
+  for (Source* topic : family.topics) ConvertTopic(*topic, family.kafka, name, topics);
+  for (Source* user : family.users) ConvertUser(*user);
+}
+
+}  // namespace
+
+Imported Import(const std::vector<Json>& objects, const ImportOptions& options) {
+  std::deque<Source> sources;
+  std::map<k8s::ObjectName, Family> families;
+  std::set<std::vector<std::string>> seen;
+  for (const Json& object : objects) {
+    Source& source = sources.emplace_back(object, options.ns);
+    if (!options.kafka.empty() && KafkaOf(source) != options.kafka) {
+      sources.pop_back();
+    } else if (!source.kind().empty() && !seen.insert({source.kind(), source.ns(), source.name()}).second) {
+      source.root().Report(Outcome::kError, "The input contains this resource twice. Remove one of them.");
+    } else {
+      AddToFamily(source, families);
+    }
+  }
+  Imported imported;
+  const auto fail = [&](std::string advice) {
+    imported.findings.push_back({Outcome::kError, "The input", "", std::move(advice)});
+  };
+  if (!options.new_name.empty() && families.size() > 1)
+    fail(
+        "--name needs a single cluster, but the resources belong to several. Name the Kafka resource to "
+        "convert.");
+  std::vector<Json> topics;
+  for (const auto& [kafka, family] : families) {
+    ConvertFamily(family, options.new_name.empty() ? kafka.name : options.new_name, options,
+                  imported.manifests, topics);
+  }
+  std::ranges::move(topics, std::back_inserter(imported.manifests));
+  for (Source& source : sources) {
+    std::vector<Finding> findings = source.Finish();
+    std::ranges::move(findings, std::back_inserter(imported.findings));
+  }
+  if (std::ranges::count(imported.findings, Outcome::kError, &Finding::outcome) > 0) {
+    imported.manifests.clear();
+  } else if (imported.manifests.empty()) {
+    fail(fmt::format("There is no Kafka or KafkaTopic to convert{}. Check the files, or the namespace (-n).",
+                     options.kafka.empty() ? "" : " for the cluster " + options.kafka));
+  }
+  return imported;
+}
+
+}  // namespace dohle::strimzi
