@@ -64,7 +64,7 @@ def _working_consumers(world):
 
 
 def test_consumers_scale_with_their_lag(world):
-    with world.outer_network():
+    with world.online():
         program = packages.go_program(HERE / "programs/adapter", "sigs.k8s.io/prometheus-adapter/cmd/adapter", optimize=False)
     world.namespace(PLACE)
     cluster, topic = world.objects((ROOT / "manifests/samples/three-brokers.yaml").read_text())

@@ -30,7 +30,7 @@ ARGO_CD = ["--field-manager=argocd-controller"]
 @pytest.fixture(scope="module")
 def expect(world, operator):
     """Yields a function that checks the verdicts for an object, and returns the message of Argo CD."""
-    with world.outer_network():
+    with world.online():
         program = packages.go_program(HERE / "programs/health", optimize=False)
 
     def check_verdicts(expected, thing, what):

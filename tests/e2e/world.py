@@ -35,10 +35,10 @@ _CLONE_NEWNET = 0x40000000
 
 
 @contextlib.contextmanager
-def _in_network(path):
+def _network_of(path):
     """Moves the calling thread into the network namespace at `path` until the context ends.
 
-    Yields a path of the previous namespace, which is valid within the context.
+    Yields a path of the thread's previous namespace.
     """
     def enter(namespace):
         if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), _CLONE_NEWNET) != 0:
@@ -60,7 +60,7 @@ class World:
         self.api = None
         self.python = None  # The Python interpreter that has the Kafka clients.
         self._client_pod_made = False
-        self._outer_network = None
+        self._machine_network = None
 
     def note(self, text):
         """Prints a measurement. pytest shows it if the test fails, or with the option -s."""
@@ -90,7 +90,7 @@ class World:
                 self.lab.import_image(archive)
         else:
             self.lab.up(nodes, images=images)
-        with pytest.MonkeyPatch.context() as environment, _in_network(f"/proc/{self.lab.first_pid()}/ns/net") as self._outer_network:
+        with pytest.MonkeyPatch.context() as environment, _network_of(f"/proc/{self.lab.first_pid()}/ns/net") as self._machine_network:
             environment.setenv("KUBECONFIG", str(self.lab.kubeconfig))
             # kubectl finds its plugins on the PATH.
             environment.setenv("PATH", f"{labs.programs()}:{PLUGIN.parent}", prepend=":")
@@ -103,9 +103,9 @@ class World:
             finally:
                 self.api = None
 
-    def outer_network(self):
-        """Returns a context in which the calling thread can reach the package registries again."""
-        return _in_network(self._outer_network)
+    def online(self):
+        """Returns a context in which the calling thread is back in the machine's network, for example to download packages."""
+        return _network_of(self._machine_network)
 
     def cordon_spare_nodes(self):
         """Keeps new Pods on the first two nodes, so that stopping another node harms no shared Pod."""
