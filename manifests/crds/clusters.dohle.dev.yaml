@@ -28,9 +28,9 @@ spec:
         - jsonPath: .status.phase
           name: Phase
           type: string
-        - jsonPath: .status.readyReplicas
+        - jsonPath: .status.summary.brokers
           name: Brokers
-          type: integer
+          type: string
         - jsonPath: .status.brokers[0].version
           name: Version
           type: string
@@ -1156,6 +1156,10 @@ spec:
                       format: int64
                       type: integer
                   type: object
+                lastHeartbeatTime:
+                  description: The time at which the operator last wrote this status. It writes an unchanged status again after a minute, so a time that is more than two minutes old means that it has stopped.
+                  format: date-time
+                  type: string
                 listeners:
                   description: The addresses to which clients connect.
                   items:
@@ -1240,6 +1244,32 @@ spec:
                     type: object
                   type: array
                   x-kubernetes-list-type: atomic
+                progress:
+                  description: The progress of the long operation that is running.
+                  properties:
+                    operation:
+                      description: The kind of operation, such as `RollingRestart`.
+                      type: string
+                    remaining:
+                      description: The number of units that are not finished.
+                      format: int64
+                      type: integer
+                    remainingBytes:
+                      description: The number of bytes that still have to be copied.
+                      format: int64
+                      type: integer
+                    total:
+                      description: The largest value that `remaining` has had.
+                      format: int64
+                      type: integer
+                    totalBytes:
+                      description: The largest value that `remainingBytes` has had.
+                      format: int64
+                      type: integer
+                    unit:
+                      description: The thing that is counted, such as `restart` or `replica`.
+                      type: string
+                  type: object
                 readyReplicas:
                   description: The number of brokers that serve clients.
                   format: int32
@@ -1251,6 +1281,13 @@ spec:
                 selector:
                   description: The label selector of the broker Pods, for the scale subresource.
                   type: string
+                summary:
+                  description: The texts that `kubectl get` shows. Programs should not parse them.
+                  properties:
+                    brokers:
+                      description: The ready and the desired brokers, such as `2/3`.
+                      type: string
+                  type: object
                 underReplicatedPartitions:
                   description: The number of partitions with a replica that is out of sync. Replicas that are still being added do not count.
                   format: int64

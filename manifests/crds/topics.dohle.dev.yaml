@@ -34,12 +34,26 @@ spec:
         - jsonPath: .status.conditions[?(@.type=="Ready")].status
           name: Ready
           type: string
-        - jsonPath: .status.largestLag.records
+        - jsonPath: .status.summary.in
+          name: In
+          type: string
+        - jsonPath: .status.summary.out
+          name: Out
+          type: string
+        - jsonPath: .status.summary.lag
           name: Lag
-          type: integer
+          type: string
         - jsonPath: .metadata.creationTimestamp
           name: Age
           type: date
+        - jsonPath: .status.largestLag.records
+          name: Lag-Records
+          priority: 1
+          type: integer
+        - jsonPath: .status.largestLag.group
+          name: Lag-Group
+          priority: 1
+          type: string
         - jsonPath: .status.topicName
           name: Topic
           priority: 1
@@ -282,6 +296,19 @@ spec:
                   description: The lowest number of replicas that any partition has.
                   format: int32
                   type: integer
+                summary:
+                  description: The texts that `kubectl get` shows. Programs should not parse them.
+                  properties:
+                    in:
+                      description: "`bytesInPerSecond` with a unit, such as `1.5 MiB/s`."
+                      type: string
+                    lag:
+                      description: "`largestLag.seconds` as a duration, such as `45s` or `3m20s`. It is `-` if no consumer group reads the topic."
+                      type: string
+                    out:
+                      description: "`bytesOutPerSecond` with a unit."
+                      type: string
+                  type: object
                 topicId:
                   description: The id of the topic, if this resource manages the topic.
                   type: string

@@ -28,9 +28,9 @@ spec:
         - jsonPath: .status.phase
           name: Phase
           type: string
-        - jsonPath: .status.readyReplicas
+        - jsonPath: .status.summary.brokers
           name: Brokers
-          type: integer
+          type: string
         - jsonPath: .status.brokers[0].version
           name: Version
           type: string
@@ -626,6 +626,60 @@ spec:
                       minimum: 1
                       type: integer
                   type: object
+                maintenance:
+                  description: Limits rolling restarts, upgrades and rebalancing to maintenance windows. Repairs and scaling never wait. If omitted, all work starts immediately.
+                  properties:
+                    timeZone:
+                      default: UTC
+                      description: The IANA time zone of the windows, such as `Europe/Berlin`. The windows follow its daylight saving time.
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    windows:
+                      description: The weekly periods in which the work may start. They may overlap.
+                      items:
+                        properties:
+                          appliesTo:
+                            default: All
+                            description: The work that the window is meant for. Work to which no window applies may run at any time.
+                            enum:
+                              - All
+                              - Restarts
+                              - Rebalancing
+                            type: string
+                          days:
+                            default: Mon-Sun
+                            description: The days on which the window opens, such as `Sat`, `Mon-Fri` or `Tue,Thu-Sat`.
+                            maxLength: 64
+                            type: string
+                            x-kubernetes-validations:
+                              - message: must name days of the week with three letters, such as Sat, Mon-Fri or Tue,Thu
+                                rule: self.matches('^(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?(, ?(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?)*$')
+                          end:
+                            description: The time of day at which the window closes. If it is not later than `start`, the window closes on the next day.
+                            maxLength: 8
+                            type: string
+                            x-kubernetes-validations:
+                              - message: must be a time of day from 00:00 to 23:59
+                                rule: self.matches('^([01][0-9]|2[0-3]):[0-5][0-9]$')
+                          start:
+                            description: The time of day at which the window opens, such as `22:00`.
+                            maxLength: 8
+                            type: string
+                            x-kubernetes-validations:
+                              - message: must be a time of day from 00:00 to 23:59
+                                rule: self.matches('^([01][0-9]|2[0-3]):[0-5][0-9]$')
+                        required:
+                          - start
+                          - end
+                        type: object
+                      maxItems: 16
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                    - windows
+                  type: object
                 nodeSelector:
                   description: The labels that the node of a Pod must have. If omitted, any node qualifies.
                   maxProperties: 64
@@ -934,6 +988,8 @@ spec:
                 - message: controllers and dedicatedControllers cannot both be set, because no broker votes in a cluster with dedicated controllers. Remove one of the two fields.
                   rule: "!has(self.controllers) || !has(self.dedicatedControllers)"
             status:
+              default:
+                observedGeneration: 0
               description: The observed state of the Cluster. The operator writes it.
               properties:
                 autoscaling:
@@ -1100,6 +1156,10 @@ spec:
                       format: int64
                       type: integer
                   type: object
+                lastHeartbeatTime:
+                  description: The time at which the operator last wrote this status. It writes an unchanged status again after a minute, so a time that is more than two minutes old means that it has stopped.
+                  format: date-time
+                  type: string
                 listeners:
                   description: The addresses to which clients connect.
                   items:
@@ -1120,6 +1180,40 @@ spec:
                   x-kubernetes-list-map-keys:
                     - name
                   x-kubernetes-list-type: map
+                maintenance:
+                  description: The state of the maintenance windows. It is absent without `spec.maintenance`.
+                  properties:
+                    rebalancing:
+                      description: The window for moves that even out the load.
+                      properties:
+                        closesAt:
+                          description: The time at which the current or next window closes, if it ever does.
+                          format: date-time
+                          type: string
+                        open:
+                          description: True if the work may start now.
+                          type: boolean
+                        opensAt:
+                          description: The time at which the next window opens. It is absent while one is open.
+                          format: date-time
+                          type: string
+                      type: object
+                    restarts:
+                      description: The window for rolling restarts, which includes upgrades.
+                      properties:
+                        closesAt:
+                          description: The time at which the current or next window closes, if it ever does.
+                          format: date-time
+                          type: string
+                        open:
+                          description: True if the work may start now.
+                          type: boolean
+                        opensAt:
+                          description: The time at which the next window opens. It is absent while one is open.
+                          format: date-time
+                          type: string
+                      type: object
+                  type: object
                 observedGeneration:
                   description: The generation of the spec that this status describes.
                   format: int64
@@ -1150,6 +1244,32 @@ spec:
                     type: object
                   type: array
                   x-kubernetes-list-type: atomic
+                progress:
+                  description: The progress of the long operation that is running.
+                  properties:
+                    operation:
+                      description: The kind of operation, such as `RollingRestart`.
+                      type: string
+                    remaining:
+                      description: The number of units that are not finished.
+                      format: int64
+                      type: integer
+                    remainingBytes:
+                      description: The number of bytes that still have to be copied.
+                      format: int64
+                      type: integer
+                    total:
+                      description: The largest value that `remaining` has had.
+                      format: int64
+                      type: integer
+                    totalBytes:
+                      description: The largest value that `remainingBytes` has had.
+                      format: int64
+                      type: integer
+                    unit:
+                      description: The thing that is counted, such as `restart` or `replica`.
+                      type: string
+                  type: object
                 readyReplicas:
                   description: The number of brokers that serve clients.
                   format: int32
@@ -1161,6 +1281,13 @@ spec:
                 selector:
                   description: The label selector of the broker Pods, for the scale subresource.
                   type: string
+                summary:
+                  description: The texts that `kubectl get` shows. Programs should not parse them.
+                  properties:
+                    brokers:
+                      description: The ready and the desired brokers, such as `2/3`.
+                      type: string
+                  type: object
                 underReplicatedPartitions:
                   description: The number of partitions with a replica that is out of sync. Replicas that are still being added do not count.
                   format: int64
