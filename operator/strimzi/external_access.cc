@@ -166,6 +166,7 @@ void ConvertExternalAccess(const Field& configuration, const Templates& template
   PerBroker entries;
   for (const Field& entry : configuration["brokers"].Items()) {
     if (const std::optional<int32_t> id = entry["broker"].TakeCount()) entries.emplace(*id, entry);
+    entry["broker"].Remark(Outcome::kNotNeeded, "The brokers of a Cluster are numbered from 0.");
   }
   const Field bootstrap = configuration["bootstrap"];
   configuration["externalTrafficPolicy"].CopyTo(listener, "externalTrafficPolicy");

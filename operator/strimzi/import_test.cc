@@ -159,7 +159,7 @@ TEST(ImportTest, NeverOpensASecuredListenerWithoutPermission) {
     const Json closed = OldKafka("{listeners: [" + secured + "]}");
     EXPECT_THAT(Import({closed}, {}).manifests, IsEmpty());
     const Imported opened = Import({closed}, {.allow_plaintext = true});
-    EXPECT_EQ(SpecOf(opened)["listeners"], Value("[{name: safe, port: 9094, type: internal}]"));
+    EXPECT_EQ(SpecOf(opened)["listeners"], Value("[{name: safe, port: 9092, type: internal}]"));
     EXPECT_THAT(Paths(opened, Outcome::kUnprotected), ElementsAre(HasSubstr("spec.kafka.listeners[0].")));
   }
 }

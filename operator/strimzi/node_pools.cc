@@ -19,6 +19,7 @@ struct Pool {
 
 Pool ReadPool(Source& source) {
   SettleIdentity(source);
+  source.root()["metadata"]["name"].Report(Outcome::kNotNeeded, "The nodes of a Cluster have no pools.");
   const Field spec = source.root()["spec"];
   const std::optional<int32_t> replicas = spec["replicas"].TakeCount();
   Pool pool{spec, replicas.value_or(0)};
