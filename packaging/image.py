@@ -105,7 +105,8 @@ def root_file_system(program, binary):
         "/tmp": (0o1777, 0, None),
     }
     if program.data != "/":
-        files[program.data] = (0o750, USER, None)
+        # Every user may enter the directory, because Pods with other user ids mount their volumes below it.
+        files[program.data] = (0o755, USER, None)
     for path, file in program.files.items():
         files[path] = (0o644, 0, (ROOT / file).read_bytes())
     for path, file in libraries(binary).items():
