@@ -63,6 +63,7 @@ std::map<std::string, std::string> LinesOf(const Json& cluster, const std::strin
   const bool has_bar = ProgressBarOf(cluster).has_value();
   for (const Json& condition : ListAt(cluster, "status.conditions")) {
     const std::string type = FindString(condition, "type");
+    if (type == "Reconciling") continue;  // It repeats Progressing for GitOps tools.
     // These messages repeat the number of brokers, or the progress with an estimate that keeps changing.
     const bool repeats =
         FindString(condition, "status") == "True" && (type == "Ready" || (type == "Progressing" && has_bar));
