@@ -45,6 +45,7 @@ nav:
           - how-to/deploy-operator.md
           - how-to/gitops.md
           - how-to/migrate-from-kafka.md
+          - how-to/coming-from-strimzi.md
       - Handle more load:
           - how-to/scale.md
           - how-to/autoscale.md

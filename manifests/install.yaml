@@ -37,9 +37,9 @@ spec:
     - jsonPath: .status.phase
       name: Phase
       type: string
-    - jsonPath: .status.readyReplicas
+    - jsonPath: .status.summary.brokers
       name: Brokers
-      type: integer
+      type: string
     - jsonPath: .status.brokers[0].version
       name: Version
       type: string
@@ -1421,6 +1421,12 @@ spec:
                     format: int64
                     type: integer
                 type: object
+              lastHeartbeatTime:
+                description: The time at which the operator last wrote this status.
+                  It writes an unchanged status again after a minute, so a time that
+                  is more than two minutes old means that it has stopped.
+                format: date-time
+                type: string
               listeners:
                 description: The addresses to which clients connect.
                 items:
@@ -1511,6 +1517,32 @@ spec:
                   type: object
                 type: array
                 x-kubernetes-list-type: atomic
+              progress:
+                description: The progress of the long operation that is running.
+                properties:
+                  operation:
+                    description: The kind of operation, such as `RollingRestart`.
+                    type: string
+                  remaining:
+                    description: The number of units that are not finished.
+                    format: int64
+                    type: integer
+                  remainingBytes:
+                    description: The number of bytes that still have to be copied.
+                    format: int64
+                    type: integer
+                  total:
+                    description: The largest value that `remaining` has had.
+                    format: int64
+                    type: integer
+                  totalBytes:
+                    description: The largest value that `remainingBytes` has had.
+                    format: int64
+                    type: integer
+                  unit:
+                    description: The thing that is counted, such as `restart` or `replica`.
+                    type: string
+                type: object
               readyReplicas:
                 description: The number of brokers that serve clients.
                 format: int32
@@ -1523,6 +1555,14 @@ spec:
                 description: The label selector of the broker Pods, for the scale
                   subresource.
                 type: string
+              summary:
+                description: The texts that `kubectl get` shows. Programs should not
+                  parse them.
+                properties:
+                  brokers:
+                    description: The ready and the desired brokers, such as `2/3`.
+                    type: string
+                type: object
               underReplicatedPartitions:
                 description: The number of partitions with a replica that is out of
                   sync. Replicas that are still being added do not count.
@@ -1634,12 +1674,26 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - jsonPath: .status.largestLag.records
+    - jsonPath: .status.summary.in
+      name: In
+      type: string
+    - jsonPath: .status.summary.out
+      name: Out
+      type: string
+    - jsonPath: .status.summary.lag
       name: Lag
-      type: integer
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.largestLag.records
+      name: Lag-Records
+      priority: 1
+      type: integer
+    - jsonPath: .status.largestLag.group
+      name: Lag-Group
+      priority: 1
+      type: string
     - jsonPath: .status.topicName
       name: Topic
       priority: 1
@@ -1942,6 +1996,21 @@ spec:
                 description: The lowest number of replicas that any partition has.
                 format: int32
                 type: integer
+              summary:
+                description: The texts that `kubectl get` shows. Programs should not
+                  parse them.
+                properties:
+                  in:
+                    description: '`bytesInPerSecond` with a unit, such as `1.5 MiB/s`.'
+                    type: string
+                  lag:
+                    description: '`largestLag.seconds` as a duration, such as `45s`
+                      or `3m20s`. It is `-` if no consumer group reads the topic.'
+                    type: string
+                  out:
+                    description: '`bytesOutPerSecond` with a unit.'
+                    type: string
+                type: object
               topicId:
                 description: The id of the topic, if this resource manages the topic.
                 type: string

@@ -8,6 +8,7 @@
 #include "operator/reconcile/status/config_warnings.h"
 #include "operator/reconcile/status/kstatus_conditions.h"
 #include "operator/reconcile/status/maintenance_report.h"
+#include "operator/reconcile/status/progress.h"
 
 namespace dohle::reconcile {
 
@@ -46,6 +47,7 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   observed->in_grace_period = since && clock_.Now() - *since < absl::Milliseconds(kTransientProblemGraceMs);
 
   const api::ClusterStatus previous = std::exchange(status, StatusOf(*observed, clock_.WallTimeMs()));
+  status.progress = NextProgress(*observed, previous.progress);
   SetKstatusConditions(clock_.WallTimeMs(), &status);
   EmitConfigWarnings(cluster, previous.conditions, status.conditions, &events_);
   EmitMaintenanceEvents(cluster, previous, status, &events_);
