@@ -67,7 +67,7 @@ dohle_library(kafka
 
 dohle_library(kafka_scram PROFILE plain
   SRCS scram.cc
-  DEPS OpenSSL::Crypto)
+  DEPS base OpenSSL::Crypto)
 
 # Prints messages and finds them by name (message_registry.h). Only tests and tools need this library.
 dohle_library(kafka_inspection PROFILE tool
