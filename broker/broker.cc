@@ -18,6 +18,7 @@
 #include "broker/server/handlers/client_quota_apis.h"
 #include "broker/server/handlers/cluster_apis.h"
 #include "broker/server/handlers/controller_apis.h"
+#include "broker/server/handlers/delegation_token_apis.h"
 #include "broker/server/handlers/describe_config_apis.h"
 #include "broker/server/handlers/fetch.h"
 #include "broker/server/handlers/group_apis.h"
@@ -188,7 +189,7 @@ Status Broker::Parts::OpenStorage() {
     if (!stopping) on_failure(status);
   };
   DOHLE_ASSIGN_OR_RETURN(metadata_log, metadata::MetadataLog::Open(std::move(options)));
-  return OkStatus();
+  return security.authentication().AttachMetadata(*metadata_log, cluster_id);
 }
 
 void Broker::Parts::MakeComponents() {
@@ -200,6 +201,7 @@ void Broker::Parts::MakeComponents() {
   options.cluster_id = cluster_id;
   options.incarnation_id = env.random.NextUuid();
   options.rules = rules.controller;
+  options.tokens = ToDelegationTokenConfig(live_config.startup_config().values);
   control = std::make_unique<ControlPlane>(std::move(options), live_config, *metadata_log, server_metrics,
                                            env, security.controller_env());
   data = std::make_unique<DataPlane>(
@@ -246,6 +248,9 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache);
   server::AddClientQuotaApis(table, control->controller, cache, record_workers);
   server::AddSecurityApis(table, control->controller, cache, record_workers);
+  server::AddDelegationTokenApis(table, forwarder,
+                                 {control->controller, cache, record_workers,
+                                  ToDelegationTokenConfig(startup_config.values).secret_key});
   server::AddControllerApis(table, control->controller, control->failures, cache);
   server::AddQuorumApis(table, *metadata_log);
   return table;
@@ -334,7 +339,9 @@ void Broker::Parts::ServeMetrics() {
 env::Task<Status> Broker::Parts::Start() {
   // Start the admin endpoint first, because readiness probes arrive while the logs are being recovered.
   DOHLE_CO_RETURN_IF_ERROR(ListenForAdmin());
-  DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics));
+  const Status secured = co_await security.Start();
+  if (!secured.ok()) co_return secured;
+  DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics, security));
   auto open = [this] { return OpenStorage(); };
   Status status = co_await env::RunBlocking<Status>(env.blocking_pool, open);
   if (!status.ok()) co_return status;
@@ -343,10 +350,11 @@ env::Task<Status> Broker::Parts::Start() {
   status = co_await JoinQuorum(apis);
   // If Stop() was called while the storage was being opened, it could not yet cancel the following waits.
   if (!status.ok() || stopping) co_return status;
+  env::Spawn(*env.executors.front(), security.authentication().FollowMetadata(*metadata_log));
   if (config().broker_role) {
     status = co_await WaitForMetadata();
     if (!status.ok()) co_return status;
-    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics));
+    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security));
     status = co_await Register();
     if (!status.ok()) co_return status;
     data->maintenance().Start(*env.executors.front());
@@ -431,6 +439,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (data != nullptr) co_await data->fetchers().Stop();
   Status closed = co_await CloseLogs();
   if (!closed.ok()) log::Error("broker", "Failed to close the partition logs cleanly: {}", Message(closed));
+  co_await security.Stop();
   if (metrics_source != nullptr) metrics_source->Stop();
   if (admin != nullptr) admin->Stop();
 }

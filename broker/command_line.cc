@@ -31,6 +31,8 @@ constexpr std::string_view kHelp =
         --ignore-formatted            Skip directories that are already formatted.
         --release-version VERSION     Set the initial metadata.version, such as 4.3 or 4.3-IV0.
         --feature NAME=LEVEL          Set the initial level of a feature. This option can be repeated.
+        --add-scram CREDENTIAL        Create a user, such as 'SCRAM-SHA-512=[name=admin,password=secret]'.
+                                      This option can be repeated.
 
   dohle-broker storage info [-c SERVER.PROPERTIES]
       Prints how the log directories are formatted.
@@ -96,6 +98,7 @@ std::vector<cli::Option> OptionsOf(CommandLine& line, std::vector<std::string>* 
           {"-t,--cluster-id", &line.cluster_id},
           {"-r,--release-version", &line.release_version},
           {"-f,--feature", features},
+          {"-S,--add-scram", &line.scram_users},
           {"-g,--ignore-formatted", &line.ignore_formatted},
           {"-s,--standalone", &line.standalone},
           {"-I,--initial-controllers", &line.initial_controllers},

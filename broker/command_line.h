@@ -36,6 +36,7 @@ struct CommandLine {
   std::string initial_controllers;             // --initial-controllers id@host:port:directory-id,...
   std::optional<std::string> release_version;  // --release-version 4.3
   std::map<std::string, int16_t> features;     // --feature name=level
+  std::vector<std::string> scram_users;        // --add-scram SCRAM-SHA-512=[name=a,password=b]
 };
 
 // Parses the arguments, excluding the program name. Returns kInvalidArgument with a message for the user.

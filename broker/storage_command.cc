@@ -7,6 +7,7 @@
 #include "broker/format/auto_format.h"
 #include "broker/format/initial_controllers.h"
 #include "broker/format/metadata_directory.h"
+#include "broker/format/scram_users.h"
 #include "broker/metadata/format.h"
 
 namespace dohle {
@@ -54,6 +55,9 @@ Status RunStorageFormat(env::Env& env, const CommandLine& line, const server::Br
                         *line.release_version);
     }
     options.metadata_version = *level;
+  }
+  for (const std::string& argument : line.scram_users) {
+    DOHLE_ASSIGN_OR_RETURN(options.credential_records.emplace_back(), ScramUserRecord(argument));
   }
   auto formatted = metadata::FormatStorage(env.file_system, env.random, env.clock, options);
   if (!formatted.ok()) return formatted.status();

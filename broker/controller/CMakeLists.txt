@@ -2,7 +2,7 @@ dohle_library(broker_controller
   SRCS alter_partition.cc api_error.cc broker_sessions.cc client_quotas.cc client_request_queue.cc configs.cc create_topics.cc
        decision.cc decision_runner.cc delete_topics.cc describe_quorum.cc directories.cc elections.cc features.cc heartbeats.cc
        partition_change.cc periodic_tasks.cc placement.cc producer_ids.cc reassignments.cc registrations.cc request_limits.cc
-       restart_permits.cc scram_credentials.cc
+       restart_permits.cc scram_credentials.cc delegation_tokens.cc
   LARGE_SRCS controller.cc
   DEPS broker_metadata kafka_scram)
 
@@ -10,5 +10,5 @@ dohle_test(broker_controller_test
   SRCS active_controller_test.cc alter_partition_test.cc broker_sessions_test.cc brokers_test.cc client_quotas_test.cc
        controller_test.cc decision_runner_test.cc elections_test.cc features_test.cc kraft_version_test.cc partition_rules_test.cc
        periodic_tasks_test.cc placement_test.cc reassignments_test.cc request_limits_test.cc restart_permits_test.cc
-       scram_credentials_test.cc topics_test.cc
+       scram_credentials_test.cc delegation_tokens_test.cc topics_test.cc
   DEPS broker_controller env_posix env_sim rapidcheck)

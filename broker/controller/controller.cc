@@ -7,6 +7,7 @@
 #include "broker/controller/configs.h"
 #include "broker/controller/create_topics.h"
 #include "broker/controller/decision_runner.h"
+#include "broker/controller/delegation_tokens.h"
 #include "broker/controller/delete_topics.h"
 #include "broker/controller/describe_quorum.h"
 #include "broker/controller/directories.h"
@@ -210,6 +211,25 @@ env::Task<StatusOr<kafka::AlterClientQuotasResponse>> Controller::AlterClientQuo
 env::Task<StatusOr<kafka::AlterUserScramCredentialsResponse>> Controller::AlterUserScramCredentials(
     const kafka::AlterUserScramCredentialsRequest& request) {
   return ServeClient(*runner_, request, controller::AlterUserScramCredentials);
+}
+
+// ---- Delegation tokens
+
+env::Task<StatusOr<kafka::CreateDelegationTokenResponse>> Controller::CreateDelegationToken(
+    const kafka::CreateDelegationTokenRequest& request, const kafka::Principal& requester) {
+  return runner_->Run<kafka::CreateDelegationTokenResponse>(
+      [&request, &requester](const DecisionContext& context) {
+        return controller::CreateDelegationToken(context, request, requester);
+      },
+      1 + request.renewers.size());
+}
+
+env::Task<StatusOr<TokenChangeResult>> Controller::ChangeDelegationToken(const TokenChange& change) {
+  return runner_->Run<TokenChangeResult>(
+      [&change](const DecisionContext& context) {
+        return controller::ChangeDelegationToken(context, change);
+      },
+      /*client_elements=*/1);
 }
 
 // ---- Brokers

@@ -47,6 +47,8 @@ struct BrokerRegistrationRequest;
 struct BrokerRegistrationResponse;
 struct ControllerRegistrationRequest;
 struct ControllerRegistrationResponse;
+struct CreateDelegationTokenRequest;
+struct CreateDelegationTokenResponse;
 struct CreatePartitionsRequest;
 struct CreatePartitionsResponse;
 struct CreateTopicsRequest;
@@ -61,6 +63,7 @@ struct IncrementalAlterConfigsRequest;
 struct IncrementalAlterConfigsResponse;
 struct ListPartitionReassignmentsRequest;
 struct ListPartitionReassignmentsResponse;
+struct Principal;
 struct UnregisterBrokerRequest;
 struct UnregisterBrokerResponse;
 struct UpdateFeaturesRequest;
@@ -72,6 +75,8 @@ namespace dohle::controller {
 class BrokerSessions;
 class DecisionRunner;
 class PeriodicTasks;
+struct TokenChange;
+struct TokenChangeResult;
 
 class Controller {
  public:
@@ -136,6 +141,13 @@ class Controller {
       const kafka::AlterClientQuotasRequest& request);
   env::Task<StatusOr<kafka::AlterUserScramCredentialsResponse>> AlterUserScramCredentials(
       const kafka::AlterUserScramCredentialsRequest& request);
+
+  // ---- Delegation tokens (KIP-48)
+  //
+  // These functions create a token, and renew or expire one. See delegation_tokens.h for their arguments.
+  env::Task<StatusOr<kafka::CreateDelegationTokenResponse>> CreateDelegationToken(
+      const kafka::CreateDelegationTokenRequest& request, const kafka::Principal& requester);
+  env::Task<StatusOr<TokenChangeResult>> ChangeDelegationToken(const TokenChange& change);
 
   // ---- Brokers
   env::Task<StatusOr<kafka::BrokerRegistrationResponse>> RegisterBroker(

@@ -28,6 +28,14 @@ class ConfigValidator {
   virtual std::string Default(metadata::ConfigResourceType type, std::string_view name) const = 0;
 };
 
+// The settings of delegation tokens (KIP-48).
+struct DelegationTokenConfig {
+  std::string secret_key;                        // delegation.token.secret.key. Empty disables tokens.
+  int64_t expiry_time_ms = 86'400'000;           // delegation.token.expiry.time.ms
+  int64_t max_lifetime_ms = 604'800'000;         // delegation.token.max.lifetime.ms
+  int64_t expiry_check_interval_ms = 3'600'000;  // delegation.token.expiry.check.interval.ms
+};
+
 // The static configuration of a controller. The comments name the corresponding Kafka properties.
 struct ControllerConfig {
   NodeId node_id = kNoNode;
@@ -46,6 +54,7 @@ struct ControllerConfig {
   Uuid incarnation_id;
   std::vector<metadata::ListenerEndpoint> endpoints;
   ControllerRules rules;
+  DelegationTokenConfig tokens;
 };
 
 }  // namespace dohle::controller

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/controller/delegation_tokens.h"
 #include "broker/controller/elections.h"
 #include "broker/controller/heartbeats.h"
 #include "broker/controller/registrations.h"
@@ -12,6 +13,7 @@ namespace dohle::controller {
 void PeriodicTasks::Reset(const DecisionContext& context) {
   next_balance_ms_ = context.now_ms + context.config.leader_imbalance_check_interval_ms;
   next_leaderless_ms_ = context.now_ms + context.config.unclean_leader_election_interval_ms;
+  last_token_sweep_ms_ = context.now_ms;
 }
 
 Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& context,
@@ -41,6 +43,13 @@ Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& contex
   if (now_ms >= next_leaderless_ms_ &&
       elect(ElectForLeaderless(context), config.unclean_leader_election_interval_ms, &next_leaderless_ms_)) {
     return decision;
+  }
+  // The sweep needs no timer of its own, because this function runs at least once per session timeout.
+  if (now_ms - last_token_sweep_ms_ >= config.tokens.expiry_check_interval_ms) {
+    Changes removals = RemoveExpiredTokens(context);
+    if (!removals.more) last_token_sweep_ms_ = now_ms;
+    decision.records = std::move(removals.records);
+    if (!decision.records.empty()) return decision;
   }
   // A session that begins during the wait cannot expire before a full session timeout has passed.
   int64_t next_ms = std::min(now_ms + config.session_timeout_ms, next_leaderless_ms_);

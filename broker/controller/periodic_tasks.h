@@ -1,6 +1,6 @@
 // PeriodicTasks decides what the active controller does on a timer. It fences brokers whose sessions have
 // expired, keeps this controller's registration up to date, and elects preferred leaders and leaders for
-// leaderless partitions. This class is not thread-safe.
+// leaderless partitions. It also removes expired delegation tokens. This class is not thread-safe.
 #pragma once
 
 #include "broker/controller/broker_sessions.h"
@@ -27,6 +27,7 @@ class PeriodicTasks {
   // milliseconds on the monotonic clock.
   int64_t next_balance_ms_ = 0;
   int64_t next_leaderless_ms_ = 0;
+  int64_t last_token_sweep_ms_ = 0;  // The time of the last search for expired tokens, on the same clock.
 };
 
 }  // namespace dohle::controller

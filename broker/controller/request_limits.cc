@@ -93,6 +93,8 @@ bool HasValidText(const metadata::VersionedRecord& record) {
                                [](const auto& part) { return IsAbsentOrUtf8(part.entity_name); });
   if (const auto* credential = std::get_if<kafka::UserScramCredentialRecord>(&record.record))
     return IsUtf8(credential->name);
+  if (const auto* token = std::get_if<kafka::DelegationTokenRecord>(&record.record))
+    return IsUtf8(token->owner) && IsUtf8(token->requester) && std::ranges::all_of(token->renewers, IsUtf8);
   if (const auto* broker = std::get_if<kafka::RegisterBrokerRecord>(&record.record))
     return HasValidNodeText(*broker) && IsAbsentOrUtf8(broker->rack);
   if (const auto* controller = std::get_if<kafka::RegisterControllerRecord>(&record.record))

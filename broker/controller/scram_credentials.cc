@@ -9,6 +9,7 @@
 
 #include "broker/controller/api_error.h"
 #include "broker/controller/request_limits.h"
+#include "broker/metadata/format.h"
 #include "broker/metadata/record_identity.h"
 #include "lib/kafka/scram.h"
 
@@ -17,10 +18,6 @@ namespace {
 
 using ScramDeletion = kafka::AlterUserScramCredentialsRequest::ScramCredentialDeletion;
 using ScramUpsertion = kafka::AlterUserScramCredentialsRequest::ScramCredentialUpsertion;
-
-constexpr int16_t kFirstMetadataVersionWithScram = 11;  // 3.5-IV2
-constexpr int32_t kMinScramIterations = 4096;
-constexpr int32_t kMaxScramIterations = 16384;
 
 // The record is valid only if there is no error.
 struct CredentialChange {
@@ -34,7 +31,7 @@ ApiError Unacceptable(std::string message) {
 }
 
 ApiError CheckUserAndMechanism(const DecisionContext& context, std::string_view user, int8_t mechanism) {
-  if (context.metadata_version() < kFirstMetadataVersionWithScram)
+  if (context.metadata_version() < metadata::kFirstMetadataVersionWithScram)
     return ApiError(ErrorCode::kUnsupportedVersion, "The current metadata.version does not support SCRAM");
   if (user.empty()) return Unacceptable("Username must not be empty");
   const auto type = static_cast<kafka::ScramMechanism>(mechanism);
@@ -57,8 +54,8 @@ ApiError DecideCredential(const DecisionContext& context, const ScramDeletion& d
 ApiError DecideCredential(const DecisionContext& context, const ScramUpsertion& upsertion,
                           CredentialChange* change) {
   DOHLE_RETURN_IF_API_ERROR(CheckUserAndMechanism(context, upsertion.name, upsertion.mechanism));
-  if (upsertion.iterations < kMinScramIterations) return Unacceptable("Too few iterations");
-  if (upsertion.iterations > kMaxScramIterations) return Unacceptable("Too many iterations");
+  if (upsertion.iterations < kafka::kMinScramIterations) return Unacceptable("Too few iterations");
+  if (upsertion.iterations > kafka::kMaxScramIterations) return Unacceptable("Too many iterations");
   if (upsertion.name.size() > kMaxSecurityFieldBytes || upsertion.salt.size() > kMaxSecurityFieldBytes ||
       upsertion.salted_password.size() > kMaxSecurityFieldBytes) {
     return Unacceptable(fmt::format("A user name, a salt or a salted password can have at most {} bytes.",

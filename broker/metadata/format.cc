@@ -53,6 +53,8 @@ StatusOr<std::map<std::string, int16_t>> ChooseLevels(const FormatOptions& optio
   if (MetadataVersionName(options.metadata_version).empty()) {
     return Invalid(fmt::format("Unknown metadata.version {}", options.metadata_version));
   }
+  if (!options.credential_records.empty() && options.metadata_version < kFirstMetadataVersionWithScram)
+    return Invalid("SCRAM is only supported in metadata.version 3.5-IV2 or later.");
   std::map<std::string, int16_t> levels = DefaultFeatureLevels(options.metadata_version);
   for (const auto& [name, level] : options.features) {
     const auto supported = BrokerSupportedFeatures().find(name);
@@ -150,9 +152,11 @@ StatusOr<std::vector<std::string>> FormatStorage(env::FileSystem& file_system, e
   if (to_format.empty()) return std::vector<std::string>{"All of the log directories are already formatted."};
 
   std::vector<std::string> lines{DescribeBootstrap(levels)};
-  DOHLE_ASSIGN_OR_RETURN(
-      const std::string bootstrap,
-      EncodeSnapshot(LeaderEpoch(0), nullptr, 0, FeatureRecords(levels), clock.WallTimeMs()));
+  // Unlike Apache Kafka's tool, the output omits the credentials, because they contain keys.
+  std::vector<std::string> records = FeatureRecords(levels);
+  records.insert(records.end(), options.credential_records.begin(), options.credential_records.end());
+  DOHLE_ASSIGN_OR_RETURN(const std::string bootstrap,
+                         EncodeSnapshot(LeaderEpoch(0), nullptr, 0, records, clock.WallTimeMs()));
   for (const std::string& dir : to_format) {
     storage::MetaProperties meta{options.cluster_id, options.node_id, random.NextUuid()};
     const bool metadata = dir == options.metadata_log_dir;

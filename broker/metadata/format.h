@@ -22,6 +22,9 @@ Status CreateDirectoryDurably(env::FileSystem& file_system, const std::string& p
 // The supported levels of metadata.version (Kafka's MetadataVersion). Level 7 is 3.3-IV3, and 30 is 4.3-IV0.
 inline constexpr int16_t kMinMetadataVersion = 7;
 inline constexpr int16_t kLatestMetadataVersion = 30;
+// The first levels with SCRAM credentials (3.5-IV2) and with delegation tokens (3.6-IV2).
+inline constexpr int16_t kFirstMetadataVersionWithScram = 11;
+inline constexpr int16_t kFirstMetadataVersionWithTokens = 14;
 // Returns the name of `level`, such as "4.3-IV0", or an empty string if the level is unknown.
 std::string_view MetadataVersionName(int16_t level);
 // Returns the level with the given name, or nullopt if there is none. `name` is either a full name such as
@@ -49,6 +52,7 @@ struct FormatOptions {
   raft::VoterSet initial_controllers;
   int16_t metadata_version = kLatestMetadataVersion;  // Set by --release-version.
   std::map<std::string, int16_t> features;            // Set by --feature name=level. Overrides the defaults.
+  std::vector<std::string> credential_records;        // The framed records that --add-scram creates.
   bool ignore_formatted = false;                      // Set by --ignore-formatted.
 };
 // Formats the log directories and returns the lines that Kafka's kafka-storage tool would print. Returns

@@ -53,6 +53,12 @@ metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& co
   return options;
 }
 
+controller::DelegationTokenConfig ToDelegationTokenConfig(const server::EffectiveValues& values) {
+  return {values.OptionalString("delegation.token.secret.key").value_or(""),
+          values.Int("delegation.token.expiry.time.ms"), values.Int("delegation.token.max.lifetime.ms"),
+          values.Int("delegation.token.expiry.check.interval.ms")};
+}
+
 controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& config,
                                                 std::vector<metadata::ListenerEndpoint> endpoints) {
   controller::ControllerConfig options;

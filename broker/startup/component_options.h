@@ -22,7 +22,8 @@ std::vector<metadata::ListenerEndpoint> ToEndpoints(const std::vector<server::Li
 // The caller must add the environment, the cluster id, the directory id and the metrics.
 metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& config,
                                                   const std::vector<metadata::ListenerEndpoint>& endpoints);
-// The caller must add the cluster id and the incarnation id.
+controller::DelegationTokenConfig ToDelegationTokenConfig(const server::EffectiveValues& values);
+// The caller must add the cluster id, the incarnation id and the settings of delegation tokens.
 controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& config,
                                                 std::vector<metadata::ListenerEndpoint> endpoints);
 server::ControllerChannelOptions ToChannelOptions(const server::BrokerConfig& config);

@@ -4,6 +4,9 @@
 // returns connections that are already encrypted and authenticated, as the listener's protocol demands.
 #pragma once
 
+#include <optional>
+
+#include "broker/server/authentication/node_authentication.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "lib/env/env.h"
 
@@ -12,17 +15,27 @@ namespace dohle {
 class NodeSecurity {
  public:
   // The arguments must outlive this object.
-  NodeSecurity(env::Env& env, const server::LiveConfig& /*config*/)
-      : inter_broker_env_(env), controller_env_(env) {}
+  NodeSecurity(env::Env& env, const server::LiveConfig& config)
+      : env_(env), authentication_(env, config.startup_config()) {}
 
-  // Returns the environment for connections to the inter-broker listener of other brokers.
-  env::Env& inter_broker_env() { return inter_broker_env_; }
+  // Loads the settings and starts the components. Returns kInvalidArgument if a setting is invalid. Both
+  // functions must run on the first executor. Stop() may be called even if Start() has not succeeded.
+  env::Task<Status> Start();
+  env::Task<void> Stop();
+
+  server::NodeAuthentication& authentication() { return authentication_; }
+
+  // Returns the environment for connections to the inter-broker listener of other brokers. This function and
+  // the next one require that Start() has succeeded.
+  env::Env& inter_broker_env() { return *inter_broker_env_; }
   // Returns the environment for connections to the listener of the controllers.
-  env::Env& controller_env() { return controller_env_; }
+  env::Env& controller_env() { return *controller_env_; }
 
  private:
-  env::Env inter_broker_env_;
-  env::Env controller_env_;
+  env::Env& env_;
+  server::NodeAuthentication authentication_;
+  std::optional<env::Env> inter_broker_env_;
+  std::optional<env::Env> controller_env_;
 };
 
 }  // namespace dohle

@@ -57,6 +57,8 @@ def used_broker_keys(users):
     for field, key in re.findall(r"config\.(\w+) = (?:\w+\()?values\.\w+\(" + KEY, code(CONFIG / "broker_config.cc")):
         if re.search(rf"\bconfig(\(\))?\.{field}\b", users):
             used.add(key)
+    # The Java classes are read only to be refused.
+    used |= {key for key in re.findall(KEY, code(CONFIG / "sasl_config.cc")) if not key.endswith(".class")}
     if ".max_connections_per_ip_overrides" in users:
         used.add("max.connections.per.ip.overrides")
     topic_code = code(CONFIG / "topic_config.cc")

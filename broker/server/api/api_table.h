@@ -63,7 +63,10 @@ class ApiTable {
                      RequestContext& context, std::string_view body) {
       return ServeApi<Request, Response, Components...>(context, body, workers, handler, bound.value...);
     };
-    return AddRow(Request::kApiKey, route, versions, serve, &AcceptRequest<Request>);
+    Row& row = AddRow(Request::kApiKey, route, versions, serve, &AcceptRequest<Request>);
+    if constexpr (requires(Response response) { response.error_code; })
+      row.api.refuse = &EncodeErrorResponse<Response>;
+    return row;
   }
 
   // Returns a dispatcher for the listeners of `role`, which may outlive the table. `metrics` may be null.

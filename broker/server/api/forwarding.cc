@@ -16,12 +16,12 @@ namespace {
 
 constexpr absl::Duration kPause = absl::Milliseconds(50);
 
-// Returns the principal that Apache Kafka serializes for clients of a PLAINTEXT listener. Dohle does not
-// authenticate clients, so it is the only principal.
-std::string AnonymousPrincipal() {
+// Returns the principal in the form that Apache Kafka's default principal builder reads.
+std::string SerializePrincipal(const kafka::Principal& client) {
   kafka::DefaultPrincipalData principal;
-  principal.type = "User";
-  principal.name = "ANONYMOUS";
+  principal.type = client.type;
+  principal.name = client.name;
+  principal.token_authenticated = client.token_authenticated;
   return kafka::EncodeVersionPrefixed(principal, 0);
 }
 
@@ -43,7 +43,7 @@ env::Task<StatusOr<std::string>> Forwarder::ForwardFrame(RequestContext& context
                                                          std::string_view frame) const {
   kafka::EnvelopeRequest envelope;
   envelope.request_data = frame;
-  envelope.request_principal = kafka::Text(AnonymousPrincipal());
+  envelope.request_principal = kafka::Text(SerializePrincipal(context.connection.principal));
   envelope.client_host_address = kafka::Text(env::AddressBytes(context.connection.client_host));
   auto result = co_await channel_.Call<kafka::EnvelopeResponse>(envelope, TimeLeft(context));
   if (!result.ok()) co_return result.status();

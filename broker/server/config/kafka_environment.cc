@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
+#include "lib/base/text_list.h"
 
 namespace dohle::server {
 namespace {
@@ -61,6 +62,21 @@ std::string OnAllInterfaces(std::string_view listeners) {
   return fmt::format("{}", fmt::join(items, ","));
 }
 
+// Returns the JAAS file that the Java options name, or an empty string. As in Java, the last option counts.
+std::string JaasFileOf(std::string java_options) {
+  constexpr std::string_view kOption = "-Djava.security.auth.login.config=";
+  std::ranges::replace_if(
+      java_options, [](char c) { return absl::ascii_isspace(static_cast<unsigned char>(c)); }, ' ');
+  std::string_view path;
+  for (const std::string_view word : NonEmptyParts(java_options, ' ')) {
+    if (word.starts_with(kOption)) path = word.substr(kOption.size());
+  }
+  // Java also accepts a second equals sign and a file URL.
+  if (path.starts_with('=')) path.remove_prefix(1);
+  if (path.starts_with("file:")) path.remove_prefix(path.starts_with("file:///") ? 7 : 5);
+  return std::string(path);
+}
+
 }  // namespace
 
 std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& environment,
@@ -91,6 +107,9 @@ std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& envir
   if (!advertised.empty() && variable("KAFKA_LISTENERS").empty() && !needs_own_listeners) {
     add("listeners", OnAllInterfaces(advertised), "KAFKA_ADVERTISED_LISTENERS");
   }
+  const std::string jaas_file = JaasFileOf(variable("KAFKA_OPTS"));
+  if (!jaas_file.empty() && !merged.contains("dohle.sasl.jaas.file"))
+    add("dohle.sasl.jaas.file", jaas_file, "KAFKA_OPTS");
   if (merged.contains("dohle.cluster.id")) return settings;
   if (!variable("CLUSTER_ID").empty()) {
     add("dohle.cluster.id", variable("CLUSTER_ID"), "CLUSTER_ID");

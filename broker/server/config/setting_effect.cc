@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/server/config/sasl_config.h"
 #include "broker/server/config/topic_config.h"
 #include "lib/base/java_text.h"
 
@@ -28,6 +29,11 @@ constexpr std::string_view kPerListenerKeys[] = {"max.connection.creation.rate",
 
 // Returns the reason if `name` has no effect wherever it is set.
 std::optional<std::string> IgnoredKeyReason(ConfigResource resource, std::string_view name) {
+  if (resource == ConfigResource::kBroker && name == "sasl.jaas.config") {
+    return "sasl.jaas.config is ignored, because a broker needs the prefix "
+           "listener.name.<listener>.<mechanism>.";
+  }
+  if (resource == ConfigResource::kBroker && IsSaslKey(name)) return std::nullopt;
   const auto base = resource == ConfigResource::kBroker ? ListenerOverrideOf(name) : std::nullopt;
   if (base) {
     if (std::ranges::count(kPerListenerKeys, *base) > 0) return std::nullopt;
@@ -51,10 +57,11 @@ std::optional<std::string> IgnoredStaticSettingReason(std::string_view name) {
 std::optional<std::string> IgnoredStoredSettingReason(ConfigResource resource, std::string_view name) {
   if (auto reason = IgnoredKeyReason(resource, name)) return reason;
   const bool broker = resource == ConfigResource::kBroker;
-  if ((broker ? FindBrokerKey(name) : FindKey(resource, name)) == nullptr) {
+  const bool sasl = broker && IsSaslKey(name);
+  if (!sasl && (broker ? FindBrokerKey(name) : FindKey(resource, name)) == nullptr) {
     return fmt::format("{} is ignored, because it is not a configuration key.", name);
   }
-  if (broker && std::ranges::count(kStaticOnlyKeys, name) > 0) {
+  if (sasl || (broker && std::ranges::count(kStaticOnlyKeys, name) > 0)) {
     return fmt::format(
         "{} is ignored, because Dohle cannot change it dynamically. Set it in server.properties and restart "
         "the broker.",

@@ -8,7 +8,6 @@
 #include "lib/base/log.h"
 #include "lib/kafka/messages/access_control_entry_record.h"
 #include "lib/kafka/messages/client_quota_record.h"
-#include "lib/kafka/messages/user_scram_credential_record.h"
 
 namespace dohle::server {
 namespace {
@@ -91,13 +90,11 @@ void StoredConfigMonitor::ReportUnenforcedRecords(const metadata::MetadataUpdate
   if (reported_unenforced_records_ || update.after->others.size() == update.before->others.size()) return;
   for (const auto& [identity, record] : update.after->others) {
     reported_unenforced_records_ |= record.type == kafka::AccessControlEntryRecord::kMetadataRecordType ||
-                                    record.type == kafka::ClientQuotaRecord::kMetadataRecordType ||
-                                    record.type == kafka::UserScramCredentialRecord::kMetadataRecordType;
+                                    record.type == kafka::ClientQuotaRecord::kMetadataRecordType;
   }
   if (!reported_unenforced_records_) return;
   log::Warning("config",
-               "The metadata contains ACLs, client quotas or SCRAM credentials. Dohle keeps them but does "
-               "not enforce them.");
+               "The metadata contains ACLs or client quotas. Dohle keeps them but does not enforce them.");
 }
 
 }  // namespace dohle::server

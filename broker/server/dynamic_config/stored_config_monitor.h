@@ -11,7 +11,7 @@ namespace dohle::server {
 
 // Logs each such setting when it is stored and after every start, and counts the invalid ones for the
 // metrics. One update logs a limited number of lines. The monitor also warns once if the metadata contains
-// ACLs, client quotas or SCRAM credentials, which Dohle does not enforce.
+// ACLs or client quotas, which Dohle does not enforce.
 class StoredConfigMonitor {
  public:
   // The settings of brokers other than `node_id` are not examined.

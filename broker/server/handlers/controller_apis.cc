@@ -129,15 +129,18 @@ EnvelopeResponse RefuseEnvelope(ErrorCode error) {
   return refused;
 }
 
-// Validates the envelope, and stores the client's address in `host`. Returns kNone if the envelope is valid.
+// Validates the envelope, and stores the principal and the address of the original client in `client`. Returns
+// kNone if the envelope is valid.
 ErrorCode CheckEnvelope(const RequestContext& context, const kafka::EnvelopeRequest& request,
-                        std::string* host) {
+                        ConnectionInfo* client) {
   kafka::DefaultPrincipalData principal;
   const bool known = request.request_principal &&
                      kafka::DecodeVersionPrefixed(request.request_principal->view(), &principal).ok();
   if (!known) return ErrorCode::kPrincipalDeserializationFailure;
-  *host = env::HostOfAddressBytes(request.client_host_address.view());
-  if (host->empty()) return ErrorCode::kInvalidRequest;
+  client->principal = {std::string(principal.type.view()), std::string(principal.name.view()),
+                       principal.token_authenticated};
+  client->client_host = env::HostOfAddressBytes(request.client_host_address.view());
+  if (client->client_host.empty()) return ErrorCode::kInvalidRequest;
   kafka::Reader reader(request.request_data.view());
   const int16_t key = reader.Int16();
   const int16_t version = reader.Int16();
@@ -153,7 +156,7 @@ env::Task<EnvelopeResponse> HandleEnvelope(RequestContext& context, const kafka:
                                            const Controller& controller) {
   context.AllowNext();
   ConnectionInfo client;
-  const ErrorCode problem = CheckEnvelope(context, request, &client.client_host);
+  const ErrorCode problem = CheckEnvelope(context, request, &client);
   if (problem != ErrorCode::kNone) co_return RefuseEnvelope(problem);
   // NOT_CONTROLLER makes the broker look for the active controller and retry.
   if (!controller.is_active()) co_return RefuseEnvelope(ErrorCode::kNotController);

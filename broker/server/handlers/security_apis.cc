@@ -13,20 +13,12 @@
 #include "lib/kafka/messages/alter_user_scram_credentials_response.h"
 #include "lib/kafka/messages/create_acls_request.h"
 #include "lib/kafka/messages/create_acls_response.h"
-#include "lib/kafka/messages/create_delegation_token_request.h"
-#include "lib/kafka/messages/create_delegation_token_response.h"
 #include "lib/kafka/messages/delete_acls_request.h"
 #include "lib/kafka/messages/delete_acls_response.h"
 #include "lib/kafka/messages/describe_acls_request.h"
 #include "lib/kafka/messages/describe_acls_response.h"
-#include "lib/kafka/messages/describe_delegation_token_request.h"
-#include "lib/kafka/messages/describe_delegation_token_response.h"
 #include "lib/kafka/messages/describe_user_scram_credentials_request.h"
 #include "lib/kafka/messages/describe_user_scram_credentials_response.h"
-#include "lib/kafka/messages/expire_delegation_token_request.h"
-#include "lib/kafka/messages/expire_delegation_token_response.h"
-#include "lib/kafka/messages/renew_delegation_token_request.h"
-#include "lib/kafka/messages/renew_delegation_token_response.h"
 #include "lib/kafka/messages/sasl_authenticate_request.h"
 #include "lib/kafka/messages/sasl_authenticate_response.h"
 #include "lib/kafka/messages/sasl_handshake_request.h"
@@ -36,8 +28,8 @@
 namespace dohle::server {
 namespace {
 
-// Serves SaslHandshake (key 17, KIP-43) and SaslAuthenticate (key 36, KIP-152). Dohle has no SASL listeners,
-// so it responds with ILLEGAL_SASL_STATE, as Apache Kafka does on a listener without SASL.
+// Serves SaslHandshake (key 17, KIP-43) and SaslAuthenticate (key 36, KIP-152). SaslSession serves these
+// requests during an authentication. At all other times, they get ILLEGAL_SASL_STATE, as from Apache Kafka.
 
 env::Task<kafka::SaslHandshakeResponse> HandleSaslHandshake(RequestContext&,
                                                             const kafka::SaslHandshakeRequest&) {
@@ -89,55 +81,7 @@ env::Task<kafka::DeleteAclsResponse> HandleDeleteAcls(RequestContext&,
   co_return response;
 }
 
-// Serves the four delegation token APIs of KIP-48 (keys 38 to 41). Tokens require an authenticated
-// connection, and Dohle has only PLAINTEXT listeners. It therefore responds with
-// DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, as Apache Kafka does on such a listener.
-
-constexpr int64_t kNoTokenTimestamp = -1;
-
-template <typename Response>
-Response TokenNotAllowed() {
-  Response response;
-  response.error_code = Code(kafka::ErrorCode::kDelegationTokenRequestNotAllowed);
-  return response;
-}
-
-env::Task<kafka::CreateDelegationTokenResponse> HandleCreateDelegationToken(
-    RequestContext&, const kafka::CreateDelegationTokenRequest& request) {
-  kafka::CreateDelegationTokenResponse response = TokenNotAllowed<kafka::CreateDelegationTokenResponse>();
-  response.principal_type = response.token_requester_principal_type = "User";
-  response.principal_name = response.token_requester_principal_name = "ANONYMOUS";
-  if (request.owner_principal_name && !request.owner_principal_name->empty()) {
-    response.principal_type = request.owner_principal_type.value_or(kafka::Text());
-    response.principal_name = *request.owner_principal_name;
-  }
-  response.issue_timestamp_ms = response.expiry_timestamp_ms = response.max_timestamp_ms = kNoTokenTimestamp;
-  co_return response;
-}
-
-env::Task<kafka::RenewDelegationTokenResponse> HandleRenewDelegationToken(
-    RequestContext&, const kafka::RenewDelegationTokenRequest&) {
-  kafka::RenewDelegationTokenResponse response = TokenNotAllowed<kafka::RenewDelegationTokenResponse>();
-  response.expiry_timestamp_ms = kNoTokenTimestamp;
-  co_return response;
-}
-
-env::Task<kafka::ExpireDelegationTokenResponse> HandleExpireDelegationToken(
-    RequestContext&, const kafka::ExpireDelegationTokenRequest&) {
-  kafka::ExpireDelegationTokenResponse response = TokenNotAllowed<kafka::ExpireDelegationTokenResponse>();
-  response.expiry_timestamp_ms = kNoTokenTimestamp;
-  co_return response;
-}
-
-env::Task<kafka::DescribeDelegationTokenResponse> HandleDescribeDelegationToken(
-    RequestContext&, const kafka::DescribeDelegationTokenRequest&) {
-  co_return TokenNotAllowed<kafka::DescribeDelegationTokenResponse>();
-}
-
 // Serves DescribeUserScramCredentials (key 50) and AlterUserScramCredentials (key 51) of KIP-554.
-//
-// Credentials are validated, stored in the metadata and described as in Apache Kafka, but Dohle does not
-// authenticate clients. StoredConfigMonitor logs a warning about that.
 
 void DescribeCredentials(const metadata::MetadataImage& image,
                          const kafka::DescribeUserScramCredentialsRequest& request,
@@ -211,10 +155,6 @@ void AddSecurityApis(ApiTable& table, controller::Controller& controller,
   table.Add(Route::kLocal, {1, 3}, &HandleDescribeAcls);
   table.Add(Route::kLocalOrEnvelope, {1, 3}, &HandleCreateAcls);
   table.Add(Route::kLocalOrEnvelope, {1, 3}, &HandleDeleteAcls);
-  table.Add(Route::kLocalOrEnvelope, {1, 3}, &HandleCreateDelegationToken);
-  table.Add(Route::kLocalOrEnvelope, {1, 2}, &HandleRenewDelegationToken);
-  table.Add(Route::kLocalOrEnvelope, {1, 2}, &HandleExpireDelegationToken);
-  table.Add(Route::kLocal, {1, 3}, &HandleDescribeDelegationToken);
   table.Add(Route::kLocal, {0, 0}, &HandleDescribeUserScramCredentials, metadata, workers);
   table.Add(Route::kActiveController, {0, 0}, &HandleAlterUserScramCredentials, controller);
 }

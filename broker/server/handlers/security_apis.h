@@ -1,5 +1,5 @@
-// Serves the APIs for SASL, ACLs, delegation tokens and SCRAM credentials. Dohle neither authenticates nor
-// authorizes clients, so it responds as Apache Kafka does on a PLAINTEXT listener without an authorizer.
+// Serves the APIs for ACLs and SCRAM credentials, and the SASL APIs outside of an authentication. Dohle does
+// not authorize clients, so it responds to the ACL APIs as Apache Kafka does without an authorizer.
 #pragma once
 
 #include "broker/controller/controller.h"

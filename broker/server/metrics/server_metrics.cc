@@ -118,6 +118,12 @@ ListenerMetrics ServerMetrics::ForListener(std::string_view listener, int event_
                           counter("connection_close"),
                           counter("incoming_byte"),
                           counter("outgoing_byte"),
+                          counter("successful_authentication"),
+                          counter("successful_authentication_no_reauth"),
+                          counter("failed_authentication"),
+                          counter("successful_reauthentication"),
+                          counter("failed_reauthentication"),
+                          expired_connections_killed,
                           {}};
   for (size_t i = 0; i < kCloseReasonNames.size(); ++i) {
     metrics.closed_by_reason[i] =

@@ -64,6 +64,12 @@ struct ListenerMetrics {
   metrics::Counter connections_closed;
   metrics::Counter incoming_bytes;
   metrics::Counter outgoing_bytes;
+  metrics::Counter successful_authentications;
+  metrics::Counter successful_authentications_without_reauth;  // The client does not know KIP-368.
+  metrics::Counter failed_authentications;
+  metrics::Counter successful_reauthentications;
+  metrics::Counter failed_reauthentications;
+  metrics::Counter expired_connections_killed;  // All listeners share this series.
   // All event loops of a listener share these series.
   std::array<metrics::Counter, kCloseReasonNames.size()> closed_by_reason;
 
@@ -110,8 +116,8 @@ struct ServerMetrics {
   metrics::Counter expired_consumer_fetches;
   metrics::Counter expired_follower_fetches;
   metrics::Counter expired_produces;
-  // The following five counters exist because Apache Kafka has them. Dohle never increments them.
   metrics::Counter expired_connections_killed;
+  // The following four counters exist because Apache Kafka has them. Dohle never increments them.
   metrics::Counter raft_incoming_bytes;
   metrics::Counter raft_outgoing_bytes;
   metrics::Counter raft_requests;

@@ -59,7 +59,8 @@ ClientConnection::ClientConnection(std::unique_ptr<env::Connection> stream, std:
       metrics_(*options.metrics),
       responses_waiting_(*options.responses_waiting),
       background_(options.background),
-      memory_(options.budget, stream_->peer().host, stream_->executor()),
+      memory_(options.authentication != nullptr ? options.unauthenticated_budget : options.budget,
+              stream_->peer().host, stream_->executor()),
       frames_(*stream_, options.max_frame_bytes, memory_, std::move(received)) {
   info_.client_host = stream_->peer().host;
   info_.client_address = "/" + info_.client_host;
@@ -74,6 +75,20 @@ ClientConnection::ClientConnection(std::unique_ptr<env::Connection> stream, std:
   };
   last_active_ = stream_->executor().clock().Now();
   metrics_.connections_created.Increment();
+  if (options.authentication == nullptr) return;
+  authenticator_ = options.authentication->NewAuthenticator(stream_->executor().clock(), metrics_);
+  authenticated_budget_ = options.budget;
+  on_authenticated_ = options.on_authenticated;
+  FollowAuthentication();
+}
+
+void ClientConnection::FollowAuthentication() {
+  if (const std::optional<Authenticator::FrameLimit> limit = authenticator_->frame_limit())
+    return frames_.Limit(limit->max_bytes, limit->allow_empty);
+  frames_.LiftLimit();
+  if (!awaits_authentication() || info_.closed) return;
+  memory_.MoveTo(std::exchange(authenticated_budget_, nullptr));
+  if (on_authenticated_) std::exchange(on_authenticated_, nullptr)();
 }
 
 void ClientConnection::Start(std::function<void()> on_end) {
@@ -125,6 +140,9 @@ void ClientConnection::CloseForMemory() {
 
 void ClientConnection::CheckProgress(env::MonotonicTime now) {
   if (info_.closed) return;
+  if (authenticator_ != nullptr) {
+    if (const std::optional<CloseReason> reason = authenticator_->CheckSession(info_)) return Close(*reason);
+  }
   const absl::Duration output_timeout = memory_.used_bytes() >= kLargeUnreadResponseBytes
                                             ? kStallTimeout
                                             : std::max(kStallTimeout, max_idle_time_);
@@ -249,7 +267,10 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
 
 env::Task<void> ClientConnection::HandleRequest(std::shared_ptr<ClientConnection> self,
                                                 InFlightRequest* exchange) {
-  if (background_ != nullptr && BelongsInBackground(exchange->frame.bytes())) {
+  if (authenticator_ != nullptr && authenticator_->Intercepts(exchange->context)) {
+    exchange->response = co_await authenticator_->Serve(exchange->context, dispatcher_);
+    FollowAuthentication();
+  } else if (background_ != nullptr && BelongsInBackground(exchange->frame.bytes())) {
     exchange->response = co_await DispatchInBackground(*background_, dispatcher_, exchange->context, memory_);
   } else {
     exchange->response = co_await dispatcher_.Dispatch(exchange->context, exchange->frame.bytes());

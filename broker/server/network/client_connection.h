@@ -20,6 +20,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "broker/server/metrics/close_reason.h"
+#include "broker/server/network/authenticator.h"
 #include "broker/server/network/dispatcher.h"
 #include "broker/server/network/frame_reader.h"
 #include "broker/server/network/memory_account.h"
@@ -49,6 +50,12 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     absl::Duration max_idle_time;
     // The executor that serves large requests. If it is null, the executor of the connection serves them.
     env::Executor* background;
+    // Null unless the listener uses SASL. The listener's state must outlive the connection.
+    ListenerAuthentication* authentication = nullptr;
+    // The budget that replaces `budget` until the client has authenticated with SASL.
+    std::shared_ptr<MemoryBudget> unauthenticated_budget = nullptr;
+    // If set, it is called once when the client has authenticated with SASL.
+    std::function<void()> on_authenticated = nullptr;
   };
 
   // `received` holds bytes that the caller has already read from `stream`. `dispatcher` must outlive this
@@ -62,13 +69,15 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   // Closes the socket, ends all long polls and discards unsent responses. The function may be called more
   // than once, and the first reason is counted.
   void Close(CloseReason reason);
-  // Closes the connection if it has been idle or stalled for too long. The owner calls this function at
+  // Closes the connection if it has been idle or stalled for too long, or if its SASL session has ended. The owner calls this function at
   // least once per kProgressCheckInterval.
   void CheckProgress(env::MonotonicTime now);
 
   const ConnectionInfo& info() const { return info_; }
   env::MonotonicTime last_active() const { return last_active_; }
-  bool has_sent_request() const { return has_sent_request_; }
+  // Returns whether the connection still has to complete its first SASL authentication.
+  bool awaits_authentication() const { return authenticated_budget_ != nullptr; }
+  bool has_sent_request() const { return has_sent_request_ && !awaits_authentication(); }
   // Returns whether the connection carries replication or quorum traffic.
   bool is_node() const { return is_node_; }
 
@@ -92,6 +101,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   using Responses = absl::InlinedVector<kafka::EncodedMessage, 2>;
   // Writes the responses to the socket. `responses` must outlive the task.
   env::Task<Status> WriteBatch(const Responses& responses);
+  // Applies the state of the authenticator to the limits of the connection.
+  void FollowAuthentication();
   void CloseAfterReadError(const Status& error);
   void CloseForMemory();
   // Frees memory at the request of the budget. See MemoryBudget::Member::reclaim.
@@ -126,6 +137,10 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   MemoryAccount memory_;  // It must outlive the frames and exchanges below.
   FrameReader frames_;
   ConnectionInfo info_;
+  std::unique_ptr<Authenticator> authenticator_;  // Null unless the listener uses SASL.
+  // The budget to which the connection moves after its first authentication. It is null from then on.
+  std::shared_ptr<MemoryBudget> authenticated_budget_;
+  std::function<void()> on_authenticated_;
   std::function<void()> on_end_;
   std::deque<std::unique_ptr<InFlightRequest>> exchanges_;
   std::coroutine_handle<> reader_;  // The Serve() coroutine while it is suspended in NextRequestAllowed.

@@ -2,7 +2,7 @@
 // checks the API key and the version, and calls the function that serves the API.
 //
 // Every request passes through Dispatcher::Dispatch(), including the requests that a broker forwards inside
-// an Envelope. A check that applies to all APIs, such as authentication, therefore belongs there.
+// an Envelope. The exceptions are the requests of a SASL authentication, which an Authenticator serves.
 //
 // ApiTable (broker/server/api/api_table.h) defines which APIs are served, and creates one dispatcher for the
 // listeners of each role. A dispatcher is immutable after construction, and may be used on any thread.
@@ -46,6 +46,9 @@ struct ServedApi {
   ServeFunction serve;
   // True if a controller accepts this API inside an Envelope request from a broker (KIP-590).
   bool forwardable = false;
+  // Encodes a response that has only the top-level error code `error`, without looking at the request. It is
+  // null if the response has no such field.
+  std::optional<kafka::EncodedMessage> (*refuse)(RequestContext& context, int16_t error) = nullptr;
 };
 
 class Dispatcher {

@@ -81,6 +81,7 @@ void Frame::Free(size_t kept_bytes) {
 FrameReader::FrameReader(env::Connection& connection, size_t max_frame_bytes, MemoryAccount& account,
                          std::string received)
     : connection_(connection),
+      configured_max_bytes_(max_frame_bytes),
       max_frame_bytes_(max_frame_bytes),
       account_(account),
       buffered_(std::move(received)) {}
@@ -118,8 +119,9 @@ Status FrameReader::InvalidSize(int32_t size) const {
     return Status(StatusCode::kUnimplemented, std::string(*explanation));
   return MakeStatus(StatusCode::kInvalidArgument,
                     "The client announced a request of {} bytes, but the size must be between 1 and {} "
-                    "(socket.request.max.bytes).",
-                    size, max_frame_bytes_);
+                    "({}).",
+                    size, max_frame_bytes_,
+                    limited_ ? "the limit during SASL authentication" : "socket.request.max.bytes");
 }
 
 env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {
@@ -156,7 +158,7 @@ env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {
 
 env::Task<StatusOr<Frame>> FrameReader::Next() {
   while (unconsumed().size() < kSizeBytes) {
-    const size_t max_bytes = account_.memory_is_short() ? kMinReadBytes : t_chunk.size();
+    const size_t max_bytes = limited_ || account_.memory_is_short() ? kMinReadBytes : t_chunk.size();
     const env::IoResult got = connection_.TryRead(t_chunk.data(), max_bytes);
     if (got.kind == env::IoResult::Kind::kWouldBlock) {
       waited_ = true;
@@ -176,6 +178,11 @@ env::Task<StatusOr<Frame>> FrameReader::Next() {
     UpdateBufferCharge();
   }
   const int32_t size = ReadSize(unconsumed().data());
+  if (size == 0 && allow_empty_) {
+    Consume(kSizeBytes);
+    account_.EndRequest();
+    co_return Frame(account_);
+  }
   if (size <= 0 || static_cast<size_t>(size) > max_frame_bytes_) co_return InvalidSize(size);
   StatusOr<Frame> frame = co_await ReadFrame(static_cast<size_t>(size));
   account_.EndRequest();

@@ -7,6 +7,7 @@
 // The classes belong to one connection and its executor.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -69,6 +70,18 @@ class FrameReader {
   // The reader reports to the account when it waits for the rest of a frame. It has no timeout of its own.
   env::Task<StatusOr<Frame>> Next();
 
+  // Limits the following frames to `max_bytes`, and makes the reader read ahead as little as possible. If
+  // `allow_empty` is true, a frame may be empty. SASL authentication uses this until it calls LiftLimit().
+  void Limit(size_t max_bytes, bool allow_empty) {
+    max_frame_bytes_ = std::min(max_bytes, configured_max_bytes_);
+    limited_ = true;
+    allow_empty_ = allow_empty;
+  }
+  void LiftLimit() {
+    max_frame_bytes_ = configured_max_bytes_;
+    limited_ = allow_empty_ = false;
+  }
+
   // Frees the bytes that have been read ahead. Next() must not be running, and must not be called afterwards.
   void DiscardBuffer() { Consume(unconsumed().size()); }
 
@@ -89,7 +102,10 @@ class FrameReader {
   void UpdateBufferCharge();
 
   env::Connection& connection_;
-  const size_t max_frame_bytes_;
+  const size_t configured_max_bytes_;
+  size_t max_frame_bytes_;
+  bool limited_ = false;
+  bool allow_empty_ = false;
   MemoryAccount& account_;
   std::string buffered_;  // The bytes that have been read but do not belong to a Frame yet.
   size_t consumed_ = 0;   // The number of bytes at the start of `buffered_` that are no longer needed.

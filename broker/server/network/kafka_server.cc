@@ -36,6 +36,12 @@ std::shared_ptr<MemoryBudget> MakeBudget(int64_t limit_bytes, const KafkaServerO
   return std::make_shared<MemoryBudget>(limit_bytes, static_cast<int64_t>(options.max_frame_bytes));
 }
 
+std::shared_ptr<MemoryBudget> MakeUnauthenticatedBudget(const KafkaServerOptions& options) {
+  const auto uses_sasl = [](const ListenerOptions& listener) { return listener.authentication != nullptr; };
+  if (std::ranges::none_of(options.listeners, uses_sasl)) return nullptr;
+  return std::make_shared<MemoryBudget>(kUnauthenticatedMemoryBudgetBytes, kMaxUnauthenticatedRequestBytes);
+}
+
 OpenConnection Describe(const ClientConnection& connection) {
   OpenConnection described{connection.info().client_host, OpenConnection::Kind::kClient,
                            connection.last_active()};
@@ -52,6 +58,7 @@ KafkaServer::KafkaServer(env::Env& env, KafkaServerOptions options)
       client_budget_(MakeBudget(options_.memory_budget_bytes, options_)),
       inter_broker_budget_(MakeBudget(options_.memory_budget_bytes, options_)),
       node_budget_(MakeBudget(kNodeMemoryBudgetBytes, options_)),
+      unauthenticated_budget_(MakeUnauthenticatedBudget(options_)),
       quotas_(options_.listeners.size(), InterBroker(options_)) {
   for (env::Executor* executor : env_.executors) {
     shards_.push_back(std::make_unique<Shard>());
@@ -115,7 +122,10 @@ KafkaServer::Shard& KafkaServer::ShardOf(env::Executor& executor) {
 }
 
 ConnectionLimits KafkaServer::Limits() const {
-  return options_.connection_limits ? options_.connection_limits() : ConnectionLimits();
+  ConnectionLimits limits = options_.connection_limits ? options_.connection_limits() : ConnectionLimits();
+  // A connection to the inter-broker listener may displace a client only after it has authenticated.
+  if (limits.all != INT32_MAX) limits.all += unproven_nodes_;
+  return limits;
 }
 
 void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> stream) {
@@ -203,6 +213,8 @@ bool KafkaServer::TryAdmit(Shard& shard, PendingConnection& incoming, const Conn
 bool KafkaServer::TryAdmitFollower(Shard& shard, PendingConnection& incoming,
                                    const ConnectionLimits& limits) {
   if (incoming.listener != InterBroker(options_) || quotas_.IsExempt(incoming.listener)) return false;
+  // Any client can claim to be a follower, so the claim counts for nothing where peers must prove who they are.
+  if (options_.listeners[incoming.listener].authentication != nullptr) return false;
   char bytes[kFollowerRequestPrefixBytes];
   if (const size_t missing = sizeof(bytes) - incoming.received.size(); missing > 0) {
     const env::IoResult got = incoming.stream->TryRead(bytes, missing);
@@ -270,14 +282,20 @@ void KafkaServer::Begin(Shard& shard, PendingConnection& incoming) {
   const size_t listener = incoming.listener;
   Shard::ListenerState& by_listener = shard.listeners[listener];
   incoming.stream->SetBufferBytes(options_.send_buffer_bytes, options_.receive_buffer_bytes);
-  const ClientConnection::Options options{options_.max_frame_bytes,
-                                          options_.listeners[listener].name,
-                                          &by_listener.metrics,
-                                          &by_listener.responses_waiting,
-                                          quotas_.IsExempt(listener) ? inter_broker_budget_ : client_budget_,
-                                          node_budget_,
-                                          options_.max_idle_time,
-                                          env_.background_executor};
+  ClientConnection::Options options{options_.max_frame_bytes,
+                                    options_.listeners[listener].name,
+                                    &by_listener.metrics,
+                                    &by_listener.responses_waiting,
+                                    quotas_.IsExempt(listener) ? inter_broker_budget_ : client_budget_,
+                                    node_budget_,
+                                    options_.max_idle_time,
+                                    env_.background_executor};
+  options.authentication = options_.listeners[listener].authentication;
+  options.unauthenticated_budget = unauthenticated_budget_;
+  if (options.authentication != nullptr && quotas_.IsExempt(listener)) {
+    ++unproven_nodes_;
+    options.on_authenticated = [this] { --unproven_nodes_; };
+  }
   auto connection = std::make_shared<ClientConnection>(std::move(incoming.stream),
                                                        std::move(incoming.received), *dispatcher_, options);
   const uint64_t number = shard.accepted++;
@@ -291,6 +309,7 @@ void KafkaServer::End(Shard& shard, uint64_t number) {
   DOHLE_CHECK(client != shard.clients.end());
   const size_t listener = client->second.listener;
   if (client->second.counted) quotas_.Leave(listener, client->second.connection->info().client_host);
+  if (client->second.connection->awaits_authentication() && quotas_.IsExempt(listener)) --unproven_nodes_;
   --shard.listeners[listener].connections;
   shard.clients.erase(client);
 }
@@ -304,6 +323,8 @@ std::vector<MemoryPoolSample> KafkaServer::MemoryPools() const {
   add(controller ? "controller" : "clients", *client_budget_);
   add(controller ? "quorum" : "followers", *node_budget_);
   if (quotas_.has_exempt_listener()) add("inter_broker", *inter_broker_budget_);
+  if (unauthenticated_budget_ != nullptr)
+    add(controller ? "controller_unauthenticated" : "unauthenticated", *unauthenticated_budget_);
   return pools;
 }
 
@@ -337,6 +358,7 @@ void KafkaServer::RunMaintenance(Shard& shard) {
   absl::Duration interval = kProgressCheckInterval;
   if (options_.max_idle_time >= absl::ZeroDuration())
     interval = std::clamp(options_.max_idle_time / 10, kMinMaintenanceInterval, kProgressCheckInterval);
+  if (unauthenticated_budget_ != nullptr) interval = std::min(interval, kSessionCheckInterval);
   const env::MonotonicTime now = shard.executor->clock().Now();
   // A connection that is closed here leaves the map in a later turn of the event loop.
   for (const auto& [number, client] : shard.clients) client.connection->CheckProgress(now);

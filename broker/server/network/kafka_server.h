@@ -35,6 +35,8 @@ namespace dohle::server {
 struct ListenerOptions {
   std::string name;  // The listener's name, for example "PLAINTEXT".
   env::Endpoint endpoint;
+  // Null unless the listener uses SASL. It must outlive the server.
+  ListenerAuthentication* authentication = nullptr;
 };
 
 struct KafkaServerOptions {
@@ -163,6 +165,9 @@ class KafkaServer {
   const std::shared_ptr<MemoryBudget> client_budget_;
   const std::shared_ptr<MemoryBudget> inter_broker_budget_;
   const std::shared_ptr<MemoryBudget> node_budget_;
+  const std::shared_ptr<MemoryBudget> unauthenticated_budget_;  // Null if no listener uses SASL.
+  // The connections of a separate inter-broker listener that have not authenticated with SASL yet.
+  std::atomic<int64_t> unproven_nodes_{0};
   ConnectionQuotas quotas_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<std::unique_ptr<env::Listener>> listeners_;

@@ -48,6 +48,21 @@ inline constexpr int64_t kDefaultMemoryBudgetBytes = int64_t{256} << 20;
 // nodes.
 inline constexpr int64_t kNodeMemoryBudgetBytes = int64_t{64} << 20;
 
+// The memory budget that all connections share until they have authenticated with SASL.
+inline constexpr int64_t kUnauthenticatedMemoryBudgetBytes = int64_t{16} << 20;
+
+// The maximum size of a request before SASL authentication, unless sasl.server.max.receive.size is smaller.
+// It is enough for the largest Kerberos tickets, and keeps the memory of such a connection below 64 KiB.
+inline constexpr size_t kMaxUnauthenticatedRequestBytes = 48 * 1024;
+
+// A connection is closed if a SASL authentication takes longer or needs more requests than this.
+inline constexpr absl::Duration kAuthenticationTimeout = absl::Seconds(15);
+inline constexpr int kMaxRequestsPerAuthentication = 16;
+
+// A server with a SASL listener checks its connections for that timeout and for deleted credentials at this
+// interval.
+inline constexpr absl::Duration kSessionCheckInterval = absl::Seconds(1);
+
 // Every connection may use this much memory, however short memory is.
 inline constexpr size_t kMemoryAllowanceBytes = 4 * 1024;
 

@@ -46,4 +46,12 @@ std::optional<kafka::EncodedMessage> EncodeResponse(RequestContext& context, kaf
   return writer->Finish();
 }
 
+// Encodes a response that has default values in all fields except its top-level error code.
+template <typename Response>
+std::optional<kafka::EncodedMessage> EncodeErrorResponse(RequestContext& context, int16_t error) {
+  Response response;
+  response.error_code = error;
+  return EncodeResponse(context, Response::kApiKey, context.api_version, response);
+}
+
 }  // namespace dohle::server

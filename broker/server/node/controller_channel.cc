@@ -103,7 +103,8 @@ class WaitingRequest {
 };
 
 bool IsTransient(const Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+  // A controller may reject a login while a password is being changed. The transport logs that error.
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsUnauthenticated(status);
 }
 
 }  // namespace

@@ -1,0 +1,10 @@
+# Authenticates the connections of SASL listeners, and provides the logins of a node.
+dohle_library(broker_authentication
+  SRCS mechanism_factory.cc node_authentication.cc sasl_session.cc stored_accounts.cc
+  DEPS broker_api sasl)
+
+dohle_test(broker_authentication_test
+  SRCS sasl_session_test.cc
+  DEPS broker_authentication env_sim)
+
+dohle_fuzz(sasl_session_fuzz SRCS sasl_session_fuzz.cc DEPS broker_authentication env_sim)

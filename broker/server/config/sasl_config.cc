@@ -1,0 +1,181 @@
+#include "broker/server/config/sasl_config.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "lib/base/java_text.h"
+
+namespace dohle::server {
+namespace {
+
+constexpr std::string_view kSaslListenerKeys[] = {"connection.failed.authentication.delay.ms",
+                                                  "connections.max.reauth.ms",
+                                                  "sasl.enabled.mechanisms",
+                                                  "sasl.mechanism.controller.protocol",
+                                                  "sasl.mechanism.inter.broker.protocol",
+                                                  "sasl.server.max.receive.size"};
+constexpr std::string_view kSaslClassKeys[] = {"sasl.client.callback.handler.class",
+                                               "sasl.login.callback.handler.class", "sasl.login.class",
+                                               "sasl.server.callback.handler.class"};
+
+// The login modules of each supported mechanism. An earlier row is preferred. PLAIN and SCRAM read the same
+// options, so Apache Kafka works with the module of either.
+constexpr std::pair<std::string_view, std::string_view> kLoginModules[] = {
+    {"PLAIN", kPlainLoginModule},         {"PLAIN", kScramLoginModule},
+    {"SCRAM-SHA-256", kScramLoginModule}, {"SCRAM-SHA-256", kPlainLoginModule},
+    {"SCRAM-SHA-512", kScramLoginModule}, {"SCRAM-SHA-512", kPlainLoginModule}};
+
+// These are all login modules of Apache Kafka. Any other module could enforce rules that Dohle does not know.
+constexpr std::string_view kStandardLoginModules[] = {
+    kPlainLoginModule, kScramLoginModule,
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
+    "com.sun.security.auth.module.Krb5LoginModule"};
+
+std::string SaslPrefix(std::string_view listener, std::string_view mechanism = "") {
+  return absl::AsciiStrToLower(
+      fmt::format("listener.name.{}.{}{}", listener, mechanism, mechanism.empty() ? "" : "."));
+}
+
+// Returns the canonical value of the most specific form of `key`, or an empty string if it is null.
+StatusOr<std::string> SaslValue(const EffectiveValues& values, std::string_view key,
+                                std::string_view listener, std::string_view mechanism = "") {
+  for (const std::string& prefix : {SaslPrefix(listener, mechanism), SaslPrefix(listener)}) {
+    const std::string* text = values.Set(prefix + std::string(key));
+    if (text == nullptr) continue;
+    StatusOr<std::string> parsed = ParseConfigValue(*FindBrokerKey(key), *text);
+    if (parsed.ok()) return parsed;
+    return MakeStatus(StatusCode::kInvalidArgument, "{}{}: {}", prefix, key, Message(parsed.status()));
+  }
+  return values.OptionalString(key).value_or("");
+}
+
+StatusOr<int64_t> SaslNumber(const EffectiveValues& values, std::string_view key, std::string_view listener,
+                             std::string_view mechanism = "") {
+  DOHLE_ASSIGN_OR_RETURN(const std::string text, SaslValue(values, key, listener, mechanism));
+  return ParseJavaLong(text).value_or(0);
+}
+
+// Returns the JAAS entries for the mechanism of `config`, and sets its `jaas_origin`.
+StatusOr<std::vector<sasl::JaasEntry>> FindJaasEntries(const EffectiveValues& values,
+                                                       const sasl::JaasFile& file,
+                                                       SaslMechanismConfig& config) {
+  const std::string key = SaslPrefix(config.listener, config.mechanism) + "sasl.jaas.config";
+  if (const std::string* text = values.Set(key)) {
+    config.jaas_origin = key;
+    StatusOr<sasl::JaasEntry> entry = sasl::ParseJaasEntry(*text);
+    if (entry.ok()) return std::vector<sasl::JaasEntry>{*std::move(entry)};
+    return MakeStatus(StatusCode::kInvalidArgument, "{} is invalid: {}.", key, Message(entry.status()));
+  }
+  auto section = file.find(absl::AsciiStrToLower(config.listener) + ".KafkaServer");
+  if (section == file.end()) section = file.find("KafkaServer");
+  if (section == file.end()) {
+    return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "Listener {} uses the mechanism {}, but has no JAAS configuration for it. Set {}, or name "
+        "a JAAS file with a section KafkaServer in dohle.sasl.jaas.file or KAFKA_OPTS.",
+        config.listener, config.mechanism, key);
+  }
+  config.jaas_origin = fmt::format("The section {} of the JAAS file", section->first);
+  for (const sasl::JaasEntry& entry : section->second) {
+    for (const auto& [option, value] : entry.options) {
+      // Taking the reference literally would make its text the password.
+      if (value.find("${") == std::string::npos) continue;
+      return MakeStatus(StatusCode::kInvalidArgument,
+                        "{} refers to a Java system property in the option {}. Write the value itself.",
+                        config.jaas_origin, option);
+    }
+  }
+  return section->second;
+}
+
+Status ChooseJaasEntry(const std::vector<sasl::JaasEntry>& entries, SaslMechanismConfig& config) {
+  for (const sasl::JaasEntry& entry : entries) {
+    if (std::ranges::count(kStandardLoginModules, entry.login_module) > 0) continue;
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "{} names the login module {}, but Java classes cannot be loaded. Use one of Apache "
+                      "Kafka's own login modules.",
+                      config.jaas_origin, entry.login_module);
+  }
+  std::string_view preferred;
+  for (const auto& [mechanism, module] : kLoginModules) {
+    if (mechanism != config.mechanism) continue;
+    if (preferred.empty()) preferred = module;
+    const auto entry = std::ranges::find(entries, module, &sasl::JaasEntry::login_module);
+    if (entry == entries.end()) continue;
+    config.jaas = *entry;
+    return OkStatus();
+  }
+  return MakeStatus(StatusCode::kInvalidArgument, "{} has no login module for the mechanism {}. Add {}.",
+                    config.jaas_origin, config.mechanism, preferred);
+}
+
+// `origin_key` is the key that names the mechanism.
+StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, const sasl::JaasFile& file,
+                                                std::string_view listener, const std::string& mechanism,
+                                                std::string_view origin_key) {
+  std::vector<std::string_view> supported;
+  for (const auto& row : kLoginModules) {
+    if (std::ranges::count(supported, row.first) == 0) supported.push_back(row.first);
+  }
+  if (std::ranges::count(supported, mechanism) == 0) {
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "{} selects the SASL mechanism {} for listener {}, but only these are supported: {}.",
+                      origin_key, mechanism, listener, fmt::join(supported, ", "));
+  }
+  SaslMechanismConfig config;
+  config.listener = listener;
+  config.mechanism = mechanism;
+  DOHLE_ASSIGN_OR_RETURN(const std::vector<sasl::JaasEntry> entries, FindJaasEntries(values, file, config));
+  DOHLE_RETURN_IF_ERROR(ChooseJaasEntry(entries, config));
+  DOHLE_ASSIGN_OR_RETURN(config.max_reauth_ms,
+                         SaslNumber(values, "connections.max.reauth.ms", listener, mechanism));
+  for (const std::string_view key : kSaslClassKeys) {
+    DOHLE_ASSIGN_OR_RETURN(std::string name, SaslValue(values, key, listener, mechanism));
+    if (!name.empty()) config.classes.emplace(key, std::move(name));
+  }
+  return config;
+}
+
+}  // namespace
+
+bool IsSaslKey(std::string_view name) {
+  const std::optional<std::string_view> base = ListenerOverrideOf(name);
+  if (std::ranges::count(kSaslListenerKeys, base.value_or(name)) > 0) return true;
+  if (!base) return false;
+  const std::string_view after_mechanism = base->substr(base->find('.') + 1);
+  return after_mechanism == "sasl.jaas.config" || after_mechanism == "connections.max.reauth.ms" ||
+         std::ranges::count(kSaslClassKeys, after_mechanism) > 0;
+}
+
+StatusOr<SaslListenerConfig> ReadSaslListener(const EffectiveValues& values, const sasl::JaasFile& file,
+                                              std::string_view listener) {
+  constexpr std::string_view kKey = "sasl.enabled.mechanisms";
+  SaslListenerConfig config;
+  DOHLE_ASSIGN_OR_RETURN(const std::string enabled, SaslValue(values, kKey, listener));
+  for (const std::string& mechanism : SplitList(enabled)) {
+    if (mechanism.empty()) continue;
+    DOHLE_ASSIGN_OR_RETURN(config.mechanisms.emplace_back(),
+                           ReadSaslMechanism(values, file, listener, mechanism, kKey));
+  }
+  if (config.mechanisms.empty()) {
+    return MakeStatus(StatusCode::kInvalidArgument, "Listener {} uses SASL, so {} must name a mechanism.",
+                      listener, kKey);
+  }
+  DOHLE_ASSIGN_OR_RETURN(const int64_t max_bytes,
+                         SaslNumber(values, "sasl.server.max.receive.size", listener));
+  DOHLE_ASSIGN_OR_RETURN(const int64_t delay_ms,
+                         SaslNumber(values, "connection.failed.authentication.delay.ms", listener));
+  config.max_receive_bytes = static_cast<int32_t>(max_bytes);
+  config.failed_authentication_delay_ms = static_cast<int32_t>(delay_ms);
+  return config;
+}
+
+StatusOr<SaslMechanismConfig> ReadSaslLogin(const EffectiveValues& values, const sasl::JaasFile& file,
+                                            std::string_view listener, std::string_view mechanism_key) {
+  DOHLE_ASSIGN_OR_RETURN(const std::string mechanism, SaslValue(values, mechanism_key, listener));
+  return ReadSaslMechanism(values, file, listener, mechanism, mechanism_key);
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,23 @@
+#include "broker/startup/node_security.h"
+
+namespace dohle {
+namespace {
+
+env::Env WithTransport(const env::Env& env, env::Transport& transport) {
+  return {env.clock,         env.random,    env.file_system,        transport,
+          env.blocking_pool, env.executors, env.background_executor};
+}
+
+}  // namespace
+
+env::Task<Status> NodeSecurity::Start() {
+  // Loading reads a file at most, and the event loops have no connections yet.
+  DOHLE_CO_RETURN_IF_ERROR(authentication_.Load(env_.transport, env_.transport));
+  inter_broker_env_.emplace(WithTransport(env_, authentication_.to_brokers()));
+  controller_env_.emplace(WithTransport(env_, authentication_.to_controllers()));
+  co_return co_await authentication_.Start();
+}
+
+env::Task<void> NodeSecurity::Stop() { co_await authentication_.Stop(); }
+
+}  // namespace dohle

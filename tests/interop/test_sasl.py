@@ -1,0 +1,260 @@
+"""Tests SASL with real clients on three brokers, whose connections to each other use SASL too.
+
+Each node has the listeners CLIENT, INTERNAL and CONTROLLER with SASL. The harness observes it on a fourth one without.
+"""
+
+import contextlib
+import re
+import struct
+
+import pytest
+
+from harness import packages, sasl, wire
+from harness.broker import free_port
+from harness.cluster import APACHE, BOTH, BROKER, CONTROLLER
+from harness.process import run
+from harness.sasl import MECHANISMS, PLAIN, SCRAM_256, SCRAM_512
+from harness.scenario import check, contains, equal, eventually
+from interop import drivers, tools
+from interop.admin_endpoint import Admin
+from interop.ground import Ground
+
+USERS = {"node": "node-secret", "alice": "alice-secret"}
+TOKENS = "org.apache.kafka.tools.DelegationTokenCommand"
+# A busy machine must not cause elections or fence brokers, because the tests count connections.
+PATIENT = {"broker.session.timeout.ms": "20000", "controller.quorum.fetch.timeout.ms": "10000"}
+
+
+class SaslGround(Ground):
+    def __init__(self, testbed, nodes=None, controller_mechanism=SCRAM_512, **overrides):
+        super().__init__(testbed, "sasl", nodes, **{
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CLIENT:SASL_PLAINTEXT,INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+            "inter.broker.listener.name": "INTERNAL", "sasl.mechanism.inter.broker.protocol": SCRAM_256,
+            "sasl.mechanism.controller.protocol": controller_mechanism, "delegation.token.secret.key": "shared by all nodes",
+            **PATIENT, **overrides})
+        self.protocol = wire.Protocol()
+        self.set_node_password(USERS["node"])
+        self.client_ports = {}
+        for node in self.cluster.brokers():
+            self.client_ports[node] = free_port()
+            advertised = f"PLAINTEXT://{node.bootstrap},CLIENT://{node.host}:{self.client_ports[node]},INTERNAL://{node.host}:{free_port()}"
+            controller = f",CONTROLLER://{node.controller_address}" if node.is_controller() else ""
+            node.overrides.update({"listeners": advertised + controller, "advertised.listeners": advertised})
+        format_words = self.cluster.format_words
+        self.cluster.format_words = lambda node: [*format_words(node), *sasl.add_scram_words(USERS)]
+
+    def set_node_password(self, password):
+        for listener in ("CLIENT", "INTERNAL", "CONTROLLER"):
+            self.cluster.overrides.update(sasl.listener_properties(listener, USERS, username="node", password=password))
+
+    @property
+    def bootstrap(self):
+        return ",".join(f"{node.host}:{port}" for node, port in self.client_ports.items())
+
+    def connect(self, node):
+        return sasl.Session(self.protocol, self.client_ports[node], node.host)
+
+    def sessions(self, *login):
+        """Waits until all brokers accept the login, and returns one session on each."""
+        def attempt(node):
+            session = self.connect(node)
+            return session if session.log_in(*login) else session.close()
+        return [eventually(lambda n=node: attempt(n), f"node {node.node_id} accepts {login[1]}") for node in self.client_ports]
+
+    def kcat(self, mechanism, user, password, *words, **options):
+        login = ["security.protocol=SASL_PLAINTEXT", f"sasl.mechanism={mechanism}", f"sasl.username={user}", f"sasl.password={password}"]
+        return run([packages.command("kcat", "kcat"), "-b", self.bootstrap, *(w for setting in login for w in ("-X", setting)), *words], **options)
+
+    def tool(self, name, *words, mechanism=SCRAM_512, ok=True, **login):
+        """Runs one of Apache's tools as alice, or with the JAAS options in `login`."""
+        path = self.directory / "client.properties"
+        entry = sasl.jaas(mechanism, **(login or {"username": "alice", "password": USERS["alice"]}))
+        path.write_text(f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\nsasl.jaas.config={entry}\n")
+        return self.tools.call(name, "--bootstrap-server", self.bootstrap, "--command-config", path, *words, ok=ok, timeout_s=180)
+
+    def replicate(self, hint):
+        """Writes to a partition on each broker with acks=all, and checks that all replicas stay in sync."""
+        topic = self.topic(hint, **{"min.insync.replicas": 3})
+        for partition in range(3):
+            self.kcat(SCRAM_512, "alice", USERS["alice"], "-P", "-t", topic, "-p", partition, "-X", "acks=all", stdin=f"{partition}\n")
+        equal(["0", "1", "2"], sorted(self.kcat(PLAIN, "alice", USERS["alice"], "-C", "-t", topic, "-e", "-q")[1].split()), "the records")
+        return topic
+
+
+def new_ground(testbed):
+    return SaslGround(testbed, **{f"listener.name.{name}.connections.max.reauth.ms": "5000" for name in ("internal", "controller")})
+
+
+def _total(node, name, **labels):
+    samples = Admin(node.program).scrape().samples
+    return sum(value for (family, found), value in samples.items() if family == name and set(labels.items()) <= found)
+
+
+def _await_reauthentications(nodes, listener, count):
+    name = "kafka_server_socket_server_metrics_successful_reauthentication_total"
+    eventually(lambda: sum(_total(node, name, listener=listener) for node in nodes) >= count, f"nodes re-authenticate on {listener}", 90, 1)
+
+
+def _await_closed(sessions):
+    for session in sessions:
+        check(session.connection.receive() is None, "the broker sent bytes instead of closing the connection")
+        session.close()
+
+
+@pytest.mark.parametrize("mechanism", [PLAIN, SCRAM_256, pytest.param(SCRAM_512, marks=pytest.mark.quick)])
+def test_kcat(ground, mechanism):
+    """Debian's kcat has a librdkafka that sends its SCRAM nonce twice."""
+    topic = ground.topic("kcat")
+    ground.kcat(mechanism, "alice", USERS["alice"], "-P", "-t", topic, stdin="one\n")
+    equal("one\n", ground.kcat(mechanism, "alice", USERS["alice"], "-C", "-t", topic, "-e", "-q")[1], "the records")
+    code, _, errors = ground.kcat(mechanism, "alice", "wrong", "-L", "-m", 3, check=False)
+    check(code != 0, "kcat has logged in with a wrong password")
+    contains(errors, "Authentication failed", "kcat's errors")
+
+
+@pytest.mark.parametrize("library", ["confluent", "kafka-python"])
+def test_python_clients(ground, library):
+    topic = ground.topic(library)
+    for partition, mechanism in enumerate(MECHANISMS):
+        argv = [*drivers.python_command("sasl_round_trip"), library, ground.bootstrap, mechanism, "alice", USERS["alice"], topic, partition, mechanism]
+        equal([mechanism], run(argv)[1].split(), "the records")
+
+
+def test_nodes_reauthenticate_on_their_connections(ground):
+    topic = ground.replicate("reauthentication")
+    nodes = ground.cluster.brokers()
+    _await_reauthentications(nodes, "INTERNAL", 12)
+    _await_reauthentications(nodes, "CONTROLLER", 8)
+    equal(0, sum(_total(node, "kafka_network_socketserver_expiredconnectionskilledcount") for node in nodes), "the expired connections")
+    equal(0, sum(_total(node, "kafka_server_socket_server_metrics_failed_reauthentication_total") for node in nodes), "the failures")
+    ground.cluster.await_whole(topic)
+
+
+def test_scram_users_with_kafka_configs(ground):
+    user = ["--entity-type", "users", "--entity-name", "dave"]
+    ground.tool(tools.CONFIG, "--alter", *user, "--add-config", "SCRAM-SHA-256=[iterations=8192,password=first]", mechanism=PLAIN)
+    sessions = ground.sessions(SCRAM_256, "dave", "first")
+    contains(ground.tool(tools.CONFIG, "--describe", *user, mechanism=SCRAM_256), "SCRAM-SHA-256=iterations=8192", "the description")
+    ground.tool(tools.CONFIG, "--alter", *user, "--add-config", "SCRAM-SHA-256=[password=second]")
+    sessions += ground.sessions(SCRAM_256, "dave", "second")
+    check(all(session.is_open() for session in sessions), "a new password has closed a session")
+    others = ground.sessions(SCRAM_256, "alice", USERS["alice"])
+    ground.tool(tools.CONFIG, "--alter", *user, "--delete-config", "SCRAM-SHA-256")
+    _await_closed(sessions)
+    check(all(session.is_open() for session in others), "the session of another user was closed")
+    contains(ground.tool(tools.TOPIC, "--list", mechanism=SCRAM_256, ok=False, username="dave", password="second"), "invalid credentials", "the error")
+
+
+def test_delegation_tokens_with_the_java_tool(ground):
+    created = ground.tool(TOKENS, "--create", "--max-life-time-period", -1, "--renewer-principal", "User:bob")
+    token_id, password = re.search(r"^(\S{22}) +(\S{88}) +User:alice", created, re.MULTILINE).groups()
+    sessions = ground.sessions(SCRAM_512, token_id, password, ",tokenauth=true")
+    login = {"username": token_id, "password": password, "tokenauth": "true"}
+    ground.tool(tools.TOPIC, "--list", **login)
+    contains(ground.tool(TOKENS, "--create", "--max-life-time-period", -1, ok=False, **login), "not allowed", "the error")
+    contains(ground.tool(TOKENS, "--describe", "--owner-principal", "User:bob"), token_id, "the tokens that bob may renew")
+    for session in ground.sessions(PLAIN, "alice", USERS["alice"]):  # Two of the brokers must forward the principal.
+        hmac = next(token["hmac"] for token in session.ask("DescribeDelegationToken", 3, owners=None)["tokens"] if token["tokenId"] == token_id)
+        equal(0, session.ask("RenewDelegationToken", 2, hmac=hmac, renewPeriodMs=-1)["errorCode"], "the error of a renewal")
+    ground.tool(TOKENS, "--expire", "--expiry-time-period", -1, "--hmac", password)
+    _await_closed(sessions)
+
+
+def test_unknown_users_look_like_known_ones(ground):
+    def challenge(node, user):
+        with contextlib.closing(ground.connect(node)) as session:
+            session.ask("SaslHandshake", 1, mechanism=SCRAM_256)
+            scram = sasl.Scram(SCRAM_256, user, "wrong")
+            first = session.ask("SaslAuthenticate", 2, authBytes=scram.first())["authBytes"]
+            last = session.ask("SaslAuthenticate", 2, authBytes=scram.final(first))
+            return first.split(b",", 1)[1], last["errorCode"], last["errorMessage"]
+
+    seen = {user: {challenge(node, user) for node in ground.cluster.brokers()} for user in ("alice", "nobody", "nobody2")}
+    check(all(len(answers) == 1 for answers in seen.values()), f"the brokers differ: {seen}")
+    answers = [next(iter(found)) for found in seen.values()]
+    equal(3, len({salt for salt, *_ in answers}), "the number of different salts")
+    equal(1, len({tuple(error) for _, *error in answers}), "the number of different errors")
+
+
+def test_unauthenticated_clients_are_limited(ground):
+    node = ground.nodes[1]
+    large = ground.connect(node)
+    large.connection.send_raw(struct.pack(">i", 49 * 1024))
+    _await_closed([large])
+    stalled = [ground.connect(node) for _ in range(500)]  # Together they ask for more than their budget.
+    for session in stalled:
+        session.connection.send_raw(struct.pack(">i", 48 * 1024) + bytes(40 * 1024))
+    silent = ground.connect(node)
+    eventually(lambda: _total(node, "dohle_memory_pool_used_bytes", pool="unauthenticated") > 1 << 20, "the requests use their own budget")
+    ground.replicate("crowded")
+    _await_closed([*stalled, silent])
+    check(_total(node, "dohle_connections_closed_total", reason="authentication_timeout") > 0, "no timeout was counted")
+
+
+def test_secrets_stay_hidden(ground):
+    described = ground.state.ask(ground.nodes[1], "DescribeConfigs", 4, {
+        "resources": [{"resourceType": 4, "resourceName": "1", "configurationKeys": None}], "includeSynonyms": True})
+    contains(str(described), "listener.name.client.plain.sasl.jaas.config", "the described keys")
+    for text in (str(described), *(node.log_path.read_text() for node in ground.nodes.values())):
+        for secret in (*USERS.values(), "shared by all nodes"):
+            check(secret not in text, f"{secret} is visible")
+    check("is ignored" not in "".join(line for line in ground.nodes[1].log_path.read_text().splitlines() if "sasl" in line or "reauth" in line),
+          "a SASL setting is reported as ignored")
+
+
+def test_quorum_restarts_after_its_scram_password_has_changed(testbed):
+    """Neither the bootstrap records nor a snapshot has the new password, and the controllers need it to load the metadata."""
+    nodes = {1: (testbed.kind, BOTH), 2: (testbed.kind, BOTH), 3: (testbed.kind, CONTROLLER), 4: (testbed.kind, BROKER)}
+    with SaslGround(testbed, nodes, **{"controller.quorum.fetch.timeout.ms": "3000", "broker.session.timeout.ms": "6000"}) as ground:
+        for mechanism in (SCRAM_256, SCRAM_512):
+            ground.tool(tools.CONFIG, "--alter", "--entity-type", "users", "--entity-name", "node", "--add-config", f"{mechanism}=[password=new]")
+        for node in ground.nodes.values():
+            node.kill()
+        ground.set_node_password("new")
+        ground.cluster.start()
+        ground.replicate("restarted")
+        controller = ground.nodes[3]
+        with contextlib.closing(sasl.Session(ground.protocol, controller.controller_port, controller.host)) as session:
+            check(not session.log_in(SCRAM_512, "node", USERS["node"]), "the old password is still accepted")
+
+
+def test_jaas_file_in_kafka_opts(testbed):
+    broker = testbed.new_broker("file", **{
+        "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name": "PLAINTEXT",
+        **{f"sasl.{key}": PLAIN for key in ("enabled.mechanisms", "mechanism.inter.broker.protocol", "mechanism.controller.protocol")}})
+    path = broker.directory / "jaas.conf"
+    entry = sasl.jaas(PLAIN, username="node", password="n", user_node="n", user_erin="e")
+    path.write_text(f"// The users of all listeners.\nKafkaServer {{\n  {entry}\n}};\n")
+    broker.environment["KAFKA_OPTS"] = f"-Xmx1g -Djava.security.auth.login.config={path}"
+    broker.start()
+    with contextlib.closing(sasl.Session(wire.Protocol(), broker.port)) as session:
+        check(session.log_in(PLAIN, "erin", "e"), "the user in the file cannot log in")
+    broker.stop()
+    broker.overrides["listener.name.plaintext.plain.sasl.server.callback.handler.class"] = "com.example.Ldap"
+    code, _, errors = run(broker.command(broker.write_properties()), env=broker.environment, check=False)
+    equal(2, code, "the exit code with an unknown callback handler")
+    contains(errors, "com.example.Ldap cannot be honoured", "the error")
+
+
+@pytest.mark.parametrize("controller_kind", [APACHE, "dohle"])
+def test_mixed_cluster(testbed, controller_kind):
+    """Both kinds log in to each other and re-authenticate, and they accept each other's users and tokens."""
+    other = APACHE if controller_kind != APACHE else testbed.kind
+    nodes = {1: (controller_kind, BOTH), 2: (other, BROKER), 3: (testbed.kind, BROKER)}
+    limits = {f"listener.name.{name}.connections.max.reauth.ms": "10000" for name in ("internal", "controller")}
+    # Apache Kafka's controllers cannot use SCRAM on their own listener.
+    with SaslGround(testbed, nodes, PLAIN, **limits, **{"sasl.enabled.mechanisms": ",".join(MECHANISMS)}) as ground:
+        topic = ground.topic("mixed", **{"min.insync.replicas": 3})
+        for partition in range(3):
+            ground.kcat(PLAIN, "alice", USERS["alice"], "-P", "-t", topic, "-p", partition, "-X", "acks=all", stdin="record\n")
+        for session in ground.sessions(SCRAM_512, "alice", USERS["alice"]):
+            token = session.ask("CreateDelegationToken", 3, renewers=[], maxLifetimeMs=-1)
+            equal((0, "alice"), (token["errorCode"], token["principalName"]), "the error and the owner of a new token")
+            ground.sessions(SCRAM_256, token["tokenId"], sasl.token_password(token), ",tokenauth=true")
+        # Node 3 leads one partition, so each of the other two nodes re-authenticates to it about twice.
+        _await_reauthentications([ground.nodes[3]], "INTERNAL", 4)
+        for node in ground.nodes.values():
+            if node.kind != APACHE:
+                check("re-authentication has failed" not in node.log_path.read_text(), f"node {node.node_id} could not re-authenticate")
+                equal(0, _total(node, "kafka_server_socket_server_metrics_failed_reauthentication_total"), "the failures")
+        ground.cluster.await_whole(topic)
