@@ -1,5 +1,6 @@
 """Runs a single Dohle or Apache Kafka broker in its own directory, on ports that are chosen at run time."""
 
+import contextlib
 import os
 import random
 import signal
@@ -8,7 +9,7 @@ import struct
 import subprocess
 import time
 
-from . import packages
+from . import packages, wire
 from .process import PATIENCE, Failure, die_with_parent, run
 
 CLUSTER_ID = "4L6g3nShT-eMCtK--X86sw"
@@ -68,16 +69,12 @@ def free_port():
     return _RESERVED_PORTS[-1].getsockname()[1]
 
 
-def answers(port, host="127.0.0.1"):
+def answers(port, host="127.0.0.1", tls=None):
     """Returns whether a Kafka broker at this address responds to an ApiVersions v0 request."""
     try:
-        with socket.create_connection((host, port), timeout=2 * PATIENCE) as connection:
-            connection.sendall(struct.pack(">ihhih", 10, 18, 0, 1, -1))
-            header = connection.recv(4, socket.MSG_WAITALL)
-            if len(header) < 4:
-                return False
-            size = struct.unpack(">i", header)[0]
-            return len(connection.recv(size, socket.MSG_WAITALL)) == size
+        with contextlib.closing(wire.Connection(port, 2 * PATIENCE, host, tls)) as connection:
+            connection.send(struct.pack(">hhih", 18, 0, 1, -1))
+            return connection.receive() is not None
     except OSError:
         return False
 
@@ -98,6 +95,8 @@ class Broker:
         self.log_path = directory / f"{self.name}.log"
         self.overrides = overrides or {}  # A value of None removes the property.
         self.port = self.controller_port = None
+        self.listener = "PLAINTEXT"  # The name of the client listener.
+        self.tls = None  # The ssl.SSLContext with which the harness connects. See certificates.py.
         self.process = None
         self.environment = {}  # Additional environment variables of the broker process.
         self.prefix = ()  # The arguments that precede the broker's command, such as nsenter.
@@ -111,8 +110,8 @@ class Broker:
         properties = {
             **_BASE,
             "controller.quorum.bootstrap.servers": f"localhost:{self.controller_port}",
-            "listeners": f"PLAINTEXT://localhost:{self.port},CONTROLLER://localhost:{self.controller_port}",
-            "advertised.listeners": f"PLAINTEXT://localhost:{self.port}",
+            "listeners": f"{self.listener}://localhost:{self.port},CONTROLLER://localhost:{self.controller_port}",
+            "advertised.listeners": f"{self.listener}://localhost:{self.port}",
             "log.dirs": str(self.data),
             **self.overrides,
         }
@@ -143,7 +142,7 @@ class Broker:
         self.launch(properties)
         end = time.monotonic() + timeout_s * PATIENCE
         while self.process.poll() is None and time.monotonic() < end:
-            if answers(self.port):
+            if answers(self.port, tls=self.tls):
                 return self
             time.sleep(0.02)
         if self.process.poll() is None:

@@ -120,7 +120,7 @@ class Node:
         return self.alive() and not self.paused and not self.apart
 
     def write_properties(self):
-        listeners = [f"PLAINTEXT://{self.bootstrap}"] if self.is_broker() else []
+        listeners = [f"{self.cluster.listener}://{self.bootstrap}"] if self.is_broker() else []
         listeners += [f"CONTROLLER://{self.controller_address}"] if self.is_controller() else []
         self.program.overrides.update({
             **_SETTINGS,
@@ -155,7 +155,7 @@ class Node:
         return f"node {self.node_id} ({self.kind}) ended with code {self.program.process.returncode}\n{self.program.log_tail()}"
 
     def _answers_or_died(self):
-        return self.death() or brokers.answers(self.port if self.is_broker() else self.controller_port, self.host)
+        return self.death() or brokers.answers(self.port if self.is_broker() else self.controller_port, self.host, self.cluster.tls)
 
     def await_answer(self, timeout_s=90):
         try:
@@ -219,6 +219,8 @@ class Cluster:
         self.directory = directory
         self.network = network or Loopback()
         self.voters = voters
+        self.listener = "PLAINTEXT"  # The name of the brokers' client listener.
+        self.tls = None  # The ssl.SSLContext with which the harness connects. See certificates.py.
         self.release = None  # The release that determines the initial metadata.version. None selects the newest.
         self.overrides = overrides or {}
         self.programs = programs or brokers.KINDS

@@ -27,7 +27,7 @@ class ClusterState:
             ClusterState._protocol = wire.Protocol()
         protocol = ClusterState._protocol
         try:
-            connection = self._connections.get(node) or wire.Connection(node.port, timeout_s=10 * PATIENCE, host=node.host)
+            connection = self._connections.get(node) or wire.Connection(node.port, timeout_s=10 * PATIENCE, host=node.host, tls=self._tls())
             self._connections[node] = connection
             connection.set_timeout(body.get("timeoutMs", 0) / 1000 + 10 * PATIENCE)
             connection.send(protocol.request(api, version, body))
@@ -39,6 +39,10 @@ class ClusterState:
             self._drop(node)
             raise Failure(f"{api} to node {node.node_id}: the connection was closed")
         return protocol.response(api, version, data)[1]
+
+    def _tls(self):
+        # Some callers pass an object that only lists the brokers.
+        return getattr(self._cluster, "tls", None)
 
     def _drop(self, node):
         connection = self._connections.pop(node, None)

@@ -280,10 +280,12 @@ class Protocol:
 
 
 class Connection:
-    """Sends and receives length-prefixed messages on one connection to a broker."""
+    """Sends and receives length-prefixed messages on one connection to a broker. `tls` is an ssl.SSLContext or None."""
 
-    def __init__(self, port, timeout_s=15, host="localhost"):
+    def __init__(self, port, timeout_s=15, host="localhost", tls=None):
         self._socket = socket.create_connection((host, port), timeout=timeout_s)
+        if tls:
+            self._socket = tls.wrap_socket(self._socket, server_hostname=host)
 
     def set_timeout(self, timeout_s):
         self._socket.settimeout(timeout_s)
