@@ -1,5 +1,5 @@
 // Regular expressions with the syntax of RE2, which Kubernetes also uses in schemas and CEL rules. This is
-// the only adapter for the RE2 library.
+// the operator's only adapter for the RE2 library.
 //
 // Patterns and texts are UTF-8, and matching takes linear time. An instance is immutable, cheap to copy, and
 // may be used on any thread.

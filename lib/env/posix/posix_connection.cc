@@ -1,5 +1,8 @@
 #include "lib/env/posix/posix_connection.h"
 
+#include <linux/tls.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -7,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstring>
 #include <utility>
 #include <vector>
 
@@ -24,6 +28,18 @@ constexpr IoResult kWouldBlock{IoResult::Kind::kWouldBlock, 0};
 constexpr IoResult kEndOfStream{IoResult::Kind::kEndOfStream, 0};
 constexpr IoResult kFailed{IoResult::Kind::kFailed, 0};
 IoResult Done(ssize_t bytes) { return {IoResult::Kind::kDone, static_cast<size_t>(bytes)}; }
+
+// `Info` is the kernel's structure for `cipher`. It splits the initialization vector into `salt` and `iv`.
+template <typename Info>
+bool SetSendKey(int fd, uint16_t cipher, const TrafficKey& key) {
+  Info info{};
+  DOHLE_CHECK(key.key.size() == sizeof(info.key) && key.iv.size() == sizeof(info.salt) + sizeof(info.iv));
+  info.info = {TLS_1_3_VERSION, cipher};
+  std::memcpy(info.key, key.key.data(), sizeof(info.key));
+  std::memcpy(info.salt, key.iv.data(), sizeof(info.salt));
+  std::memcpy(info.iv, key.iv.data() + sizeof(info.salt), sizeof(info.iv));
+  return ::setsockopt(fd, SOL_TLS, TLS_TX, &info, sizeof(info)) == 0;
+}
 
 }  // namespace
 
@@ -108,6 +124,32 @@ void PosixConnection::SetBufferBytes(int send, int receive) {
   if (closed()) return;
   if (send >= 0) ::setsockopt(fd_.get(), SOL_SOCKET, SO_SNDBUF, &send, sizeof(send));
   if (receive >= 0) ::setsockopt(fd_.get(), SOL_SOCKET, SO_RCVBUF, &receive, sizeof(receive));
+}
+
+bool PosixConnection::StartEncrypting(const TrafficKey& key) {
+  // Until it has a key, the kernel's TLS layer passes all bytes through.
+  if (closed() || ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_ULP, "tls", sizeof("tls")) != 0) return false;
+  if (key.key.size() == TLS_CIPHER_AES_GCM_128_KEY_SIZE)
+    return SetSendKey<tls12_crypto_info_aes_gcm_128>(fd_.get(), TLS_CIPHER_AES_GCM_128, key);
+  return SetSendKey<tls12_crypto_info_aes_gcm_256>(fd_.get(), TLS_CIPHER_AES_GCM_256, key);
+}
+
+void PosixConnection::SendCloseNotify() {
+  constexpr unsigned char kAlertRecord = 21;
+  unsigned char alert[] = {1, 0};  // The level is "warning", and the description is "close_notify".
+  iovec part{alert, sizeof(alert)};
+  alignas(cmsghdr) char control[CMSG_SPACE(1)] = {};
+  msghdr message{};
+  message.msg_iov = &part;
+  message.msg_iovlen = 1;
+  message.msg_control = control;
+  message.msg_controllen = sizeof(control);
+  cmsghdr* header = CMSG_FIRSTHDR(&message);
+  header->cmsg_level = SOL_TLS;
+  header->cmsg_type = TLS_SET_RECORD_TYPE;
+  header->cmsg_len = CMSG_LEN(1);
+  *CMSG_DATA(header) = kAlertRecord;
+  ::sendmsg(fd_.get(), &message, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 void PosixConnection::WhenReadable(std::coroutine_handle<> waiter) {

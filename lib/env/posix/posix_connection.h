@@ -3,13 +3,14 @@
 
 #include <string>
 
+#include "lib/env/kernel_tls.h"
 #include "lib/env/posix/event_loop.h"
 #include "lib/env/posix/unique_fd.h"
 #include "lib/env/transport.h"
 
 namespace dohle::env {
 
-class PosixConnection final : public Connection, private EventLoop::Handler {
+class PosixConnection final : public Connection, public KernelTls, private EventLoop::Handler {
  public:
   // The caller must have incremented `loop.connections`. The destructor decrements it. Must be called on the
   // thread of `loop`. If the loop cannot watch `fd`, the connection starts out closed.
@@ -26,6 +27,8 @@ class PosixConnection final : public Connection, private EventLoop::Handler {
   bool closed() const override { return !fd_.valid(); }
   const Endpoint& peer() const override { return peer_; }
   Executor& executor() override { return loop_; }
+  bool StartEncrypting(const TrafficKey& key) override;
+  void SendCloseNotify() override;
 
   // Returns the result of a non-blocking connect: 0 on success, or an errno value.
   int TakeError();

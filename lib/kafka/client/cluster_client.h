@@ -7,7 +7,7 @@
 //
 // Connections are opened on demand and reopened after a failure, with exponential backoff. During the
 // backoff, calls to that broker fail immediately with the error of the last attempt. Requests are never
-// retried, because only the caller knows whether that is safe. Only plaintext connections are supported.
+// retried, because only the caller knows whether that is safe. For TLS, pass a tls::TlsTransport.
 //
 // The class is not thread-safe, and must be used on one executor. It must outlive all calls in progress.
 // Close() makes those calls finish soon.
