@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Writes an OCI image of a program. It needs neither a container engine nor a network.
 
-The image has one layer, which holds the stripped program, its shared libraries and a few files in /etc. The output is
-both an OCI layout and a Docker archive, so `ctr images import`, `podman load` and `docker load` all accept it. The
-same input always produces the same bytes.
+The image has one layer, which holds the stripped program, its shared libraries with their licences, and a few files
+in /etc. The output is both an OCI layout and a Docker archive, so `ctr images import`, `podman load` and
+`docker load` all accept it. The same input always produces the same bytes.
 
   packaging/image.py --program dohle-broker --binary build/bin/dohle-broker --output build/image/dohle-broker.tar
 """
@@ -17,6 +17,7 @@ import json
 import pathlib
 import platform
 import re
+import shutil
 import subprocess
 import tarfile
 import tempfile
@@ -75,6 +76,26 @@ def libraries(binary):
     return found
 
 
+def legacy_provider(found):
+    """Returns OpenSSL's module for the ciphers of old PKCS12 files, or None. `found` is a result of libraries().
+
+    OpenSSL loads the module at run time, so ldd does not list it.
+    """
+    modules = (file.parent / "ossl-modules/legacy.so" for file in found.values() if file.name.startswith("libcrypto."))
+    return next((module for module in modules if module.exists()), None)
+
+
+def library_license(library):
+    """Returns the copyright file of the Debian package that provides `library`, or None if no package provides it."""
+    if not shutil.which("dpkg-query"):
+        return None
+    # dpkg may have recorded the path with or without /usr.
+    pattern = f"*/{library.parent.name}/{library.name}"
+    search = subprocess.run(["dpkg-query", "--search", pattern], capture_output=True, text=True, check=False)
+    path = pathlib.Path("/usr/share/doc", search.stdout.partition(":")[0], "copyright")
+    return path if path.exists() else None
+
+
 def stripped(path):
     """Returns the content of a program or library without its symbols and debug information."""
     with tempfile.TemporaryDirectory() as directory:
@@ -97,8 +118,13 @@ def root_file_system(program, binary):
         files[program.data] = (0o750, USER, None)
     for path, file in program.files.items():
         files[path] = (0o644, 0, (ROOT / file).read_bytes())
-    for path, file in libraries(binary).items():
+    found = libraries(binary)
+    for path, file in found.items():
         files[path] = (0o755, 0, stripped(file))
+        if notice := library_license(file):
+            files[f"/usr/share/doc/dohle/licenses/{notice.parent.name}"] = (0o644, 0, notice.read_bytes())
+    if provider := legacy_provider(found):
+        files[str(provider)] = (0o755, 0, stripped(provider))
     if CERTIFICATES.exists():
         files[str(CERTIFICATES)] = (0o644, 0, CERTIFICATES.read_bytes())
     for path in list(files):

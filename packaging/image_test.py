@@ -77,6 +77,12 @@ class Image(unittest.TestCase):
         self.assertEqual([(v.isdir(), v.uid, v.gid) for v in volumes], [(True, 65532, 65532)] * len(volumes))
         self.assertEqual(names, sorted(names))
 
+    def test_has_the_legacy_provider_where_openssl_looks_for_it(self):
+        directory = subprocess.run(["openssl", "info", "-modulesdir"], capture_output=True, text=True, check=True).stdout.strip()
+        with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
+            self.assertIn(f"{directory}/legacy.so".lstrip("/"), tar.getnames())
+            self.assertIn("usr/share/doc/dohle/licenses/libssl3", {name.removesuffix("t64") for name in tar.getnames()})
+
     def test_no_file_is_setuid_or_writable_by_others(self):
         with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
             for member in tar.getmembers():

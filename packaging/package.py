@@ -97,15 +97,6 @@ def build_deb(tree, date):
     return next(tree.parent.glob("*.deb"))
 
 
-def library_license(library):
-    """Returns the copyright file of the Debian package that provides `library`, or None if no package provides it."""
-    # dpkg may have recorded the path with or without /usr.
-    pattern = f"*/{library.parent.name}/{library.name}"
-    search = subprocess.run(["dpkg-query", "--search", pattern], capture_output=True, text=True, check=False)
-    path = pathlib.Path("/usr/share/doc", search.stdout.partition(":")[0], "copyright")
-    return path if path.exists() else None
-
-
 def build_archive(tree, date):
     """Adds the shared libraries to the staged files, packs them, and returns the path of the archive."""
     libraries = {}
@@ -118,8 +109,10 @@ def build_archive(tree, date):
         if GLIBC.match(name):
             continue
         write(tree / "lib/dohle" / name, file.read_bytes())
-        if license_file := library_license(file):
+        if license_file := image.library_license(file):
             write(tree / "share/doc/dohle/licenses" / license_file.parent.name, license_file.read_bytes())
+    if provider := image.legacy_provider(libraries):
+        write(tree / "lib/dohle/ossl-modules" / provider.name, provider.read_bytes())
     write(tree / "share/doc/dohle/LICENSE", (ROOT / "LICENSE").read_bytes())
     archive = tree.parent / f"{tree.name}.tar.gz"
     run("tar", "--create", "--gzip", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
