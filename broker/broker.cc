@@ -109,12 +109,12 @@ struct Broker::Parts {
   const SafetyRules rules;
   const OnFailure on_failure;
   server::LiveConfig live_config;
+  metrics::Registry registry;
   NodeSecurity security{env, live_config};
   server::DepartedBrokers departed_brokers;
   server::SuspectedBrokers suspected_brokers;
   const std::string host_name;
   std::string cluster_id;
-  metrics::Registry registry;
   server::ServerMetrics server_metrics{registry};
   server::RequestMetricsTable request_metrics{server_metrics};
   server::TopicMetricsTable topic_metrics{server_metrics};
@@ -243,7 +243,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddClusterApis(table, config(), cluster_id, *metadata_log);
   server::AddTopicApis(table, control->controller, live_config, cache);
   server::AddDescribeConfigApis(table, live_config, cache);
-  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache);
+  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache, security.tls());
   server::AddClientQuotaApis(table, control->controller, cache, record_workers);
   server::AddSecurityApis(table, control->controller, cache, record_workers);
   server::AddControllerApis(table, control->controller, control->failures, cache);
@@ -334,7 +334,9 @@ void Broker::Parts::ServeMetrics() {
 env::Task<Status> Broker::Parts::Start() {
   // Start the admin endpoint first, because readiness probes arrive while the logs are being recovered.
   DOHLE_CO_RETURN_IF_ERROR(ListenForAdmin());
-  DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics));
+  const Status secured = co_await security.tls().Start(registry);
+  if (!secured.ok()) co_return secured;
+  DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics, security.tls()));
   auto open = [this] { return OpenStorage(); };
   Status status = co_await env::RunBlocking<Status>(env.blocking_pool, open);
   if (!status.ok()) co_return status;
@@ -346,7 +348,9 @@ env::Task<Status> Broker::Parts::Start() {
   if (config().broker_role) {
     status = co_await WaitForMetadata();
     if (!status.ok()) co_return status;
-    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics));
+    co_await security.tls().ApplyStoredSettings();
+    if (stopping) co_return OkStatus();
+    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security.tls()));
     status = co_await Register();
     if (!status.ok()) co_return status;
     data->maintenance().Start(*env.executors.front());
@@ -431,6 +435,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (data != nullptr) co_await data->fetchers().Stop();
   Status closed = co_await CloseLogs();
   if (!closed.ok()) log::Error("broker", "Failed to close the partition logs cleanly: {}", Message(closed));
+  co_await security.tls().Stop();
   if (metrics_source != nullptr) metrics_source->Stop();
   if (admin != nullptr) admin->Stop();
 }

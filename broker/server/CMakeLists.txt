@@ -6,6 +6,7 @@ add_subdirectory(adapters)
 add_subdirectory(node)
 add_subdirectory(api)
 add_subdirectory(fetch)
+add_subdirectory(tls)
 add_subdirectory(handlers)
 add_subdirectory(monitoring)
 

@@ -140,7 +140,7 @@ server::KafkaServerOptions ToServerOptions(const server::LoadedConfig& config,
                                            const std::vector<server::ListenerConfig>& listeners) {
   server::KafkaServerOptions options;
   for (const server::ListenerConfig& listener : listeners) {
-    options.listeners.push_back({listener.name, listener.endpoint});
+    options.listeners.push_back({listener.name, listener.endpoint, listener.protocol});
   }
   const server::NetworkConfig& network = config.config.network;
   options.max_frame_bytes = static_cast<size_t>(network.socket_request_max_bytes);

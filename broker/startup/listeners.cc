@@ -16,11 +16,13 @@ Listeners::Listeners(server::ListenerRole role, env::Env& env, const server::Liv
       config_(config.startup_config()),
       host_name_(std::move(host_name)) {}
 
-Status Listeners::Bind(const server::ServerMetrics& metrics) {
+Status Listeners::Bind(const server::ServerMetrics& metrics, const server::NodeTls& tls) {
   const std::vector<server::ListenerConfig>& listeners =
       for_controller() ? config_.config.listeners.controller : config_.config.listeners.broker;
   if (listeners.empty()) return OkStatus();
   server::KafkaServerOptions options = ToServerOptions(config_, listeners);
+  for (server::ListenerOptions& listener : options.listeners)
+    listener.secure = tls.AcceptorFor(listener.name);
   options.metrics = &metrics;
   options.role = role_;
   const DescriptorShares shares = ShareDescriptors(env_.file_system);

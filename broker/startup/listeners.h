@@ -12,6 +12,7 @@
 #include "broker/server/api/api_table.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/network/kafka_server.h"
+#include "broker/server/tls/node_tls.h"
 #include "lib/env/env.h"
 
 namespace dohle {
@@ -24,8 +25,8 @@ class Listeners {
             std::string host_name);
 
   // Binds the sockets. Clients that connect have to wait until Serve() is called. Does nothing if the node
-  // has no listeners of this role. `metrics` must outlive this object.
-  Status Bind(const server::ServerMetrics& metrics);
+  // has no listeners of this role. The arguments must outlive this object.
+  Status Bind(const server::ServerMetrics& metrics, const server::NodeTls& tls);
   // Starts serving the APIs of this role, or does nothing if no socket is bound. Must be called at most once.
   // `apis` is only read during the call. `request_metrics` must outlive this object.
   void Serve(const server::ApiTable& apis, server::RequestMetricsTable& request_metrics);

@@ -59,6 +59,7 @@
 "dohle.log.scrub.bytes.per.second",
 "dohle.release.version",
 "dohle.restart.permit.until.ms",
+"dohle.ssl.kernel.offload",
 "early.start.listeners",
 "fetch.max.bytes",
 "fetch.purgatory.purge.interval.requests",

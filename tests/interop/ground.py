@@ -37,6 +37,7 @@ class Ground:
         self.state = self.cluster.state
         self.tools = tools.Tools(self.cluster)
         self.streams = []
+        self.identity = None  # The certificates.Identity with which the clients connect, if the cluster uses TLS.
         self._count = 0
 
     def __enter__(self):
@@ -72,10 +73,17 @@ class Ground:
         self.cluster.await_whole(topic)
         return topic
 
+    def _security(self, client):
+        """Returns the words that pass the TLS properties to a stream client."""
+        if not self.identity:
+            return []
+        properties = self.identity.java() if client == "java" else self.identity.librdkafka()
+        return ["env", "CLIENT_PROPERTIES=" + " ".join(f"{key}={value}" for key, value in properties.items())]
+
     def stream(self, client, topic, partitions=3, **options):
         self._count += 1
         name = f"{client}.{self._count}"
-        stream = history.Stream(stream_argv(client), self.cluster.bootstrap, topic, partitions, name, self.directory / f"{name}.log",
+        stream = history.Stream([*self._security(client), *stream_argv(client)], self.cluster.bootstrap, topic, partitions, name, self.directory / f"{name}.log",
                                 **{"group": f"readers.{name}", **options})
         self.streams.append(stream)
         return stream
@@ -93,9 +101,10 @@ class Ground:
     def read_all(self, topic, partitions=3):
         """Reads the whole topic with kcat, and returns {partition: [(offset, value)]}."""
         kcat = packages.command("kcat", "kcat")
+        security = [word for item in self.identity.librdkafka().items() for word in ("-X", "=".join(item))] if self.identity else []
         logs = {}
         for p in range(partitions):
-            out = run_process([kcat, "-b", self.cluster.bootstrap, "-C", "-t", topic, "-p", p, "-o", "beginning", "-e", "-q", "-X", "check.crcs=true",
+            out = run_process([kcat, *security, "-b", self.cluster.bootstrap, "-C", "-t", topic, "-p", p, "-o", "beginning", "-e", "-q", "-X", "check.crcs=true",
                                "-f", "%o %s\n"])[1]
             logs[p] = [(int(offset), value) for offset, value in (line.split(" ") for line in out.splitlines())]
         return logs

@@ -1,11 +1,12 @@
 dohle_library(broker_config PROFILE compact
   SRCS broker_config.cc broker_config_read.cc config_alter.cc config_def.cc config_value.cc config_view.cc effective_values.cc
        listener_config.cc properties.cc topic_config.cc config_sources.cc host_port.cc kafka_environment.cc setting_effect.cc
+       ssl_config.cc
   DEPS base env)
 
 dohle_test(broker_config_test
   SRCS broker_config_test.cc config_alter_test.cc config_value_test.cc config_view_test.cc properties_test.cc
-       config_sources_test.cc setting_effect_test.cc
+       config_sources_test.cc setting_effect_test.cc ssl_config_test.cc
   DEPS broker_config)
 
 dohle_fuzz(properties_fuzz SRCS properties_fuzz.cc DEPS broker_config)

@@ -134,7 +134,7 @@ TEST(BrokerConfig, RejectsInconsistentListeners) {
   EXPECT_THAT(with("controller.quorum.voters", "3@0.0.0.0:9093"), HasSubstr("cannot use the address"));
   EXPECT_THAT(with("advertised.listeners", "PLAINTEXT://0.0.0.0:9092"), HasSubstr("cannot use the address"));
   EXPECT_THAT(with("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,INTERNAL:PLAINTEXT,CONTROLLER:SSL"),
-              HasSubstr("uses SASL_SSL, but only PLAINTEXT is supported"));
+              HasSubstr("uses SASL_SSL, but SASL is not supported"));
   EXPECT_THAT(with("listener.name.internal.max.connections", "x"),
               HasSubstr("listener.name.internal.max.connections: Invalid value x"));
 }

@@ -287,7 +287,8 @@ ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource
 }
 
 ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
-                              std::span<const ConfigChange> changes, ConfigMap current) {
+                              std::span<const ConfigChange> changes, ConfigMap current,
+                              std::optional<EffectiveValues>* result) {
   for (const ConfigChange& change : changes) {
     const ConfigKey* key = FindKey(ConfigResource::kBroker, change.name);
     if (IsListChange(change)) {
@@ -308,6 +309,7 @@ ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
   if (!values.ok()) return InvalidRequest(std::string(Message(values.status())));
   const auto config = MakeBrokerConfig(*values);
   if (!config.ok()) return InvalidRequest(std::string(Message(config.status())));
+  if (result != nullptr) *result = *values;
   return {};
 }
 

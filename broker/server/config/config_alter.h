@@ -56,7 +56,9 @@ ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource
 //  - per-broker keys are not set on the cluster-wide default,
 //  - security keys have a listener prefix, and
 //  - the values are consistent with the rest of `view`.
+// If the change is valid and `result` is not null, `result` receives the values that the broker would have.
 ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
-                              std::span<const ConfigChange> changes, ConfigMap current);
+                              std::span<const ConfigChange> changes, ConfigMap current,
+                              std::optional<EffectiveValues>* result = nullptr);
 
 }  // namespace dohle::server

@@ -23,6 +23,8 @@
 {"dohle.release.version", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The metadata.version that is used to format log directories at startup, such as 4.2 or 4.2-IV1. If it is empty, "
  "the latest version is used. It has no effect on an existing cluster."},
+{"dohle.ssl.kernel.offload", kBoolean, "true", kLow, kReadOnly, Any(), kHonoured, kPublic,
+ "Whether the kernel encrypts the responses on TLS 1.3 connections, if its module tls is loaded."},
 {"dohle.event.loops", kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPublic,
  "The number of event loops, each of which has its own thread. Use 0 for one per core."},
 {"dohle.io.threads", kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPublic,

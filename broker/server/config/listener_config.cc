@@ -58,6 +58,11 @@ StatusOr<ProtocolMap> ParseProtocolMap(const EffectiveValues& values,
   return map;
 }
 
+SecurityProtocol ControllerProtocol(const ProtocolMap& map, const std::vector<std::string>& names) {
+  const auto found = names.empty() ? map.end() : map.find(names.front());
+  return found == map.end() ? SecurityProtocol::kPlaintext : found->second;
+}
+
 // Parses a listener of the form "NAME://host:port", "NAME://[::1]:port" or "NAME://:port".
 StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view text, const ProtocolMap& map) {
   const auto refuse = [&](std::string_view reason) {
@@ -87,8 +92,8 @@ StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view te
                     listener.name));
   }
   listener.protocol = protocol->second;
-  if (listener.protocol != SecurityProtocol::kPlaintext) {
-    return refuse(fmt::format("listener {} uses {}, but only PLAINTEXT is supported", listener.name,
+  if (kafka::UsesSasl(listener.protocol)) {
+    return refuse(fmt::format("listener {} uses {}, but SASL is not supported", listener.name,
                               Name(listener.protocol)));
   }
   return listener;
@@ -236,6 +241,7 @@ StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const No
         "controller.listener.names must contain at least one value, because the quorum includes other nodes");
   }
   DOHLE_ASSIGN_OR_RETURN(const ProtocolMap map, ParseProtocolMap(values, config.controller_listener_names));
+  config.controller_protocol = ControllerProtocol(map, config.controller_listener_names);
   DOHLE_ASSIGN_OR_RETURN(auto listeners, ParseListenerList(values, "listeners", map));
   for (ListenerConfig& listener : listeners) {
     listener.max_connections = static_cast<int32_t>(OverriddenInt(values, listener.name, "max.connections"));

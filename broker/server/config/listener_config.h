@@ -42,6 +42,8 @@ struct ListenersConfig {
   // brokers are probed, and it is empty unless inter.broker.listener.name is set.
   std::string inter_broker_listener;
   std::vector<std::string> controller_listener_names;
+  // The protocol of the first of `controller_listener_names`, on which this node connects to the controllers.
+  SecurityProtocol controller_protocol = SecurityProtocol::kPlaintext;
 };
 
 // The roles of a node (process.roles).
@@ -53,7 +55,7 @@ struct NodeRoles {
 };
 
 // Parses all listener settings and checks that they are consistent. Returns kInvalidArgument with a message
-// that names the offending key. Only PLAINTEXT listeners are accepted.
+// that names the offending key. Listeners that use SASL are rejected.
 StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const NodeRoles& roles);
 
 }  // namespace dohle::server

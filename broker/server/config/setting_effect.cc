@@ -23,13 +23,16 @@ constexpr std::string_view kStoredOnlyKeys[] = {
     "dohle.restart.permit.until.ms", "follower.replication.throttled.rate",
     "leader.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second"};
 
-// Only these keys take effect with the prefix "listener.name.<listener>.".
+// Only these keys and the ssl.* keys take effect with the prefix "listener.name.<listener>.".
 constexpr std::string_view kPerListenerKeys[] = {"max.connection.creation.rate", "max.connections"};
 
 // Returns the reason if `name` has no effect wherever it is set.
 std::optional<std::string> IgnoredKeyReason(ConfigResource resource, std::string_view name) {
   const auto base = resource == ConfigResource::kBroker ? ListenerOverrideOf(name) : std::nullopt;
   if (base) {
+    if (base->starts_with("ssl.") && FindKey(resource, *base) != nullptr &&
+        !IgnoredKeyReason(resource, *base))
+      return std::nullopt;
     if (std::ranges::count(kPerListenerKeys, *base) > 0) return std::nullopt;
     return fmt::format("{} is ignored, because Dohle does not support this setting for a single listener.",
                        name);

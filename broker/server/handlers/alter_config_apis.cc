@@ -13,6 +13,7 @@
 #include "broker/server/config/config_alter.h"
 #include "broker/server/dynamic_config/loggers.h"
 #include "broker/server/network/dispatcher.h"
+#include "broker/server/tls/node_tls.h"
 #include "lib/env/yield.h"
 #include "lib/kafka/messages/alter_configs_request.h"
 #include "lib/kafka/messages/alter_configs_response.h"
@@ -36,6 +37,8 @@ struct ResourceChange {
   // True for AlterConfigs, which removes all settings that the request does not list.
   bool replaces_all = false;
   bool validate_only = false;
+  // The values that this broker would have afterwards. CheckBroker() sets them for a valid change.
+  std::optional<EffectiveValues> broker_values = std::nullopt;
 };
 
 struct AlterConfigComponents {
@@ -43,6 +46,7 @@ struct AlterConfigComponents {
   Forwarder forwarder;
   const LiveConfig& live_config;
   const metadata::MetadataCache& metadata;
+  const NodeTls& tls;
 };
 
 // The number of changes is limited, because the handler does not yield while it checks one resource. The
@@ -57,7 +61,7 @@ ConfigError CheckRestartPermit(const ConfigChange& change) {
   return {kafka::ErrorCode::kInvalidRequest, std::string(Message(status))};
 }
 
-ConfigError CheckBroker(const AlterConfigComponents& components, const ResourceChange& resource) {
+ConfigError CheckBroker(const AlterConfigComponents& components, ResourceChange& resource) {
   if (!resource.name.empty() && IsRestartPermit(resource.changes))
     return CheckRestartPermit(resource.changes.front());
   const metadata::ImagePtr image = components.metadata.Current();
@@ -66,7 +70,18 @@ ConfigError CheckBroker(const AlterConfigComponents& components, const ResourceC
   if (!resource.replaces_all) {
     current = image->configs.Find(metadata::ConfigResourceType::kBroker, resource.name);
   }
-  return CheckBrokerChange(view, resource.name.empty(), resource.changes, std::move(current));
+  return CheckBrokerChange(view, resource.name.empty(), resource.changes, std::move(current),
+                           &resource.broker_values);
+}
+
+// Loads the stores that the listeners would use after `resource`, and returns the error if that fails.
+env::Task<std::optional<ConfigError>> CheckTlsChange(const NodeTls& tls, ResourceChange& resource) {
+  std::vector<std::string> keys;
+  for (const ConfigChange& change : resource.changes) keys.push_back(change.name);
+  const Status status = co_await tls.CheckChange(std::move(*resource.broker_values), std::move(keys));
+  std::optional<ConfigError> error;
+  if (!status.ok()) error = ConfigError{kafka::ErrorCode::kInvalidRequest, std::string(Message(status))};
+  co_return error;
 }
 
 // Validates `resource`, and applies it if it is a BROKER_LOGGER resource. Returns the final result if the
@@ -77,7 +92,7 @@ ConfigError CheckBroker(const AlterConfigComponents& components, const ResourceC
 // checked by a broker or is not addressed to a particular broker.
 std::optional<ConfigError> PreprocessLocally(const RequestContext& context,
                                              const AlterConfigComponents& components,
-                                             const ResourceChange& resource) {
+                                             ResourceChange& resource) {
   if (context.dispatcher->role() == ListenerRole::kController) return std::nullopt;
   if (resource.changes.size() > kMaxChangesPerResource) {
     return ConfigError{
@@ -169,10 +184,11 @@ env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContex
   for (const auto& resource : request.resources) {
     if (yield_counter.IsPauseDue(1 + resource.configs.size())) co_await env::Yield();
     const ResourceKey key = KeyOf(resource);
-    std::optional<ConfigError> reply =
-        times[key] > 1
-            ? ConfigError{kafka::ErrorCode::kInvalidRequest, "Each resource must appear at most once."}
-            : PreprocessLocally(context, components, ToChange(request, resource));
+    ResourceChange change = ToChange(request, resource);
+    std::optional<ConfigError> reply = times[key] > 1 ? ConfigError{kafka::ErrorCode::kInvalidRequest,
+                                                                    "Each resource must appear at most once."}
+                                                      : PreprocessLocally(context, components, change);
+    if (change.broker_values) reply = co_await CheckTlsChange(components.tls, change);
     if (reply) {
       settled.emplace(key, MakeAlterResult<Result>(key, Code(reply->code), reply->message));
     } else {
@@ -247,8 +263,9 @@ env::Task<Response> HandleAlterConfigs(RequestContext& context, const Request& r
 }  // namespace
 
 void AddAlterConfigApis(ApiTable& table, controller::Controller& controller, Forwarder forwarder,
-                        const LiveConfig& live_config, const metadata::MetadataCache& metadata) {
-  const AlterConfigComponents components{controller, forwarder, live_config, metadata};
+                        const LiveConfig& live_config, const metadata::MetadataCache& metadata,
+                        const NodeTls& tls) {
+  const AlterConfigComponents components{controller, forwarder, live_config, metadata, tls};
   table.Add(Route::kLocalOrEnvelope, {0, 2}, &HandleAlterConfigs<AlterConfigsRequest, AlterConfigsResponse>,
             components);
   table.Add(Route::kLocalOrEnvelope, {0, 1},

@@ -14,8 +14,11 @@
 
 namespace dohle::server {
 
+class NodeTls;
+
 // Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
 void AddAlterConfigApis(ApiTable& table, controller::Controller& controller, Forwarder forwarder,
-                        const LiveConfig& live_config, const metadata::MetadataCache& metadata);
+                        const LiveConfig& live_config, const metadata::MetadataCache& metadata,
+                        const NodeTls& tls);
 
 }  // namespace dohle::server

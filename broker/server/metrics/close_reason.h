@@ -12,7 +12,7 @@ enum class CloseReason : uint8_t {
   kClient,            // The client closed the connection, or the network failed.
   kIdle,              // The connection was unused for connections.max.idle.ms.
   kInvalidRequest,    // A request was malformed or too large, or its API is not served.
-  kWrongProtocol,     // The client spoke TLS, HTTP or the PROXY protocol.
+  kWrongProtocol,     // The client spoke HTTP or the PROXY protocol, or it used or omitted TLS wrongly.
   kStalledRequest,    // A request stopped arriving or arrived too slowly.
   kUnreadResponse,    // The client did not read a response.
   kMemory,            // Other connections needed the memory.
@@ -20,12 +20,13 @@ enum class CloseReason : uint8_t {
   kResponseTooLarge,  // A response exceeded the size limit.
   kRequestFailed,     // Closing was the only way to report an error, for example with acks=0.
   kShutdown,          // The broker stopped.
+  kTlsHandshake,      // The TLS handshake failed or timed out.
 };
 
 // The label values, in the order of the enumerators.
-inline constexpr std::array<std::string_view, 11> kCloseReasonNames = {
-    "client",          "idle",   "invalid_request",  "wrong_protocol",     "stalled_request",
-    "unread_response", "memory", "connection_limit", "response_too_large", "request_failed",
-    "shutdown"};
+inline constexpr std::array<std::string_view, 12> kCloseReasonNames = {
+    "client",          "idle",         "invalid_request",  "wrong_protocol",     "stalled_request",
+    "unread_response", "memory",       "connection_limit", "response_too_large", "request_failed",
+    "shutdown",        "tls_handshake"};
 
 }  // namespace dohle::server

@@ -13,6 +13,7 @@
 #include "broker/server/metrics/catalogue.h"
 #include "broker/server/metrics/server_metrics.h"
 #include "broker/server/metrics/testing/test_counting.h"
+#include "broker/server/metrics/tls_metrics.h"
 #include "lib/base/testing/test_sanitized.h"
 #include "lib/env/posix/posix_env.h"
 #include "tests/support/processor_time.h"
@@ -139,6 +140,8 @@ TEST_F(MetricsScraperTest, ServesTheWholeCatalogue) {
   const metrics::Counter requests = server_.Requests("Fetch", 17);
   const metrics::Counter errors = server_.Errors("Fetch", "NONE");
   const ListenerMetrics listener = server_.ForListener("PLAINTEXT", 0);
+  const TlsMetrics tls(server_.registry, "SSL", [] { return 0; });
+  const metrics::Gauge expiry = TlsMetrics::AddExpiry(server_.registry, "SSL", "keystore", [] { return 0; });
   std::istringstream text(Scrape(10));
   std::set<std::string> families;
   for (std::string line; std::getline(text, line);) {

@@ -67,6 +67,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   void CheckProgress(env::MonotonicTime now);
 
   const ConnectionInfo& info() const { return info_; }
+  // Lets the owner record the security of the connection before it calls Start().
+  ConnectionInfo& mutable_info() { return info_; }
   env::MonotonicTime last_active() const { return last_active_; }
   bool has_sent_request() const { return has_sent_request_; }
   // Returns whether the connection carries replication or quorum traffic.

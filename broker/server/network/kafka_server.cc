@@ -44,6 +44,27 @@ OpenConnection Describe(const ClientConnection& connection) {
   return described;
 }
 
+CloseReason CloseReasonOfHandshake(const Status& error) {
+  if (absl::IsUnavailable(error)) return CloseReason::kClient;
+  if (absl::IsUnimplemented(error)) return CloseReason::kWrongProtocol;
+  return absl::IsResourceExhausted(error) ? CloseReason::kConnectionLimit : CloseReason::kTlsHandshake;
+}
+
+// Starts `connection`, which owns `stream`, when the handshake has ended. After a failure, the connection is
+// closed and therefore calls `on_end` at once.
+env::Task<void> StartAfterHandshake(std::shared_ptr<ClientConnection> connection, SecureStream* stream,
+                                    std::function<void()> on_end) {
+  StatusOr<kafka::Principal> principal = co_await stream->AwaitHandshake();
+  if (principal.ok()) {
+    ConnectionInfo& info = connection->mutable_info();
+    info.principal = std::move(*principal);
+    stream->OnUnsentBytes([&info](int64_t bytes) { info.charge_memory(bytes); });
+  } else {
+    connection->Close(CloseReasonOfHandshake(principal.status()));
+  }
+  connection->Start(std::move(on_end));
+}
+
 }  // namespace
 
 KafkaServer::KafkaServer(env::Env& env, KafkaServerOptions options)
@@ -71,6 +92,7 @@ KafkaServer::~KafkaServer() = default;
 Status KafkaServer::Start() {
   for (size_t i = 0; i < options_.listeners.size(); ++i) {
     const ListenerOptions& listener = options_.listeners[i];
+    DOHLE_CHECK(kafka::UsesTls(listener.protocol) == (listener.secure != nullptr));
     auto accept = [this, i](std::unique_ptr<env::Connection> stream) { Accept(i, std::move(stream)); };
     auto listening = env_.transport.Listen(listener.endpoint, env_.executors, accept);
     if (!listening.ok()) {
@@ -126,7 +148,13 @@ void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> strea
     shard.listeners[listener].metrics.CountClose(CloseReason::kConnectionLimit);
     return;
   }
-  shard.waiting.push_back({listener, std::move(stream), shard.executor->clock().Now(), std::nullopt, ""});
+  std::unique_ptr<SecureStream> secured;
+  if (const SecureStreamFactory& wrap = options_.listeners[listener].secure)
+    secured = wrap(std::move(stream));
+  SecureStream* const secure = secured.get();
+  if (secure != nullptr) stream = std::move(secured);
+  shard.waiting.push_back(
+      {listener, std::move(stream), shard.executor->clock().Now(), std::nullopt, "", secure});
   if (shard.serving) AdmitPending(shard);
 }
 
@@ -204,6 +232,8 @@ bool KafkaServer::TryAdmitFollower(Shard& shard, PendingConnection& incoming,
                                    const ConnectionLimits& limits) {
   if (incoming.listener != InterBroker(options_) || quotas_.IsExempt(incoming.listener)) return false;
   char bytes[kFollowerRequestPrefixBytes];
+  // With TLS, the first request only arrives after the handshake.
+  if (incoming.secure != nullptr) incoming.secure->BeginHandshake();
   if (const size_t missing = sizeof(bytes) - incoming.received.size(); missing > 0) {
     const env::IoResult got = incoming.stream->TryRead(bytes, missing);
     if (got.kind == env::IoResult::Kind::kDone) incoming.received.append(bytes, got.bytes);
@@ -283,7 +313,10 @@ void KafkaServer::Begin(Shard& shard, PendingConnection& incoming) {
   const uint64_t number = shard.accepted++;
   shard.clients.emplace(number, Client{connection, listener});
   ++by_listener.connections;
-  connection->Start([this, &shard, number] { End(shard, number); });
+  connection->mutable_info().security_protocol = options_.listeners[listener].protocol;
+  const auto on_end = [this, &shard, number] { End(shard, number); };
+  if (incoming.secure == nullptr) return connection->Start(on_end);
+  env::Spawn(*shard.executor, StartAfterHandshake(std::move(connection), incoming.secure, on_end));
 }
 
 void KafkaServer::End(Shard& shard, uint64_t number) {

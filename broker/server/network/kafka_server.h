@@ -7,6 +7,8 @@
 // existing one, so that followers and ordinary clients can still connect. The clients, a separate
 // inter-broker listener and the connections of other nodes each have their own MemoryBudget.
 //
+// A TLS connection counts towards all limits from the start of its handshake.
+//
 // Start() may be called on any thread, and Stop() may be awaited on any executor. Each connection stays on
 // the executor to which it was assigned when it was accepted.
 #pragma once
@@ -27,6 +29,7 @@
 #include "broker/server/network/dispatcher.h"
 #include "broker/server/network/limits.h"
 #include "broker/server/network/memory_budget.h"
+#include "broker/server/network/secure_stream.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 
@@ -35,6 +38,8 @@ namespace dohle::server {
 struct ListenerOptions {
   std::string name;  // The listener's name, for example "PLAINTEXT".
   env::Endpoint endpoint;
+  kafka::SecurityProtocol protocol = kafka::SecurityProtocol::kPlaintext;
+  SecureStreamFactory secure = nullptr;  // It must be set if `protocol` uses TLS.
 };
 
 struct KafkaServerOptions {
@@ -111,7 +116,8 @@ class KafkaServer {
     // The earliest admission time that the creation rate allows. It is set when the connection becomes the
     // first in its listener's queue.
     std::optional<env::MonotonicTime> turn;
-    std::string received;  // The bytes that have been read to recognize a follower.
+    std::string received;            // The bytes that have been read to recognize a follower.
+    SecureStream* secure = nullptr;  // It points to `stream` if the listener uses TLS.
   };
   // The connections of one executor. Only that executor may use the shard, except for the atomic counters.
   struct Shard {

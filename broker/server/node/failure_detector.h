@@ -6,6 +6,8 @@
 // session timeout. A newly active controller has no heartbeat connections yet, so it probes every unfenced
 // broker once.
 //
+// The probe only opens a TCP connection, so it needs no credentials for a listener that uses TLS or SASL.
+//
 // The state belongs to the environment's first executor. Each function documents where it may be called.
 #pragma once
 

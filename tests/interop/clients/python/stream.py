@@ -11,6 +11,7 @@ BOOTSTRAP, TOPIC, PARTITIONS, NAME, RATE, GROUP, KIND, PATIENCE = sys.argv[1:]
 HASTY = PATIENCE == "hasty"
 REQUESTS = {"socket.timeout.ms": 5000, "socket.connection.setup.timeout.ms": 5000, "reconnect.backoff.max.ms": 1000,
             "topic.metadata.refresh.interval.ms": 3000} if HASTY else {}
+REQUESTS.update(entry.split("=", 1) for entry in os.environ.get("CLIENT_PROPERTIES", "").split())
 SESSION = {"session.timeout.ms": os.environ.get("SESSION_TIMEOUT_MS", 6000), "heartbeat.interval.ms": 1000} if HASTY else {}
 MAX_UNACKNOWLEDGED = 20_000  # The limit on unacknowledged records. It keeps the history small, because every record is checked.
 

@@ -63,7 +63,7 @@ public final class Stream {
     properties.put("enable.idempotence", String.valueOf(idempotent));
     properties.put("key.serializer", "org.apache.kafka.common.serialization.StringSerializer");
     properties.put("value.serializer", "org.apache.kafka.common.serialization.StringSerializer");
-    hurry(properties);
+    configure(properties);
     AtomicInteger open = new AtomicInteger();
     int count = 0;
     try (KafkaProducer<String, String> producer = new KafkaProducer<>(properties)) {
@@ -82,8 +82,11 @@ public final class Stream {
     say("drained " + count);
   }
 
-  private static void hurry(Properties properties) {
+  private static void configure(Properties properties) {
     if (hasty) properties.putAll(Map.of("request.timeout.ms", "5000", "metadata.max.age.ms", "3000"));
+    for (String entry : System.getenv().getOrDefault("CLIENT_PROPERTIES", "").split(" ")) {
+      if (!entry.isEmpty()) properties.put(entry.split("=", 2)[0], entry.split("=", 2)[1]);
+    }
   }
 
   private static void send(KafkaProducer<String, String> producer, String topic, int partition, String value, AtomicInteger open) {
@@ -105,7 +108,7 @@ public final class Stream {
     properties.put("group.id", group);
     properties.put("auto.offset.reset", "earliest");
     properties.put("enable.auto.commit", "false");
-    hurry(properties);
+    configure(properties);
     if (hasty) properties.putAll(Map.of("session.timeout.ms", "6000", "heartbeat.interval.ms", "1000"));
     properties.put("key.deserializer", "org.apache.kafka.common.serialization.StringDeserializer");
     properties.put("value.deserializer", "org.apache.kafka.common.serialization.StringDeserializer");

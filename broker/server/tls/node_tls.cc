@@ -1,0 +1,141 @@
+#include "broker/server/tls/node_tls.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/server/tls/tls_acceptor.h"
+#include "lib/base/text_list.h"
+#include "lib/tls/tls_transport.h"
+
+namespace dohle::server {
+namespace {
+
+// RecordWorkers may occupy half of the I/O threads. This share leaves some for the disks even then.
+int HandshakeThreads(int io_threads) { return io_threads > 0 ? std::max(1, io_threads * 3 / 8) : 3; }
+
+// Asking for a missing module would make the kernel search for it during every handshake.
+bool KernelHasTls(env::FileSystem& file_system) {
+  const auto file = file_system.Open("/proc/sys/net/ipv4/tcp_available_ulp", env::OpenMode::kReadOnly);
+  if (!file.ok()) return false;
+  std::string names(256, '\0');
+  names.resize((*file)->ReadAt(0, names.data(), names.size()).value_or(0));
+  std::ranges::replace(names, '\n', ' ');
+  return std::ranges::count(NonEmptyParts(names, ' '), "tls") > 0;
+}
+
+}  // namespace
+
+NodeTls::NodeTls(env::Env& env, const LiveConfig& config)
+    : env_(env),
+      live_config_(config),
+      config_(config.startup_config().config),
+      workers_(
+          std::make_shared<FairWorkerPool>(env.blocking_pool, HandshakeThreads(config_.dohle.io_threads))) {
+  const ListenersConfig& listeners = config_.listeners;
+  for (const std::vector<ListenerConfig>* role : {&listeners.broker, &listeners.controller}) {
+    for (const ListenerConfig& listener : *role) {
+      if (kafka::UsesTls(listener.protocol))
+        uses_[listener.name] = {.listener = listener.name, .protocol = listener.protocol, .accepts = true};
+    }
+  }
+  if (uses_.contains(listeners.inter_broker_listener))
+    inter_broker_ = MakeTransport(listeners.inter_broker_listener);
+  if (kafka::UsesTls(listeners.controller_protocol)) {
+    // A node without the controller role has no such listener, but it connects with the listener's settings.
+    const std::string& name = listeners.controller_listener_names.front();
+    uses_.emplace(name, TlsUse{.listener = name, .protocol = listeners.controller_protocol});
+    controller_ = MakeTransport(name);
+  }
+}
+
+std::unique_ptr<env::Transport> NodeTls::MakeTransport(const std::string& listener) {
+  uses_.at(listener).connects = true;
+  return std::make_unique<tls::TlsTransport>(env_.transport, env_.blocking_pool, [this, listener] {
+    return listeners_.at(listener)->Current()->context;
+  });
+}
+
+Status NodeTls::OpenListeners(metrics::Registry& registry) {
+  const EffectiveValues& values = live_config_.startup_config().values;
+  const bool kernel_offload = values.Bool("dohle.ssl.kernel.offload") && KernelHasTls(env_.file_system);
+  for (auto& [name, use] : uses_) {
+    use.kernel_offload = kernel_offload;
+    DOHLE_ASSIGN_OR_RETURN(listeners_[name], ListenerTls::Open(env_, registry, use, values));
+  }
+  return OkStatus();
+}
+
+env::Task<Status> NodeTls::Start(metrics::Registry& registry) {
+  if (uses_.empty()) co_return OkStatus();
+  auto open = [this, &registry] { return OpenListeners(registry); };
+  const Status opened = co_await env::RunBlocking<Status>(env_.blocking_pool, open);
+  if (opened.ok()) env::Spawn(*env_.executors.front(), Watch(running_.Take()));
+  co_return opened;
+}
+
+env::Task<void> NodeTls::Reload(ListenerTls::State broker_listeners) {
+  const env::LaneGuard in_lane = co_await reload_lane_.Enter();
+  auto reload = [this, broker_listeners] {
+    const std::shared_ptr<const LoadedConfig> now = live_config_.Current();
+    for (const auto& [name, listener] : listeners_) {
+      const bool for_controller = std::ranges::count(config_.listeners.controller_listener_names, name) > 0;
+      listener->Reload(now->values, for_controller ? ListenerTls::State::kInUse : broker_listeners);
+    }
+    return true;
+  };
+  co_await env::RunBlocking<bool>(env_.blocking_pool, reload);
+}
+
+env::Task<void> NodeTls::Watch(env::RunningTasks::Hold /*hold*/) {
+  for (;;) {
+    const bool stopped = co_await stop_.SleepFor(kTlsReloadInterval);
+    if (stopped) break;
+    co_await Reload(ListenerTls::State::kInUse);
+  }
+}
+
+env::Task<void> NodeTls::ApplyStoredSettings() {
+  if (!uses_.empty()) co_await Reload(ListenerTls::State::kUnused);
+}
+
+env::Task<void> NodeTls::Stop() {
+  stop_.Stop();
+  co_await running_.WaitUntilIdle();
+}
+
+SecureStreamFactory NodeTls::AcceptorFor(const std::string& listener) const {
+  const auto found = listeners_.find(listener);
+  if (found == listeners_.end()) return nullptr;
+  const ListenerTls* secured = found->second.get();
+  const TlsAcceptor acceptor(secured->use(), env_.executors, workers_);
+  return [secured, acceptor](std::unique_ptr<env::Connection> stream) {
+    return acceptor.Accept(std::move(stream), secured->Current());
+  };
+}
+
+env::Task<Status> NodeTls::CheckChange(EffectiveValues values, std::vector<std::string> keys) const {
+  if (uses_.empty()) co_return OkStatus();
+  Status status;
+  const auto check = [&] {
+    const std::shared_ptr<const LoadedConfig> now = live_config_.Current();
+    for (const auto& [name, listener] : listeners_) {
+      const std::string prefix = SslPrefixOf(name) + "ssl.";
+      const kafka::SecurityProtocol protocol = listener->use().protocol;
+      if (std::ranges::none_of(keys, [&](const std::string& key) { return key.starts_with(prefix); }) &&
+          ReadSslConfig(values, name, protocol) == ReadSslConfig(now->values, name, protocol)) {
+        continue;
+      }
+      const Status checked = listener->Check(values);
+      if (checked.ok()) continue;
+      status = MakeStatus(checked.code(), "Listener {} rejects the new TLS configuration: {}.", name,
+                          Message(checked));
+      return;
+    }
+  };
+  const absl::FunctionRef<void()> job(check);
+  std::string queue = "configuration";
+  co_await workers_->Run(std::move(queue), job);
+  co_return status;
+}
+
+}  // namespace dohle::server

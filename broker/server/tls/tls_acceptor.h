@@ -1,0 +1,43 @@
+// Performs the handshakes of one TLS listener, and protects the node from clients that do not finish theirs.
+//
+// The computations run on worker threads, on which client addresses take turns. A handshake has a deadline,
+// and HandshakeTable limits the number of those that hold TLS state.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+
+#include "broker/server/api/fair_worker_pool.h"
+#include "broker/server/network/secure_stream.h"
+#include "broker/server/tls/credentials.h"
+
+namespace dohle::server {
+
+// Apache Kafka's clients also give up on a connection after this time by default.
+inline constexpr absl::Duration kHandshakeTimeout = absl::Seconds(10);
+
+// The number of a listener's handshakes that may hold TLS state. The event loops share it equally.
+inline constexpr size_t kMaxUnfinishedHandshakes = 2048;
+
+class TlsAcceptor {
+ public:
+  // `executors` are the event loops of the listener. `max_unfinished` is the limit for all of them together.
+  TlsAcceptor(const TlsUse& use, std::span<env::Executor* const> executors,
+              std::shared_ptr<FairWorkerPool> workers, size_t max_unfinished = kMaxUnfinishedHandshakes);
+
+  // Wraps an accepted connection. Must be called on its executor. The result may outlive this object.
+  std::unique_ptr<SecureStream> Accept(std::unique_ptr<env::Connection> stream,
+                                       std::shared_ptr<const Credentials> credentials) const;
+
+ private:
+  struct Shard;
+  class Handshake;
+  class Stream;
+
+  std::map<const env::Executor*, std::shared_ptr<Shard>> shards_;
+};
+
+}  // namespace dohle::server
