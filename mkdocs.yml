@@ -56,6 +56,7 @@ nav:
           - how-to/local-mode.md
           - how-to/run-brokers.md
   - Security:
+      - security/tls.md
       - security/authentication.md
   - Runbooks:
       - runbooks/index.md

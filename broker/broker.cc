@@ -110,12 +110,12 @@ struct Broker::Parts {
   const SafetyRules rules;
   const OnFailure on_failure;
   server::LiveConfig live_config;
+  metrics::Registry registry;
   NodeSecurity security{env, live_config};
   server::DepartedBrokers departed_brokers;
   server::SuspectedBrokers suspected_brokers;
   const std::string host_name;
   std::string cluster_id;
-  metrics::Registry registry;
   server::ServerMetrics server_metrics{registry};
   server::RequestMetricsTable request_metrics{server_metrics};
   server::TopicMetricsTable topic_metrics{server_metrics};
@@ -245,7 +245,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddClusterApis(table, config(), cluster_id, *metadata_log);
   server::AddTopicApis(table, control->controller, live_config, cache);
   server::AddDescribeConfigApis(table, live_config, cache);
-  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache);
+  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache, security.tls());
   server::AddClientQuotaApis(table, control->controller, cache, record_workers);
   server::AddSecurityApis(table, control->controller, cache, record_workers);
   server::AddDelegationTokenApis(table, forwarder,
@@ -339,7 +339,7 @@ void Broker::Parts::ServeMetrics() {
 env::Task<Status> Broker::Parts::Start() {
   // Start the admin endpoint first, because readiness probes arrive while the logs are being recovered.
   DOHLE_CO_RETURN_IF_ERROR(ListenForAdmin());
-  const Status secured = co_await security.Start();
+  const Status secured = co_await security.Start(registry);
   if (!secured.ok()) co_return secured;
   DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics, security));
   auto open = [this] { return OpenStorage(); };
@@ -354,6 +354,8 @@ env::Task<Status> Broker::Parts::Start() {
   if (config().broker_role) {
     status = co_await WaitForMetadata();
     if (!status.ok()) co_return status;
+    co_await security.tls().ApplyStoredSettings();
+    if (stopping) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security));
     status = co_await Register();
     if (!status.ok()) co_return status;

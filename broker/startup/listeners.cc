@@ -21,8 +21,10 @@ Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& secur
       for_controller() ? config_.config.listeners.controller : config_.config.listeners.broker;
   if (listeners.empty()) return OkStatus();
   server::KafkaServerOptions options = ToServerOptions(config_, listeners);
-  for (server::ListenerOptions& listener : options.listeners)
+  for (server::ListenerOptions& listener : options.listeners) {
     listener.authentication = security.authentication().FindListener(listener.name);
+    listener.secure = security.tls().AcceptorFor(listener.name);
+  }
   options.metrics = &metrics;
   options.role = role_;
   const DescriptorShares shares = ShareDescriptors(env_.file_system);

@@ -8,6 +8,7 @@
 
 #include "broker/server/authentication/node_authentication.h"
 #include "broker/server/dynamic_config/live_config.h"
+#include "broker/server/tls/node_tls.h"
 #include "lib/env/env.h"
 
 namespace dohle {
@@ -16,13 +17,14 @@ class NodeSecurity {
  public:
   // The arguments must outlive this object.
   NodeSecurity(env::Env& env, const server::LiveConfig& config)
-      : env_(env), authentication_(env, config.startup_config()) {}
+      : env_(env), tls_(env, config), authentication_(env, config.startup_config()) {}
 
   // Loads the settings and starts the components. Returns kInvalidArgument if a setting is invalid. Both
   // functions must run on the first executor. Stop() may be called even if Start() has not succeeded.
-  env::Task<Status> Start();
+  env::Task<Status> Start(metrics::Registry& registry);
   env::Task<void> Stop();
 
+  server::NodeTls& tls() { return tls_; }
   server::NodeAuthentication& authentication() { return authentication_; }
 
   // Returns the environment for connections to the inter-broker listener of other brokers. This function and
@@ -33,6 +35,7 @@ class NodeSecurity {
 
  private:
   env::Env& env_;
+  server::NodeTls tls_;
   server::NodeAuthentication authentication_;
   std::optional<env::Env> inter_broker_env_;
   std::optional<env::Env> controller_env_;

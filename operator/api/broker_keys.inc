@@ -60,6 +60,7 @@
 "dohle.release.version",
 "dohle.restart.permit.until.ms",
 "dohle.sasl.jaas.file",
+"dohle.ssl.kernel.offload",
 "early.start.listeners",
 "fetch.max.bytes",
 "fetch.purgatory.purge.interval.requests",

@@ -92,10 +92,6 @@ StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view te
                     listener.name));
   }
   listener.protocol = protocol->second;
-  if (kafka::UsesTls(listener.protocol)) {
-    return refuse(
-        fmt::format("listener {} uses {}, but TLS is not supported", listener.name, Name(listener.protocol)));
-  }
   return listener;
 }
 

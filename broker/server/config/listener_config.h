@@ -55,7 +55,7 @@ struct NodeRoles {
 };
 
 // Parses all listener settings and checks that they are consistent. Returns kInvalidArgument with a message
-// that names the offending key. Listeners that use TLS are rejected.
+// that names the offending key.
 StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const NodeRoles& roles);
 
 }  // namespace dohle::server

@@ -24,7 +24,7 @@ constexpr std::string_view kStoredOnlyKeys[] = {
     "dohle.restart.permit.until.ms", "follower.replication.throttled.rate",
     "leader.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second"};
 
-// Only these keys take effect with the prefix "listener.name.<listener>.".
+// Only these keys and the ssl.* keys take effect with the prefix "listener.name.<listener>.".
 constexpr std::string_view kPerListenerKeys[] = {"max.connection.creation.rate", "max.connections"};
 
 // Returns the reason if `name` has no effect wherever it is set.
@@ -36,6 +36,9 @@ std::optional<std::string> IgnoredKeyReason(ConfigResource resource, std::string
   if (resource == ConfigResource::kBroker && IsSaslKey(name)) return std::nullopt;
   const auto base = resource == ConfigResource::kBroker ? ListenerOverrideOf(name) : std::nullopt;
   if (base) {
+    if (base->starts_with("ssl.") && FindKey(resource, *base) != nullptr &&
+        !IgnoredKeyReason(resource, *base))
+      return std::nullopt;
     if (std::ranges::count(kPerListenerKeys, *base) > 0) return std::nullopt;
     return fmt::format("{} is ignored, because Dohle does not support this setting for a single listener.",
                        name);

@@ -12,7 +12,7 @@ enum class CloseReason : uint8_t {
   kClient,                 // The client closed the connection, or the network failed.
   kIdle,                   // The connection was unused for connections.max.idle.ms.
   kInvalidRequest,         // A request was malformed or too large, or its API is not served.
-  kWrongProtocol,          // The client spoke TLS, HTTP or the PROXY protocol.
+  kWrongProtocol,          // The client spoke HTTP or the PROXY protocol, or it used or omitted TLS wrongly.
   kStalledRequest,         // A request stopped arriving or arrived too slowly.
   kUnreadResponse,         // The client did not read a response.
   kMemory,                 // Other connections needed the memory.
@@ -20,6 +20,7 @@ enum class CloseReason : uint8_t {
   kResponseTooLarge,       // A response exceeded the size limit.
   kRequestFailed,          // Closing was the only way to report an error, for example with acks=0.
   kShutdown,               // The broker stopped.
+  kTlsHandshake,           // The TLS handshake failed or timed out.
   kAuthenticationFailed,   // SASL authentication failed, or the client sent other requests instead.
   kAuthenticationTimeout,  // SASL authentication took too long.
   kSessionExpired,         // The client sent a request after the end of its SASL session.
@@ -27,7 +28,7 @@ enum class CloseReason : uint8_t {
 };
 
 // The label values, in the order of the enumerators.
-inline constexpr std::array<std::string_view, 15> kCloseReasonNames = {"client",
+inline constexpr std::array<std::string_view, 16> kCloseReasonNames = {"client",
                                                                        "idle",
                                                                        "invalid_request",
                                                                        "wrong_protocol",
@@ -38,6 +39,7 @@ inline constexpr std::array<std::string_view, 15> kCloseReasonNames = {"client",
                                                                        "response_too_large",
                                                                        "request_failed",
                                                                        "shutdown",
+                                                                       "tls_handshake",
                                                                        "authentication_failed",
                                                                        "authentication_timeout",
                                                                        "session_expired",

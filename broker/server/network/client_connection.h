@@ -74,6 +74,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   void CheckProgress(env::MonotonicTime now);
 
   const ConnectionInfo& info() const { return info_; }
+  // Lets the owner record the security of the connection before it calls Start().
+  ConnectionInfo& mutable_info() { return info_; }
   env::MonotonicTime last_active() const { return last_active_; }
   // Returns whether the connection still has to complete its first SASL authentication.
   bool awaits_authentication() const { return authenticated_budget_ != nullptr; }
