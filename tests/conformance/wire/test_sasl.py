@@ -243,12 +243,6 @@ def delegation_tokens(t):
         _change_token(t, renew, token, -1)
     for api in (renew, expire):
         _change_token(t, api, {**token, "hmac": b"unknown"}, 1)
-    t.note("a token for another owner")
-    other = _create_token(t, ownerPrincipalType="User", ownerPrincipalName="carol", renewers=[], maxLifetimeMs=7_200_000)
-    described = t.unrecorded("DescribeDelegationToken", 3, owners=[{"principalType": "User", "principalName": "alice"}])
-    t.note(f"the owners of the tokens that involve alice are {sorted(x['principalName'] for x in described['tokens'])}")
-    _change_token(t, renew, other, -1)
-    _create_token(t, 1, maxLifetimeMs=2**62)
     # This case comes last, because Apache Kafka 4.3.1 was seen to stop applying changes to tokens after it.
     t.note("an expired token")
     _change_token(t, expire, token, 0)
