@@ -4,6 +4,7 @@ add_subdirectory(coordinator)
 
 set(DOHLE_PROFILE broker)
 add_subdirectory(metadata)
+add_subdirectory(authorizer)
 add_subdirectory(controller)
 add_subdirectory(replica)
 add_subdirectory(server)

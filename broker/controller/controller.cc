@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/controller/acls.h"
 #include "broker/controller/alter_partition.h"
 #include "broker/controller/client_quotas.h"
 #include "broker/controller/configs.h"
@@ -198,6 +199,18 @@ env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(
   if (absl::IsUnavailable(raised)) co_return raised;
   if (!raised.ok()) co_return KraftVersionRefusal(*raise, raised);
   co_return response;
+}
+
+// ---- ACLs
+
+env::Task<StatusOr<kafka::CreateAclsResponse>> Controller::CreateAcls(
+    const kafka::CreateAclsRequest& request) {
+  return ServeClient(*runner_, request, controller::CreateAcls);
+}
+
+env::Task<StatusOr<kafka::DeleteAclsResponse>> Controller::DeleteAcls(
+    const kafka::DeleteAclsRequest& request) {
+  return ServeClient(*runner_, request, controller::DeleteAcls);
 }
 
 // ---- Quotas and credentials

@@ -47,10 +47,14 @@ struct BrokerRegistrationRequest;
 struct BrokerRegistrationResponse;
 struct ControllerRegistrationRequest;
 struct ControllerRegistrationResponse;
+struct CreateAclsRequest;
+struct CreateAclsResponse;
 struct CreatePartitionsRequest;
 struct CreatePartitionsResponse;
 struct CreateTopicsRequest;
 struct CreateTopicsResponse;
+struct DeleteAclsRequest;
+struct DeleteAclsResponse;
 struct DeleteTopicsRequest;
 struct DeleteTopicsResponse;
 struct DescribeQuorumRequest;
@@ -128,6 +132,10 @@ class Controller {
   // `version` is the API version of the request. Version 0 uses a different field to allow a downgrade.
   env::Task<StatusOr<kafka::UpdateFeaturesResponse>> UpdateFeatures(
       const kafka::UpdateFeaturesRequest& request, int16_t version);
+
+  // ---- ACLs (KIP-140)
+  env::Task<StatusOr<kafka::CreateAclsResponse>> CreateAcls(const kafka::CreateAclsRequest& request);
+  env::Task<StatusOr<kafka::DeleteAclsResponse>> DeleteAcls(const kafka::DeleteAclsRequest& request);
 
   // ---- Quotas and credentials
   //

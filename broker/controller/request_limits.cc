@@ -11,8 +11,10 @@
 #include "lib/kafka/messages/alter_user_scram_credentials_request.h"
 #include "lib/kafka/messages/broker_registration_request.h"
 #include "lib/kafka/messages/controller_registration_request.h"
+#include "lib/kafka/messages/create_acls_request.h"
 #include "lib/kafka/messages/create_partitions_request.h"
 #include "lib/kafka/messages/create_topics_request.h"
+#include "lib/kafka/messages/delete_acls_request.h"
 #include "lib/kafka/messages/delete_topics_request.h"
 #include "lib/kafka/messages/describe_quorum_request.h"
 #include "lib/kafka/messages/elect_leaders_request.h"
@@ -120,6 +122,14 @@ size_t CountElements(const kafka::AlterPartitionReassignmentsRequest& request) {
       count += 1 + (partition.replicas ? partition.replicas->size() : 0);
   }
   return count;
+}
+
+size_t CountElements(const kafka::CreateAclsRequest& request) {
+  return kElementsPerRecord * request.creations.size();
+}
+
+size_t CountElements(const kafka::DeleteAclsRequest& request) {
+  return kElementsPerRecord * request.filters.size();
 }
 
 size_t CountElements(const kafka::CreatePartitionsRequest& request) {

@@ -16,8 +16,10 @@ struct AlterPartitionReassignmentsRequest;
 struct AlterUserScramCredentialsRequest;
 struct BrokerRegistrationRequest;
 struct ControllerRegistrationRequest;
+struct CreateAclsRequest;
 struct CreatePartitionsRequest;
 struct CreateTopicsRequest;
+struct DeleteAclsRequest;
 struct DeleteTopicsRequest;
 struct DescribeQuorumRequest;
 struct ElectLeadersRequest;
@@ -38,8 +40,8 @@ inline constexpr size_t kMaxLogDirectories = 1'000;
 inline constexpr size_t kMaxFeatures = 100;
 inline constexpr size_t kMaxFeatureNameBytes = 255;
 inline constexpr size_t kMaxRackBytes = 1'024;
-// The largest number of client quotas and SCRAM credentials that the metadata may hold together. ACLs and
-// delegation tokens that Apache Kafka has stored count too.
+// The largest number of client quotas and SCRAM credentials that the metadata may hold together.
+// Delegation tokens that Apache Kafka has stored count too.
 inline constexpr size_t kMaxSecurityRecords = 20'000;
 // The largest size of a user name, a client id or a salt in a quota or a credential.
 inline constexpr size_t kMaxSecurityFieldBytes = 1'024;
@@ -47,14 +49,16 @@ inline constexpr size_t kMaxSecurityFieldBytes = 1'024;
 // Estimates the work that a request causes. The controller refuses the request if the result exceeds
 // kMaxRequestElements. The result is the number of array elements at all levels, such as topics, partitions,
 // replicas and settings, with three adjustments. A setting counts once more for every 32 bytes of its value.
-// Ten partitions of a ListPartitionReassignments request count as one element. A change to a quota or a
+// Ten partitions of a ListPartitionReassignments request count as one element. A change to an ACL, a quota or a
 // credential counts as so many elements that a request cannot hold more than kMaxRecordsPerRequest changes.
 size_t CountElements(const kafka::AlterClientQuotasRequest& request);
 size_t CountElements(const kafka::AlterConfigsRequest& request);
 size_t CountElements(const kafka::AlterPartitionReassignmentsRequest& request);
 size_t CountElements(const kafka::AlterUserScramCredentialsRequest& request);
+size_t CountElements(const kafka::CreateAclsRequest& request);
 size_t CountElements(const kafka::CreatePartitionsRequest& request);
 size_t CountElements(const kafka::CreateTopicsRequest& request);
+size_t CountElements(const kafka::DeleteAclsRequest& request);
 size_t CountElements(const kafka::DeleteTopicsRequest& request);
 size_t CountElements(const kafka::DescribeQuorumRequest& request);
 size_t CountElements(const kafka::ElectLeadersRequest& request);

@@ -1,5 +1,5 @@
 dohle_library(broker_metadata
-  SRCS control_records.cc delta.cc endpoint_of.cc format.cc image.cc image_writer.cc log_replay.cc
+  SRCS acls_image.cc control_records.cc delta.cc endpoint_of.cc format.cc image.cc image_writer.cc log_replay.cc
        metadata_version.cc own_registration.cc record_identity.cc snapshot.cc topic_name.cc
        quorum/batch_checks.cc quorum/control_history.cc quorum/log_repair.cc quorum/metadata_store.cc
        quorum/quorum_log.cc quorum/waiting_fetches.cc quorum/election_requests.cc quorum/fetch_handlers.cc

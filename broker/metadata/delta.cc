@@ -40,7 +40,7 @@ Status SetRecoveryState(int8_t state, PartitionRegistration* partition) {
 bool ImageChanges::empty() const {
   return !everything && created_topics.empty() && deleted_topics.empty() && partitions.empty() &&
          configs.empty() && brokers.empty() && controllers.empty() && features.empty() && !producer_ids &&
-         !others;
+         !acls && !others;
 }
 
 Status Apply(const kafka::PartitionChangeRecord& record, PartitionRegistration* partition) {
@@ -265,16 +265,23 @@ class RecordReplay {
     return OkStatus();
   }
 
+  // ---- ACLs
+
+  Status operator()(const kafka::AccessControlEntryRecord& record) {
+    image_.acls.Add(record.id, kafka::ReadAcl(record, record.pattern_type));
+    changes_.acls = true;
+    return OkStatus();
+  }
+  Status operator()(const kafka::RemoveAccessControlEntryRecord& record) {
+    image_.acls.Remove(record.id);
+    changes_.acls = true;
+    return OkStatus();
+  }
+
   // ---- Records that are stored without interpretation
 
   Status operator()(const kafka::ClientQuotaRecord& record) {
     return record.remove ? Erase(QuotaIdentity(record)) : Store(QuotaIdentity(record), record);
-  }
-  Status operator()(const kafka::AccessControlEntryRecord& record) {
-    return Store(AclIdentity(record.id), record);
-  }
-  Status operator()(const kafka::RemoveAccessControlEntryRecord& record) {
-    return Erase(AclIdentity(record.id));
   }
   Status operator()(const kafka::UserScramCredentialRecord& record) {
     return Store(ScramIdentity(record.name, record.mechanism), record);

@@ -37,7 +37,8 @@ struct ImageChanges {
   std::set<NodeId> controllers;
   std::set<std::string, std::less<>> features;
   bool producer_ids = false;
-  bool others = false;  // True if quotas, ACLs, SCRAM credentials or delegation tokens changed.
+  bool acls = false;
+  bool others = false;  // True if quotas, SCRAM credentials or delegation tokens changed.
   // The number of elections whose winner may lack committed records.
   uint64_t unclean_elections = 0;
   // The number of leaders that were elected from the eligible leader replicas (KIP-966).

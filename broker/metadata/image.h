@@ -2,7 +2,7 @@
 // immutable and shared by pointer, so any thread that holds the pointer may read it without a lock. Copies
 // are cheap (see persistent_map.h), and MetadataDelta builds the next image from the previous one.
 //
-// The metadata that this broker interprets is decoded into the structs below. Quotas, ACLs, SCRAM credentials
+// The metadata that this broker interprets is decoded into the structs below. Quotas, SCRAM credentials
 // and delegation tokens are kept as raw records, so that a snapshot preserves them.
 #pragma once
 
@@ -17,6 +17,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
+#include "broker/metadata/acls_image.h"
 #include "broker/metadata/persistent_map.h"
 #include "broker/raft/types.h"
 #include "lib/base/ids.h"
@@ -218,11 +219,12 @@ struct MetadataImage {
   ClusterImage cluster;
   TopicsImage topics;
   ConfigsImage configs;
+  AclsImage acls;
   // The first ID of the next block of producer IDs. It is only meaningful if `producer_ids_allocated` is
   // true.
   ProducerId next_producer_id{0};
   bool producer_ids_allocated = false;
-  // The raw records for client quotas, ACLs, SCRAM credentials, delegation tokens and the ZooKeeper migration
+  // The raw records for client quotas, SCRAM credentials, delegation tokens and the ZooKeeper migration
   // state. Each key is built from the record's type and its identifying fields (see record_identity.h).
   PersistentMap<std::string, RawRecord> others;
 

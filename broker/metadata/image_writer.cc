@@ -64,6 +64,15 @@ void WriteConfigs(const ConfigsImage& image, const Sink& write) {
   }
 }
 
+void WriteAcls(const AclsImage& acls, const Sink& write) {
+  for (const auto& [id, acl] : acls.by_id()) {
+    kafka::AccessControlEntryRecord record;
+    record.id = id;
+    kafka::WriteAcl(*acl, &record);
+    Write({std::move(record), 0}, write);
+  }
+}
+
 template <typename Record>
 void WriteRawRecords(const MetadataImage& image, const Sink& write) {
   for (const auto& [identity, raw] : image.others) {
@@ -160,7 +169,7 @@ void WriteImage(const MetadataImage& image, const std::function<void(std::string
     Write({kafka::ProducerIdsRecord{.broker_id = -1, .broker_epoch = -1, .next_producer_id = next}, 0},
           write);
   }
-  WriteRawRecords<kafka::AccessControlEntryRecord>(image, write);
+  WriteAcls(image.acls, write);
   WriteRawRecords<kafka::UserScramCredentialRecord>(image, write);
   WriteRawRecords<kafka::DelegationTokenRecord>(image, write);
 }

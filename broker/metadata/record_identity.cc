@@ -33,8 +33,6 @@ std::string ScramIdentity(std::string_view user, int8_t mechanism) {
   return Identity<kafka::UserScramCredentialRecord>({std::string(user), std::to_string(mechanism)});
 }
 
-std::string AclIdentity(const Uuid& id) { return Identity<kafka::AccessControlEntryRecord>({ToString(id)}); }
-
 std::string TokenIdentity(std::string_view token_id) {
   return Identity<kafka::DelegationTokenRecord>({std::string(token_id)});
 }

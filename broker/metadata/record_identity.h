@@ -6,8 +6,6 @@
 #include <string>
 #include <string_view>
 
-#include "lib/base/uuid.h"
-
 namespace dohle::kafka {
 struct ClientQuotaRecord;
 }  // namespace dohle::kafka
@@ -17,7 +15,6 @@ namespace dohle::metadata {
 // The identity consists of the entity, in any order of its parts, and the key of the quota.
 std::string QuotaIdentity(const kafka::ClientQuotaRecord& record);
 std::string ScramIdentity(std::string_view user, int8_t mechanism);
-std::string AclIdentity(const Uuid& id);
 std::string TokenIdentity(std::string_view token_id);
 std::string ZkMigrationIdentity();
 

@@ -50,6 +50,7 @@
 "delegation.token.secret.key",
 "delete.records.purgatory.purge.interval.requests",
 "delete.topic.enable",
+"dohle.authorizer.log.level",
 "dohle.cluster.id",
 "dohle.event.loops",
 "dohle.initial.controllers",

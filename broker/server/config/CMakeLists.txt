@@ -1,6 +1,7 @@
 dohle_library(broker_config PROFILE compact
   SRCS broker_config.cc broker_config_read.cc config_alter.cc config_def.cc config_value.cc config_view.cc effective_values.cc
        listener_config.cc properties.cc topic_config.cc config_sources.cc host_port.cc kafka_environment.cc setting_effect.cc
+       authorizer_config.cc
   DEPS base env)
 
 dohle_test(broker_config_test

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/server/config/authorizer_config.h"
 #include "broker/server/config/broker_config_internal.h"
 #include "broker/server/config/config_issues.h"
 #include "lib/base/java_text.h"
@@ -56,7 +57,7 @@ constexpr size_t kMaxHints = 50;
 
 void WarnOfUnknownKeys(const ConfigMap& values, ConfigIssues& warnings) {
   for (const auto& [name, value] : values) {
-    if (FindBrokerKey(name) != nullptr) continue;
+    if (FindBrokerKey(name) != nullptr || IsAuthorizerKey(name)) continue;
     if (ListenerOverrideOf(name)) continue;  // The name of a SASL mechanism may precede the key.
     const std::vector<std::string_view> defaults = BrokerSynonymsOfTopicKey(name);
     std::string_view hint = defaults.empty() ? std::string_view() : defaults.front();
@@ -334,6 +335,7 @@ CheckedConfig CheckBrokerConfig(ConfigMap properties) {
     if (std::ranges::none_of(error.keys, is_invalid)) checked.errors.push_back(std::move(error));
   }
   WarnOfHostNames(*values, checked.warnings);
+  CheckAuthorizerConfig(*values, checked);
   checked.loaded.values = std::move(*values);
   checked.loaded.static_values = std::move(properties);
   return checked;

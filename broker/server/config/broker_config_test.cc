@@ -139,8 +139,18 @@ TEST(BrokerConfig, RejectsInconsistentListeners) {
               HasSubstr("listener.name.internal.max.connections: Invalid value x"));
 }
 
+TEST(BrokerConfig, ValidatesTheAuthorizer) {
+  const auto with = [](std::string key, std::string value) {
+    return Refusal({{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
+                    {std::move(key), std::move(value)}});
+  };
+  EXPECT_EQ(with("super.users", "User:a; User:CN=b,O=c;"), "accepted");
+  EXPECT_THAT(with("super.users", "User:a;admin"), HasSubstr("Write it as User:admin"));
+  EXPECT_THAT(with("early.start.listeners", "nowhere"), HasSubstr("contains listener NOWHERE"));
+}
+
 TEST(BrokerConfig, RejectsUnsupportedSettings) {
-  EXPECT_THAT(Refusal({{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}}),
+  EXPECT_THAT(Refusal({{"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"}}),
               HasSubstr("cannot be honoured"));
   EXPECT_THAT(Refusal({{"remote.log.storage.system.enable", "true"}}),
               HasSubstr("Tiered storage is not supported"));

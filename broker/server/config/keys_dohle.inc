@@ -8,6 +8,8 @@
  "The minimum severity of the messages that are logged."},
 {"dohle.log.format", kString, "text", kLow, kReadOnly, OneOf("text,json"), kHonoured, kPublic,
  "The format of log lines."},
+{"dohle.authorizer.log.level", kString, "info", kLow, kReadOnly, OneOf("off,info,debug,trace"), kHonoured, kPublic,
+ "The level of the audit log. info logs denied operations, debug adds allowed ones, and trace adds all other checks."},
 {"dohle.log.scrub.bytes.per.second", kLong, "4194304", kLow, kClusterWide, AtLeast("0"), kHonoured, kPublic,
  "The rate at which the broker reads its logs in the background to find damage. 0 turns the scrubber off."},
 {"dohle.cluster.id", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,

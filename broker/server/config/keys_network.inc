@@ -12,8 +12,8 @@
  "The security protocol for communication between brokers, if inter.broker.listener.name is not set."},
 {"controller.listener.names", kList, kRequired, kHigh, kReadOnly, ListOf("", kNeverEmpty), kHonoured, kPublic,
  "The listener names that the controller serves."},
-{"early.start.listeners", kList, kNull, kHigh, kReadOnly, ListOf("", kMayBeEmptyOrNull), kAccepted, kPublic,
- "This setting has no effect, because no listener waits for an authorizer to load."},
+{"early.start.listeners", kList, kNull, kHigh, kReadOnly, ListOf("", kMayBeEmptyOrNull), kHonoured, kPublic,
+ "The controller listeners that serve super users before the ACLs are loaded. By default, all of them do."},
 {"max.connections", kInt, "2147483647", kMedium, kClusterWide, AtLeast("0"), kHonoured, kPublic,
  "The maximum number of connections to this broker. With the prefix listener.name.<name>., it applies to one "
  "listener. Further connections wait."},

@@ -1,7 +1,7 @@
 // Apache Kafka's broker keys for TLS, SASL and authorization.
 // This file is included by config_def.cc, whose struct Line defines the columns.
-{"authorizer.class.name", kString, "", kLow, kReadOnly, NotNull(), kRefused, kPublic,
- "Java authorizer classes cannot be loaded."},
+{"authorizer.class.name", kString, "", kLow, kReadOnly, NotNull(), kHonoured, kPublic,
+ "Set this to org.apache.kafka.metadata.authorizer.StandardAuthorizer to enforce ACLs. No other class is supported."},
 {"principal.builder.class", kClass, "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", kMedium, kPerBroker, Any(), kRefused, kPublic,
  "Java principal classes cannot be loaded."},
 {"security.providers", kString, kNull, kLow, kReadOnly, Any(), kAccepted, kPublic,

@@ -50,6 +50,8 @@ env::Task<std::optional<kafka::EncodedMessage>> DispatchInBackground(env::Execut
   connection.client_host = context.connection.client_host;
   connection.client_address = context.connection.client_address;
   connection.listener_name = context.connection.listener_name;
+  connection.security_protocol = context.connection.security_protocol;
+  connection.principal = context.connection.principal;
   connection.charge_memory = [&home, &memory, budget = memory.budget()](int64_t bytes) {
     home.Post([&memory, bytes] { memory.Adjust(bytes); });
     return !budget->exhausted();

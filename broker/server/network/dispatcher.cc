@@ -65,6 +65,7 @@ env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestCont
   }
   const ServedApi& api = *found;
   context.dispatcher = this;
+  context.api_key = key;
   context.api_version = version;
   if (!api.versions.contains(version)) {
     if (api.key == kafka::ApiKey::kApiVersions) {
@@ -93,7 +94,8 @@ env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestCont
     context.metrics = &metrics_->For(api.key);
     context.metrics->Request(version, frame.size());
   }
-  if (role_ == ListenerRole::kController && context.connection.mark_as_node && IsNodeTraffic(api.key))
+  if (role_ == ListenerRole::kController && context.connection.mark_as_node && IsNodeTraffic(api.key) &&
+      (!api.may_act_as_node || api.may_act_as_node(context)))
     std::exchange(context.connection.mark_as_node, nullptr)();
   auto result = co_await api.serve(context, frame.substr(reader.position()));
   if (context.metrics != nullptr) context.metrics->Errors(context.errors);

@@ -46,6 +46,8 @@ struct ServedApi {
   ServeFunction serve;
   // True if a controller accepts this API inside an Envelope request from a broker (KIP-590).
   bool forwardable = false;
+  // Returns whether the sender is authorized to act as a node. If it is empty, every sender is.
+  std::function<bool(RequestContext& context)> may_act_as_node = nullptr;
 };
 
 class Dispatcher {
@@ -71,7 +73,7 @@ class Dispatcher {
   // gets an UNSUPPORTED_VERSION response (KIP-511). `context` and the bytes of `frame` must outlive the task.
   //
   // On a controller listener, a request for which IsNodeTraffic() is true also calls
-  // ConnectionInfo::mark_as_node.
+  // ConnectionInfo::mark_as_node, unless ServedApi::may_act_as_node rejects the sender.
   env::Task<std::optional<kafka::EncodedMessage>> Dispatch(RequestContext& context,
                                                            std::string_view frame) const;
 

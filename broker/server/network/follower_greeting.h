@@ -11,7 +11,8 @@ namespace dohle::server {
 inline constexpr size_t kFollowerRequestPrefixBytes = 64;
 
 // Returns whether `received` starts with a request whose client id has the form "broker-N-fetcher-M". The
-// replica fetchers of both Dohle and Apache Kafka use that form. The claim is not authenticated.
+// replica fetchers of both Dohle and Apache Kafka use that form. The claim is not authenticated, so a broker
+// with an authorizer ignores it.
 inline bool StartsWithFollowerRequest(std::string_view received) {
   // The frame size, the API key, the version, the correlation id and the id's length precede the client id.
   constexpr size_t kClientIdPosition = 14;

@@ -202,6 +202,7 @@ bool KafkaServer::TryAdmit(Shard& shard, PendingConnection& incoming, const Conn
 
 bool KafkaServer::TryAdmitFollower(Shard& shard, PendingConnection& incoming,
                                    const ConnectionLimits& limits) {
+  if (!options_.trust_follower_greeting) return false;
   if (incoming.listener != InterBroker(options_) || quotas_.IsExempt(incoming.listener)) return false;
   char bytes[kFollowerRequestPrefixBytes];
   if (const size_t missing = sizeof(bytes) - incoming.received.size(); missing > 0) {

@@ -59,6 +59,8 @@ struct KafkaServerOptions {
   // The number of file descriptors that connections may use. A separate inter-broker listener gets half.
   int64_t max_descriptors = INT32_MAX;
   ListenerRole role = ListenerRole::kBroker;  // The role selects the names of the memory pools.
+  // Whether a connection that claims to be a follower may displace a client (see follower_greeting.h).
+  bool trust_follower_greeting = true;
 };
 
 class KafkaServer {

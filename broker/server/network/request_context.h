@@ -21,6 +21,11 @@
 #include "lib/kafka/principal.h"
 #include "lib/kafka/security_protocol.h"
 
+namespace dohle::authorizer {
+class Authorizer;
+class ClientAuthorizer;
+}  // namespace dohle::authorizer
+
 namespace dohle::server {
 
 class Dispatcher;
@@ -41,6 +46,8 @@ struct ConnectionInfo {
   // RequestContext::AllowNext(), because the connection must not be receiving another request. The caller
   // resets the function, so that it runs only once. It is also empty for enveloped and background requests.
   std::function<void()> mark_as_node;
+  // Caches what the principal may do. The first check creates it. It must not be shared with another thread.
+  std::shared_ptr<authorizer::ClientAuthorizer> authorizer;
   // The protocol of the listener that accepted the connection.
   kafka::SecurityProtocol security_protocol = kafka::SecurityProtocol::kPlaintext;
   // The identity that TLS or SASL has established. It does not change once ordinary requests are served.
@@ -60,10 +67,13 @@ class RequestContext {
 
   ConnectionInfo& connection;
   const env::MonotonicTime received_at;
+  int16_t api_key = 0;
   int16_t api_version = 0;
   int32_t correlation_id = 0;
   std::string_view client_id;              // Empty if the client sent no id.
   const Dispatcher* dispatcher = nullptr;  // Set once the API has been identified.
+  // The authorizer of the node, or null if it has none. Handlers use it through broker/server/api/access.h.
+  authorizer::Authorizer* authorizer = nullptr;
 
   // The metrics of the request's API. Null until the API has been identified, and if metrics are disabled.
   const ApiMetrics* metrics = nullptr;

@@ -24,10 +24,12 @@ RECORD_TIME = 1_700_000_000_000
 
 
 class Transcript:
-    def __init__(self, protocol, broker):
+    def __init__(self, protocol, broker, port=None, source=None):
+        """`port` selects another listener than the broker's, and `source` the address of the client."""
         self.protocol = protocol
         self.lines = []
-        self._port = broker.port
+        self._port = port or broker.port
+        self._source = source
         self._log_directory = str(broker.data)
         self._connection = None
         self._names = {}  # For each kind of id, maps a value to the placeholder that it got when it first appeared.
@@ -79,7 +81,7 @@ class Transcript:
     def exchange(self, data, frame=True):
         """Sends bytes and returns the response's bytes, or None if the broker disconnects or times out."""
         if self._connection is None:
-            self._connection = wire.Connection(self._port, _TIMEOUT_S)
+            self._connection = wire.Connection(self._port, _TIMEOUT_S, source=self._source)
         try:
             if frame:
                 self._connection.send(data)
@@ -99,7 +101,7 @@ class Transcript:
         """Sends and records a request that has no response, such as Produce with acks=0."""
         self._correlation_id += 1
         if self._connection is None:
-            self._connection = wire.Connection(self._port, _TIMEOUT_S)
+            self._connection = wire.Connection(self._port, _TIMEOUT_S, source=self._source)
         self._connection.send(self.protocol.request(api, version, fields, self._correlation_id))
         self.lines.append(f"> {api} {version} {self._text(fields, ())} (no answer)")
 

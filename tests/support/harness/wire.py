@@ -282,8 +282,9 @@ class Protocol:
 class Connection:
     """Sends and receives length-prefixed messages on one connection to a broker."""
 
-    def __init__(self, port, timeout_s=15, host="localhost"):
-        self._socket = socket.create_connection((host, port), timeout=timeout_s)
+    def __init__(self, port, timeout_s=15, host="localhost", source=None):
+        """`source` is the client's own address. Any address in 127.0.0.0/8 works for a broker on localhost."""
+        self._socket = socket.create_connection((host, port), timeout=timeout_s, source_address=source and (source, 0))
 
     def set_timeout(self, timeout_s):
         self._socket.settimeout(timeout_s)
