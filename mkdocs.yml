@@ -55,6 +55,8 @@ nav:
       - Work without Kubernetes:
           - how-to/local-mode.md
           - how-to/run-brokers.md
+  - Security:
+      - security/authorization.md
   - Runbooks:
       - runbooks/index.md
       - runbooks/DohleBelowMinInSyncReplicas.md

@@ -14,6 +14,7 @@
 #include "broker/server/config/cordoned_log_dirs.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/fetch/fetch_session_cache.h"
+#include "broker/server/handlers/acl_apis.h"
 #include "broker/server/handlers/alter_config_apis.h"
 #include "broker/server/handlers/client_quota_apis.h"
 #include "broker/server/handlers/cluster_apis.h"
@@ -42,6 +43,7 @@
 #include "broker/startup/data_plane.h"
 #include "broker/startup/descriptor_shares.h"
 #include "broker/startup/listeners.h"
+#include "broker/startup/node_authorization.h"
 #include "broker/startup/node_security.h"
 #include "broker/storage/log_registry.h"
 #include "broker/storage/meta_properties.h"
@@ -118,6 +120,7 @@ struct Broker::Parts {
   server::ServerMetrics server_metrics{registry};
   server::RequestMetricsTable request_metrics{server_metrics};
   server::TopicMetricsTable topic_metrics{server_metrics};
+  NodeAuthorization authorization{env, live_config.startup_config(), registry};
   server::WaitingRequests waiting;
   server::RecordWorkers record_workers{env.blocking_pool, config().dohle.io_threads};
   std::unique_ptr<server::AdminEndpoint> admin;
@@ -227,7 +230,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   const metadata::MetadataCache& cache = metadata_log->cache();
   const server::LocalPartitions partitions(config().node_id, data->partitions(), cache);
   const server::Forwarder forwarder(control->channel, record_workers, env.clock);
-  server::ApiTable table(record_workers, forwarder, data->partitions());
+  server::ApiTable table(record_workers, forwarder, data->partitions(), authorization.for_apis());
 
   server::AddProduceApi(
       table, {partitions, cache, record_workers, server_metrics, topic_metrics, waiting, env.clock});
@@ -246,13 +249,15 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache);
   server::AddClientQuotaApis(table, control->controller, cache, record_workers);
   server::AddSecurityApis(table, control->controller, cache, record_workers);
+  server::AddAclApis(table, control->controller, record_workers);
   server::AddControllerApis(table, control->controller, control->failures, cache);
   server::AddQuorumApis(table, *metadata_log);
   return table;
 }
 
 env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
-  // This publisher comes first. As soon as the metadata shows a broker as fenced, the broker must already be
+  authorization.Subscribe(*metadata_log);
+  // This publisher comes next. As soon as the metadata shows a broker as fenced, the broker must already be
   // recorded as recently departed.
   metadata_log->AddPublisher(&departed_brokers);
   metadata_log->AddPublisher(&suspected_brokers);
@@ -346,11 +351,14 @@ env::Task<Status> Broker::Parts::Start() {
   if (config().broker_role) {
     status = co_await WaitForMetadata();
     if (!status.ok()) co_return status;
+    co_await authorization.Load(*metadata_log);
     DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics));
     status = co_await Register();
     if (!status.ok()) co_return status;
     data->maintenance().Start(*env.executors.front());
     broker_listeners.Serve(apis, request_metrics);
+  } else {
+    env::Spawn(*env.executors.front(), authorization.Load(*metadata_log));
   }
   ServeMetrics();
   co_return OkStatus();

@@ -8,7 +8,8 @@ dohle_library(broker_controller
   DEPS broker_metadata kafka_scram)
 
 dohle_test(broker_controller_test
-  SRCS active_controller_test.cc alter_partition_test.cc broker_sessions_test.cc brokers_test.cc client_quotas_test.cc
+  SRCS acls_test.cc
+       active_controller_test.cc alter_partition_test.cc broker_sessions_test.cc brokers_test.cc client_quotas_test.cc
        controller_test.cc decision_runner_test.cc elections_test.cc features_test.cc kraft_version_test.cc partition_rules_test.cc
        periodic_tasks_test.cc placement_test.cc reassignments_test.cc request_limits_test.cc restart_permits_test.cc
        scram_credentials_test.cc topics_test.cc

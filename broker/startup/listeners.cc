@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/format/auto_format.h"
+#include "broker/server/config/authorizer_config.h"
 #include "broker/startup/component_options.h"
 #include "broker/startup/descriptor_shares.h"
 
@@ -23,6 +24,7 @@ Status Listeners::Bind(const server::ServerMetrics& metrics) {
   server::KafkaServerOptions options = ToServerOptions(config_, listeners);
   options.metrics = &metrics;
   options.role = role_;
+  options.trust_follower_greeting = !server::ReadAuthorizerConfig(config_).has_value();
   const DescriptorShares shares = ShareDescriptors(env_.file_system);
   if (for_controller()) {
     options.max_descriptors = shares.controller_listeners;

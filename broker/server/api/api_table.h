@@ -5,13 +5,16 @@
 //                                                       const kafka::HeartbeatRequest& request,
 //                                                       GroupCoordinator& groups);
 //
-//   table.Add(Route::kLocal, {0, 4}, &HandleHeartbeat, groups);
+//   table.Add(Route::kLocal, {0, 4}, OnGroup(AclOperation::kRead), &HandleHeartbeat, groups);
 //
 // The table is filled once at startup, and it is not thread-safe.
 #pragma once
 
 #include <memory>
+#include <set>
+#include <string>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "broker/replica/partition_registry.h"
@@ -33,6 +36,13 @@ enum class Route {
   kLocalOrEnvelope,
 };
 
+// Determines how the rows of a table are authorized.
+struct ApiAuthorization {
+  authorizer::Authorizer* authorizer = nullptr;  // If it is null, every client may do everything.
+  // The controller listeners that serve super users before the ACLs are loaded. On the others, requests wait.
+  std::set<std::string> early_start_listeners;
+};
+
 class ApiTable {
  public:
   struct Row {
@@ -43,25 +53,34 @@ class ApiTable {
     AcceptFunction accept;  // Checks that a request is well-formed before a broker forwards it.
   };
 
-  // The number of replicas in `partitions` determines how large a request may be. The references must outlive
-  // the dispatchers.
-  ApiTable(RecordWorkers& workers, Forwarder forwarder, const replica::PartitionRegistry& partitions)
-      : workers_(workers), forwarder_(forwarder), partitions_(partitions) {}
+  // The number of replicas in `partitions` determines how large a request may be. The references and the
+  // authorizer must outlive the dispatchers.
+  ApiTable(RecordWorkers& workers, Forwarder forwarder, const replica::PartitionRegistry& partitions,
+           ApiAuthorization authorization = {})
+      : workers_(workers),
+        forwarder_(forwarder),
+        partitions_(partitions),
+        authorization_(std::move(authorization)) {}
+
+  bool has_authorizer() const { return authorization_.authorizer != nullptr; }
 
   // Adds the API of `handler`. `versions` must name exactly the versions that work, and the function aborts
-  // if the schema lacks one of them.
+  // if the schema lacks one of them. permission.h lists the forms of `permission`. The node that runs the
+  // handler checks it, so for a forwarded request that is the active controller.
   //
   // Each call of the handler receives `arguments` after its context and request. The row stores a copy of an
   // argument that the handler takes by value. An argument that the handler takes by reference must outlive
   // the dispatchers. The caller may adjust the returned row until it adds the next one.
   template <typename Request, typename Response, typename... Components, typename... Arguments>
-  Row& Add(Route route, kafka::VersionRange versions, Handler<Request, Response, Components...> handler,
-           Arguments&&... arguments) {
+  Row& Add(Route route, kafka::VersionRange versions, PermissionFor<Request, Response> permission,
+           Handler<Request, Response, Components...> handler, Arguments&&... arguments) {
     static_assert(((std::is_lvalue_reference_v<Arguments> || !std::is_reference_v<Components>) && ...),
                   "The handler must take a temporary argument by value.");
-    auto serve = [&workers = workers_, handler, ... bound = Bound<Components>{arguments}](
-                     RequestContext& context, std::string_view body) {
-      return ServeApi<Request, Response, Components...>(context, body, workers, handler, bound.value...);
+    auto serve = [&workers = workers_, acls = authorization_.authorizer, permission, handler,
+                  ... bound = Bound<Components>{arguments}](RequestContext& context, std::string_view body) {
+      context.authorizer = acls;
+      return ServeApi<Request, Response, Components...>(context, body, workers, permission, handler,
+                                                        bound.value...);
     };
     return AddRow(Request::kApiKey, route, versions, serve, &AcceptRequest<Request>);
   }
@@ -83,6 +102,7 @@ class ApiTable {
   RecordWorkers& workers_;
   const Forwarder forwarder_;
   const replica::PartitionRegistry& partitions_;
+  const ApiAuthorization authorization_;
   std::vector<Row> rows_;
 };
 

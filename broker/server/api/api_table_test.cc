@@ -59,7 +59,7 @@ class ApiTableTest : public testing::Test {
 
 TEST_F(ApiTableTest, PassesReferencesAndCopiesOfValues) {
   int factor = 2;
-  table_.Add(Route::kLocal, {0, 3}, &AddToSum, sum_, factor);
+  table_.Add(Route::kLocal, {0, 3}, Anyone(), &AddToSum, sum_, factor);
   factor = 100;
   EXPECT_LT(Serve(ListenerRole::kBroker), kForwardTimeout);
   EXPECT_EQ(sum_, 14);
@@ -67,7 +67,7 @@ TEST_F(ApiTableTest, PassesReferencesAndCopiesOfValues) {
 }
 
 TEST_F(ApiTableTest, OnlyBrokerListenersWaitForTheActiveController) {
-  table_.Add(Route::kActiveController, {0, 3}, &AddToSum, sum_, 1);
+  table_.Add(Route::kActiveController, {0, 3}, Anyone(), &AddToSum, sum_, 1);
   EXPECT_LT(Serve(ListenerRole::kController), kForwardTimeout);
   EXPECT_GE(Serve(ListenerRole::kBroker), kForwardTimeout);
   EXPECT_EQ(sum_, 14);
@@ -75,13 +75,13 @@ TEST_F(ApiTableTest, OnlyBrokerListenersWaitForTheActiveController) {
 }
 
 TEST_F(ApiTableTest, AcceptsEnvelopesWithoutForwardingTheWholeRequest) {
-  table_.Add(Route::kLocalOrEnvelope, {0, 3}, &AddToSum, sum_, 1);
+  table_.Add(Route::kLocalOrEnvelope, {0, 3}, Anyone(), &AddToSum, sum_, 1);
   EXPECT_LT(Serve(ListenerRole::kBroker), kForwardTimeout);
   EXPECT_TRUE(IsForwardable());
 }
 
 TEST_F(ApiTableTest, ServesAndAnnouncesTheVersionsOfARowOnItsListeners) {
-  table_.Add(Route::kLocal, {1, 2}, &AddToSum, sum_, 1).listeners = kafka::kOnController;
+  table_.Add(Route::kLocal, {1, 2}, Anyone(), &AddToSum, sum_, 1).listeners = kafka::kOnController;
   EXPECT_EQ(table_.MakeDispatcher(ListenerRole::kBroker, nullptr)->Find(kKey), nullptr);
   const auto dispatcher = table_.MakeDispatcher(ListenerRole::kController, nullptr);
   const ServedApi* api = dispatcher->Find(kKey);

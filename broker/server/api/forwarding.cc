@@ -3,27 +3,14 @@
 #include <algorithm>
 
 #include "broker/server/network/limits.h"
-#include "lib/env/address_bytes.h"
 #include "lib/env/env.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/error_code.h"
-#include "lib/kafka/messages/default_principal_data.h"
-#include "lib/kafka/messages/envelope_request.h"
-#include "lib/kafka/messages/envelope_response.h"
 
 namespace dohle::server {
 namespace {
 
 constexpr absl::Duration kPause = absl::Milliseconds(50);
-
-// Returns the principal that Apache Kafka serializes for clients of a PLAINTEXT listener. Dohle does not
-// authenticate clients, so it is the only principal.
-std::string AnonymousPrincipal() {
-  kafka::DefaultPrincipalData principal;
-  principal.type = "User";
-  principal.name = "ANONYMOUS";
-  return kafka::EncodeVersionPrefixed(principal, 0);
-}
 
 // Prepends the size to the controller's response.
 kafka::EncodedMessage WithSizePrefix(std::string_view response) {
@@ -41,18 +28,12 @@ absl::Duration Forwarder::TimeLeft(const RequestContext& context) const {
 
 env::Task<StatusOr<std::string>> Forwarder::ForwardFrame(RequestContext& context,
                                                          std::string_view frame) const {
-  kafka::EnvelopeRequest envelope;
-  envelope.request_data = frame;
-  envelope.request_principal = kafka::Text(AnonymousPrincipal());
-  envelope.client_host_address = kafka::Text(env::AddressBytes(context.connection.client_host));
+  const kafka::EnvelopeRequest envelope = MakeEnvelope(OriginalClientOf(context), frame);
   auto result = co_await channel_.Call<kafka::EnvelopeResponse>(envelope, TimeLeft(context));
   if (!result.ok()) co_return result.status();
-  const auto error = static_cast<kafka::ErrorCode>(result->message.error_code);
-  if (error != kafka::ErrorCode::kNone || !result->message.response_data) {
-    co_return MakeStatus(StatusCode::kInternal, "the active controller refused the request: {}",
-                         kafka::Name(error));
-  }
-  co_return std::string(result->message.response_data->view());
+  const StatusOr<std::string_view> response = OpenEnvelope(result->message);
+  if (!response.ok()) co_return response.status();
+  co_return std::string(*response);
 }
 
 env::Task<std::optional<kafka::EncodedMessage>> Forwarder::ServeOnActiveController(

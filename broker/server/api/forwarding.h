@@ -14,12 +14,9 @@
 #include "broker/server/network/dispatcher.h"
 #include "broker/server/network/request_context.h"
 #include "broker/server/node/controller_channel.h"
+#include "broker/server/node/envelope.h"
 #include "lib/base/status.h"
 #include "lib/env/task.h"
-#include "lib/kafka/codec.h"
-#include "lib/kafka/messages/api_keys.h"
-#include "lib/kafka/messages/request_header.h"
-#include "lib/kafka/messages/response_header.h"
 #include "lib/kafka/writer.h"
 
 namespace dohle::server {
@@ -31,6 +28,12 @@ inline constexpr absl::Duration kForwardTimeout = absl::Seconds(25);
 
 // Returns whether `body` is a valid request. If it is not, the function must close the connection.
 using AcceptFunction = bool (*)(RequestContext& context, std::string_view body);
+
+// Describes the client of a request for an envelope. The result borrows from `context`.
+inline OriginalClient OriginalClientOf(const RequestContext& context) {
+  return {context.connection.principal, context.connection.client_host, context.client_id,
+          context.correlation_id};
+}
 
 // This class is immutable and cheap to copy. The object and all arguments of a method must outlive its task.
 class Forwarder {
@@ -86,26 +89,12 @@ class Forwarder {
 
 template <typename Response, typename Request>
 env::Task<StatusOr<Response>> Forwarder::ForwardPart(RequestContext& context, const Request& request) const {
-  kafka::RequestHeader header;
-  header.request_api_key = static_cast<int16_t>(Request::kApiKey);
-  header.request_api_version = context.api_version;
-  header.correlation_id = context.correlation_id;
-  header.client_id = context.client_id;
-  const int16_t header_version = kafka::RequestHeaderVersion(Request::kApiKey, context.api_version);
-  const std::string frame =
-      kafka::EncodeToBytes(header, header_version) + kafka::EncodeToBytes(request, context.api_version);
+  const std::string frame = EncodeRequestFrame(OriginalClientOf(context), request, context.api_version);
   StatusOr<std::string> received = co_await ForwardFrame(context, frame);
   if (!received.ok()) co_return received.status();
   const auto bytes = std::make_shared<const std::string>(std::move(*received));
   context.Keep(bytes);
-  kafka::Reader reader(*bytes);
-  kafka::ResponseHeader response_header;
-  Status decoded =
-      Decode(reader, kafka::ResponseHeaderVersion(Request::kApiKey, context.api_version), &response_header);
-  Response response;
-  if (decoded.ok()) decoded = Decode(reader, context.api_version, &response);
-  if (!decoded.ok()) co_return decoded;
-  co_return response;
+  co_return DecodeResponseFrame<Response>(*bytes, Request::kApiKey, context.api_version);
 }
 
 }  // namespace dohle::server

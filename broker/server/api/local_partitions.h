@@ -7,6 +7,7 @@
 
 #include "broker/metadata/publisher.h"
 #include "broker/replica/partition_registry.h"
+#include "broker/server/api/access.h"
 #include "lib/kafka/error_code.h"
 
 namespace dohle::server {
@@ -40,6 +41,12 @@ class LocalPartitions {
     return registration->HasReplica(node_id_) ? kafka::ErrorCode::kKafkaStorageError
                                               : kafka::ErrorCode::kNotLeaderOrFollower;
   }
+
+  // Authorizes an operation on a topic that a request names by its id. `replica` is a result of Find() for that
+  // topic, and may be null. With an authorizer, an unknown id gets UNKNOWN_TOPIC_ID, because the topic could
+  // otherwise appear after the check.
+  kafka::ErrorCode AuthorizeTopicId(const RequestContext& context, AclOperation operation, const TopicId& id,
+                                    const replica::Partition* replica) const;
 
  private:
   const NodeId node_id_;

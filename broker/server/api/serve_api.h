@@ -1,10 +1,11 @@
-// The steps that surround every handler: decoding the request, charging its memory, counting the errors and
-// encoding the response. ApiTable instantiates these templates for each of its rows.
+// The steps that surround every handler: decoding the request, charging its memory, checking its permission,
+// counting the errors and encoding the response. ApiTable instantiates these templates for each of its rows.
 #pragma once
 
 #include <optional>
 #include <string_view>
 
+#include "broker/server/api/permission.h"
 #include "broker/server/api/record_workers.h"
 #include "broker/server/metrics/error_tally.h"
 #include "broker/server/network/limits.h"
@@ -24,10 +25,12 @@ namespace dohle::server {
 template <typename Request, typename Response, typename... Components>
 using Handler = env::Task<Response> (*)(RequestContext& context, const Request& request, Components...);
 
-// Decodes the request, calls `handler`, and encodes its response. Returns nullopt if no response is sent.
+// Decodes the request, calls `handler` if `permission` allows it, and encodes the response. Returns nullopt if
+// no response is sent.
 template <typename Request, typename Response, typename... Components>
 env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context, std::string_view body,
                                                          RecordWorkers& workers,
+                                                         const Permission<Request, Response>& permission,
                                                          Handler<Request, Response, Components...> handler,
                                                          Components... components) {
   constexpr kafka::ApiKey kKey = Request::kApiKey;
@@ -56,7 +59,13 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context
       context.ReleaseMemory();
     };
   }
-  Response response = co_await handler(context, request, components...);
+  Response response;
+  if (const kafka::ErrorCode refusal = permission.Check(context, request);
+      refusal != kafka::ErrorCode::kNone) {
+    response = permission.Refuse(context, request, refusal);
+  } else {
+    response = co_await handler(context, request, components...);
+  }
   std::optional<kafka::EncodedMessage> encoded;
   const auto encode = [&] {
     if (context.metrics != nullptr || context.tally_errors) TallyErrors(response, context.errors);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/server/config/abbreviate.h"
+#include "broker/server/config/authorizer_config.h"
 #include "broker/server/config/config_view.h"
 #include "lib/env/limited_log.h"
 
@@ -11,7 +12,7 @@ namespace dohle::server {
 
 LiveConfig::LiveConfig(LoadedConfig startup_config)
     : startup_config_(std::make_shared<const LoadedConfig>(std::move(startup_config))),
-      monitor_(startup_config_->config.node_id) {
+      monitor_(startup_config_->config.node_id, ReadAuthorizerConfig(*startup_config_).has_value()) {
   current_.Set(startup_config_);
 }
 

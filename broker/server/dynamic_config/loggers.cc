@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/authorizer/audit_log.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::server {
@@ -29,16 +30,34 @@ const NamedLevel* FindLevel(std::string_view name) {
   return found == std::end(kLevels) ? nullptr : found;
 }
 
+// The names are in the order of authorizer::AuditLevel. Audit lines have no level above INFO.
+constexpr std::string_view kAuditLevels[] = {"WARN", "INFO", "DEBUG", "TRACE"};
+
+// The audit log exists only on a node that has an authorizer.
+bool IsAuditLogger(std::string_view name) {
+  return name == authorizer::kAuditLoggerName && authorizer::g_audit_level.load().has_value();
+}
+
+// Deleting the level restores the default, as in Apache Kafka, where the logger then follows the root logger.
+void ChangeAuditLevel(const ConfigChange& change) {
+  const std::string name = change.op == AlterOp::kDelete ? "INFO" : change.value.value_or("");
+  const size_t index = static_cast<size_t>(std::ranges::find(kAuditLevels, name) - std::begin(kAuditLevels));
+  authorizer::g_audit_level = index < std::size(kAuditLevels) ? static_cast<authorizer::AuditLevel>(index)
+                                                              : authorizer::AuditLevel::kOff;
+  log::LimitedWarning("server", "An administrator changed the level of the audit log to {}.", name);
+}
+
 ConfigError CheckOne(const ConfigChange& change) {
   if (change.op == AlterOp::kAppend || change.op == AlterOp::kSubtract) {
     return {kafka::ErrorCode::kInvalidRequest,
             fmt::format("{} operation is not allowed for the BROKER_LOGGER resource",
                         change.op == AlterOp::kAppend ? "APPEND" : "SUBTRACT")};
   }
-  if (change.name != kRoot) {
+  if (change.name != kRoot && !IsAuditLogger(change.name)) {
     return {kafka::ErrorCode::kInvalidConfig, fmt::format("Logger {} does not exist!", change.name)};
   }
   if (change.op == AlterOp::kDelete) {
+    if (change.name != kRoot) return {};
     return {kafka::ErrorCode::kInvalidRequest,
             fmt::format("Removing the log level of the {} logger is not allowed", kRoot)};
   }
@@ -59,6 +78,8 @@ ConfigMap LoggerLevels() {
                                    [&](const auto& one) { return one.level == level; });
   ConfigMap levels;
   levels.emplace(kRoot, named->name);
+  if (const auto audit = authorizer::g_audit_level.load())
+    levels.emplace(authorizer::kAuditLoggerName, kAuditLevels[static_cast<size_t>(*audit)]);
   return levels;
 }
 
@@ -71,6 +92,10 @@ ConfigError CheckLoggerChanges(std::span<const ConfigChange> changes) {
 
 void ChangeLoggers(std::span<const ConfigChange> changes) {
   for (const ConfigChange& change : changes) {
+    if (IsAuditLogger(change.name)) {
+      ChangeAuditLevel(change);
+      continue;
+    }
     const NamedLevel* level = FindLevel(change.value.value_or(""));
     if (level == nullptr) continue;
     log::SetLevel(level->level);

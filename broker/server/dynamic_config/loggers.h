@@ -1,5 +1,6 @@
-// Exposes the log level as a BROKER_LOGGER configuration resource (KIP-412). Dohle has a single logger, named
-// "root". Clients use Log4j's level names, of which TRACE maps to DEBUG and FATAL maps to ERROR.
+// Exposes the log level as a BROKER_LOGGER configuration resource (KIP-412). Dohle has the logger "root", and
+// a node with an authorizer also has the audit log. Clients use Log4j's level names, of which FATAL maps to ERROR.
+// For the root logger, TRACE maps to DEBUG.
 //
 // The functions may be called on any thread.
 #pragma once

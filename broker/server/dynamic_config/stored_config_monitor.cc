@@ -6,7 +6,6 @@
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/config/setting_effect.h"
 #include "lib/base/log.h"
-#include "lib/kafka/messages/access_control_entry_record.h"
 #include "lib/kafka/messages/client_quota_record.h"
 #include "lib/kafka/messages/user_scram_credential_record.h"
 
@@ -57,6 +56,11 @@ void StoredConfigMonitor::Update(const metadata::MetadataUpdate& update) {
   });
   invalid_settings_ = total;
   ReportUnenforcedRecords(update);
+  if (!has_authorizer_ && update.before->acls.size() == 0 && update.after->acls.size() > 0) {
+    log::Warning(
+        "config",
+        "The metadata contains ACLs, but this node does not enforce them. Set authorizer.class.name.");
+  }
 }
 
 void StoredConfigMonitor::Examine(const metadata::ConfigResource& resource,
@@ -90,13 +94,12 @@ void StoredConfigMonitor::Examine(const metadata::ConfigResource& resource,
 void StoredConfigMonitor::ReportUnenforcedRecords(const metadata::MetadataUpdate& update) {
   if (reported_unenforced_records_ || update.after->others.size() == update.before->others.size()) return;
   for (const auto& [identity, record] : update.after->others) {
-    reported_unenforced_records_ |= record.type == kafka::AccessControlEntryRecord::kMetadataRecordType ||
-                                    record.type == kafka::ClientQuotaRecord::kMetadataRecordType ||
+    reported_unenforced_records_ |= record.type == kafka::ClientQuotaRecord::kMetadataRecordType ||
                                     record.type == kafka::UserScramCredentialRecord::kMetadataRecordType;
   }
   if (!reported_unenforced_records_) return;
   log::Warning("config",
-               "The metadata contains ACLs, client quotas or SCRAM credentials. Dohle keeps them but does "
+               "The metadata contains client quotas or SCRAM credentials. Dohle keeps them but does "
                "not enforce them.");
 }
 

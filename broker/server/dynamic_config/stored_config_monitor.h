@@ -11,11 +11,12 @@ namespace dohle::server {
 
 // Logs each such setting when it is stored and after every start, and counts the invalid ones for the
 // metrics. One update logs a limited number of lines. The monitor also warns once if the metadata contains
-// ACLs, client quotas or SCRAM credentials, which Dohle does not enforce.
+// client quotas or SCRAM credentials, which Dohle does not enforce, or ACLs while the node has no authorizer.
 class StoredConfigMonitor {
  public:
   // The settings of brokers other than `node_id` are not examined.
-  explicit StoredConfigMonitor(NodeId node_id) : node_id_(node_id) {}
+  StoredConfigMonitor(NodeId node_id, bool has_authorizer)
+      : node_id_(node_id), has_authorizer_(has_authorizer) {}
 
   // Examines the settings that `update` changed. Calls must come in commit order and must not overlap.
   void Update(const metadata::MetadataUpdate& update);
@@ -34,6 +35,7 @@ class StoredConfigMonitor {
   void ReportUnenforcedRecords(const metadata::MetadataUpdate& update);
 
   const NodeId node_id_;
+  const bool has_authorizer_;
   std::map<metadata::ConfigResource, int64_t> invalid_by_resource_;  // Has no entries with the count zero.
   std::atomic<int64_t> invalid_settings_{0};
   bool reported_unenforced_records_ = false;

@@ -1,6 +1,7 @@
 # Fetch sessions, and the other parts of a Fetch request that need no connection.
 dohle_library(broker_fetch
-  SRCS fetch_item.cc fetch_session.cc fetch_session_cache.cc fetch_session_use.cc read_replica.cc
+  SRCS fetch_authorization.cc
+       fetch_item.cc fetch_session.cc fetch_session_cache.cc fetch_session_use.cc read_replica.cc
   DEPS broker_api)
 
 dohle_test(broker_fetch_test

@@ -105,6 +105,10 @@ void FetchSession::SetIsolationLevel(int8_t level) {
   if (std::exchange(isolation_level_, level) != level) WakeAll();
 }
 
+void FetchSession::SetAclGeneration(uint64_t generation) {
+  if (std::exchange(acl_generation_, generation) != generation) WakeAll();
+}
+
 void FetchSession::SetListener(std::shared_ptr<replica::SessionListener> listener) {
   WakeAll();
   listener_ = std::move(listener);

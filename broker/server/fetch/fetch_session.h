@@ -141,6 +141,9 @@ class FetchSession {
   void WakeAll();
   // Sets the isolation level of the next fetch. If the level changes, all idle partitions are read again.
   void SetIsolationLevel(int8_t level);
+  // Sets the generation of the ACLs for the next fetch. If it changes, all idle partitions are read again, so
+  // that a client learns at once that it has lost a permission.
+  void SetAclGeneration(uint64_t generation);
   // Returns the listener through which the partitions notify this session, or null if none has been set.
   const std::shared_ptr<replica::SessionListener>& listener() const { return listener_; }
   // Replaces the listener. All idle partitions become active, so that the next fetch registers the new
@@ -180,6 +183,7 @@ class FetchSession {
   std::atomic<int64_t> used_bytes_{0};
   int32_t epoch_ = 1;
   int8_t isolation_level_ = 0;
+  uint64_t acl_generation_ = 0;
   // The active partitions, in read order.
   Entries order_;
   // The idle partitions.

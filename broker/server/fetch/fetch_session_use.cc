@@ -44,8 +44,9 @@ std::vector<FetchPartitionRequest> Requested(const FetchRequest& request) {
 // partitions, so that no change is missed.
 void ConnectPollToSession(const FetchReader& reader, const FetchRequest& request, FetchSession* session,
                           FetchPoll* poll) {
-  // The isolation level and the choice of a read replica can change the response for an idle partition.
+  // The isolation level, the ACLs and the choice of a read replica can change the response for an idle partition.
   session->SetIsolationLevel(request.isolation_level);
+  session->SetAclGeneration(reader.acl_generation);
   if (!reader.rack.empty()) session->WakeAll();
   const auto& before = session->listener();
   // If the follower has a new broker epoch, every partition must record that epoch (KIP-903). A new listener

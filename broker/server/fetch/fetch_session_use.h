@@ -35,6 +35,7 @@ struct FetchReader {
   bool only_from_leader = true;  // If false, a follower replica may serve the request (KIP-392).
   // The consumer's rack (KIP-392). It is empty if no preferred read replica is to be selected.
   std::string_view rack;
+  uint64_t acl_generation = 0;  // The result of AclGeneration() when the handler started.
 
   // Returns whether the sender is a follower.
   bool follows() const { return follower != kNoNode; }

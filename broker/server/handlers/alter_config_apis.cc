@@ -12,6 +12,7 @@
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/config/config_alter.h"
 #include "broker/server/dynamic_config/loggers.h"
+#include "broker/server/handlers/describe_config_apis.h"
 #include "broker/server/network/dispatcher.h"
 #include "lib/env/yield.h"
 #include "lib/kafka/messages/alter_configs_request.h"
@@ -79,13 +80,19 @@ std::optional<ConfigError> PreprocessLocally(const RequestContext& context,
                                              const AlterConfigComponents& components,
                                              const ResourceChange& resource) {
   if (context.dispatcher->role() == ListenerRole::kController) return std::nullopt;
+  const auto type = static_cast<ConfigResource>(resource.type);
+  // The controller authorizes what it stores. This broker must do that too before it examines or changes its own
+  // state. A restart permit is a setting of a broker, so it needs the same permission.
+  if (type == ConfigResource::kBroker || type == ConfigResource::kBrokerLogger) {
+    const kafka::ErrorCode refusal = Authorize(context, AclOperation::kAlterConfigs, AclResource::Cluster());
+    if (refusal != kafka::ErrorCode::kNone) return ConfigError{refusal, std::string(RefusalMessage(refusal))};
+  }
   if (resource.changes.size() > kMaxChangesPerResource) {
     return ConfigError{
         kafka::ErrorCode::kInvalidRequest,
         fmt::format("One request can change at most {} settings of a resource.", kMaxChangesPerResource)};
   }
   const NodeId node_id = components.live_config.startup_config().config.node_id;
-  const auto type = static_cast<ConfigResource>(resource.type);
   ConfigError error = CheckAlterRequest(type, resource.name, node_id.value(), resource.changes);
   if (!error.ok()) return error;
   switch (type) {
@@ -211,6 +218,25 @@ env::Task<StatusOr<IncrementalAlterConfigsResponse>> AlterOnController(
   return controller.IncrementalAlterConfigs(request);
 }
 
+// Passes the resources that the client may change to the local controller, and refuses the others.
+template <typename Response, typename Request>
+env::Task<StatusOr<Response>> AlterPermittedResources(const RequestContext& context,
+                                                      controller::Controller& controller, Request request) {
+  using Result = typename Response::AlterConfigsResourceResponse;
+  std::vector<Result> refused;
+  std::erase_if(request.resources, [&](const auto& resource) {
+    const kafka::ErrorCode refusal =
+        Authorize(context, AclOperation::kAlterConfigs,
+                  AclResourceOfConfig(resource.resource_type, resource.resource_name));
+    if (refusal == kafka::ErrorCode::kNone) return false;
+    refused.push_back(MakeAlterResult<Result>(KeyOf(resource), Code(refusal), RefusalMessage(refusal)));
+    return true;
+  });
+  StatusOr<Response> response = co_await AlterOnController(controller, request);
+  if (response.ok()) response->responses.insert(response->responses.end(), refused.begin(), refused.end());
+  co_return response;
+}
+
 template <typename Response, typename Request>
 env::Task<StatusOr<Response>> ForwardRemainingResources(RequestContext& context,
                                                         const AlterConfigComponents& components,
@@ -220,7 +246,7 @@ env::Task<StatusOr<Response>> ForwardRemainingResources(RequestContext& context,
     // kAborted means that this node has become the active controller in the meantime.
     if (!absl::IsAborted(forwarded.status())) co_return forwarded;
   }
-  co_return co_await AlterOnController(components.controller, request);
+  co_return co_await AlterPermittedResources<Response>(context, components.controller, request);
 }
 
 // Serves either API. The response has one result for each distinct resource, in the order of the request.
@@ -249,9 +275,9 @@ env::Task<Response> HandleAlterConfigs(RequestContext& context, const Request& r
 void AddAlterConfigApis(ApiTable& table, controller::Controller& controller, Forwarder forwarder,
                         const LiveConfig& live_config, const metadata::MetadataCache& metadata) {
   const AlterConfigComponents components{controller, forwarder, live_config, metadata};
-  table.Add(Route::kLocalOrEnvelope, {0, 2}, &HandleAlterConfigs<AlterConfigsRequest, AlterConfigsResponse>,
-            components);
-  table.Add(Route::kLocalOrEnvelope, {0, 1},
+  table.Add(Route::kLocalOrEnvelope, {0, 2}, CheckedByHandler(),
+            &HandleAlterConfigs<AlterConfigsRequest, AlterConfigsResponse>, components);
+  table.Add(Route::kLocalOrEnvelope, {0, 1}, CheckedByHandler(),
             &HandleAlterConfigs<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>, components);
 }
 

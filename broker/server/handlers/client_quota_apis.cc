@@ -83,6 +83,16 @@ bool MatchesQuotaFilter(const QuotaEntity& entity, const kafka::DescribeClientQu
   });
 }
 
+kafka::DescribeClientQuotasResponse RefuseQuotaDescription(RequestContext&,
+                                                           const kafka::DescribeClientQuotasRequest&,
+                                                           kafka::ErrorCode refusal) {
+  kafka::DescribeClientQuotasResponse response;
+  response.error_code = Code(refusal);
+  response.error_message.reset();
+  response.entries.reset();
+  return response;
+}
+
 env::Task<kafka::DescribeClientQuotasResponse> HandleDescribeClientQuotas(
     RequestContext& context, const kafka::DescribeClientQuotasRequest& request,
     const metadata::MetadataCache& metadata, RecordWorkers& workers) {
@@ -103,6 +113,19 @@ env::Task<kafka::DescribeClientQuotasResponse> HandleDescribeClientQuotas(
   };
   co_await DescribeStoredRecords(context, metadata, workers, describe);
   co_return response;
+}
+
+kafka::AlterClientQuotasResponse RefuseQuotaChanges(RequestContext& context,
+                                                    const kafka::AlterClientQuotasRequest& request,
+                                                    kafka::ErrorCode refusal) {
+  kafka::AlterClientQuotasResponse response;
+  if (!AdmitEntries(context, request.entries.size())) return response;
+  for (const auto& entry : request.entries) {
+    auto& refused = response.entries.emplace_back();
+    for (const auto& part : entry.entity) refused.entity.push_back({part.entity_type, part.entity_name});
+    SetRefusal(refusal, &refused);
+  }
+  return response;
 }
 
 env::Task<kafka::AlterClientQuotasResponse> HandleAlterClientQuotas(
@@ -129,8 +152,10 @@ env::Task<kafka::AlterClientQuotasResponse> HandleAlterClientQuotas(
 
 void AddClientQuotaApis(ApiTable& table, controller::Controller& controller,
                         const metadata::MetadataCache& metadata, RecordWorkers& workers) {
-  table.Add(Route::kLocal, {0, 1}, &HandleDescribeClientQuotas, metadata, workers);
-  table.Add(Route::kActiveController, {0, 1}, &HandleAlterClientQuotas, controller);
+  table.Add(Route::kLocal, {0, 1}, {OnCluster(AclOperation::kDescribeConfigs), &RefuseQuotaDescription},
+            &HandleDescribeClientQuotas, metadata, workers);
+  table.Add(Route::kActiveController, {0, 1}, {OnCluster(AclOperation::kAlterConfigs), &RefuseQuotaChanges},
+            &HandleAlterClientQuotas, controller);
 }
 
 }  // namespace dohle::server

@@ -134,6 +134,12 @@ void AddControllers(const RequestContext& context, const metadata::MetadataImage
   }
 }
 
+// Every client may list the brokers. Controllers are for administrators only (KIP-919).
+ErrorCode CheckDescribeCluster(const RequestContext& context, const kafka::DescribeClusterRequest&) {
+  if (context.dispatcher->role() == ListenerRole::kBroker) return ErrorCode::kNone;
+  return Authorize(context, AclOperation::kAlter, AclResource::Cluster());
+}
+
 // Serves DescribeCluster (key 60, KIP-700). It lists the brokers on a broker listener, and the controllers on
 // a controller listener (KIP-919).
 env::Task<DescribeClusterResponse> HandleDescribeCluster(RequestContext& context,
@@ -158,7 +164,7 @@ env::Task<DescribeClusterResponse> HandleDescribeCluster(RequestContext& context
   response.cluster_id = kafka::Text::Copy(cluster_id);
   response.endpoint_type = own_type;
   if (request.include_cluster_authorized_operations)
-    response.cluster_authorized_operations = kAllClusterOperations;
+    response.cluster_authorized_operations = AuthorizedOperations(context, AclResource::Cluster());
   const NodeId active = metadata_log.leader()->id;
   if (own_type == kBrokers) {
     response.controller_id =
@@ -190,29 +196,42 @@ DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponsePartition Descri
 }
 
 // Returns the names of the topics to describe, from the cursor on (KIP-966). They borrow from the arguments.
-env::Task<std::set<std::string_view>> TopicsToDescribe(const MetadataImage& image,
-                                                       const DescribeTopicPartitionsRequest& request) {
+// A topic that the client may not describe is left out, and if the request names it, it is refused in `response`.
+env::Task<std::set<std::string_view>> TopicsToDescribe(const RequestContext& context,
+                                                       const MetadataImage& image,
+                                                       const DescribeTopicPartitionsRequest& request,
+                                                       DescribeTopicPartitionsResponse* response) {
   const std::string_view from = request.cursor ? request.cursor->topic_name.view() : std::string_view();
   std::set<std::string_view> names;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   if (request.topics.empty()) {
     for (const auto& [id, topic] : image.topics.by_id) {
       if (slice.IsOver()) co_await slice.Pause();
-      if (topic.name >= from) names.insert(topic.name);
+      if (topic.name >= from &&
+          IsAllowed(context, AclOperation::kDescribe, AclResource::Topic(topic.name), Audit::kIfAllowed)) {
+        names.insert(topic.name);
+      }
     }
   }
   for (const auto& topic : request.topics) {
     if (slice.IsOver()) co_await slice.Pause();
-    if (topic.name.view() >= from) names.insert(topic.name.view());
+    if (topic.name.view() < from || !names.insert(topic.name.view()).second) continue;
+    const ErrorCode refusal = Authorize(context, AclOperation::kDescribe, AclResource::Topic(topic.name));
+    if (refusal == ErrorCode::kNone) continue;
+    auto& refused = response->topics.emplace_back();
+    refused.name = topic.name;
+    refused.error_code = Code(refusal);
   }
+  for (const auto& refused : response->topics) names.erase(refused.name->view());
   co_return names;
 }
 
-DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponseTopic RefuseTopic(std::string_view name) {
+DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponseTopic RefuseTopic(
+    const RequestContext& context, std::string_view name) {
   DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponseTopic refused;
   refused.name = kafka::Text::Copy(name);
   refused.is_internal = IsInternalTopic(name);
-  refused.topic_authorized_operations = kAllTopicOperations;
+  refused.topic_authorized_operations = AuthorizedOperations(context, AclResource::Topic(name));
   refused.error_code =
       Code(metadata::TopicNameProblem(name) == std::nullopt ? ErrorCode::kUnknownTopicOrPartition
                                                             : ErrorCode::kInvalidTopicException);
@@ -241,13 +260,13 @@ env::Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(
   const metadata::ImagePtr image = metadata.Current();
   int32_t room =
       std::clamp(request.response_partition_limit, 1, config.network.max_request_partition_size_limit);
-  const std::set<std::string_view> names = co_await TopicsToDescribe(*image, request);
+  const std::set<std::string_view> names = co_await TopicsToDescribe(context, *image, request, &response);
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const std::string_view name : names) {
     if (slice.IsOver()) co_await slice.Pause();
     const metadata::TopicImage* topic = image->topics.Find(name);
     if (topic == nullptr) {
-      response.topics.push_back(RefuseTopic(name));
+      response.topics.push_back(RefuseTopic(context, name));
       continue;
     }
     PartitionIndex first(0);
@@ -265,7 +284,7 @@ env::Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(
     described.name = kafka::Text::Copy(name);
     described.topic_id = topic->id;
     described.is_internal = IsInternalTopic(name);
-    described.topic_authorized_operations = kAllTopicOperations;
+    described.topic_authorized_operations = AuthorizedOperations(context, AclResource::Topic(name));
     PartitionIndex index = first;
     for (; index < end && room > 0; ++index, --room) {
       const metadata::PartitionRegistration* registration = topic->Partition(index);
@@ -288,9 +307,11 @@ env::Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(
 
 void AddClusterApis(ApiTable& table, const BrokerConfig& config, const std::string& cluster_id,
                     const metadata::MetadataLog& metadata_log) {
-  table.Add(Route::kLocal, {0, 4}, &HandleApiVersions, metadata_log.cache());
-  table.Add(Route::kLocal, {0, 2}, &HandleDescribeCluster, config, cluster_id, metadata_log);
-  table.Add(Route::kLocal, {0, 0}, &HandleDescribeTopicPartitions, config, metadata_log.cache());
+  table.Add(Route::kLocal, {0, 4}, Anyone(), &HandleApiVersions, metadata_log.cache());
+  table.Add(Route::kLocal, {0, 2}, &CheckDescribeCluster, &HandleDescribeCluster, config, cluster_id,
+            metadata_log);
+  table.Add(Route::kLocal, {0, 0}, CheckedByHandler(), &HandleDescribeTopicPartitions, config,
+            metadata_log.cache());
 }
 
 }  // namespace dohle::server

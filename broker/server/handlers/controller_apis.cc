@@ -5,8 +5,10 @@
 #include <string>
 #include <utility>
 
+#include "broker/controller/request_limits.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/network/dispatcher.h"
+#include "broker/server/node/envelope.h"
 #include "lib/base/check.h"
 #include "lib/env/address_bytes.h"
 #include "lib/kafka/codec.h"
@@ -24,7 +26,6 @@
 #include "lib/kafka/messages/broker_registration_response.h"
 #include "lib/kafka/messages/controller_registration_request.h"
 #include "lib/kafka/messages/controller_registration_response.h"
-#include "lib/kafka/messages/default_principal_data.h"
 #include "lib/kafka/messages/describe_quorum_request.h"
 #include "lib/kafka/messages/describe_quorum_response.h"
 #include "lib/kafka/messages/elect_leaders_request.h"
@@ -76,8 +77,10 @@ env::Task<Response> CallController(RequestContext& context, const Request& reque
 // Adds an API whose handler only calls `method`.
 template <typename Request, typename Response, typename... Version>
 void AddControllerCall(ApiTable& table, Route route, kafka::VersionRange versions,
+                       PermissionFor<Request, Response> permission,
                        ControllerMethod<Request, Response, Version...> method, Controller& controller) {
-  table.Add(route, versions, &CallController<Request, Response, decltype(method)>, controller, method);
+  table.Add(route, versions, permission, &CallController<Request, Response, decltype(method)>, controller,
+            method);
 }
 
 // Serves BrokerRegistration (key 62), with which a broker registers with the active controller (KIP-631).
@@ -120,6 +123,61 @@ env::Task<kafka::DescribeQuorumResponse> HandleDescribeQuorum(RequestContext&,
   co_return controller.DescribeQuorum(request);
 }
 
+// A refused request with very many partitions gets only the top-level error, so that it costs little memory.
+template <typename Request>
+bool IsWorthListing(const Request& request) {
+  constexpr size_t kMaxListedElements = 1000;
+  return controller::CountElements(request) <= kMaxListedElements;
+}
+
+// The following three responses repeat the partitions of the request, as Apache Kafka's do.
+
+kafka::ElectLeadersResponse RefuseElections(RequestContext&, const kafka::ElectLeadersRequest& request,
+                                            ErrorCode refusal) {
+  kafka::ElectLeadersResponse response;
+  SetRefusal(refusal, &response);
+  if (!request.topic_partitions || !IsWorthListing(request)) return response;
+  for (const auto& topic : *request.topic_partitions) {
+    auto& refused = response.replica_election_results.emplace_back();
+    refused.topic = topic.topic;
+    for (const int32_t index : topic.partitions) {
+      refused.partition_result.emplace_back().partition_id = index;
+      SetRefusal(refusal, &refused.partition_result.back());
+    }
+  }
+  return response;
+}
+
+kafka::AlterPartitionReassignmentsResponse RefuseReassignments(
+    RequestContext&, const kafka::AlterPartitionReassignmentsRequest& request, ErrorCode refusal) {
+  kafka::AlterPartitionReassignmentsResponse response;
+  SetRefusal(refusal, &response);
+  if (!IsWorthListing(request)) return response;
+  for (const auto& topic : request.topics) {
+    auto& refused = response.responses.emplace_back();
+    refused.name = topic.name;
+    for (const auto& partition : topic.partitions) {
+      refused.partitions.emplace_back().partition_index = partition.partition_index;
+      SetRefusal(refusal, &refused.partitions.back());
+    }
+  }
+  return response;
+}
+
+kafka::ListPartitionReassignmentsResponse RefuseReassignmentList(
+    RequestContext&, const kafka::ListPartitionReassignmentsRequest& request, ErrorCode refusal) {
+  kafka::ListPartitionReassignmentsResponse response;
+  SetRefusal(refusal, &response);
+  if (!request.topics || !IsWorthListing(request)) return response;
+  for (const auto& topic : *request.topics) {
+    auto& refused = response.topics.emplace_back();
+    refused.name = topic.name;
+    for (const int32_t index : topic.partition_indexes)
+      refused.partitions.emplace_back().partition_index = index;
+  }
+  return response;
+}
+
 constexpr size_t kSizeBytes = 4;  // The length of the size prefix of a response.
 
 EnvelopeResponse RefuseEnvelope(ErrorCode error) {
@@ -129,15 +187,19 @@ EnvelopeResponse RefuseEnvelope(ErrorCode error) {
   return refused;
 }
 
-// Validates the envelope, and stores the client's address in `host`. Returns kNone if the envelope is valid.
+EnvelopeResponse RefuseSender(RequestContext&, const kafka::EnvelopeRequest&, ErrorCode refusal) {
+  return RefuseEnvelope(refusal);
+}
+
+// Validates the envelope, and stores the principal and the address of the original client in `client`. Returns
+// kNone if the envelope is valid.
 ErrorCode CheckEnvelope(const RequestContext& context, const kafka::EnvelopeRequest& request,
-                        std::string* host) {
-  kafka::DefaultPrincipalData principal;
-  const bool known = request.request_principal &&
-                     kafka::DecodeVersionPrefixed(request.request_principal->view(), &principal).ok();
-  if (!known) return ErrorCode::kPrincipalDeserializationFailure;
-  *host = env::HostOfAddressBytes(request.client_host_address.view());
-  if (host->empty()) return ErrorCode::kInvalidRequest;
+                        ConnectionInfo* client) {
+  std::optional<kafka::Principal> principal = PrincipalOfEnvelope(request);
+  if (!principal) return ErrorCode::kPrincipalDeserializationFailure;
+  client->principal = *std::move(principal);
+  client->client_host = env::HostOfAddressBytes(request.client_host_address.view());
+  if (client->client_host.empty()) return ErrorCode::kInvalidRequest;
   kafka::Reader reader(request.request_data.view());
   const int16_t key = reader.Int16();
   const int16_t version = reader.Int16();
@@ -153,12 +215,13 @@ env::Task<EnvelopeResponse> HandleEnvelope(RequestContext& context, const kafka:
                                            const Controller& controller) {
   context.AllowNext();
   ConnectionInfo client;
-  const ErrorCode problem = CheckEnvelope(context, request, &client.client_host);
+  const ErrorCode problem = CheckEnvelope(context, request, &client);
   if (problem != ErrorCode::kNone) co_return RefuseEnvelope(problem);
   // NOT_CONTROLLER makes the broker look for the active controller and retry.
   if (!controller.is_active()) co_return RefuseEnvelope(ErrorCode::kNotController);
   client.client_address = "/" + client.client_host;
   client.listener_name = context.connection.listener_name;
+  client.security_protocol = context.connection.security_protocol;
   client.charge_memory = context.connection.charge_memory;
   const std::span<char> frame = context.Writable(request.request_data.view());
   RequestContext inner(client, frame, context.received_at);
@@ -179,23 +242,28 @@ env::Task<EnvelopeResponse> HandleEnvelope(RequestContext& context, const kafka:
 void AddControllerApis(ApiTable& table, controller::Controller& controller, FailureDetector& failures,
                        const metadata::MetadataCache& metadata) {
   // Brokers and standby controllers send these requests.
-  table.Add(Route::kLocal, {0, 0}, &HandleEnvelope, controller);
-  table.Add(Route::kLocal, {0, 4}, &HandleBrokerRegistration, controller, failures);
-  table.Add(Route::kLocal, {0, 2}, &HandleBrokerHeartbeat, controller, failures, metadata);
-  AddControllerCall(table, Route::kLocal, {0, 0}, &Controller::RegisterController, controller);
-  AddControllerCall(table, Route::kLocal, {2, 3}, &Controller::AlterPartition, controller);
-  AddControllerCall(table, Route::kLocal, {0, 0}, &Controller::AllocateProducerIds, controller);
-  AddControllerCall(table, Route::kLocal, {0, 0}, &Controller::AssignReplicasToDirs, controller);
+  const OnCluster node(AclOperation::kClusterAction);
+  table.Add(Route::kLocal, {0, 0}, {node, &RefuseSender}, &HandleEnvelope, controller);
+  table.Add(Route::kLocal, {0, 4}, node, &HandleBrokerRegistration, controller, failures);
+  table.Add(Route::kLocal, {0, 2}, node, &HandleBrokerHeartbeat, controller, failures, metadata);
+  AddControllerCall(table, Route::kLocal, {0, 0}, node, &Controller::RegisterController, controller);
+  AddControllerCall(table, Route::kLocal, {2, 3}, node, &Controller::AlterPartition, controller);
+  AddControllerCall(table, Route::kLocal, {0, 0}, node, &Controller::AllocateProducerIds, controller);
+  AddControllerCall(table, Route::kLocal, {0, 0}, node, &Controller::AssignReplicasToDirs, controller);
 
   // Administrators send these requests to any node.
-  table.Add(Route::kActiveController, {0, 2}, &HandleDescribeQuorum, controller);
-  AddControllerCall(table, Route::kActiveController, {0, 2}, &Controller::ElectLeaders, controller);
-  AddControllerCall(table, Route::kActiveController, {0, 1}, &Controller::AlterPartitionReassignments,
+  const OnCluster describe(AclOperation::kDescribe);
+  const OnCluster alter(AclOperation::kAlter);
+  table.Add(Route::kActiveController, {0, 2}, describe, &HandleDescribeQuorum, controller);
+  AddControllerCall(table, Route::kActiveController, {0, 2}, {alter, &RefuseElections},
+                    &Controller::ElectLeaders, controller);
+  AddControllerCall(table, Route::kActiveController, {0, 1}, {alter, &RefuseReassignments},
+                    &Controller::AlterPartitionReassignments, controller);
+  AddControllerCall(table, Route::kActiveController, {0, 0}, {describe, &RefuseReassignmentList},
+                    &Controller::ListPartitionReassignments, controller);
+  AddControllerCall(table, Route::kActiveController, {0, 0}, alter, &Controller::UnregisterBroker,
                     controller);
-  AddControllerCall(table, Route::kActiveController, {0, 0}, &Controller::ListPartitionReassignments,
-                    controller);
-  AddControllerCall(table, Route::kActiveController, {0, 0}, &Controller::UnregisterBroker, controller);
-  AddControllerCall(table, Route::kActiveController, {0, 2}, &Controller::UpdateFeatures, controller);
+  AddControllerCall(table, Route::kActiveController, {0, 2}, alter, &Controller::UpdateFeatures, controller);
 }
 
 }  // namespace dohle::server

@@ -226,8 +226,13 @@ env::Task<DescribeConfigsResponse> HandleDescribeConfigs(RequestContext& context
     const bool new_topic = requested.resource_type == static_cast<int8_t>(ConfigResourceType::kTopic) &&
                            image->topics.Find(name) != nullptr && described_topics.insert(name).second;
     size_t work = 1 + (requested.configuration_keys ? requested.configuration_keys->size() : 0);
-    if (encoded_bytes >= kMaxEncodedResultBytes ||
-        (new_topic ? topic_bytes >= kMaxTopicDescriptionBytes : other_bytes >= kMaxOtherDescriptionBytes)) {
+    const ErrorCode refusal = Authorize(context, AclOperation::kDescribeConfigs,
+                                        AclResourceOfConfig(requested.resource_type, name));
+    if (refusal != ErrorCode::kNone) {
+      SetRefusal(refusal, &result);
+    } else if (encoded_bytes >= kMaxEncodedResultBytes ||
+               (new_topic ? topic_bytes >= kMaxTopicDescriptionBytes
+                          : other_bytes >= kMaxOtherDescriptionBytes)) {
       // Only the first of these results has a message, so that the others are no larger than the request.
       result.error_code = Code(ErrorCode::kInvalidRequest);
       result.error_message.reset();
@@ -316,10 +321,17 @@ env::Task<ListConfigResourcesResponse> HandleListConfigResources(RequestContext&
 
 }  // namespace
 
+AclResource AclResourceOfConfig(int8_t type, std::string_view name) {
+  if (type == static_cast<int8_t>(ConfigResourceType::kTopic)) return AclResource::Topic(name);
+  if (type == static_cast<int8_t>(ConfigResourceType::kGroup)) return AclResource::Group(name);
+  return AclResource::Cluster();
+}
+
 void AddDescribeConfigApis(ApiTable& table, const LiveConfig& live_config,
                            const metadata::MetadataCache& metadata) {
-  table.Add(Route::kLocal, {1, 4}, &HandleDescribeConfigs, live_config, metadata);
-  table.Add(Route::kLocal, {0, 1}, &HandleListConfigResources, metadata);
+  table.Add(Route::kLocal, {1, 4}, CheckedByHandler(), &HandleDescribeConfigs, live_config, metadata);
+  table.Add(Route::kLocal, {0, 1}, OnCluster(AclOperation::kDescribeConfigs), &HandleListConfigResources,
+            metadata);
 }
 
 }  // namespace dohle::server

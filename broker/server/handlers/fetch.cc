@@ -10,6 +10,7 @@
 #include "broker/replica/fetch_waiter.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
+#include "broker/server/fetch/fetch_authorization.h"
 #include "broker/server/fetch/fetch_item.h"
 #include "broker/server/fetch/fetch_session.h"
 #include "broker/server/fetch/fetch_session_use.h"
@@ -40,6 +41,7 @@ FetchReader ReaderOf(const RequestContext& context, const FetchComponents& compo
                      const FetchRequest& request) {
   FetchReader reader;
   reader.client_id = context.client_id;
+  reader.acl_generation = AclGeneration(context);
   reader.uses_topic_ids = context.api_version >= kFirstFetchVersionWithTopicIds;
   const int32_t id = ReplicaIdOf(request, context.api_version);
   if (id >= 0) {
@@ -275,6 +277,9 @@ env::Task<void> ReadOrWait(RequestContext& context, const FetchComponents& compo
   const int64_t max_bytes = MaxResponseBytes(components, request);
   const int64_t min_bytes = MinResponseBytes(components, request);
   const std::shared_ptr<replica::FetchWaiter>& waiter = poll.waiter;
+  // The row of the API has authorized a follower for all topics.
+  if (context.authorizer != nullptr && !reader.follows())
+    co_await RefuseUnauthorizedItems(context, components.partitions, request, reader, items);
   if (!reader.rack.empty()) co_await ChooseReplicas(context, components, reader, items);
   ReadPassOptions options{max_bytes, true, poll.listener};
   const ReadPassResult pass = co_await ReadAll(context, components, items, request, reader, options);
@@ -294,7 +299,13 @@ env::Task<void> ReadOrWait(RequestContext& context, const FetchComponents& compo
   if (!waiter->woken()) {
     (reader.follows() ? metrics.expired_follower_fetches : metrics.expired_consumer_fetches).Increment();
   }
+  // The client chooses how long it waits, so a permission that it has lost meanwhile must not count.
+  const size_t authorized = AclGeneration(context) == reader.acl_generation ? items.size() : 0;
   if (session != nullptr) co_await AddChanged(components, *session, items);
+  if (context.authorizer != nullptr && authorized < items.size()) {
+    co_await RefuseUnauthorizedItems(context, components.partitions, request, reader,
+                                     std::span(items).subspan(authorized));
+  }
   // A throttled replica may have joined the ISR during the wait, so its session must be registered for later
   // changes.
   options = {max_bytes, false, session != nullptr ? poll.listener : nullptr};
@@ -412,7 +423,8 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
 
 void AddFetchApi(ApiTable& table, FetchComponents components) {
   // On controller listeners, Fetch replicates the metadata log instead. See quorum_apis.h.
-  table.Add(Route::kLocal, {4, 18}, &HandleFetch, components).listeners = kafka::kOnBroker;
+  table.Add(Route::kLocal, {4, 18}, {&CheckFollower, &RefuseFollower}, &HandleFetch, components).listeners =
+      kafka::kOnBroker;
 }
 
 }  // namespace dohle::server

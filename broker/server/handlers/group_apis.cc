@@ -1,17 +1,20 @@
 #include "broker/server/handlers/group_apis.h"
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "broker/coordinator/group_limits.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"
 #include "broker/server/config/internal_topics.h"
-#include "broker/server/handlers/metadata_lookup.h"
 #include "broker/server/node/auto_topic_creation.h"
+#include "lib/base/string_map.h"
 #include "lib/env/time_slice.h"
+#include "lib/kafka/growth_announcement.h"
 #include "lib/kafka/messages/delete_groups_request.h"
 #include "lib/kafka/messages/delete_groups_response.h"
 #include "lib/kafka/messages/describe_groups_request.h"
@@ -77,6 +80,42 @@ Coordinator Locate(const RequestContext& context, const coordinator::GroupCoordi
   return result;
 }
 
+ErrorCode AuthorizeLookup(const RequestContext& context, int8_t key_type, std::string_view key) {
+  switch (key_type) {
+    case kGroupKey:
+      return Authorize(context, AclOperation::kDescribe, AclResource::Group(key));
+    case kTransactionKey:
+      return Authorize(context, AclOperation::kDescribe, AclResource::TransactionalId(key));
+    case kShareKey:
+      return Authorize(context, AclOperation::kClusterAction, AclResource::Cluster());
+    default:
+      return ErrorCode::kNone;
+  }
+}
+
+// Returns the error entry for `key`, or nullopt if it names a group that the client may describe.
+std::optional<Coordinator> RefusalOfLookup(const RequestContext& context, int8_t key_type,
+                                           std::string_view key) {
+  const ErrorCode refusal = AuthorizeLookup(context, key_type, key);
+  if (refusal == ErrorCode::kNone && key_type == kGroupKey) return std::nullopt;
+  Coordinator result;
+  result.key = key;
+  if (refusal != ErrorCode::kNone) {
+    const bool many = context.api_version >= kFirstVersionWithMany;
+    RefuseLookup(refusal, many ? "" : std::string(RefusalMessage(refusal)), &result);
+  } else if (key_type == kTransactionKey || key_type == kShareKey) {
+    // The error is not retriable, so that clients do not retry forever.
+    RefuseLookup(ErrorCode::kInvalidRequest,
+                 fmt::format("This broker has no coordinator of type {}, because it does not support "
+                             "transactions or share groups.",
+                             key_type),
+                 &result);
+  } else {
+    RefuseLookup(ErrorCode::kInvalidRequest, std::string(kInvalidRequestMessage), &result);
+  }
+  return result;
+}
+
 FindCoordinatorResponse AsOne(Coordinator only) {
   FindCoordinatorResponse response;
   response.error_code = only.error_code;
@@ -108,35 +147,21 @@ env::Task<FindCoordinatorResponse> HandleFindCoordinator(RequestContext& context
   std::vector<Coordinator> results;
   results.reserve(keys.size());
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  if (request.key_type == kGroupKey) {
-    metadata::ImagePtr image = metadata.Current();
-    if (image->topics.Find(kConsumerOffsetsTopic) == nullptr) {
+  metadata::ImagePtr image;
+  for (const std::string_view key : keys) {
+    if (slice.IsOver()) co_await slice.Pause();
+    if (std::optional<Coordinator> refused = RefusalOfLookup(context, request.key_type, key)) {
+      results.push_back(*std::move(refused));
+      continue;
+    }
+    // Only the first permitted key tries to create the topic.
+    if (image == nullptr && metadata.Current()->topics.Find(kConsumerOffsetsTopic) == nullptr) {
       context.AllowNext();
       std::vector<std::string> missing(1, std::string(kConsumerOffsetsTopic));
       co_await CreateTopicsAutomatically(startup_config, controller, std::move(missing));
-      image = metadata.Current();
     }
-    for (const std::string_view key : keys) {
-      if (slice.IsOver()) co_await slice.Pause();
-      results.push_back(Locate(context, groups, *image, key));
-    }
-  } else {
-    // Dohle has no transaction or share coordinator. The error is not retriable, so that clients do not retry
-    // forever.
-    for (const std::string_view key : keys) {
-      if (slice.IsOver()) co_await slice.Pause();
-      Coordinator result;
-      result.key = key;
-      const bool known = request.key_type == kTransactionKey || request.key_type == kShareKey;
-      RefuseLookup(ErrorCode::kInvalidRequest,
-                   known
-                       ? fmt::format("This broker has no coordinator of type {}, because it does not support "
-                                     "transactions or share groups.",
-                                     request.key_type)
-                       : std::string(kInvalidRequestMessage),
-                   &result);
-      results.push_back(std::move(result));
-    }
+    if (image == nullptr) image = metadata.Current();
+    results.push_back(Locate(context, groups, *image, key));
   }
   if (!many) co_return AsOne(std::move(results.front()));
   FindCoordinatorResponse response;
@@ -154,6 +179,14 @@ void FitProtocolName(int16_t version, kafka::JoinGroupResponse* response) {
   } else if (!response->protocol_name) {
     response->protocol_name.emplace();
   }
+}
+
+kafka::JoinGroupResponse RefuseJoinGroup(RequestContext& context, const kafka::JoinGroupRequest&,
+                                         ErrorCode refusal) {
+  kafka::JoinGroupResponse response;
+  response.error_code = Code(refusal);
+  FitProtocolName(context.api_version, &response);
+  return response;
 }
 
 // Serves JoinGroup (key 11), with which a member joins a classic group and waits for the other members.
@@ -200,46 +233,99 @@ env::Task<kafka::LeaveGroupResponse> HandleLeaveGroup(RequestContext& context,
   return groups.LeaveGroup(request, context.api_version);
 }
 
+// Returns a filter that accepts the names of the resources on which the client may perform `operation`.
+coordinator::TopicFilter NamesAllowing(const RequestContext& context, AclOperation operation,
+                                       kafka::AclResourceType type = kafka::AclResourceType::kTopic) {
+  if (context.authorizer == nullptr) return nullptr;
+  return [&context, operation, type](std::string_view name) {
+    return IsAllowed(context, operation, {type, name});
+  };
+}
+
+kafka::OffsetCommitResponse RefuseOffsetCommit(RequestContext&, const kafka::OffsetCommitRequest& request,
+                                               ErrorCode refusal) {
+  kafka::OffsetCommitResponse response;
+  for (const auto& topic : request.topics) {
+    auto& refused = response.topics.emplace_back();
+    refused.name = topic.name;
+    refused.topic_id = topic.topic_id;
+    for (const auto& partition : topic.partitions)
+      refused.partitions.push_back({partition.partition_index, Code(refusal)});
+  }
+  return response;
+}
+
 // Serves OffsetCommit (key 8), which stores the committed offsets of a group.
 env::Task<kafka::OffsetCommitResponse> HandleOffsetCommit(RequestContext& context,
                                                           const kafka::OffsetCommitRequest& request,
                                                           coordinator::GroupCoordinator& groups) {
-  const coordinator::TopicFilter all_topics;
+  // A growth announcement stores offsets for all groups of a topic, so reading the topic is not enough. It needs
+  // the same permission as the CreatePartitions request that follows it.
+  const coordinator::TopicFilter may_commit = NamesAllowing(
+      context, kafka::IsGrowthGroup(request.group_id) ? AclOperation::kAlter : AclOperation::kRead);
   const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
-  co_return co_await groups.OffsetCommit(request, context.api_version, all_topics, origin);
+  co_return co_await groups.OffsetCommit(request, context.api_version, may_commit, origin);
 }
 
 // Serves OffsetFetch (key 9), which returns the committed offsets of groups.
 env::Task<kafka::OffsetFetchResponse> HandleOffsetFetch(RequestContext& context,
                                                         const kafka::OffsetFetchRequest& request,
                                                         coordinator::GroupCoordinator& groups) {
-  const coordinator::TopicFilter all;
+  const coordinator::TopicFilter may_describe_group =
+      NamesAllowing(context, AclOperation::kDescribe, kafka::AclResourceType::kGroup);
+  const coordinator::TopicFilter may_describe = NamesAllowing(context, AclOperation::kDescribe);
   ResponseCharge charge(context);
   const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
-  co_return co_await groups.OffsetFetch(request, context.api_version, all, all, may_hold);
+  co_return co_await groups.OffsetFetch(request, context.api_version, may_describe_group, may_describe,
+                                        may_hold);
 }
 
 // Serves OffsetDelete (key 47), which deletes a group's committed offsets for topics to which the group is
 // not subscribed (KIP-496).
-env::Task<kafka::OffsetDeleteResponse> HandleOffsetDelete(RequestContext&,
+env::Task<kafka::OffsetDeleteResponse> HandleOffsetDelete(RequestContext& context,
                                                           const kafka::OffsetDeleteRequest& request,
                                                           coordinator::GroupCoordinator& groups) {
-  const coordinator::TopicFilter all_topics;
-  co_return co_await groups.OffsetDelete(request, all_topics);
+  const coordinator::TopicFilter may_read = NamesAllowing(context, AclOperation::kRead);
+  co_return co_await groups.OffsetDelete(request, may_read);
+}
+
+// Returns the groups on which the client may perform `operation`, and appends one error entry for each other
+// group to `refused`. A list that is too long is returned unchanged, because the coordinator rejects it.
+template <typename Result>
+std::vector<std::string_view> PermittedGroups(const RequestContext& context, AclOperation operation,
+                                              const std::vector<kafka::Text>& requested,
+                                              std::vector<Result>* refused) {
+  std::vector<std::string_view> names(requested.begin(), requested.end());
+  if (context.authorizer == nullptr || names.size() > coordinator::kMaxGroupRequestElements) return names;
+  absl::flat_hash_set<std::string_view, StringHash> reported;
+  std::erase_if(names, [&](std::string_view name) {
+    if (IsAllowed(context, operation, AclResource::Group(name))) return false;
+    if (!reported.insert(name).second) return true;
+    Result& result = refused->emplace_back();
+    result.group_id = name;
+    result.error_code = Code(ErrorCode::kGroupAuthorizationFailed);
+    return true;
+  });
+  return names;
 }
 
 // Serves DescribeGroups (key 15), which returns the state and the members of classic groups.
 env::Task<kafka::DescribeGroupsResponse> HandleDescribeGroups(RequestContext& context,
                                                               const kafka::DescribeGroupsRequest& request,
                                                               coordinator::GroupCoordinator& groups) {
-  std::vector<std::string_view> names;
-  for (const kafka::Text& name : request.groups) names.push_back(name.view());
+  std::vector<kafka::DescribeGroupsResponse::DescribedGroup> refused;
+  std::vector<std::string_view> names =
+      PermittedGroups(context, AclOperation::kDescribe, request.groups, &refused);
   ResponseCharge charge(context);
   const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
   auto response = co_await groups.DescribeGroups(std::move(names), context.api_version, may_hold);
   if (request.include_authorized_operations) {
-    for (auto& group : response.groups) group.authorized_operations = kAllGroupOperations;
+    for (auto& group : response.groups) {
+      if (group.error_code == 0)
+        group.authorized_operations = AuthorizedOperations(context, AclResource::Group(group.group_id));
+    }
   }
+  response.groups.insert(response.groups.end(), refused.begin(), refused.end());
   co_return response;
 }
 
@@ -249,16 +335,28 @@ env::Task<kafka::ListGroupsResponse> HandleListGroups(RequestContext& context,
                                                       coordinator::GroupCoordinator& groups) {
   ResponseCharge charge(context);
   const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
-  co_return co_await groups.ListGroups(request, may_hold);
+  kafka::ListGroupsResponse response = co_await groups.ListGroups(request, may_hold);
+  if (IsAllowedOnCluster(context, AclOperation::kDescribe)) co_return response;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  auto listed = std::exchange(response.groups, {});
+  for (auto& group : listed) {
+    if (slice.IsOver()) co_await slice.Pause();
+    if (IsAllowed(context, AclOperation::kDescribe, AclResource::Group(group.group_id), Audit::kIfAllowed))
+      response.groups.push_back(std::move(group));
+  }
+  co_return response;
 }
 
 // Serves DeleteGroups (key 42), which deletes empty groups and their committed offsets.
-env::Task<kafka::DeleteGroupsResponse> HandleDeleteGroups(RequestContext&,
+env::Task<kafka::DeleteGroupsResponse> HandleDeleteGroups(RequestContext& context,
                                                           const kafka::DeleteGroupsRequest& request,
                                                           coordinator::GroupCoordinator& groups) {
-  std::vector<std::string_view> names;
-  for (const kafka::Text& name : request.groups_names) names.push_back(name.view());
-  co_return co_await groups.DeleteGroups(std::move(names));
+  std::vector<kafka::DeleteGroupsResponse::DeletableGroupResult> refused;
+  std::vector<std::string_view> names =
+      PermittedGroups(context, AclOperation::kDelete, request.groups_names, &refused);
+  kafka::DeleteGroupsResponse response = co_await groups.DeleteGroups(std::move(names));
+  response.results.insert(response.results.end(), refused.begin(), refused.end());
+  co_return response;
 }
 
 }  // namespace
@@ -266,17 +364,19 @@ env::Task<kafka::DeleteGroupsResponse> HandleDeleteGroups(RequestContext&,
 void AddGroupApis(ApiTable& table, coordinator::GroupCoordinator& groups,
                   const metadata::MetadataCache& metadata, const LoadedConfig& startup_config,
                   ControllerChannel& controller, const env::Clock& clock) {
-  table.Add(Route::kLocal, {0, 6}, &HandleFindCoordinator, groups, metadata, startup_config, controller);
-  table.Add(Route::kLocal, {0, 9}, &HandleJoinGroup, groups, clock);
-  table.Add(Route::kLocal, {0, 5}, &HandleSyncGroup, groups, clock);
-  table.Add(Route::kLocal, {0, 4}, &HandleHeartbeat, groups);
-  table.Add(Route::kLocal, {0, 5}, &HandleLeaveGroup, groups);
-  table.Add(Route::kLocal, {2, 10}, &HandleOffsetCommit, groups);
-  table.Add(Route::kLocal, {1, 10}, &HandleOffsetFetch, groups);
-  table.Add(Route::kLocal, {0, 0}, &HandleOffsetDelete, groups);
-  table.Add(Route::kLocal, {0, 6}, &HandleDescribeGroups, groups);
-  table.Add(Route::kLocal, {0, 5}, &HandleListGroups, groups);
-  table.Add(Route::kLocal, {0, 2}, &HandleDeleteGroups, groups);
+  const OnGroup read(AclOperation::kRead);
+  table.Add(Route::kLocal, {0, 6}, CheckedByHandler(), &HandleFindCoordinator, groups, metadata,
+            startup_config, controller);
+  table.Add(Route::kLocal, {0, 9}, {read, &RefuseJoinGroup}, &HandleJoinGroup, groups, clock);
+  table.Add(Route::kLocal, {0, 5}, read, &HandleSyncGroup, groups, clock);
+  table.Add(Route::kLocal, {0, 4}, read, &HandleHeartbeat, groups);
+  table.Add(Route::kLocal, {0, 5}, read, &HandleLeaveGroup, groups);
+  table.Add(Route::kLocal, {2, 10}, {read, &RefuseOffsetCommit}, &HandleOffsetCommit, groups);
+  table.Add(Route::kLocal, {1, 10}, CheckedByHandler(), &HandleOffsetFetch, groups);
+  table.Add(Route::kLocal, {0, 0}, OnGroup(AclOperation::kDelete), &HandleOffsetDelete, groups);
+  table.Add(Route::kLocal, {0, 6}, CheckedByHandler(), &HandleDescribeGroups, groups);
+  table.Add(Route::kLocal, {0, 5}, CheckedByHandler(), &HandleListGroups, groups);
+  table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleDeleteGroups, groups);
 }
 
 }  // namespace dohle::server

@@ -88,6 +88,20 @@ env::Task<PartitionNameMap<size_t>> LastDirectories(const AlterReplicaLogDirsReq
   co_return last;
 }
 
+AlterReplicaLogDirsResponse RefuseMoves(RequestContext& context, const AlterReplicaLogDirsRequest& request,
+                                        ErrorCode refusal) {
+  AlterReplicaLogDirsResponse response;
+  if (!AdmitEntries(context, CountDirectoryEntries(request))) return response;
+  for (const auto& directory : request.dirs) {
+    for (const auto& topic : directory.topics) {
+      auto& refused = response.results.emplace_back();
+      refused.topic_name = topic.name;
+      for (const int32_t index : topic.partitions) refused.partitions.push_back({index, Code(refusal)});
+    }
+  }
+  return response;
+}
+
 // Serves AlterReplicaLogDirs (key 34), which moves replicas between this broker's log directories (KIP-113).
 env::Task<AlterReplicaLogDirsResponse> HandleAlterReplicaLogDirs(RequestContext& context,
                                                                  const AlterReplicaLogDirsRequest& request,
@@ -196,8 +210,10 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
 
 void AddLogDirApis(ApiTable& table, replica::ReplicaSet& replicas, const LiveConfig& live_config,
                    const metadata::MetadataCache& metadata) {
-  table.Add(Route::kLocal, {1, 5}, &HandleDescribeLogDirs, replicas, live_config);
-  table.Add(Route::kLocal, {1, 2}, &HandleAlterReplicaLogDirs, replicas, live_config, metadata);
+  table.Add(Route::kLocal, {1, 5}, OnCluster(AclOperation::kDescribe), &HandleDescribeLogDirs, replicas,
+            live_config);
+  table.Add(Route::kLocal, {1, 2}, {OnCluster(AclOperation::kAlter), &RefuseMoves},
+            &HandleAlterReplicaLogDirs, replicas, live_config, metadata);
 }
 
 }  // namespace dohle::server

@@ -197,13 +197,21 @@ env::Task<OffsetForLeaderEpochResponse> HandleOffsetForLeaderEpoch(RequestContex
   using Topic = OffsetForLeaderEpochRequest::OffsetForLeaderTopic;
   if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::topic, &Topic::partitions)))
     co_return response;
+  const bool from_node = IsAllowedOnCluster(context, AclOperation::kClusterAction);
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const auto& topic : request.topics) {
+    const ErrorCode refusal =
+        from_node ? ErrorCode::kNone
+                  : Authorize(context, AclOperation::kDescribe, AclResource::Topic(topic.topic));
     OffsetForLeaderEpochResponse::OffsetForLeaderTopicResult topic_result;
     topic_result.topic = topic.topic;
     for (const RequestedEpoch& requested : topic.partitions) {
       if (slice.IsOver()) co_await slice.Pause();
-      EpochResult result = co_await FindEpochEnd(partitions, topic.topic.view(), requested);
+      EpochResult result;
+      result.partition = requested.partition;
+      result.error_code = Code(refusal);
+      if (refusal == ErrorCode::kNone)
+        result = co_await FindEpochEnd(partitions, topic.topic.view(), requested);
       topic_result.partitions.push_back(result);
     }
     response.topics.push_back(std::move(topic_result));
@@ -222,8 +230,6 @@ env::Task<void> DeleteFromPartition(RequestContext& context, const LocalPartitio
                                     const RequestedDeletion& requested, absl::Duration timeout,
                                     DeletionResult* into) {
   DeletionResult& result = *into;
-  result.partition_index = requested.partition_index;
-  result.low_watermark = kInvalidLowWatermark;
   const PartitionIndex index(requested.partition_index);
   if (IsInternalTopic(topic)) {
     result.error_code = Code(kafka::ErrorCode::kInvalidTopicException);
@@ -272,6 +278,7 @@ env::Task<ListOffsetsResponse> HandleListOffsets(RequestContext& context, const 
     }
   }
   for (const auto& topic : request.topics) {
+    const ErrorCode refusal = Authorize(context, AclOperation::kDescribe, AclResource::Topic(topic.name));
     ListOffsetsResponse::ListOffsetsTopicResponse topic_result;
     topic_result.name = topic.name;
     for (const RequestedOffset& requested : topic.partitions) {
@@ -279,10 +286,10 @@ env::Task<ListOffsetsResponse> HandleListOffsets(RequestContext& context, const 
       OffsetResult result;
       int& named = times[PartitionName(topic.name.view(), requested.partition_index)];
       if (named == kReported) continue;
-      if (named > 1) {
+      if (refusal != ErrorCode::kNone || named > 1) {
         named = kReported;
         result.partition_index = requested.partition_index;
-        result.error_code = Code(ErrorCode::kInvalidRequest);
+        result.error_code = Code(refusal != ErrorCode::kNone ? refusal : ErrorCode::kInvalidRequest);
       } else {
         result = co_await ListOffset(context, partitions, workers, request, topic.name.view(), requested);
       }
@@ -313,8 +320,12 @@ env::Task<DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
     auto& topic_result = response.topics.emplace_back();
     topic_result.name = topic.name;
     topic_result.partitions.resize(topic.partitions.size());
-    for (size_t i = 0; i < topic.partitions.size(); ++i)
-      places.push_back({topic.name.view(), &topic.partitions[i], &topic_result.partitions[i]});
+    const ErrorCode refusal = Authorize(context, AclOperation::kDelete, AclResource::Topic(topic.name));
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      topic_result.partitions[i] = {topic.partitions[i].partition_index, kInvalidLowWatermark, Code(refusal)};
+      if (refusal == ErrorCode::kNone)
+        places.push_back({topic.name.view(), &topic.partitions[i], &topic_result.partitions[i]});
+    }
   }
   const absl::Duration timeout = absl::Milliseconds(request.timeout_ms);
   co_await env::ForEachInSlices(places.size(), kMaxConcurrentDeletions, [&](size_t i) {
@@ -326,9 +337,9 @@ env::Task<DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
 
 void AddLogOffsetApis(ApiTable& table, LocalPartitions partitions, RecordWorkers& workers,
                       const env::Clock& clock) {
-  table.Add(Route::kLocal, {1, 11}, &HandleListOffsets, partitions, workers);
-  table.Add(Route::kLocal, {2, 4}, &HandleOffsetForLeaderEpoch, partitions);
-  table.Add(Route::kLocal, {0, 2}, &HandleDeleteRecords, partitions, clock);
+  table.Add(Route::kLocal, {1, 11}, CheckedByHandler(), &HandleListOffsets, partitions, workers);
+  table.Add(Route::kLocal, {2, 4}, CheckedByHandler(), &HandleOffsetForLeaderEpoch, partitions);
+  table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleDeleteRecords, partitions, clock);
 }
 
 }  // namespace dohle::server

@@ -1,6 +1,7 @@
 #include "broker/server/handlers/metadata.h"
 
 #include <algorithm>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -107,7 +108,8 @@ MetadataResponse::MetadataResponseTopic DescribeMetadata(const RequestContext& c
   described.name = kafka::Text::Copy(topic.name);
   described.topic_id = topic.id;
   described.is_internal = IsInternalTopic(topic.name);
-  if (operations) described.topic_authorized_operations = kAllTopicOperations;
+  if (operations)
+    described.topic_authorized_operations = AuthorizedOperations(context, AclResource::Topic(topic.name));
   const int32_t count = topic.partition_count();
   described.partitions.reserve(static_cast<size_t>(count));
   for (PartitionIndex index(0); index < PartitionIndex(count); ++index) {
@@ -172,14 +174,62 @@ bool IsLedBy(NodeId broker, const DistinctTopics& topics, const MetadataImage& i
   });
 }
 
+bool CreatesMissingTopics(const RequestContext& context, const BrokerConfig& config,
+                          const MetadataRequest& request) {
+  return config.auto_create_topics_enable &&
+         (context.api_version < kFirstVersionWithAutoCreationFlag || request.allow_auto_topic_creation);
+}
+
+MetadataResponse::MetadataResponseTopic FailedTopicId(const TopicId& id, ErrorCode error) {
+  auto refused = FailedTopic("", error);
+  refused.name.reset();
+  refused.topic_id = id;
+  return refused;
+}
+
+// Returns the error entry for a topic that the client may not describe, or that it would create without the
+// permission. An unknown id is answered too, because a later image could reveal its topic without a check.
+std::optional<MetadataResponse::MetadataResponseTopic> RefusalOf(
+    const RequestContext& context, const MetadataImage& image,
+    const MetadataRequest::MetadataRequestTopic& requested, bool creates_missing) {
+  if (IsRequestedById(requested)) {
+    const metadata::TopicImage* topic = image.topics.Find(requested.topic_id);
+    if (topic == nullptr) return FailedTopicId(requested.topic_id, ErrorCode::kUnknownTopicId);
+    if (IsAllowed(context, AclOperation::kDescribe, AclResource::Topic(topic->name))) return std::nullopt;
+    return FailedTopicId(requested.topic_id, ErrorCode::kTopicAuthorizationFailed);
+  }
+  const AclResource topic = AclResource::Topic(*requested.name);
+  const bool may_describe = IsAllowed(context, AclOperation::kDescribe, topic);
+  const bool creates = creates_missing && image.topics.Find(topic.name) == nullptr;
+  if (may_describe && (!creates || IsAllowedOnCluster(context, AclOperation::kCreate) ||
+                       IsAllowed(context, AclOperation::kCreate, topic))) {
+    return std::nullopt;
+  }
+  auto refused = FailedTopic(topic.name, ErrorCode::kTopicAuthorizationFailed);
+  if (!may_describe) refused.is_internal = false;
+  return refused;
+}
+
+// Moves the topics that RefusalOf() rejects from `topics` to the response.
+env::Task<void> RefuseUnauthorizedTopics(const RequestContext& context, const MetadataImage& image,
+                                         bool creates_missing, DistinctTopics& topics,
+                                         MetadataResponse* response) {
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const auto*& topic : topics) {
+    if (slice.IsOver()) co_await slice.Pause();
+    auto refused = RefusalOf(context, image, *topic, creates_missing);
+    if (!refused) continue;
+    response->topics.push_back(*std::move(refused));
+    topic = nullptr;
+  }
+  std::erase(topics, nullptr);
+}
+
 // Returns the requested names that do not exist and may be created.
-env::Task<std::vector<std::string>> ToCreate(const RequestContext& context, const BrokerConfig& config,
-                                             const MetadataRequest& request, const DistinctTopics& topics,
+env::Task<std::vector<std::string>> ToCreate(bool creates_missing, const DistinctTopics& topics,
                                              const MetadataImage& image) {
   std::vector<std::string> missing;
-  const bool allowed =
-      context.api_version < kFirstVersionWithAutoCreationFlag || request.allow_auto_topic_creation;
-  if (!allowed || !config.auto_create_topics_enable) co_return missing;
+  if (!creates_missing) co_return missing;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const auto* topic : topics) {
     if (slice.IsOver()) co_await slice.Pause();
@@ -217,18 +267,18 @@ MetadataResponse::MetadataResponseTopic DescribeOneTopic(
   if (IsRequestedById(requested)) {
     const metadata::TopicImage* topic = image.topics.Find(requested.topic_id);
     if (topic != nullptr) return DescribeMetadata(context, image, *topic, operations);
-    auto refused = FailedTopic("", ErrorCode::kUnknownTopicId);
-    refused.name.reset();
-    refused.topic_id = requested.topic_id;
-    return refused;
+    return FailedTopicId(requested.topic_id, ErrorCode::kUnknownTopicId);
   }
   const std::string_view name = requested.name->view();
   if (const metadata::TopicImage* topic = image.topics.Find(name))
     return DescribeMetadata(context, image, *topic, operations);
-  if (metadata::TopicNameProblem(name)) return FailedTopic(name, ErrorCode::kInvalidTopicException);
-  // This error is also used if automatic creation has just failed, because most clients do not retry after
-  // other errors.
-  return FailedTopic(name, ErrorCode::kUnknownTopicOrPartition);
+  // An unknown topic is also reported if automatic creation has just failed, because most clients do not retry
+  // after other errors.
+  auto missing = FailedTopic(name, metadata::TopicNameProblem(name) ? ErrorCode::kInvalidTopicException
+                                                                    : ErrorCode::kUnknownTopicOrPartition);
+  if (operations)
+    missing.topic_authorized_operations = AuthorizedOperations(context, AclResource::Topic(name));
+  return missing;
 }
 
 // Waits while a suspected broker leads a requested topic, so that the response can name the new leader. See
@@ -251,12 +301,16 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   if (UsesTopicIdsTooEarly(context.api_version, request)) co_return RefuseRequest(request);
   const BrokerConfig& config = components.startup_config.config;
   const metadata::MetadataCache& metadata = components.metadata_log.cache();
-  const DistinctTopics topics = co_await RemoveRepeatedTopics(request);
+  DistinctTopics topics = co_await RemoveRepeatedTopics(request);
   metadata::ImagePtr image = metadata.Current();
-  const std::vector<std::string> to_create = co_await ToCreate(context, config, request, topics, *image);
+  const bool creates_missing = CreatesMissingTopics(context, config, request);
+  if (context.authorizer != nullptr)
+    co_await RefuseUnauthorizedTopics(context, *image, creates_missing, topics, &response);
+  const std::vector<std::string> to_create = co_await ToCreate(creates_missing, topics, *image);
   if (!to_create.empty()) {
     context.AllowNext();
-    co_await CreateTopicsAutomatically(components.startup_config, components.controller, to_create);
+    const OriginalClient client = OriginalClientOf(context);
+    co_await CreateTopicsAutomatically(components.startup_config, components.controller, to_create, &client);
     image = metadata.Current();
   }
   co_await WaitForSuspectedLeaders(context, components.suspected_brokers, topics, *image);
@@ -267,7 +321,7 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
                                                 components.metadata_log.leader()->id, config.node_id)
                                .value();
   if (request.include_cluster_authorized_operations)
-    response.cluster_authorized_operations = kAllClusterOperations;
+    response.cluster_authorized_operations = AuthorizedOperations(context, AclResource::Cluster());
   const bool operations = request.include_topic_authorized_operations;
   const bool all =
       !request.topics || (context.api_version < kFirstVersionWithNullForAll && request.topics->empty());
@@ -276,9 +330,13 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   size_t response_bytes = 0;
   if (all) {
     for (const auto& [id, topic] : image->topics.by_id) {
-      response.topics.push_back(DescribeMetadata(context, *image, topic, operations));
-      response_bytes += DescriptionBytes(response.topics.back());
-      if (!yield_counter.IsPauseDue(1 + response.topics.back().partitions.size())) continue;
+      const bool visible =
+          IsAllowed(context, AclOperation::kDescribe, AclResource::Topic(topic.name), Audit::kIfAllowed);
+      if (visible) {
+        response.topics.push_back(DescribeMetadata(context, *image, topic, operations));
+        response_bytes += DescriptionBytes(response.topics.back());
+      }
+      if (!yield_counter.IsPauseDue(1 + (visible ? topic.partitions.size() : 0))) continue;
       if (!charge.GrowTo(response_bytes)) co_return MetadataResponse();
       co_await env::Yield();
     }
@@ -295,7 +353,7 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
 }
 
 void AddMetadataApi(ApiTable& table, MetadataComponents components) {
-  table.Add(Route::kLocal, {0, 13}, &HandleMetadata, components);
+  table.Add(Route::kLocal, {0, 13}, CheckedByHandler(), &HandleMetadata, components);
 }
 
 }  // namespace dohle::server

@@ -12,12 +12,6 @@
 
 namespace dohle::server {
 
-// The authorized operations that responses report. Dohle has no authorizer, so every operation that applies
-// to the resource type is allowed. Bit n represents the AclOperation with code n.
-inline constexpr int32_t kAllTopicOperations = 3576;
-inline constexpr int32_t kAllClusterOperations = 8096;
-inline constexpr int32_t kAllGroupOperations = 3400;
-
 // Converts node ids to the numbers that responses contain.
 std::vector<int32_t> NodeNumbers(const metadata::Replicas& nodes);
 

@@ -274,6 +274,24 @@ bool HasTransactionalRecords(const ProduceRequest& request) {
   return false;
 }
 
+// Dohle cannot begin transactions, so a transactional batch cannot belong to an open one.
+ProduceResponse RefuseTransaction(RequestContext& context, const ProduceRequest& request) {
+  const std::optional<kafka::Text>& id = request.transactional_id;
+  if (!id || !IsAllowed(context, AclOperation::kWrite, AclResource::TransactionalId(*id)))
+    return RefuseAll(context, request, ErrorCode::kTransactionalIdAuthorizationFailed, "");
+  return RefuseAll(context, request, ErrorCode::kInvalidTxnState,
+                   "This broker does not support transactions.");
+}
+
+// Returns kNone if the client may write to `topic`. `replica` is one of its partitions, or null.
+ErrorCode AuthorizeProducer(const RequestContext& context, const LocalPartitions& partitions,
+                            const ProduceRequest::TopicProduceData& topic,
+                            const replica::Partition* replica) {
+  if (context.api_version >= kFirstVersionWithTopicIds)
+    return partitions.AuthorizeTopicId(context, AclOperation::kWrite, topic.topic_id, replica);
+  return Authorize(context, AclOperation::kWrite, AclResource::Topic(topic.name));
+}
+
 bool AnyFailed(const ProduceResponse& response) {
   for (const auto& topic : response.responses) {
     for (const PartitionResult& reply : topic.partition_responses) {
@@ -294,14 +312,7 @@ env::Task<ProduceResponse> HandleProduce(RequestContext& context, const ProduceR
   if (request.acks < kAcksAll || request.acks > 1) {
     co_return RefuseAll(context, request, ErrorCode::kInvalidRequiredAcks, "");
   }
-  if (HasTransactionalRecords(request)) {
-    // Dohle cannot begin transactions, so a transactional batch cannot belong to an open one.
-    if (!request.transactional_id) {
-      co_return RefuseAll(context, request, ErrorCode::kTransactionalIdAuthorizationFailed, "");
-    }
-    co_return RefuseAll(context, request, ErrorCode::kInvalidTxnState,
-                        "This broker does not support transactions.");
-  }
+  if (HasTransactionalRecords(request)) co_return RefuseTransaction(context, request);
   ProduceProgress progress(context, components.workers);
   env::TimeSlice slice;
   const bool by_id = context.api_version >= kFirstVersionWithTopicIds;
@@ -311,20 +322,24 @@ env::Task<ProduceResponse> HandleProduce(RequestContext& context, const ProduceR
     topic_result.name = topic.name;
     topic_result.topic_id = topic.topic_id;
     topic_result.partition_responses.reserve(topic.partition_data.size());
+    ErrorCode refusal = ErrorCode::kNone;
     for (const RequestedPartition& requested : topic.partition_data) {
       if (slice.IsOver()) co_await slice.Pause();
       const PartitionIndex index(requested.index);
       auto partition = by_id ? components.partitions.Find(topic.topic_id, index)
                              : components.partitions.Find(topic.name.view(), index);
+      if (context.authorizer != nullptr && topic_result.partition_responses.empty())
+        refusal = AuthorizeProducer(context, components.partitions, topic, partition.get());
       PartitionResult reply;
+      reply.index = requested.index;
       AppendedTo to;
-      if (partition == nullptr) {
-        reply.index = requested.index;
+      if (refusal != ErrorCode::kNone) {
+        Refuse(refusal, "", &reply);
+      } else if (partition == nullptr) {
         Refuse(by_id ? components.partitions.MissingError(topic.topic_id, index)
                      : components.partitions.MissingError(topic.name.view(), index),
                "", &reply);
       } else if (IsInternalTopic(partition->name().topic) && context.client_id != kAdminClientId) {
-        reply.index = requested.index;
         Refuse(ErrorCode::kInvalidTopicException, "", &reply);
       } else {
         reply = co_await AppendOne(context, components, partition, requested, request.acks == kAcksAll,
@@ -358,7 +373,8 @@ env::Task<ProduceResponse> HandleProduce(RequestContext& context, const ProduceR
 void AddProduceApi(ApiTable& table, ProduceComponents components) {
   // librdkafka assumes that a broker lacks compression support unless it reports Produce version 0
   // (KAFKA-18659). Like Apache Kafka, Dohle therefore reports versions that it does not serve.
-  table.Add(Route::kLocal, {3, 13}, &HandleProduce, components).api.announced_versions.min = 0;
+  table.Add(Route::kLocal, {3, 13}, CheckedByHandler(), &HandleProduce, components)
+      .api.announced_versions.min = 0;
 }
 
 }  // namespace dohle::server

@@ -17,6 +17,23 @@
 namespace dohle::server {
 namespace {
 
+// An idempotent producer needs IDEMPOTENT_WRITE, or else WRITE on any topic (KIP-679).
+kafka::ErrorCode CheckProducer(const RequestContext& context, const kafka::InitProducerIdRequest& request) {
+  if (request.transactional_id)
+    return Authorize(context, AclOperation::kWrite, AclResource::TransactionalId(*request.transactional_id));
+  if (IsAllowedOnCluster(context, AclOperation::kIdempotentWrite) || MayWriteSomeTopic(context))
+    return kafka::ErrorCode::kNone;
+  return kafka::ErrorCode::kClusterAuthorizationFailed;
+}
+
+kafka::InitProducerIdResponse RefuseProducer(RequestContext&, const kafka::InitProducerIdRequest&,
+                                             kafka::ErrorCode refusal) {
+  kafka::InitProducerIdResponse response;
+  response.error_code = Code(refusal);
+  response.producer_epoch = -1;
+  return response;
+}
+
 // Serves InitProducerId (key 22), which assigns an id and an epoch to an idempotent producer (KIP-98).
 // Transactional producers get INVALID_REQUEST. Version 6 is not served, because it is unstable in Kafka 4.3.
 env::Task<kafka::InitProducerIdResponse> HandleInitProducerId(RequestContext& context,
@@ -75,6 +92,10 @@ env::Task<ProducersResponse::PartitionResponse> DescribeProducersOf(const LocalP
   const auto partition = partitions.Find(topic, index);
   if (partition == nullptr) {
     result.error_code = Code(partitions.MissingError(topic, index));
+    // Apache Kafka adds a message only if the whole topic is unknown.
+    constexpr auto kUnknown = kafka::ErrorCode::kUnknownTopicOrPartition;
+    if (with_message && partitions.MissingError(topic, PartitionIndex(0)) == kUnknown)
+      result.error_message = "This server does not host this topic-partition.";
     co_return result;
   }
   auto inspect = [&](storage::Log& log, Offset) {
@@ -112,12 +133,18 @@ env::Task<kafka::DescribeProducersResponse> HandleDescribeProducers(
   for (const auto& topic : request.topics) {
     ProducersResponse::TopicResponse topic_result;
     topic_result.name = topic.name;
+    const kafka::ErrorCode refusal = Authorize(context, AclOperation::kRead, AclResource::Topic(topic.name));
     for (const int32_t index : topic.partition_indexes) {
       // DescribeProducersOf() may pause too, because it waits for the partition.
       if (!charge.GrowTo(producer_bytes)) co_return ProducersResponse();
       if (slice.IsOver()) co_await slice.Pause();
       // A partition can have thousands of producers, so repeating it must not repeat its description.
       if (!described.emplace(PartitionName(topic.name.view(), index), true).second) continue;
+      if (refusal != kafka::ErrorCode::kNone) {
+        topic_result.partitions.emplace_back().partition_index = index;
+        SetRefusal(refusal, &topic_result.partitions.back());
+        continue;
+      }
       const bool with_message = described.size() <= kMaxErrorMessages;
       if (producer_bytes >= kMaxProducerBytes) {
         topic_result.partitions.push_back(RefuseForSize(index, with_message));
@@ -136,8 +163,8 @@ env::Task<kafka::DescribeProducersResponse> HandleDescribeProducers(
 }  // namespace
 
 void AddProducerApis(ApiTable& table, ProducerIdAllocator& producer_ids, LocalPartitions partitions) {
-  table.Add(Route::kLocal, {0, 5}, &HandleInitProducerId, producer_ids);
-  table.Add(Route::kLocal, {0, 0}, &HandleDescribeProducers, partitions);
+  table.Add(Route::kLocal, {0, 5}, {&CheckProducer, &RefuseProducer}, &HandleInitProducerId, producer_ids);
+  table.Add(Route::kLocal, {0, 0}, CheckedByHandler(), &HandleDescribeProducers, partitions);
 }
 
 }  // namespace dohle::server

@@ -46,22 +46,25 @@ env::Task<Response> CallQuorum(RequestContext& context, const Request& request, 
 // Adds an API whose handler only calls `method`.
 template <typename Request, typename Response>
 ApiTable::Row& AddQuorumCall(ApiTable& table, Route route, kafka::VersionRange versions,
+                             PermissionFor<Request, Response> permission,
                              QuorumMethod<Request, Response> method, metadata::MetadataLog& log) {
-  return table.Add(route, versions, &CallQuorum<Request, Response>, log, method);
+  return table.Add(route, versions, permission, &CallQuorum<Request, Response>, log, method);
 }
 
 }  // namespace
 
 void AddQuorumApis(ApiTable& table, metadata::MetadataLog& log) {
-  AddQuorumCall(table, Route::kLocal, {0, 2}, &QuorumApi::Vote, log);
-  AddQuorumCall(table, Route::kLocal, {0, 1}, &QuorumApi::BeginQuorumEpoch, log);
-  AddQuorumCall(table, Route::kLocal, {0, 1}, &QuorumApi::EndQuorumEpoch, log);
-  AddQuorumCall(table, Route::kLocal, {0, 1}, &QuorumApi::FetchSnapshot, log);
-  AddQuorumCall(table, Route::kActiveController, {0, 1}, &QuorumApi::AddRaftVoter, log);
-  AddQuorumCall(table, Route::kActiveController, {0, 0}, &QuorumApi::RemoveRaftVoter, log);
-  AddQuorumCall(table, Route::kLocal, {0, 0}, &QuorumApi::UpdateRaftVoter, log);
+  const OnCluster node(AclOperation::kClusterAction);
+  const OnCluster alter(AclOperation::kAlter);
+  AddQuorumCall(table, Route::kLocal, {0, 2}, node, &QuorumApi::Vote, log);
+  AddQuorumCall(table, Route::kLocal, {0, 1}, node, &QuorumApi::BeginQuorumEpoch, log);
+  AddQuorumCall(table, Route::kLocal, {0, 1}, node, &QuorumApi::EndQuorumEpoch, log);
+  AddQuorumCall(table, Route::kLocal, {0, 1}, node, &QuorumApi::FetchSnapshot, log);
+  AddQuorumCall(table, Route::kActiveController, {0, 1}, alter, &QuorumApi::AddRaftVoter, log);
+  AddQuorumCall(table, Route::kActiveController, {0, 0}, alter, &QuorumApi::RemoveRaftVoter, log);
+  AddQuorumCall(table, Route::kLocal, {0, 0}, node, &QuorumApi::UpdateRaftVoter, log);
   // On broker listeners, Fetch reads partitions instead. See fetch.h.
-  AddQuorumCall(table, Route::kLocal, {4, 18}, &QuorumApi::Fetch, log).listeners = kafka::kOnController;
+  AddQuorumCall(table, Route::kLocal, {4, 18}, node, &QuorumApi::Fetch, log).listeners = kafka::kOnController;
 }
 
 }  // namespace dohle::server

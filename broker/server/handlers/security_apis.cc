@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <set>
 #include <string_view>
 
 #include "broker/server/api/error_mapping.h"
@@ -11,14 +12,8 @@
 #include "broker/server/handlers/stored_records.h"
 #include "lib/kafka/messages/alter_user_scram_credentials_request.h"
 #include "lib/kafka/messages/alter_user_scram_credentials_response.h"
-#include "lib/kafka/messages/create_acls_request.h"
-#include "lib/kafka/messages/create_acls_response.h"
 #include "lib/kafka/messages/create_delegation_token_request.h"
 #include "lib/kafka/messages/create_delegation_token_response.h"
-#include "lib/kafka/messages/delete_acls_request.h"
-#include "lib/kafka/messages/delete_acls_response.h"
-#include "lib/kafka/messages/describe_acls_request.h"
-#include "lib/kafka/messages/describe_acls_response.h"
 #include "lib/kafka/messages/describe_delegation_token_request.h"
 #include "lib/kafka/messages/describe_delegation_token_response.h"
 #include "lib/kafka/messages/describe_user_scram_credentials_request.h"
@@ -51,41 +46,6 @@ env::Task<kafka::SaslAuthenticateResponse> HandleSaslAuthenticate(RequestContext
   kafka::SaslAuthenticateResponse response;
   response.error_code = Code(kafka::ErrorCode::kIllegalSaslState);
   response.error_message = "SaslAuthenticate request received after successful authentication";
-  co_return response;
-}
-
-// Serves DescribeAcls (key 29), CreateAcls (key 30) and DeleteAcls (key 31) of KIP-140. Dohle has no
-// authorizer, so it responds with SECURITY_DISABLED, as Apache Kafka does without one.
-
-template <typename Result>
-Result NoAuthorizerResult() {
-  Result result;
-  result.error_code = Code(kafka::ErrorCode::kSecurityDisabled);
-  result.error_message = "No Authorizer is configured.";
-  return result;
-}
-
-env::Task<kafka::DescribeAclsResponse> HandleDescribeAcls(RequestContext&,
-                                                          const kafka::DescribeAclsRequest&) {
-  kafka::DescribeAclsResponse response;
-  response.error_code = Code(kafka::ErrorCode::kSecurityDisabled);
-  response.error_message = "No Authorizer is configured on the broker";
-  co_return response;
-}
-
-env::Task<kafka::CreateAclsResponse> HandleCreateAcls(RequestContext&,
-                                                      const kafka::CreateAclsRequest& request) {
-  kafka::CreateAclsResponse response;
-  response.results.assign(request.creations.size(),
-                          NoAuthorizerResult<kafka::CreateAclsResponse::AclCreationResult>());
-  co_return response;
-}
-
-env::Task<kafka::DeleteAclsResponse> HandleDeleteAcls(RequestContext&,
-                                                      const kafka::DeleteAclsRequest& request) {
-  kafka::DeleteAclsResponse response;
-  response.filter_results.assign(request.filters.size(),
-                                 NoAuthorizerResult<kafka::DeleteAclsResponse::DeleteAclsFilterResult>());
   co_return response;
 }
 
@@ -202,21 +162,47 @@ env::Task<kafka::AlterUserScramCredentialsResponse> HandleAlterUserScramCredenti
   co_return failed;
 }
 
+// Like Apache Kafka's, this response has one entry without a name for each requested user.
+kafka::DescribeUserScramCredentialsResponse RefuseCredentialDescription(
+    RequestContext& context, const kafka::DescribeUserScramCredentialsRequest& request,
+    kafka::ErrorCode refusal) {
+  kafka::DescribeUserScramCredentialsResponse response;
+  response.error_code = Code(refusal);
+  response.error_message.reset();
+  if (request.users && AdmitEntries(context, request.users->size()))
+    response.results.assign(request.users->size(), {"", Code(refusal), std::nullopt, {}});
+  return response;
+}
+
+kafka::AlterUserScramCredentialsResponse RefuseCredentialChanges(
+    RequestContext& context, const kafka::AlterUserScramCredentialsRequest& request,
+    kafka::ErrorCode refusal) {
+  kafka::AlterUserScramCredentialsResponse response;
+  if (!AdmitEntries(context, request.deletions.size() + request.upsertions.size())) return response;
+  std::set<std::string_view> users;
+  for (const auto& deletion : request.deletions) users.insert(deletion.name);
+  for (const auto& upsertion : request.upsertions) users.insert(upsertion.name);
+  for (const std::string_view user : users) {
+    response.results.emplace_back().user = user;
+    SetRefusal(refusal, &response.results.back());
+  }
+  return response;
+}
+
 }  // namespace
 
 void AddSecurityApis(ApiTable& table, controller::Controller& controller,
                      const metadata::MetadataCache& metadata, RecordWorkers& workers) {
-  table.Add(Route::kLocal, {0, 1}, &HandleSaslHandshake);
-  table.Add(Route::kLocal, {0, 2}, &HandleSaslAuthenticate);
-  table.Add(Route::kLocal, {1, 3}, &HandleDescribeAcls);
-  table.Add(Route::kLocalOrEnvelope, {1, 3}, &HandleCreateAcls);
-  table.Add(Route::kLocalOrEnvelope, {1, 3}, &HandleDeleteAcls);
-  table.Add(Route::kLocalOrEnvelope, {1, 3}, &HandleCreateDelegationToken);
-  table.Add(Route::kLocalOrEnvelope, {1, 2}, &HandleRenewDelegationToken);
-  table.Add(Route::kLocalOrEnvelope, {1, 2}, &HandleExpireDelegationToken);
-  table.Add(Route::kLocal, {1, 3}, &HandleDescribeDelegationToken);
-  table.Add(Route::kLocal, {0, 0}, &HandleDescribeUserScramCredentials, metadata, workers);
-  table.Add(Route::kActiveController, {0, 0}, &HandleAlterUserScramCredentials, controller);
+  table.Add(Route::kLocal, {0, 1}, Anyone(), &HandleSaslHandshake);
+  table.Add(Route::kLocal, {0, 2}, Anyone(), &HandleSaslAuthenticate);
+  table.Add(Route::kLocalOrEnvelope, {1, 3}, CheckedByHandler(), &HandleCreateDelegationToken);
+  table.Add(Route::kLocalOrEnvelope, {1, 2}, CheckedByHandler(), &HandleRenewDelegationToken);
+  table.Add(Route::kLocalOrEnvelope, {1, 2}, CheckedByHandler(), &HandleExpireDelegationToken);
+  table.Add(Route::kLocal, {1, 3}, CheckedByHandler(), &HandleDescribeDelegationToken);
+  table.Add(Route::kLocal, {0, 0}, {OnCluster(AclOperation::kDescribe), &RefuseCredentialDescription},
+            &HandleDescribeUserScramCredentials, metadata, workers);
+  table.Add(Route::kActiveController, {0, 0}, {OnCluster(AclOperation::kAlter), &RefuseCredentialChanges},
+            &HandleAlterUserScramCredentials, controller);
 }
 
 }  // namespace dohle::server

@@ -1,5 +1,5 @@
-// Serves the APIs for SASL, ACLs, delegation tokens and SCRAM credentials. Dohle neither authenticates nor
-// authorizes clients, so it responds as Apache Kafka does on a PLAINTEXT listener without an authorizer.
+// Serves the APIs for SASL, delegation tokens and SCRAM credentials. Dohle does not authenticate clients, so it
+// responds as Apache Kafka does on a PLAINTEXT listener.
 #pragma once
 
 #include "broker/controller/controller.h"

@@ -2,9 +2,12 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "broker/controller/api_error.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/config/broker_config.h"
 #include "lib/env/yield.h"
@@ -26,6 +29,40 @@ using kafka::DeleteTopicsResponse;
 constexpr int16_t kFirstVersionWithConfigs = 5;
 constexpr size_t kMaxDescribedAtOnce = 20;
 
+// Removes the topics on which the client may not perform `operation`, and returns one error entry with
+// `message` for each distinct name. The entries borrow the names from the original request.
+template <typename Result, typename Topic>
+std::vector<Result> TakeUnauthorizedTopics(const RequestContext& context, AclOperation operation,
+                                           const std::optional<kafka::Text>& message,
+                                           std::vector<Topic>& topics) {
+  std::vector<Result> refused;
+  std::set<kafka::Text> reported;
+  std::erase_if(topics, [&](const Topic& topic) {
+    const kafka::ErrorCode refusal = Authorize(context, operation, AclResource::Topic(topic.name));
+    if (refusal == kafka::ErrorCode::kNone) return false;
+    if (!reported.insert(topic.name).second) return true;
+    Result& result = refused.emplace_back();
+    result.name = topic.name;
+    result.error_code = Code(refusal);
+    result.error_message = message;
+    return true;
+  });
+  return refused;
+}
+
+// Hides the settings of each new topic whose configuration the client may not describe (KIP-525).
+void HideConfigs(const RequestContext& context, CreateTopicsResponse* response) {
+  for (auto& result : response->topics) {
+    if (result.error_code != 0) continue;
+    result.topic_config_error_code = Code(Authorize(context, AclOperation::kDescribeConfigs,
+                                                    AclResource::Topic(result.name), Audit::kIfAllowed));
+    if (result.topic_config_error_code == 0) continue;
+    result.num_partitions = -1;
+    result.replication_factor = -1;
+    result.configs.emplace();
+  }
+}
+
 // Adds the configuration of each new topic to the response, as DescribeConfigs would report it (KIP-525).
 env::Task<void> AddConfigs(const LiveConfig& live_config, const metadata::MetadataCache& metadata,
                            const CreateTopicsRequest& request, CreateTopicsResponse* response) {
@@ -36,7 +73,7 @@ env::Task<void> AddConfigs(const LiveConfig& live_config, const metadata::Metada
   env::YieldCounter yield_counter(kMaxDescribedAtOnce);
   for (auto& result : response->topics) {
     const auto topic = requested.find(result.name.view());
-    if (result.error_code != 0 || topic == requested.end()) continue;
+    if (result.error_code != 0 || result.topic_config_error_code != 0 || topic == requested.end()) continue;
     // Describing many topics without a pause would block the other connections of this event loop.
     if (yield_counter.IsPauseDue()) co_await env::Yield();
     metadata::ConfigMap overrides;
@@ -64,10 +101,21 @@ env::Task<CreateTopicsResponse> HandleCreateTopics(RequestContext& context,
                                                    const LiveConfig& live_config,
                                                    const metadata::MetadataCache& metadata) {
   context.AllowNext();
-  auto outcome = co_await controller.CreateTopics(request);
+  std::optional<CreateTopicsRequest> permitted;
+  std::vector<CreateTopicsResponse::CreatableTopicResult> refused;
+  if (!IsAllowedOnCluster(context, AclOperation::kCreate)) {
+    refused = TakeUnauthorizedTopics<CreateTopicsResponse::CreatableTopicResult>(
+        context, AclOperation::kCreate, kafka::Text("Authorization failed."),
+        permitted.emplace(request).topics);
+  }
+  const CreateTopicsRequest& served = permitted ? *permitted : request;
+  auto outcome = co_await controller.CreateTopics(served);
   if (outcome.ok()) {
-    if (context.api_version >= kFirstVersionWithConfigs)
+    if (context.api_version >= kFirstVersionWithConfigs) {
+      HideConfigs(context, &*outcome);
       co_await AddConfigs(live_config, metadata, request, &*outcome);
+    }
+    outcome->topics.insert(outcome->topics.end(), refused.begin(), refused.end());
     co_return std::move(*outcome);
   }
   CreateTopicsResponse failed;
@@ -86,8 +134,14 @@ env::Task<kafka::CreatePartitionsResponse> HandleCreatePartitions(
     RequestContext& context, const kafka::CreatePartitionsRequest& request,
     controller::Controller& controller) {
   context.AllowNext();
-  auto outcome = co_await controller.CreatePartitions(request);
-  if (outcome.ok()) co_return std::move(*outcome);
+  kafka::CreatePartitionsRequest permitted = request;
+  const auto refused = TakeUnauthorizedTopics<kafka::CreatePartitionsResponse::CreatePartitionsTopicResult>(
+      context, AclOperation::kAlter, std::nullopt, permitted.topics);
+  auto outcome = co_await controller.CreatePartitions(permitted);
+  if (outcome.ok()) {
+    outcome->results.insert(outcome->results.end(), refused.begin(), refused.end());
+    co_return std::move(*outcome);
+  }
   kafka::CreatePartitionsResponse failed;
   for (const auto& requested : request.topics) {
     kafka::CreatePartitionsResponse::CreatePartitionsTopicResult result;
@@ -115,11 +169,71 @@ DeleteTopicsResponse RefuseDeletions(const DeleteTopicsRequest& request, kafka::
   return response;
 }
 
+using TopicDeletionResult = DeleteTopicsResponse::DeletableTopicResult;
+
+TopicDeletionResult FailedDeletion(std::optional<kafka::Text> name, const TopicId& id,
+                                   kafka::ErrorCode error) {
+  TopicDeletionResult result;
+  result.name = std::move(name);
+  result.topic_id = id;
+  // This provides the same message as the controller has for a topic that does not exist.
+  controller::SetError(controller::ApiError(error), &result);
+  if (!result.error_message) SetRefusal(error, &result);
+  return result;
+}
+
+// Returns the error entry if the client may not delete the topic. Only a client that may describe the topic
+// learns whether the name exists.
+std::optional<TopicDeletionResult> RefusalOfDeletion(const RequestContext& context,
+                                                     const metadata::TopicsImage& topics,
+                                                     const kafka::Text& name) {
+  kafka::ErrorCode refusal = Authorize(context, AclOperation::kDescribe, AclResource::Topic(name));
+  if (refusal != kafka::ErrorCode::kNone) return FailedDeletion(name, TopicId(), refusal);
+  refusal = Authorize(context, AclOperation::kDelete, AclResource::Topic(name));
+  if (refusal == kafka::ErrorCode::kNone) return std::nullopt;
+  if (topics.Find(name.view()) == nullptr) refusal = kafka::ErrorCode::kUnknownTopicOrPartition;
+  return FailedDeletion(name, TopicId(), refusal);
+}
+
+// Like the function above. Only a client that may describe the topic learns its name. An unknown id does not
+// reach the controller, which may know a newer topic whose name has not been authorized.
+std::optional<TopicDeletionResult> RefusalOfDeletion(const RequestContext& context,
+                                                     const metadata::TopicsImage& topics, const TopicId& id) {
+  const metadata::TopicImage* topic = topics.Find(id);
+  if (topic == nullptr) return FailedDeletion(std::nullopt, id, kafka::ErrorCode::kUnknownTopicId);
+  const AclResource resource = AclResource::Topic(topic->name);
+  const kafka::ErrorCode refusal = Authorize(context, AclOperation::kDelete, resource);
+  if (refusal == kafka::ErrorCode::kNone) return std::nullopt;
+  if (!IsAllowed(context, AclOperation::kDescribe, resource))
+    return FailedDeletion(std::nullopt, id, refusal);
+  return FailedDeletion(kafka::Text::Copy(topic->name), id, refusal);
+}
+
+// Removes the topics that the client may not delete from `request`, and returns their error entries.
+std::vector<TopicDeletionResult> TakeUnauthorizedDeletions(const RequestContext& context,
+                                                           const metadata::TopicsImage& topics,
+                                                           DeleteTopicsRequest& request) {
+  std::vector<TopicDeletionResult> refused;
+  const auto refuse = [&](const auto& topic) {
+    std::optional<TopicDeletionResult> result = RefusalOfDeletion(context, topics, topic);
+    if (result) refused.push_back(*result);
+    return result.has_value();
+  };
+  std::erase_if(request.topic_names, refuse);
+  std::erase_if(request.topics, [&](const auto& topic) {
+    // The controller rejects an entry that has both a name and an id, or neither.
+    if (topic.name.has_value() != topic.topic_id.is_zero()) return false;
+    return topic.name ? refuse(*topic.name) : refuse(topic.topic_id);
+  });
+  return refused;
+}
+
 // Serves DeleteTopics (key 20), which deletes topics by name or by id.
 env::Task<DeleteTopicsResponse> HandleDeleteTopics(RequestContext& context,
                                                    const DeleteTopicsRequest& request,
                                                    controller::Controller& controller,
-                                                   const BrokerConfig& config) {
+                                                   const BrokerConfig& config,
+                                                   const metadata::MetadataCache& metadata) {
   context.AllowNext();
   if (!config.delete_topic_enable) {
     // TOPIC_DELETION_DISABLED was introduced in version 3.
@@ -127,8 +241,15 @@ env::Task<DeleteTopicsResponse> HandleDeleteTopics(RequestContext& context,
                                                : kafka::ErrorCode::kTopicDeletionDisabled;
     co_return RefuseDeletions(request, error, "Topic deletion is disabled.");
   }
-  auto outcome = co_await controller.DeleteTopics(request);
-  if (outcome.ok()) co_return std::move(*outcome);
+  DeleteTopicsRequest permitted = request;
+  std::vector<TopicDeletionResult> refused;
+  if (!IsAllowedOnCluster(context, AclOperation::kDelete))
+    refused = TakeUnauthorizedDeletions(context, metadata.Current()->topics, permitted);
+  auto outcome = co_await controller.DeleteTopics(permitted);
+  if (outcome.ok()) {
+    outcome->responses.insert(outcome->responses.end(), refused.begin(), refused.end());
+    co_return std::move(*outcome);
+  }
   co_return RefuseDeletions(request, ControllerError(outcome.status()), Message(outcome.status()));
 }
 
@@ -136,10 +257,11 @@ env::Task<DeleteTopicsResponse> HandleDeleteTopics(RequestContext& context,
 
 void AddTopicApis(ApiTable& table, controller::Controller& controller, const LiveConfig& live_config,
                   const metadata::MetadataCache& metadata) {
-  table.Add(Route::kActiveController, {2, 7}, &HandleCreateTopics, controller, live_config, metadata);
-  table.Add(Route::kActiveController, {0, 3}, &HandleCreatePartitions, controller);
-  table.Add(Route::kActiveController, {1, 6}, &HandleDeleteTopics, controller,
-            live_config.startup_config().config);
+  table.Add(Route::kActiveController, {2, 7}, CheckedByHandler(), &HandleCreateTopics, controller,
+            live_config, metadata);
+  table.Add(Route::kActiveController, {0, 3}, CheckedByHandler(), &HandleCreatePartitions, controller);
+  table.Add(Route::kActiveController, {1, 6}, CheckedByHandler(), &HandleDeleteTopics, controller,
+            live_config.startup_config().config, metadata);
 }
 
 }  // namespace dohle::server

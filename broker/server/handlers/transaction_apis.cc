@@ -99,6 +99,28 @@ size_t CountMarkerEntries(const WriteTxnMarkersRequest& request) {
   return entries;
 }
 
+// An administrator may abort a hanging transaction (KIP-664). Otherwise only a coordinator writes markers.
+ErrorCode CheckMarkerWriter(const RequestContext& context, const WriteTxnMarkersRequest&) {
+  if (IsAllowedOnCluster(context, AclOperation::kAlter)) return ErrorCode::kNone;
+  return Authorize(context, AclOperation::kClusterAction, AclResource::Cluster());
+}
+
+WriteTxnMarkersResponse RefuseMarkers(RequestContext& context, const WriteTxnMarkersRequest& request,
+                                      ErrorCode refusal) {
+  WriteTxnMarkersResponse response;
+  if (!AdmitEntries(context, CountMarkerEntries(request))) return response;
+  for (const Marker& marker : request.markers) {
+    response.markers.emplace_back().producer_id = marker.producer_id;
+    for (const auto& topic : marker.topics) {
+      auto& refused = response.markers.back().topics.emplace_back();
+      refused.name = topic.name;
+      for (const int32_t index : topic.partition_indexes)
+        refused.partitions.push_back({index, Code(refusal)});
+    }
+  }
+  return response;
+}
+
 // Serves WriteTxnMarkers (key 27), which commits or aborts a producer's transaction in partitions that this
 // broker leads (KIP-98).
 //
@@ -170,8 +192,10 @@ env::Task<kafka::ListTransactionsResponse> HandleListTransactions(
 
 void AddTransactionApis(ApiTable& table, LocalPartitions partitions, const BrokerConfig& config,
                         const env::Clock& clock) {
-  table.Add(Route::kLocal, {1, 2}, &HandleWriteTxnMarkers, partitions, config, clock);
-  table.Add(Route::kLocal, {0, 2}, &HandleListTransactions);
+  table.Add(Route::kLocal, {1, 2}, {&CheckMarkerWriter, &RefuseMarkers}, &HandleWriteTxnMarkers, partitions,
+            config, clock);
+  // A transaction would need DESCRIBE on its transactional id to be listed.
+  table.Add(Route::kLocal, {0, 2}, Anyone(), &HandleListTransactions);
 }
 
 }  // namespace dohle::server

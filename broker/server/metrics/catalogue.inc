@@ -4,6 +4,9 @@
 // The names and labels match those that dashboards query, which come from kafka_exporter and from the usual
 // JMX exporter rules for Apache Kafka. Names that start with dohle_ are specific to Dohle. A kQuantiles
 // metric is served as a gauge with the label "quantile", plus two counters with the suffixes _count and _sum.
+{"dohle_authorizer_acls", kGauge, "", "The number of ACLs that this node enforces."},
+{"dohle_authorizer_decisions_total", kCounter, "result", "Operations that the authorizer has allowed or denied."},
+{"dohle_authorizer_dropped_audit_lines_total", kCounter, "", "Lines that are missing from the audit log, because clients caused them too quickly."},
 {"dohle_cluster_lags_left_out", kGauge, "", "The number of pairs of group and partition that exceed the limit on series."},
 {"dohle_config_invalid_settings", kGauge, "", "The number of stored settings that this node cannot use. If one of them concerns retention, the affected topics keep all records."},
 {"dohle_connections_closed_total", kCounter, "listener,reason", "Connections that were closed or refused, by reason."},

@@ -19,6 +19,7 @@ void TallyErrors(const Message& message, ErrorTally& errors) {
   if constexpr (requires { message.partition_responses.begin(); }) each(message.partition_responses);
   if constexpr (requires { message.partition_results.begin(); }) each(message.partition_results);
   if constexpr (requires { message.results.begin(); }) each(message.results);
+  if constexpr (requires { message.filter_results.begin(); }) each(message.filter_results);
   if constexpr (requires { message.groups.begin(); }) each(message.groups);
   if constexpr (requires { message.coordinators.begin(); }) each(message.coordinators);
 }

@@ -1,6 +1,7 @@
 # This node's dealings with the active controller, and the detection of failed brokers.
 dohle_library(broker_node
-  SRCS alter_partition_sender.cc auto_topic_creation.cc awaited_heartbeats.cc controller_lifecycle.cc
+  SRCS alter_partition_sender.cc auto_topic_creation.cc envelope.cc
+       awaited_heartbeats.cc controller_lifecycle.cc
        departed_brokers.cc failure_detector.cc producer_id_allocator.cc registration.cc suspected_brokers.cc
   LARGE_SRCS controller_channel.cc
   DEPS broker_config broker_metrics broker_controller broker_replica kafka_client)

@@ -46,10 +46,35 @@ bool IsRefusedAsTooLarge(const kafka::CreateTopicsResponse& response) {
   });
 }
 
+using CreationResult = StatusOr<kafka::client::DecodedResponse<kafka::CreateTopicsResponse>>;
+
+env::Task<CreationResult> SendCreation(ControllerChannel& controller, const CreateTopicsRequest& request,
+                                       const OriginalClient* client) {
+  // Every controller that uses KRaft supports this version.
+  constexpr int16_t kVersion = 7;
+  if (client != nullptr) {
+    const std::string frame = EncodeRequestFrame(*client, request, kVersion);
+    const kafka::EnvelopeRequest envelope = MakeEnvelope(*client, frame);
+    auto sent = co_await controller.Call<kafka::EnvelopeResponse>(envelope, kCreationTimeout);
+    // kAborted means that this node is the active controller.
+    if (!sent.ok() && !absl::IsAborted(sent.status())) co_return sent.status();
+    if (sent.ok()) {
+      const StatusOr<std::string_view> opened = OpenEnvelope(sent->message);
+      if (!opened.ok()) co_return opened.status();
+      auto response =
+          DecodeResponseFrame<kafka::CreateTopicsResponse>(*opened, CreateTopicsRequest::kApiKey, kVersion);
+      if (!response.ok()) co_return response.status();
+      auto& [buffer, message] = *sent;
+      co_return CreationResult::value_type{std::move(buffer), *std::move(response)};
+    }
+  }
+  co_return co_await controller.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
+}
+
 }  // namespace
 
 env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, ControllerChannel& controller,
-                                          std::vector<std::string> names) {
+                                          std::vector<std::string> names, const OriginalClient* client) {
   const BrokerConfig& config = startup_config.config;
   CreateTopicsRequest request;
   int64_t partitions = 0;
@@ -66,11 +91,11 @@ env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, Co
     if (partitions > kMaxPartitionsPerRequest && !request.topics.empty()) break;
     request.topics.push_back(std::move(topic));
   }
-  auto created = co_await controller.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
+  CreationResult created = co_await SendCreation(controller, request, client);
   // This broker does not know the controller's default number of partitions, so it finds a size by trial.
   while (created.ok() && request.topics.size() > 1 && IsRefusedAsTooLarge(created->message)) {
     request.topics.resize(std::max<size_t>(1, request.topics.size() / kShrinkFactor));
-    created = co_await controller.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
+    created = co_await SendCreation(controller, request, client);
   }
   if (!created.ok()) co_return;
   for (const auto& result : created->message.topics) {

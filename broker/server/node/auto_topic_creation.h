@@ -7,6 +7,7 @@
 
 #include "broker/server/config/broker_config.h"
 #include "broker/server/node/controller_channel.h"
+#include "broker/server/node/envelope.h"
 #include "lib/env/task.h"
 
 namespace dohle::server {
@@ -16,14 +17,18 @@ namespace dohle::server {
 // defaults apply. __consumer_offsets is created with its own settings. The function does not check
 // auto.create.topics.enable, so the caller must do that.
 //
+// If `client` is not null, a controller on another node authorizes the creation for that client, and otherwise
+// for this broker. The local controller checks nothing, so the caller must authorize the client too.
+//
 // The caller finds out from the metadata which topics exist afterwards. If the active controller is another
 // node, a new topic may reach this node's metadata only after the function has returned. The function logs
 // the reason for the first topic that the controller rejects. It logs nothing if the call itself fails, for
 // example because no controller became active within five seconds.
 //
 // One call creates a limited number of partitions, but it always attempts the first topic. A later call can
-// create the topics that it leaves out. The references must outlive the task.
+// create the topics that it leaves out. The arguments must outlive the task.
 env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, ControllerChannel& controller,
-                                          std::vector<std::string> names);
+                                          std::vector<std::string> names,
+                                          const OriginalClient* client = nullptr);
 
 }  // namespace dohle::server

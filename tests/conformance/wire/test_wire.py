@@ -41,7 +41,7 @@ def broker(broker_kind, tmp_path_factory):
     started.kill()
 
 
-def _compare(expected, actual):
+def compare(expected, actual):
     if expected != actual:
         diff = list(difflib.unified_diff(expected, actual, "Apache Kafka", "this broker", n=1, lineterm=""))
         shown = [line if len(line) < MAX_LINE_LENGTH else line[:MAX_LINE_LENGTH] + "…" for line in diff[:MAX_DIFF_LINES]]
@@ -62,6 +62,6 @@ def test_transcript(name, record, protocol, broker, broker_kind):
     if record:
         path.write_text("".join(f"{line}\n" for line in transcript.lines))
     elif broker_kind == "apache":
-        _compare(path.read_text().splitlines(), transcript.lines)
+        compare(path.read_text().splitlines(), transcript.lines)
     else:
-        _compare(deliberate.expected(name, path.read_text().splitlines()), deliberate.comparable(name, transcript.lines))
+        compare(deliberate.expected(name, path.read_text().splitlines()), deliberate.comparable(name, transcript.lines))

@@ -30,6 +30,7 @@ class Transcript:
         self.lines = []
         self._port = port or broker.port
         self._source = source
+        self.unordered = _UNORDERED  # The names of the lists that are sorted before they are recorded.
         self._log_directory = str(broker.data)
         self._connection = None
         self._names = {}  # For each kind of id, maps a value to the placeholder that it got when it first appeared.
@@ -41,6 +42,11 @@ class Transcript:
         if self._connection is not None:
             self._connection.close()
             self._connection = None
+
+    def name_topic_ids(self, ids):
+        """Assigns the placeholders of these topic ids now, so that they do not depend on the later responses."""
+        for topic_id in ids:
+            self._name("topic id", topic_id)
 
     def note(self, text):
         self.lines.append(f"# {text}")
@@ -155,7 +161,7 @@ class Transcript:
             return {k: self._masked(v, hide, k) for k, v in value.items()}
         if isinstance(value, list):
             masked = [self._masked(v, hide, key) for v in value]
-            return sorted(masked, key=str) if all(isinstance(v, dict) for v in value) and key in _UNORDERED else masked
+            return sorted(masked, key=str) if all(isinstance(v, dict) for v in value) and key in self.unordered else masked
         if isinstance(value, bytes):
             return f"{len(value)} bytes {value.hex() if len(value) < 5000 else value[:100].hex() + '…'}"
         if isinstance(value, bool) or value is None:
