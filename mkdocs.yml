@@ -58,6 +58,7 @@ nav:
   - Security:
       - security/tls.md
       - security/authentication.md
+      - security/authorization.md
   - Runbooks:
       - runbooks/index.md
       - runbooks/DohleBelowMinInSyncReplicas.md

@@ -218,6 +218,28 @@ def test_quorum_restarts_after_its_scram_password_has_changed(testbed):
             check(not session.log_in(SCRAM_512, "node", USERS["node"]), "the old password is still accepted")
 
 
+def test_permissions_of_delegation_tokens(testbed):
+    def create(session, owner):
+        return session.ask("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName=owner, renewers=[], maxLifetimeMs=-1)
+
+    def owners(session):
+        return sorted(token["principalName"] for token in session.ask("DescribeDelegationToken", 3, owners=None)["tokens"])
+
+    settings = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:node;User:ANONYMOUS"}
+    with SaslGround(testbed, **settings) as ground:
+        admin = ground.sessions(PLAIN, "node", USERS["node"])[0]
+        sessions = ground.sessions(PLAIN, "alice", USERS["alice"])
+        equal([65] * 3, [create(session, "bob")["errorCode"] for session in sessions], "the errors without CreateTokens")
+        equal([0, 0], [create(admin, "bob")["errorCode"], create(sessions[0], "alice")["errorCode"]], "the errors")
+        eventually(lambda: owners(admin) == ["alice", "bob"], "the super user sees both tokens")
+        equal(["alice"], owners(sessions[0]), "the tokens that alice sees")
+        admin.ask("CreateAcls", 3, creations=[  # These are CreateTokens and DescribeTokens on a user.
+            {"resourceType": 7, "resourceName": "User:bob", "resourcePatternType": 3, "principal": "User:alice", "host": "*",
+             "operation": operation, "permissionType": 3} for operation in (13, 14)])
+        eventually(lambda: owners(sessions[0]) == ["alice", "bob"], "alice sees the token of bob")
+        equal(0, create(sessions[0], "bob")["errorCode"], "the error with CreateTokens")
+
+
 def test_jaas_file_in_kafka_opts(testbed):
     broker = testbed.new_broker("file", **{
         "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name": "PLAINTEXT",

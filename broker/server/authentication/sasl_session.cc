@@ -252,7 +252,10 @@ SaslSession::Reply SaslSession::Complete(RequestContext& context, sasl::ServerSt
   }
   // Requests in progress may be reading the name, which has not changed. A session that has once relied on a
   // token keeps the restrictions of a token.
-  if (!has_authenticated_) principal = proven;
+  if (!has_authenticated_) {
+    principal = proven;
+    context.connection.authorizer = nullptr;  // Cached permissions would belong to the previous principal.
+  }
   if (proven.token_authenticated) principal.token_authenticated = true;
   credential_ = std::move(step.identity.credential);
 

@@ -4,11 +4,14 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/controller/delegation_tokens.h"
+#include "broker/server/api/access.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/handlers/stored_records.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/describe_delegation_token_request.h"
 #include "lib/kafka/messages/describe_delegation_token_response.h"
 #include "lib/kafka/messages/expire_delegation_token_request.h"
@@ -30,9 +33,22 @@ bool MayUseTokens(const RequestContext& context) {
   return !principal.token_authenticated && principal != kafka::Principal();
 }
 
+// Returns the principal in a message in the form "User:alice".
+template <typename Message>
+std::string PrincipalText(const Message& message) {
+  return fmt::format("{}:{}", message.principal_type.view(), message.principal_name.view());
+}
+
 kafka::ErrorCode CheckTokenCreation(const RequestContext& context,
                                     const kafka::CreateDelegationTokenRequest& request) {
   if (!MayUseTokens(context)) return kafka::ErrorCode::kDelegationTokenRequestNotAllowed;
+  const kafka::CreateDelegationTokenResponse principals =
+      controller::TokenPrincipals(request, context.connection.principal);
+  const std::string owner = PrincipalText(principals);
+  if (owner != context.connection.principal.ToString() &&
+      !IsAllowed(context, AclOperation::kCreateTokens, AclResource{kafka::AclResourceType::kUser, owner})) {
+    return kafka::ErrorCode::kDelegationTokenAuthorizationFailed;
+  }
   const auto is_user = [](const auto& renewer) { return renewer.principal_type.view() == "User"; };
   if (!std::ranges::all_of(request.renewers, is_user)) return kafka::ErrorCode::kInvalidPrincipalType;
   // A record with an empty type could not be read by Apache Kafka, and one with a colon would change its meaning.
@@ -124,6 +140,15 @@ DescribedToken DescribeToken(const kafka::DelegationTokenRecord& token, std::str
   return described;
 }
 
+bool MayDescribeToken(const RequestContext& context, const DescribedToken& token) {
+  const std::string owner = PrincipalText(token);
+  return IsAllowed(context, AclOperation::kDescribe,
+                   AclResource{kafka::AclResourceType::kDelegationToken, token.token_id.view()},
+                   Audit::kIfAllowed) ||
+         IsAllowed(context, AclOperation::kDescribeTokens, AclResource{kafka::AclResourceType::kUser, owner},
+                   Audit::kIfAllowed);
+}
+
 env::Task<kafka::DescribeDelegationTokenResponse> HandleDescribeDelegationToken(
     RequestContext& context, const kafka::DescribeDelegationTokenRequest& request,
     DelegationTokenComponents components) {
@@ -135,18 +160,25 @@ env::Task<kafka::DescribeDelegationTokenResponse> HandleDescribeDelegationToken(
   }
   if (response.error_code != 0 || (request.owners && !AdmitEntries(context, request.owners->size())))
     co_return response;
+  const std::set<std::string, std::less<>> requester{context.connection.principal.ToString()};
+  std::vector<DescribedToken> of_others;
   const auto describe = [&](const metadata::MetadataImage& image) {
     std::set<std::string, std::less<>> owners;
-    for (size_t i = 0; request.owners && i < request.owners->size(); ++i) {
-      const auto& owner = (*request.owners)[i];
-      owners.insert(fmt::format("{}:{}", owner.principal_type.view(), owner.principal_name.view()));
-    }
+    for (size_t i = 0; request.owners && i < request.owners->size(); ++i)
+      owners.insert(PrincipalText((*request.owners)[i]));
     for (const auto& token : StoredRecords<kafka::DelegationTokenRecord>(image)) {
-      if (!request.owners || Involves(token, owners))
-        response.tokens.push_back(DescribeToken(token, components.secret_key));
+      if (request.owners && !Involves(token, owners)) continue;
+      (Involves(token, requester) ? response.tokens : of_others)
+          .push_back(DescribeToken(token, components.secret_key));
     }
   };
   co_await DescribeStoredRecords(context, components.metadata, components.workers, describe);
+  // Permissions must be checked on the executor of the handler.
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (DescribedToken& token : of_others) {
+    if (slice.IsOver()) co_await slice.Pause();
+    if (MayDescribeToken(context, token)) response.tokens.push_back(std::move(token));
+  }
   co_return response;
 }
 
@@ -165,13 +197,16 @@ void ForwardIfAllowed(ApiTable::Row& row, const Forwarder& forwarder) {
 
 void AddDelegationTokenApis(ApiTable& table, const Forwarder& forwarder,
                             DelegationTokenComponents components) {
-  ForwardIfAllowed(table.Add(Route::kLocalOrEnvelope, {1, 3}, &HandleCreateDelegationToken, components),
+  ForwardIfAllowed(table.Add(Route::kLocalOrEnvelope, {1, 3}, CheckedByHandler(),
+                             &HandleCreateDelegationToken, components),
                    forwarder);
-  ForwardIfAllowed(table.Add(Route::kLocalOrEnvelope, {1, 2}, &HandleRenewDelegationToken, components),
+  ForwardIfAllowed(
+      table.Add(Route::kLocalOrEnvelope, {1, 2}, CheckedByHandler(), &HandleRenewDelegationToken, components),
+      forwarder);
+  ForwardIfAllowed(table.Add(Route::kLocalOrEnvelope, {1, 2}, CheckedByHandler(),
+                             &HandleExpireDelegationToken, components),
                    forwarder);
-  ForwardIfAllowed(table.Add(Route::kLocalOrEnvelope, {1, 2}, &HandleExpireDelegationToken, components),
-                   forwarder);
-  table.Add(Route::kLocal, {1, 3}, &HandleDescribeDelegationToken, components);
+  table.Add(Route::kLocal, {1, 3}, CheckedByHandler(), &HandleDescribeDelegationToken, components);
 }
 
 }  // namespace dohle::server

@@ -1,5 +1,4 @@
-// Serves the APIs for ACLs and SCRAM credentials, and the SASL APIs outside of an authentication. Dohle does
-// not authorize clients, so it responds to the ACL APIs as Apache Kafka does without an authorizer.
+// Serves the APIs for SCRAM credentials, and the SASL APIs outside of an authentication.
 #pragma once
 
 #include "broker/controller/controller.h"

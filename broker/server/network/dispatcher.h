@@ -49,6 +49,8 @@ struct ServedApi {
   // Encodes a response that has only the top-level error code `error`, without looking at the request. It is
   // null if the response has no such field.
   std::optional<kafka::EncodedMessage> (*refuse)(RequestContext& context, int16_t error) = nullptr;
+  // Returns whether the sender is authorized to act as a node. If it is empty, every sender is.
+  std::function<bool(RequestContext& context)> may_act_as_node = nullptr;
 };
 
 class Dispatcher {
@@ -74,7 +76,7 @@ class Dispatcher {
   // gets an UNSUPPORTED_VERSION response (KIP-511). `context` and the bytes of `frame` must outlive the task.
   //
   // On a controller listener, a request for which IsNodeTraffic() is true also calls
-  // ConnectionInfo::mark_as_node.
+  // ConnectionInfo::mark_as_node, unless ServedApi::may_act_as_node rejects the sender.
   env::Task<std::optional<kafka::EncodedMessage>> Dispatch(RequestContext& context,
                                                            std::string_view frame) const;
 

@@ -240,6 +240,7 @@ bool KafkaServer::TryAdmit(Shard& shard, PendingConnection& incoming, const Conn
 
 bool KafkaServer::TryAdmitFollower(Shard& shard, PendingConnection& incoming,
                                    const ConnectionLimits& limits) {
+  if (!options_.trust_follower_greeting) return false;
   if (incoming.listener != InterBroker(options_) || quotas_.IsExempt(incoming.listener)) return false;
   // Any client can claim to be a follower, so the claim counts for nothing where peers must prove who they are.
   if (options_.listeners[incoming.listener].authentication != nullptr) return false;

@@ -24,10 +24,13 @@ RECORD_TIME = 1_700_000_000_000
 
 
 class Transcript:
-    def __init__(self, protocol, broker):
+    def __init__(self, protocol, broker, port=None, source=None):
+        """`port` selects another listener than the broker's, and `source` the address of the client."""
         self.protocol = protocol
         self.lines = []
-        self._port = broker.port
+        self._port = port or broker.port
+        self._source = source
+        self.unordered = _UNORDERED  # The names of the lists that are sorted before they are recorded.
         self._log_directory = str(broker.data)
         self._connection = None
         self._names = {}  # For each kind of id, maps a value to the placeholder that it got when it first appeared.
@@ -39,6 +42,11 @@ class Transcript:
         if self._connection is not None:
             self._connection.close()
             self._connection = None
+
+    def name_topic_ids(self, ids):
+        """Assigns the placeholders of these topic ids now, so that they do not depend on the later responses."""
+        for topic_id in ids:
+            self._name("topic id", topic_id)
 
     def note(self, text):
         self.lines.append(f"# {text}")
@@ -79,7 +87,7 @@ class Transcript:
     def exchange(self, data, frame=True):
         """Sends bytes and returns the response's bytes, or None if the broker disconnects or times out."""
         if self._connection is None:
-            self._connection = wire.Connection(self._port, _TIMEOUT_S)
+            self._connection = wire.Connection(self._port, _TIMEOUT_S, source=self._source)
         try:
             if frame:
                 self._connection.send(data)
@@ -99,7 +107,7 @@ class Transcript:
         """Sends and records a request that has no response, such as Produce with acks=0."""
         self._correlation_id += 1
         if self._connection is None:
-            self._connection = wire.Connection(self._port, _TIMEOUT_S)
+            self._connection = wire.Connection(self._port, _TIMEOUT_S, source=self._source)
         self._connection.send(self.protocol.request(api, version, fields, self._correlation_id))
         self.lines.append(f"> {api} {version} {self._text(fields, ())} (no answer)")
 
@@ -153,7 +161,7 @@ class Transcript:
             return {k: self._masked(v, hide, k) for k, v in value.items()}
         if isinstance(value, list):
             masked = [self._masked(v, hide, key) for v in value]
-            return sorted(masked, key=str) if all(isinstance(v, dict) for v in value) and key in _UNORDERED else masked
+            return sorted(masked, key=str) if all(isinstance(v, dict) for v in value) and key in self.unordered else masked
         if isinstance(value, bytes):
             return f"{len(value)} bytes {value.hex() if len(value) < 5000 else value[:100].hex() + '…'}"
         if isinstance(value, bool) or value is None:
