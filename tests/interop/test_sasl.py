@@ -198,8 +198,7 @@ def test_secrets_stay_hidden(ground):
     for text in (str(described), *(node.log_path.read_text() for node in ground.nodes.values())):
         for secret in (*USERS.values(), "shared by all nodes"):
             check(secret not in text, f"{secret} is visible")
-    check("is ignored" not in "".join(line for line in ground.nodes[1].log_path.read_text().splitlines() if "sasl" in line or "reauth" in line),
-          "a SASL setting is reported as ignored")
+    equal([], re.findall(r"\S*(?:sasl|reauth|delegation)\S* is ignored", ground.nodes[1].log_path.read_text()), "the ignored settings")
 
 
 def test_quorum_restarts_after_its_scram_password_has_changed(testbed):
