@@ -16,8 +16,8 @@
 
 namespace dohle::server {
 
-// Apache Kafka's clients also give up on a connection after this time by default.
-inline constexpr absl::Duration kHandshakeTimeout = absl::Seconds(10);
+// A JVM that has little processor time can need more than ten seconds for its first handshake.
+inline constexpr absl::Duration kHandshakeTimeout = absl::Seconds(30);
 
 // The number of a listener's handshakes that may hold TLS state. The event loops share it equally.
 inline constexpr size_t kMaxUnfinishedHandshakes = 2048;
