@@ -5,6 +5,11 @@
 #include "lib/env/address_bytes.h"
 
 namespace dohle::authorizer {
+namespace {
+
+constexpr size_t kMaxCachedNameBytes = 255;
+
+}  // namespace
 
 Authorizer::Authorizer(AuthorizerOptions options, env::Env& env)
     : options_(std::move(options)),
@@ -40,11 +45,10 @@ void ClientAuthorizer::ClearCache() {
 Operations ClientAuthorizer::DecideAndCache(kafka::AclResource resource) {
   // This covers a slot of the hash table, its share of the empty slots and the allocator's header.
   constexpr size_t kEntryBytes = 96;
-  constexpr size_t kMaxNameBytes = 255;
   if (!loaded_) return 0;
   const Operations allowed =
       AllowedOperations(*authorizer_.acls(), authorizer_.options().allow_if_no_acl, identity_, resource);
-  if (resource.name.size() > kMaxNameBytes) return allowed;
+  if (resource.name.size() > kMaxCachedNameBytes) return allowed;
   const size_t bytes = kEntryBytes + resource.name.size();
   if (cached_bytes_ + bytes > kMaxDecisionCacheBytes) ClearCache();
   cached_bytes_ += bytes;
@@ -52,8 +56,7 @@ Operations ClientAuthorizer::DecideAndCache(kafka::AclResource resource) {
   return allowed;
 }
 
-Operations ClientAuthorizer::Allowed(kafka::AclResource resource) {
-  if (super_user_) return kAllOperations;
+Operations ClientAuthorizer::LookUp(kafka::AclResource resource) {
   if (const uint64_t generation = authorizer_.generation(); generation != generation_) {
     generation_ = generation;
     loaded_ = authorizer_.loaded();
@@ -61,7 +64,19 @@ Operations ClientAuthorizer::Allowed(kafka::AclResource resource) {
   }
   const StringMap<Operations>& decisions = cache_[static_cast<size_t>(resource.type)];
   const auto found = decisions.find(resource.name);
-  return found != decisions.end() ? found->second : DecideAndCache(resource);
+  const Operations allowed = found != decisions.end() ? found->second : DecideAndCache(resource);
+  const bool remembered = resource.name.size() <= kMaxCachedNameBytes;
+  recent_type_ = remembered ? resource.type : kafka::AclResourceType::kAny;
+  if (remembered) recent_name_ = resource.name;
+  recent_operations_ = allowed;
+  return allowed;
+}
+
+Operations ClientAuthorizer::Allowed(kafka::AclResource resource) {
+  if (super_user_) return kAllOperations;
+  const bool recent = authorizer_.generation() == generation_ && resource.type == recent_type_ &&
+                      resource.name == recent_name_;
+  return recent ? recent_operations_ : LookUp(resource);
 }
 
 Verdict ClientAuthorizer::Authorize(kafka::AclOperation operation, kafka::AclResource resource,

@@ -103,6 +103,8 @@ class ClientAuthorizer {
   static constexpr size_t kResourceTypes = static_cast<size_t>(kafka::AclResourceType::kUser) + 1;
 
   void ClearCache();
+  // Like Allowed(), without the shortcuts for super users and for the most recent resource.
+  Operations LookUp(kafka::AclResource resource);
   Operations DecideAndCache(kafka::AclResource resource);
   void WriteAuditLine(AuditLevel level, AuditEvent event);
 
@@ -115,6 +117,11 @@ class ClientAuthorizer {
   bool loaded_ = false;
   std::array<StringMap<Operations>, kResourceTypes> cache_;  // Indexed by resource type and by name.
   size_t cached_bytes_ = 0;
+  // The most recent resource and its decision. Most connections use one resource again and again, and comparing
+  // its name is cheaper than hashing it. The type is kAny if there is no such resource.
+  kafka::AclResourceType recent_type_ = kafka::AclResourceType::kAny;
+  std::string recent_name_;
+  Operations recent_operations_ = 0;
 };
 
 }  // namespace dohle::authorizer

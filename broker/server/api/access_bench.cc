@@ -7,7 +7,7 @@
 namespace dohle::server {
 namespace {
 
-// With the argument 1, every decision is cached. With 1000 topics, none is.
+// The argument is the number of topics that the client uses in turn. The cache holds 10, but not 1000.
 void AuthorizeWrite(benchmark::State& state) {
   env::SimWorld world(1);
   env::SimNode& node = world.AddNode("broker");
@@ -34,7 +34,7 @@ void AuthorizeWrite(benchmark::State& state) {
   }
   node.Crash(env::SimNode::CrashKind::kProcess);
 }
-BENCHMARK(AuthorizeWrite)->Arg(1)->Arg(1000);
+BENCHMARK(AuthorizeWrite)->Arg(1)->Arg(10)->Arg(1000);
 
 }  // namespace
 }  // namespace dohle::server
