@@ -351,14 +351,14 @@ env::Task<Status> Broker::Parts::Start() {
   if (config().broker_role) {
     status = co_await WaitForMetadata();
     if (!status.ok()) co_return status;
-    co_await authorization.Load(*metadata_log);
+    authorization.MarkLoaded();
     DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics));
     status = co_await Register();
     if (!status.ok()) co_return status;
     data->maintenance().Start(*env.executors.front());
     broker_listeners.Serve(apis, request_metrics);
   } else {
-    env::Spawn(*env.executors.front(), authorization.Load(*metadata_log));
+    env::Spawn(*env.executors.front(), authorization.MarkLoadedWhenCaughtUp(*metadata_log));
   }
   ServeMetrics();
   co_return OkStatus();

@@ -44,12 +44,16 @@ void NodeAuthorization::Subscribe(metadata::MetadataLog& log) {
   if (authorizer_ != nullptr) log.AddPublisher(authorizer_.get());
 }
 
-env::Task<void> NodeAuthorization::Load(metadata::MetadataLog& log) {
+void NodeAuthorization::MarkLoaded() {
+  if (authorizer_ == nullptr) return;
+  authorizer_->MarkLoaded();
+  log::Info("authorizer", "Loaded {} ACLs.", authorizer_->acls()->size());
+}
+
+env::Task<void> NodeAuthorization::MarkLoadedWhenCaughtUp(metadata::MetadataLog& log) {
   if (authorizer_ == nullptr) co_return;
   const Status caught_up = co_await log.WaitUntilCaughtUp();
-  if (!caught_up.ok()) co_return;
-  authorizer_->MarkLoaded();
-  dohle::log::Info("authorizer", "Loaded {} ACLs.", authorizer_->acls()->size());
+  if (caught_up.ok()) MarkLoaded();
 }
 
 }  // namespace dohle

@@ -25,9 +25,11 @@ class NodeAuthorization {
   // Makes the authorizer follow the ACLs in `log`. Call it before the log is started, and before other
   // publishers are added, so that a slow publisher cannot delay a revocation.
   void Subscribe(metadata::MetadataLog& log);
-  // Opens the node to clients other than super users as soon as `log` has caught up. The task also ends if the
-  // log stops or fails. This object and `log` must outlive it.
-  env::Task<void> Load(metadata::MetadataLog& log);
+  // Opens the node to clients other than super users. The metadata log must have caught up.
+  void MarkLoaded();
+  // Calls MarkLoaded() as soon as `log` has caught up. The task also ends if the log stops or fails. This object
+  // and `log` must outlive it.
+  env::Task<void> MarkLoadedWhenCaughtUp(metadata::MetadataLog& log);
 
  private:
   std::unique_ptr<authorizer::Authorizer> authorizer_;  // Null if none is configured.
