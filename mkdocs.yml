@@ -63,6 +63,10 @@ nav:
       - Work without Kubernetes:
           - how-to/local-mode.md
           - how-to/run-brokers.md
+  - Security:
+      - security/tls.md
+      - security/authentication.md
+      - security/authorization.md
   - Runbooks:
       - runbooks/index.md
       - runbooks/DohleBelowMinInSyncReplicas.md

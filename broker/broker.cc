@@ -14,10 +14,12 @@
 #include "broker/server/config/cordoned_log_dirs.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/fetch/fetch_session_cache.h"
+#include "broker/server/handlers/acl_apis.h"
 #include "broker/server/handlers/alter_config_apis.h"
 #include "broker/server/handlers/client_quota_apis.h"
 #include "broker/server/handlers/cluster_apis.h"
 #include "broker/server/handlers/controller_apis.h"
+#include "broker/server/handlers/delegation_token_apis.h"
 #include "broker/server/handlers/describe_config_apis.h"
 #include "broker/server/handlers/fetch.h"
 #include "broker/server/handlers/group_apis.h"
@@ -42,6 +44,7 @@
 #include "broker/startup/data_plane.h"
 #include "broker/startup/descriptor_shares.h"
 #include "broker/startup/listeners.h"
+#include "broker/startup/node_authorization.h"
 #include "broker/startup/node_security.h"
 #include "broker/storage/log_registry.h"
 #include "broker/storage/meta_properties.h"
@@ -109,15 +112,16 @@ struct Broker::Parts {
   const SafetyRules rules;
   const OnFailure on_failure;
   server::LiveConfig live_config;
+  metrics::Registry registry;
   NodeSecurity security{env, live_config};
   server::DepartedBrokers departed_brokers;
   server::SuspectedBrokers suspected_brokers;
   const std::string host_name;
   std::string cluster_id;
-  metrics::Registry registry;
   server::ServerMetrics server_metrics{registry};
   server::RequestMetricsTable request_metrics{server_metrics};
   server::TopicMetricsTable topic_metrics{server_metrics};
+  NodeAuthorization authorization{env, live_config.startup_config(), registry};
   server::WaitingRequests waiting;
   server::RecordWorkers record_workers{env.blocking_pool, config().dohle.io_threads};
   std::unique_ptr<server::AdminEndpoint> admin;
@@ -188,7 +192,7 @@ Status Broker::Parts::OpenStorage() {
     if (!stopping) on_failure(status);
   };
   DOHLE_ASSIGN_OR_RETURN(metadata_log, metadata::MetadataLog::Open(std::move(options)));
-  return OkStatus();
+  return security.authentication().AttachMetadata(*metadata_log, cluster_id);
 }
 
 void Broker::Parts::MakeComponents() {
@@ -200,6 +204,7 @@ void Broker::Parts::MakeComponents() {
   options.cluster_id = cluster_id;
   options.incarnation_id = env.random.NextUuid();
   options.rules = rules.controller;
+  options.tokens = ToDelegationTokenConfig(live_config.startup_config().values);
   control = std::make_unique<ControlPlane>(std::move(options), live_config, *metadata_log, server_metrics,
                                            env, security.controller_env());
   data = std::make_unique<DataPlane>(
@@ -227,7 +232,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   const metadata::MetadataCache& cache = metadata_log->cache();
   const server::LocalPartitions partitions(config().node_id, data->partitions(), cache);
   const server::Forwarder forwarder(control->channel, record_workers, env.clock);
-  server::ApiTable table(record_workers, forwarder, data->partitions());
+  server::ApiTable table(record_workers, forwarder, data->partitions(), authorization.for_apis());
 
   server::AddProduceApi(
       table, {partitions, cache, record_workers, server_metrics, topic_metrics, waiting, env.clock});
@@ -244,16 +249,21 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddClusterApis(table, config(), cluster_id, *metadata_log);
   server::AddTopicApis(table, control->controller, live_config, cache);
   server::AddDescribeConfigApis(table, live_config, cache);
-  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache);
+  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache, security.tls());
   server::AddClientQuotaApis(table, control->controller, cache, record_workers);
   server::AddSecurityApis(table, control->controller, cache, record_workers);
+  server::AddDelegationTokenApis(table, forwarder,
+                                 {control->controller, cache, record_workers,
+                                  ToDelegationTokenConfig(startup_config.values).secret_key});
+  server::AddAclApis(table, control->controller, record_workers);
   server::AddControllerApis(table, control->controller, control->failures, cache);
   server::AddQuorumApis(table, *metadata_log);
   return table;
 }
 
 env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
-  // This publisher comes first. As soon as the metadata shows a broker as fenced, the broker must already be
+  authorization.Subscribe(*metadata_log);
+  // This publisher comes next. As soon as the metadata shows a broker as fenced, the broker must already be
   // recorded as recently departed.
   metadata_log->AddPublisher(&departed_brokers);
   metadata_log->AddPublisher(&suspected_brokers);
@@ -335,7 +345,9 @@ void Broker::Parts::ServeMetrics() {
 env::Task<Status> Broker::Parts::Start() {
   // Start the admin endpoint first, because readiness probes arrive while the logs are being recovered.
   DOHLE_CO_RETURN_IF_ERROR(ListenForAdmin());
-  DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics));
+  const Status secured = co_await security.Start(registry);
+  if (!secured.ok()) co_return secured;
+  DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics, security));
   auto open = [this] { return OpenStorage(); };
   Status status = co_await env::RunBlocking<Status>(env.blocking_pool, open);
   if (!status.ok()) co_return status;
@@ -344,14 +356,20 @@ env::Task<Status> Broker::Parts::Start() {
   status = co_await JoinQuorum(apis);
   // If Stop() was called while the storage was being opened, it could not yet cancel the following waits.
   if (!status.ok() || stopping) co_return status;
+  env::Spawn(*env.executors.front(), security.authentication().FollowMetadata(*metadata_log));
   if (config().broker_role) {
     status = co_await WaitForMetadata();
     if (!status.ok()) co_return status;
-    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics));
+    authorization.MarkLoaded();
+    co_await security.tls().ApplyStoredSettings();
+    if (stopping) co_return OkStatus();
+    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security));
     status = co_await Register();
     if (!status.ok()) co_return status;
     data->maintenance().Start(*env.executors.front());
     broker_listeners.Serve(apis, request_metrics);
+  } else {
+    env::Spawn(*env.executors.front(), authorization.MarkLoadedWhenCaughtUp(*metadata_log));
   }
   ServeMetrics();
   co_return OkStatus();
@@ -432,6 +450,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (data != nullptr) co_await data->fetchers().Stop();
   Status closed = co_await CloseLogs();
   if (!closed.ok()) log::Error("broker", "Failed to close the partition logs cleanly: {}", Message(closed));
+  co_await security.Stop();
   if (metrics_source != nullptr) metrics_source->Stop();
   if (admin != nullptr) admin->Stop();
 }

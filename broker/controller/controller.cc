@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "broker/controller/acls.h"
 #include "broker/controller/alter_partition.h"
 #include "broker/controller/client_quotas.h"
 #include "broker/controller/configs.h"
 #include "broker/controller/create_topics.h"
 #include "broker/controller/decision_runner.h"
+#include "broker/controller/delegation_tokens.h"
 #include "broker/controller/delete_topics.h"
 #include "broker/controller/describe_quorum.h"
 #include "broker/controller/directories.h"
@@ -200,6 +202,18 @@ env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(
   co_return response;
 }
 
+// ---- ACLs
+
+env::Task<StatusOr<kafka::CreateAclsResponse>> Controller::CreateAcls(
+    const kafka::CreateAclsRequest& request) {
+  return ServeClient(*runner_, request, controller::CreateAcls);
+}
+
+env::Task<StatusOr<kafka::DeleteAclsResponse>> Controller::DeleteAcls(
+    const kafka::DeleteAclsRequest& request) {
+  return ServeClient(*runner_, request, controller::DeleteAcls);
+}
+
 // ---- Quotas and credentials
 
 env::Task<StatusOr<kafka::AlterClientQuotasResponse>> Controller::AlterClientQuotas(
@@ -210,6 +224,25 @@ env::Task<StatusOr<kafka::AlterClientQuotasResponse>> Controller::AlterClientQuo
 env::Task<StatusOr<kafka::AlterUserScramCredentialsResponse>> Controller::AlterUserScramCredentials(
     const kafka::AlterUserScramCredentialsRequest& request) {
   return ServeClient(*runner_, request, controller::AlterUserScramCredentials);
+}
+
+// ---- Delegation tokens
+
+env::Task<StatusOr<kafka::CreateDelegationTokenResponse>> Controller::CreateDelegationToken(
+    const kafka::CreateDelegationTokenRequest& request, const kafka::Principal& requester) {
+  return runner_->Run<kafka::CreateDelegationTokenResponse>(
+      [&request, &requester](const DecisionContext& context) {
+        return controller::CreateDelegationToken(context, request, requester);
+      },
+      1 + request.renewers.size());
+}
+
+env::Task<StatusOr<TokenChangeResult>> Controller::ChangeDelegationToken(const TokenChange& change) {
+  return runner_->Run<TokenChangeResult>(
+      [&change](const DecisionContext& context) {
+        return controller::ChangeDelegationToken(context, change);
+      },
+      /*client_elements=*/1);
 }
 
 // ---- Brokers

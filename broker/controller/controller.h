@@ -47,10 +47,16 @@ struct BrokerRegistrationRequest;
 struct BrokerRegistrationResponse;
 struct ControllerRegistrationRequest;
 struct ControllerRegistrationResponse;
+struct CreateAclsRequest;
+struct CreateAclsResponse;
+struct CreateDelegationTokenRequest;
+struct CreateDelegationTokenResponse;
 struct CreatePartitionsRequest;
 struct CreatePartitionsResponse;
 struct CreateTopicsRequest;
 struct CreateTopicsResponse;
+struct DeleteAclsRequest;
+struct DeleteAclsResponse;
 struct DeleteTopicsRequest;
 struct DeleteTopicsResponse;
 struct DescribeQuorumRequest;
@@ -61,6 +67,7 @@ struct IncrementalAlterConfigsRequest;
 struct IncrementalAlterConfigsResponse;
 struct ListPartitionReassignmentsRequest;
 struct ListPartitionReassignmentsResponse;
+struct Principal;
 struct UnregisterBrokerRequest;
 struct UnregisterBrokerResponse;
 struct UpdateFeaturesRequest;
@@ -72,6 +79,8 @@ namespace dohle::controller {
 class BrokerSessions;
 class DecisionRunner;
 class PeriodicTasks;
+struct TokenChange;
+struct TokenChangeResult;
 
 class Controller {
  public:
@@ -129,6 +138,10 @@ class Controller {
   env::Task<StatusOr<kafka::UpdateFeaturesResponse>> UpdateFeatures(
       const kafka::UpdateFeaturesRequest& request, int16_t version);
 
+  // ---- ACLs (KIP-140)
+  env::Task<StatusOr<kafka::CreateAclsResponse>> CreateAcls(const kafka::CreateAclsRequest& request);
+  env::Task<StatusOr<kafka::DeleteAclsResponse>> DeleteAcls(const kafka::DeleteAclsRequest& request);
+
   // ---- Quotas and credentials
   //
   // These functions store client quotas (KIP-546) and SCRAM credentials (KIP-554) in the metadata.
@@ -136,6 +149,13 @@ class Controller {
       const kafka::AlterClientQuotasRequest& request);
   env::Task<StatusOr<kafka::AlterUserScramCredentialsResponse>> AlterUserScramCredentials(
       const kafka::AlterUserScramCredentialsRequest& request);
+
+  // ---- Delegation tokens (KIP-48)
+  //
+  // These functions create a token, and renew or expire one. See delegation_tokens.h for their arguments.
+  env::Task<StatusOr<kafka::CreateDelegationTokenResponse>> CreateDelegationToken(
+      const kafka::CreateDelegationTokenRequest& request, const kafka::Principal& requester);
+  env::Task<StatusOr<TokenChangeResult>> ChangeDelegationToken(const TokenChange& change);
 
   // ---- Brokers
   env::Task<StatusOr<kafka::BrokerRegistrationResponse>> RegisterBroker(

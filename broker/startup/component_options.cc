@@ -53,6 +53,12 @@ metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& co
   return options;
 }
 
+controller::DelegationTokenConfig ToDelegationTokenConfig(const server::EffectiveValues& values) {
+  return {values.OptionalString("delegation.token.secret.key").value_or(""),
+          values.Int("delegation.token.expiry.time.ms"), values.Int("delegation.token.max.lifetime.ms"),
+          values.Int("delegation.token.expiry.check.interval.ms")};
+}
+
 controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& config,
                                                 std::vector<metadata::ListenerEndpoint> endpoints) {
   controller::ControllerConfig options;
@@ -140,7 +146,7 @@ server::KafkaServerOptions ToServerOptions(const server::LoadedConfig& config,
                                            const std::vector<server::ListenerConfig>& listeners) {
   server::KafkaServerOptions options;
   for (const server::ListenerConfig& listener : listeners) {
-    options.listeners.push_back({listener.name, listener.endpoint});
+    options.listeners.push_back({listener.name, listener.endpoint, listener.protocol});
   }
   const server::NetworkConfig& network = config.config.network;
   options.max_frame_bytes = static_cast<size_t>(network.socket_request_max_bytes);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/format/auto_format.h"
+#include "broker/server/config/authorizer_config.h"
 #include "broker/startup/component_options.h"
 #include "broker/startup/descriptor_shares.h"
 
@@ -16,13 +17,18 @@ Listeners::Listeners(server::ListenerRole role, env::Env& env, const server::Liv
       config_(config.startup_config()),
       host_name_(std::move(host_name)) {}
 
-Status Listeners::Bind(const server::ServerMetrics& metrics) {
+Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& security) {
   const std::vector<server::ListenerConfig>& listeners =
       for_controller() ? config_.config.listeners.controller : config_.config.listeners.broker;
   if (listeners.empty()) return OkStatus();
   server::KafkaServerOptions options = ToServerOptions(config_, listeners);
+  for (server::ListenerOptions& listener : options.listeners) {
+    listener.authentication = security.authentication().FindListener(listener.name);
+    listener.secure = security.tls().AcceptorFor(listener.name);
+  }
   options.metrics = &metrics;
   options.role = role_;
+  options.trust_follower_greeting = !server::ReadAuthorizerConfig(config_).has_value();
   const DescriptorShares shares = ShareDescriptors(env_.file_system);
   if (for_controller()) {
     options.max_descriptors = shares.controller_listeners;

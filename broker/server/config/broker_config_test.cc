@@ -133,14 +133,22 @@ TEST(BrokerConfig, RejectsInconsistentListeners) {
               HasSubstr("no security protocol is defined for listener OTHER"));
   EXPECT_THAT(with("controller.quorum.voters", "3@0.0.0.0:9093"), HasSubstr("cannot use the address"));
   EXPECT_THAT(with("advertised.listeners", "PLAINTEXT://0.0.0.0:9092"), HasSubstr("cannot use the address"));
-  EXPECT_THAT(with("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,INTERNAL:PLAINTEXT,CONTROLLER:SSL"),
-              HasSubstr("uses SASL_SSL, but only PLAINTEXT is supported"));
   EXPECT_THAT(with("listener.name.internal.max.connections", "x"),
               HasSubstr("listener.name.internal.max.connections: Invalid value x"));
 }
 
+TEST(BrokerConfig, ValidatesTheAuthorizer) {
+  const auto with = [](std::string key, std::string value) {
+    return Refusal({{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
+                    {std::move(key), std::move(value)}});
+  };
+  EXPECT_EQ(with("super.users", "User:a; User:CN=b,O=c;"), "accepted");
+  EXPECT_THAT(with("super.users", "User:a;admin"), HasSubstr("Write it as User:admin"));
+  EXPECT_THAT(with("early.start.listeners", "nowhere"), HasSubstr("contains listener NOWHERE"));
+}
+
 TEST(BrokerConfig, RejectsUnsupportedSettings) {
-  EXPECT_THAT(Refusal({{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}}),
+  EXPECT_THAT(Refusal({{"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"}}),
               HasSubstr("cannot be honoured"));
   EXPECT_THAT(Refusal({{"remote.log.storage.system.enable", "true"}}),
               HasSubstr("Tiered storage is not supported"));

@@ -8,6 +8,8 @@
  "The minimum severity of the messages that are logged."},
 {"dohle.log.format", kString, "text", kLow, kReadOnly, OneOf("text,json"), kHonoured, kPublic,
  "The format of log lines."},
+{"dohle.authorizer.log.level", kString, "info", kLow, kReadOnly, OneOf("off,info,debug,trace"), kHonoured, kPublic,
+ "The level of the audit log. info logs denied operations, debug adds allowed ones, and trace adds all other checks."},
 {"dohle.log.scrub.bytes.per.second", kLong, "4194304", kLow, kClusterWide, AtLeast("0"), kHonoured, kPublic,
  "The rate at which the broker reads its logs in the background to find damage. 0 turns the scrubber off."},
 {"dohle.cluster.id", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
@@ -23,6 +25,11 @@
 {"dohle.release.version", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The metadata.version that is used to format log directories at startup, such as 4.2 or 4.2-IV1. If it is empty, "
  "the latest version is used. It has no effect on an existing cluster."},
+{"dohle.sasl.jaas.file", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
+ "The JAAS file for SASL listeners that have no sasl.jaas.config. By default, it is the file that "
+ "-Djava.security.auth.login.config names in the environment variable KAFKA_OPTS."},
+{"dohle.ssl.kernel.offload", kBoolean, "true", kLow, kReadOnly, Any(), kHonoured, kPublic,
+ "Whether the kernel encrypts the responses on TLS 1.3 connections, if its module tls is loaded."},
 {"dohle.event.loops", kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPublic,
  "The number of event loops, each of which has its own thread. Use 0 for one per core."},
 {"dohle.io.threads", kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPublic,

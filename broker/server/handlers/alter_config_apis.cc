@@ -12,7 +12,9 @@
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/config/config_alter.h"
 #include "broker/server/dynamic_config/loggers.h"
+#include "broker/server/handlers/describe_config_apis.h"
 #include "broker/server/network/dispatcher.h"
+#include "broker/server/tls/node_tls.h"
 #include "lib/env/yield.h"
 #include "lib/kafka/messages/alter_configs_request.h"
 #include "lib/kafka/messages/alter_configs_response.h"
@@ -36,6 +38,8 @@ struct ResourceChange {
   // True for AlterConfigs, which removes all settings that the request does not list.
   bool replaces_all = false;
   bool validate_only = false;
+  // The values that this broker would have afterwards. CheckBroker() sets them for a valid change.
+  std::optional<EffectiveValues> broker_values = std::nullopt;
 };
 
 struct AlterConfigComponents {
@@ -43,6 +47,7 @@ struct AlterConfigComponents {
   Forwarder forwarder;
   const LiveConfig& live_config;
   const metadata::MetadataCache& metadata;
+  const NodeTls& tls;
 };
 
 // The number of changes is limited, because the handler does not yield while it checks one resource. The
@@ -57,7 +62,7 @@ ConfigError CheckRestartPermit(const ConfigChange& change) {
   return {kafka::ErrorCode::kInvalidRequest, std::string(Message(status))};
 }
 
-ConfigError CheckBroker(const AlterConfigComponents& components, const ResourceChange& resource) {
+ConfigError CheckBroker(const AlterConfigComponents& components, ResourceChange& resource) {
   if (!resource.name.empty() && IsRestartPermit(resource.changes))
     return CheckRestartPermit(resource.changes.front());
   const metadata::ImagePtr image = components.metadata.Current();
@@ -66,7 +71,18 @@ ConfigError CheckBroker(const AlterConfigComponents& components, const ResourceC
   if (!resource.replaces_all) {
     current = image->configs.Find(metadata::ConfigResourceType::kBroker, resource.name);
   }
-  return CheckBrokerChange(view, resource.name.empty(), resource.changes, std::move(current));
+  return CheckBrokerChange(view, resource.name.empty(), resource.changes, std::move(current),
+                           &resource.broker_values);
+}
+
+// Loads the stores that the listeners would use after `resource`, and returns the error if that fails.
+env::Task<std::optional<ConfigError>> CheckTlsChange(const NodeTls& tls, ResourceChange& resource) {
+  std::vector<std::string> keys;
+  for (const ConfigChange& change : resource.changes) keys.push_back(change.name);
+  const Status status = co_await tls.CheckChange(std::move(*resource.broker_values), std::move(keys));
+  std::optional<ConfigError> error;
+  if (!status.ok()) error = ConfigError{kafka::ErrorCode::kInvalidRequest, std::string(Message(status))};
+  co_return error;
 }
 
 // Validates `resource`, and applies it if it is a BROKER_LOGGER resource. Returns the final result if the
@@ -77,15 +93,21 @@ ConfigError CheckBroker(const AlterConfigComponents& components, const ResourceC
 // checked by a broker or is not addressed to a particular broker.
 std::optional<ConfigError> PreprocessLocally(const RequestContext& context,
                                              const AlterConfigComponents& components,
-                                             const ResourceChange& resource) {
+                                             ResourceChange& resource) {
   if (context.dispatcher->role() == ListenerRole::kController) return std::nullopt;
+  const auto type = static_cast<ConfigResource>(resource.type);
+  // The controller authorizes what it stores. This broker must do that too before it examines or changes its own
+  // state. A restart permit is a setting of a broker, so it needs the same permission.
+  if (type == ConfigResource::kBroker || type == ConfigResource::kBrokerLogger) {
+    const kafka::ErrorCode refusal = Authorize(context, AclOperation::kAlterConfigs, AclResource::Cluster());
+    if (refusal != kafka::ErrorCode::kNone) return ConfigError{refusal, std::string(RefusalMessage(refusal))};
+  }
   if (resource.changes.size() > kMaxChangesPerResource) {
     return ConfigError{
         kafka::ErrorCode::kInvalidRequest,
         fmt::format("One request can change at most {} settings of a resource.", kMaxChangesPerResource)};
   }
   const NodeId node_id = components.live_config.startup_config().config.node_id;
-  const auto type = static_cast<ConfigResource>(resource.type);
   ConfigError error = CheckAlterRequest(type, resource.name, node_id.value(), resource.changes);
   if (!error.ok()) return error;
   switch (type) {
@@ -169,10 +191,11 @@ env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContex
   for (const auto& resource : request.resources) {
     if (yield_counter.IsPauseDue(1 + resource.configs.size())) co_await env::Yield();
     const ResourceKey key = KeyOf(resource);
-    std::optional<ConfigError> reply =
-        times[key] > 1
-            ? ConfigError{kafka::ErrorCode::kInvalidRequest, "Each resource must appear at most once."}
-            : PreprocessLocally(context, components, ToChange(request, resource));
+    ResourceChange change = ToChange(request, resource);
+    std::optional<ConfigError> reply = times[key] > 1 ? ConfigError{kafka::ErrorCode::kInvalidRequest,
+                                                                    "Each resource must appear at most once."}
+                                                      : PreprocessLocally(context, components, change);
+    if (change.broker_values) reply = co_await CheckTlsChange(components.tls, change);
     if (reply) {
       settled.emplace(key, MakeAlterResult<Result>(key, Code(reply->code), reply->message));
     } else {
@@ -211,6 +234,25 @@ env::Task<StatusOr<IncrementalAlterConfigsResponse>> AlterOnController(
   return controller.IncrementalAlterConfigs(request);
 }
 
+// Passes the resources that the client may change to the local controller, and refuses the others.
+template <typename Response, typename Request>
+env::Task<StatusOr<Response>> AlterPermittedResources(const RequestContext& context,
+                                                      controller::Controller& controller, Request request) {
+  using Result = typename Response::AlterConfigsResourceResponse;
+  std::vector<Result> refused;
+  std::erase_if(request.resources, [&](const auto& resource) {
+    const kafka::ErrorCode refusal =
+        Authorize(context, AclOperation::kAlterConfigs,
+                  AclResourceOfConfig(resource.resource_type, resource.resource_name));
+    if (refusal == kafka::ErrorCode::kNone) return false;
+    refused.push_back(MakeAlterResult<Result>(KeyOf(resource), Code(refusal), RefusalMessage(refusal)));
+    return true;
+  });
+  StatusOr<Response> response = co_await AlterOnController(controller, request);
+  if (response.ok()) response->responses.insert(response->responses.end(), refused.begin(), refused.end());
+  co_return response;
+}
+
 template <typename Response, typename Request>
 env::Task<StatusOr<Response>> ForwardRemainingResources(RequestContext& context,
                                                         const AlterConfigComponents& components,
@@ -220,7 +262,7 @@ env::Task<StatusOr<Response>> ForwardRemainingResources(RequestContext& context,
     // kAborted means that this node has become the active controller in the meantime.
     if (!absl::IsAborted(forwarded.status())) co_return forwarded;
   }
-  co_return co_await AlterOnController(components.controller, request);
+  co_return co_await AlterPermittedResources<Response>(context, components.controller, request);
 }
 
 // Serves either API. The response has one result for each distinct resource, in the order of the request.
@@ -247,11 +289,12 @@ env::Task<Response> HandleAlterConfigs(RequestContext& context, const Request& r
 }  // namespace
 
 void AddAlterConfigApis(ApiTable& table, controller::Controller& controller, Forwarder forwarder,
-                        const LiveConfig& live_config, const metadata::MetadataCache& metadata) {
-  const AlterConfigComponents components{controller, forwarder, live_config, metadata};
-  table.Add(Route::kLocalOrEnvelope, {0, 2}, &HandleAlterConfigs<AlterConfigsRequest, AlterConfigsResponse>,
-            components);
-  table.Add(Route::kLocalOrEnvelope, {0, 1},
+                        const LiveConfig& live_config, const metadata::MetadataCache& metadata,
+                        const NodeTls& tls) {
+  const AlterConfigComponents components{controller, forwarder, live_config, metadata, tls};
+  table.Add(Route::kLocalOrEnvelope, {0, 2}, CheckedByHandler(),
+            &HandleAlterConfigs<AlterConfigsRequest, AlterConfigsResponse>, components);
+  table.Add(Route::kLocalOrEnvelope, {0, 1}, CheckedByHandler(),
             &HandleAlterConfigs<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>, components);
 }
 

@@ -1,5 +1,4 @@
-// Serves the APIs for SASL, ACLs, delegation tokens and SCRAM credentials. Dohle neither authenticates nor
-// authorizes clients, so it responds as Apache Kafka does on a PLAINTEXT listener without an authorizer.
+// Serves the APIs for SCRAM credentials, and the SASL APIs outside of an authentication.
 #pragma once
 
 #include "broker/controller/controller.h"

@@ -2,7 +2,7 @@
 // checks the API key and the version, and calls the function that serves the API.
 //
 // Every request passes through Dispatcher::Dispatch(), including the requests that a broker forwards inside
-// an Envelope. A check that applies to all APIs, such as authentication, therefore belongs there.
+// an Envelope. The exceptions are the requests of a SASL authentication, which an Authenticator serves.
 //
 // ApiTable (broker/server/api/api_table.h) defines which APIs are served, and creates one dispatcher for the
 // listeners of each role. A dispatcher is immutable after construction, and may be used on any thread.
@@ -46,6 +46,11 @@ struct ServedApi {
   ServeFunction serve;
   // True if a controller accepts this API inside an Envelope request from a broker (KIP-590).
   bool forwardable = false;
+  // Encodes a response that has only the top-level error code `error`, without looking at the request. It is
+  // null if the response has no such field.
+  std::optional<kafka::EncodedMessage> (*refuse)(RequestContext& context, int16_t error) = nullptr;
+  // Returns whether the sender is authorized to act as a node. If it is empty, every sender is.
+  std::function<bool(RequestContext& context)> may_act_as_node = nullptr;
 };
 
 class Dispatcher {
@@ -71,7 +76,7 @@ class Dispatcher {
   // gets an UNSUPPORTED_VERSION response (KIP-511). `context` and the bytes of `frame` must outlive the task.
   //
   // On a controller listener, a request for which IsNodeTraffic() is true also calls
-  // ConnectionInfo::mark_as_node.
+  // ConnectionInfo::mark_as_node, unless ServedApi::may_act_as_node rejects the sender.
   env::Task<std::optional<kafka::EncodedMessage>> Dispatch(RequestContext& context,
                                                            std::string_view frame) const;
 

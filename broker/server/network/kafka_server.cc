@@ -36,12 +36,39 @@ std::shared_ptr<MemoryBudget> MakeBudget(int64_t limit_bytes, const KafkaServerO
   return std::make_shared<MemoryBudget>(limit_bytes, static_cast<int64_t>(options.max_frame_bytes));
 }
 
+std::shared_ptr<MemoryBudget> MakeUnauthenticatedBudget(const KafkaServerOptions& options) {
+  const auto uses_sasl = [](const ListenerOptions& listener) { return listener.authentication != nullptr; };
+  if (std::ranges::none_of(options.listeners, uses_sasl)) return nullptr;
+  return std::make_shared<MemoryBudget>(kUnauthenticatedMemoryBudgetBytes, kMaxUnauthenticatedRequestBytes);
+}
+
 OpenConnection Describe(const ClientConnection& connection) {
   OpenConnection described{connection.info().client_host, OpenConnection::Kind::kClient,
                            connection.last_active()};
   if (!connection.has_sent_request()) described.kind = OpenConnection::Kind::kSilent;
   if (connection.is_node()) described.kind = OpenConnection::Kind::kNode;
   return described;
+}
+
+CloseReason CloseReasonOfHandshake(const Status& error) {
+  if (absl::IsUnavailable(error)) return CloseReason::kClient;
+  if (absl::IsUnimplemented(error)) return CloseReason::kWrongProtocol;
+  return absl::IsResourceExhausted(error) ? CloseReason::kConnectionLimit : CloseReason::kTlsHandshake;
+}
+
+// Starts `connection`, which owns `stream`, when the handshake has ended. After a failure, the connection is
+// closed and therefore calls `on_end` at once.
+env::Task<void> StartAfterHandshake(std::shared_ptr<ClientConnection> connection, SecureStream* stream,
+                                    std::function<void()> on_end) {
+  StatusOr<kafka::Principal> principal = co_await stream->AwaitHandshake();
+  if (principal.ok()) {
+    ConnectionInfo& info = connection->mutable_info();
+    info.principal = std::move(*principal);
+    stream->OnUnsentBytes([&info](int64_t bytes) { info.charge_memory(bytes); });
+  } else {
+    connection->Close(CloseReasonOfHandshake(principal.status()));
+  }
+  connection->Start(std::move(on_end));
 }
 
 }  // namespace
@@ -52,6 +79,7 @@ KafkaServer::KafkaServer(env::Env& env, KafkaServerOptions options)
       client_budget_(MakeBudget(options_.memory_budget_bytes, options_)),
       inter_broker_budget_(MakeBudget(options_.memory_budget_bytes, options_)),
       node_budget_(MakeBudget(kNodeMemoryBudgetBytes, options_)),
+      unauthenticated_budget_(MakeUnauthenticatedBudget(options_)),
       quotas_(options_.listeners.size(), InterBroker(options_)) {
   for (env::Executor* executor : env_.executors) {
     shards_.push_back(std::make_unique<Shard>());
@@ -71,6 +99,7 @@ KafkaServer::~KafkaServer() = default;
 Status KafkaServer::Start() {
   for (size_t i = 0; i < options_.listeners.size(); ++i) {
     const ListenerOptions& listener = options_.listeners[i];
+    DOHLE_CHECK(kafka::UsesTls(listener.protocol) == (listener.secure != nullptr));
     auto accept = [this, i](std::unique_ptr<env::Connection> stream) { Accept(i, std::move(stream)); };
     auto listening = env_.transport.Listen(listener.endpoint, env_.executors, accept);
     if (!listening.ok()) {
@@ -115,7 +144,10 @@ KafkaServer::Shard& KafkaServer::ShardOf(env::Executor& executor) {
 }
 
 ConnectionLimits KafkaServer::Limits() const {
-  return options_.connection_limits ? options_.connection_limits() : ConnectionLimits();
+  ConnectionLimits limits = options_.connection_limits ? options_.connection_limits() : ConnectionLimits();
+  // A connection to the inter-broker listener may displace a client only after it has authenticated.
+  if (limits.all != INT32_MAX) limits.all += unproven_nodes_;
+  return limits;
 }
 
 void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> stream) {
@@ -126,7 +158,13 @@ void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> strea
     shard.listeners[listener].metrics.CountClose(CloseReason::kConnectionLimit);
     return;
   }
-  shard.waiting.push_back({listener, std::move(stream), shard.executor->clock().Now(), std::nullopt, ""});
+  std::unique_ptr<SecureStream> secured;
+  if (const SecureStreamFactory& wrap = options_.listeners[listener].secure)
+    secured = wrap(std::move(stream));
+  SecureStream* const secure = secured.get();
+  if (secure != nullptr) stream = std::move(secured);
+  shard.waiting.push_back(
+      {listener, std::move(stream), shard.executor->clock().Now(), std::nullopt, "", secure});
   if (shard.serving) AdmitPending(shard);
 }
 
@@ -202,8 +240,13 @@ bool KafkaServer::TryAdmit(Shard& shard, PendingConnection& incoming, const Conn
 
 bool KafkaServer::TryAdmitFollower(Shard& shard, PendingConnection& incoming,
                                    const ConnectionLimits& limits) {
+  if (!options_.trust_follower_greeting) return false;
   if (incoming.listener != InterBroker(options_) || quotas_.IsExempt(incoming.listener)) return false;
+  // Any client can claim to be a follower, so the claim counts for nothing where peers must prove who they are.
+  if (options_.listeners[incoming.listener].authentication != nullptr) return false;
   char bytes[kFollowerRequestPrefixBytes];
+  // With TLS, the first request only arrives after the handshake.
+  if (incoming.secure != nullptr) incoming.secure->BeginHandshake();
   if (const size_t missing = sizeof(bytes) - incoming.received.size(); missing > 0) {
     const env::IoResult got = incoming.stream->TryRead(bytes, missing);
     if (got.kind == env::IoResult::Kind::kDone) incoming.received.append(bytes, got.bytes);
@@ -270,20 +313,29 @@ void KafkaServer::Begin(Shard& shard, PendingConnection& incoming) {
   const size_t listener = incoming.listener;
   Shard::ListenerState& by_listener = shard.listeners[listener];
   incoming.stream->SetBufferBytes(options_.send_buffer_bytes, options_.receive_buffer_bytes);
-  const ClientConnection::Options options{options_.max_frame_bytes,
-                                          options_.listeners[listener].name,
-                                          &by_listener.metrics,
-                                          &by_listener.responses_waiting,
-                                          quotas_.IsExempt(listener) ? inter_broker_budget_ : client_budget_,
-                                          node_budget_,
-                                          options_.max_idle_time,
-                                          env_.background_executor};
+  ClientConnection::Options options{options_.max_frame_bytes,
+                                    options_.listeners[listener].name,
+                                    &by_listener.metrics,
+                                    &by_listener.responses_waiting,
+                                    quotas_.IsExempt(listener) ? inter_broker_budget_ : client_budget_,
+                                    node_budget_,
+                                    options_.max_idle_time,
+                                    env_.background_executor};
+  options.authentication = options_.listeners[listener].authentication;
+  options.unauthenticated_budget = unauthenticated_budget_;
+  if (options.authentication != nullptr && quotas_.IsExempt(listener)) {
+    ++unproven_nodes_;
+    options.on_authenticated = [this] { --unproven_nodes_; };
+  }
   auto connection = std::make_shared<ClientConnection>(std::move(incoming.stream),
                                                        std::move(incoming.received), *dispatcher_, options);
   const uint64_t number = shard.accepted++;
   shard.clients.emplace(number, Client{connection, listener});
   ++by_listener.connections;
-  connection->Start([this, &shard, number] { End(shard, number); });
+  connection->mutable_info().security_protocol = options_.listeners[listener].protocol;
+  const auto on_end = [this, &shard, number] { End(shard, number); };
+  if (incoming.secure == nullptr) return connection->Start(on_end);
+  env::Spawn(*shard.executor, StartAfterHandshake(std::move(connection), incoming.secure, on_end));
 }
 
 void KafkaServer::End(Shard& shard, uint64_t number) {
@@ -291,6 +343,7 @@ void KafkaServer::End(Shard& shard, uint64_t number) {
   DOHLE_CHECK(client != shard.clients.end());
   const size_t listener = client->second.listener;
   if (client->second.counted) quotas_.Leave(listener, client->second.connection->info().client_host);
+  if (client->second.connection->awaits_authentication() && quotas_.IsExempt(listener)) --unproven_nodes_;
   --shard.listeners[listener].connections;
   shard.clients.erase(client);
 }
@@ -304,6 +357,8 @@ std::vector<MemoryPoolSample> KafkaServer::MemoryPools() const {
   add(controller ? "controller" : "clients", *client_budget_);
   add(controller ? "quorum" : "followers", *node_budget_);
   if (quotas_.has_exempt_listener()) add("inter_broker", *inter_broker_budget_);
+  if (unauthenticated_budget_ != nullptr)
+    add(controller ? "controller_unauthenticated" : "unauthenticated", *unauthenticated_budget_);
   return pools;
 }
 
@@ -337,6 +392,7 @@ void KafkaServer::RunMaintenance(Shard& shard) {
   absl::Duration interval = kProgressCheckInterval;
   if (options_.max_idle_time >= absl::ZeroDuration())
     interval = std::clamp(options_.max_idle_time / 10, kMinMaintenanceInterval, kProgressCheckInterval);
+  if (unauthenticated_budget_ != nullptr) interval = std::min(interval, kSessionCheckInterval);
   const env::MonotonicTime now = shard.executor->clock().Now();
   // A connection that is closed here leaves the map in a later turn of the event loop.
   for (const auto& [number, client] : shard.clients) client.connection->CheckProgress(now);

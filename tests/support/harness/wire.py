@@ -280,10 +280,13 @@ class Protocol:
 
 
 class Connection:
-    """Sends and receives length-prefixed messages on one connection to a broker."""
+    """Sends and receives length-prefixed messages on one connection to a broker. `tls` is an ssl.SSLContext or None."""
 
-    def __init__(self, port, timeout_s=15, host="localhost"):
-        self._socket = socket.create_connection((host, port), timeout=timeout_s)
+    def __init__(self, port, timeout_s=15, host="localhost", tls=None, source=None):
+        """`source` is the client's own address. Any address in 127.0.0.0/8 works for a broker on localhost."""
+        self._socket = socket.create_connection((host, port), timeout=timeout_s, source_address=source and (source, 0))
+        if tls:
+            self._socket = tls.wrap_socket(self._socket, server_hostname=host)
 
     def set_timeout(self, timeout_s):
         self._socket.settimeout(timeout_s)
