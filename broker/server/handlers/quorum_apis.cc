@@ -2,6 +2,7 @@
 
 #include "broker/metadata/quorum_api.h"
 #include "broker/server/api/error_mapping.h"
+#include "broker/server/fetch/fetch_authorization.h"
 #include "broker/server/fetch/fetch_session_use.h"
 #include "lib/kafka/messages/add_raft_voter_request.h"
 #include "lib/kafka/messages/add_raft_voter_response.h"
@@ -43,6 +44,16 @@ env::Task<Response> CallQuorum(RequestContext& context, const Request& request, 
   co_return co_await (quorum->*method)(request, context.api_version);
 }
 
+// Like Apache Kafka's, this response repeats the error for each partition only if topics have names.
+kafka::FetchResponse RefuseMetadataFetch(RequestContext& context, const kafka::FetchRequest& request,
+                                         kafka::ErrorCode refusal) {
+  constexpr int16_t kLastVersionWithTopicNames = 12;
+  kafka::FetchResponse response;
+  if (context.api_version <= kLastVersionWithTopicNames) response = RefuseFollower(context, request, refusal);
+  response.error_code = Code(refusal);
+  return response;
+}
+
 // Adds an API whose handler only calls `method`.
 template <typename Request, typename Response>
 ApiTable::Row& AddQuorumCall(ApiTable& table, Route route, kafka::VersionRange versions,
@@ -64,7 +75,8 @@ void AddQuorumApis(ApiTable& table, metadata::MetadataLog& log) {
   AddQuorumCall(table, Route::kActiveController, {0, 0}, alter, &QuorumApi::RemoveRaftVoter, log);
   AddQuorumCall(table, Route::kLocal, {0, 0}, node, &QuorumApi::UpdateRaftVoter, log);
   // On broker listeners, Fetch reads partitions instead. See fetch.h.
-  AddQuorumCall(table, Route::kLocal, {4, 18}, node, &QuorumApi::Fetch, log).listeners = kafka::kOnController;
+  AddQuorumCall(table, Route::kLocal, {4, 18}, {node, &RefuseMetadataFetch}, &QuorumApi::Fetch, log)
+      .listeners = kafka::kOnController;
 }
 
 }  // namespace dohle::server
