@@ -158,8 +158,11 @@ std::string BrokersText(const Json& cluster) {
                    OrDash(FindString(broker, "version"))};
   }
   for (const int32_t id : resources::ParseIds(FenceAnnotation(cluster))) {
-    if (!resources::IsDedicated(id))
-      brokers.try_emplace(id, TextRow{fmt::format("{}", id), "-", "-", "fenced", "-", "-", "-", "-"});
+    if (resources::IsDedicated(id)) continue;
+    const TextRow without_pod = {fmt::format("{}", id), "-", "-", "no", "-", "-", "-", "-"};
+    // The status still lists a fenced broker while its Pod terminates.
+    std::string& ready = brokers.try_emplace(id, without_pod).first->second[3];
+    if (ready == "no") ready = "fenced";
   }
   std::vector<TextRow> rows = {{"BROKER", "POD", "NODE", "READY", "LEADERS", "REPLICAS", "SIZE", "VERSION"}};
   for (auto& [id, row] : brokers) rows.push_back(std::move(row));

@@ -57,6 +57,12 @@ TEST(PluginTextTest, Status) {
             "Plan: 1 step\n  1. A B: c\n");
 }
 
+TEST(PluginTextTest, ABrokerIsFencedWhileItsPodTerminates) {
+  const Json cluster = k8s::ReadJson(R"({"metadata":{"name":"main","annotations":{"dohle.dev/fence":"2"}},
+    "status":{"brokers":[{"id":2,"pod":"main-broker-2","node":"n2","ready":false}]}})");
+  EXPECT_THAT(StatusText(cluster, 0), HasSubstr("main-broker-2  n2    fenced"));
+}
+
 TEST(PluginTextTest, DedicatedControllersHaveATable) {
   const Json cluster = k8s::ReadJson(R"({"status":{"controllers":[
     {"id":1000,"pod":"main-controller-1000","node":"n1","ready":true,"votes":true,"active":true,"version":"0.2.0"},

@@ -157,7 +157,7 @@ def test_status_lists_fenced_brokers_and_sizes(world, viewer):
     eventually(lambda: row(world, "clusters")["BROKERS"] == "2/3", "two of three brokers are ready", deadlines.POD_BACK)
     text = " ".join(world.kubectl(*viewer[1:])[1].split())
     contains(text, "Fenced 2", "the status")
-    check(re.search(r"0 main-broker-0 \S+ yes \d+ \d+ [\d.]+ MiB .* 2 - - fenced", text), f"The table of brokers is wrong: {text}")
+    check(re.search(r"0 main-broker-0 \S+ yes \d+ \d+ [\d.]+ MiB .* 2 \S+ \S+ fenced", text), f"The table of brokers is wrong: {text}")
     check("Warning" not in text, f"The status is reported as stale: {text}")
 
 
