@@ -22,17 +22,19 @@ from harness.scenario import eventually
 HERE = pathlib.Path(__file__).resolve().parent
 RUN = "/run/kubelab"  # This path is inside the lab's mount namespace.
 
-# The kubelet changes these kernel settings, which are not namespaced. The lab mounts copies over them.
-_SETTINGS = ["vm/overcommit_memory", "vm/panic_on_oom", "kernel/panic", "kernel/panic_on_oops", "kernel/keys/root_maxkeys",
-             "kernel/keys/root_maxbytes"]
+# The kubelet changes these kernel settings, which are not namespaced. The lab mounts files over them. The files
+# already hold the values that the kubelet wants, because one kubelet would fail to read a file that another is rewriting.
+_SETTINGS = ["vm/overcommit_memory=1", "vm/panic_on_oom=0", "kernel/panic=10", "kernel/panic_on_oops=1",
+             "kernel/keys/root_maxkeys=1000000", "kernel/keys/root_maxbytes=25000000"]
 
 _NAMESPACE_SCRIPT = r"""
 set -e
 pause=$1; state=$2; shift 2
 mount --make-rprivate /
 mount -t proc proc /proc
-for setting in "$@"; do
-  cp "/proc/sys/$setting" "$state/settings/${setting//\//.}"
+for assignment in "$@"; do
+  setting=${assignment%=*}
+  echo "${assignment#*=}" >"$state/settings/${setting//\//.}"
   mount --bind "$state/settings/${setting//\//.}" "/proc/sys/$setting"
 done
 for directory in /run /var/log; do mount -t tmpfs tmpfs "$directory"; done
