@@ -5,10 +5,13 @@ groups:
   - name: dohle-consumer-estimates
     rules:
       # A group that is at most 30 seconds behind has caught up, because consumers commit only every few seconds.
+      # If the lag still grew in the first of the two minutes, that minute would hide that the group is gaining now.
       - record: dohle_consumergroup:time_to_catch_up:seconds
         expr: >-
           0 * (dohle_consumergroup:lag_seconds:max <= 30)
           or 0 * (dohle_consumergroup:lag_records:sum == 0)
+          or (dohle_consumergroup:lag_records:sum / (-deriv(dohle_consumergroup:lag_records:sum[1m]) > 0)
+            and deriv(dohle_consumergroup:lag_records:sum[1m] offset 1m) > 0)
           or dohle_consumergroup:lag_records:sum / (-deriv(dohle_consumergroup:lag_records:sum[2m]) > 0)
           or dohle_consumergroup:lag_records:sum + Inf
       # Retention deletes whole segments, so no record of a partition is lost before its oldest segment is due.

@@ -54,14 +54,19 @@ def _place(position, bottoms):
 
 
 def board(uid, title, description, filters, *sections):
-    """Returns a dashboard for one cluster. A section is a list of panels, which may start with a heading."""
+    """Returns a dashboard for one cluster. A section is a list of panels, which may start with a heading.
+
+    `filters` lists the variables that follow the cluster in the dashboard's header: BROKERS, TOPICS or GROUPS.
+    """
     # A link that included all variables would carry a filter, such as one topic, to dashboards that the reader
     # expects to be unfiltered. These links therefore keep only the cluster.
     kept = "${datasource:queryparam}&${namespace:queryparam}&${cluster:queryparam}"
     links = [dashboard.DashboardLink(name).type(model.DashboardLinkType.LINK).icon("dashboard").url(f"/d/{other}?{kept}").keep_time(True)
              for name, other in (("Overview", "dohle-overview"), ("Brokers", "dohle-broker"), ("Topics", "dohle-topics"),
                                  ("Consumer groups", "dohle-consumer-lag"), ("Operator", "dohle-operator")) if other != uid]
-    variables = [dashboard.DatasourceVariable("datasource").label("Data source").type("prometheus"),
+    # Without a current value, Grafana selects the first data source by name instead of its default one.
+    default = model.VariableOption(text="default", value="default")
+    variables = [dashboard.DatasourceVariable("datasource").label("Data source").type("prometheus").current(default),
                  _variable("namespace", "Namespace", f"{{{_ANY_CLUSTER}}}", "namespace"),
                  _variable("cluster", "Cluster", f'{{{_ANY_CLUSTER}, namespace="$namespace"}}', "dohle_cluster"), *filters]
     result = (dashboard.Dashboard(f"Dohle / {title}").uid(uid).description(description).tags(["dohle"]).refresh("30s")

@@ -13,7 +13,8 @@ def _state():
         stat("Largest lag", "The age of the oldest record that a selected group has not read.", styles.LAG, largest(q.LAG_SECONDS, GROUP), width=4),
         stat("Unread records", "The records that the selected groups have not read.", styles.RECORDS, total(q.LAG_RECORDS, GROUP), width=4),
         stat("Catches up in", "The estimated time until all selected groups have caught up. A group that is not gaining reads no faster than "
-             "the producers write.", styles.TIME_TO_CATCH_UP, estimate(q.TIME_TO_CATCH_UP, GROUP, function="max"), width=4),
+             "the producers write. The estimate needs about a minute to follow a change of speed.",
+             styles.TIME_TO_CATCH_UP, estimate(q.TIME_TO_CATCH_UP, GROUP, function="max"), width=4),
         stat("Loses data in", "The estimated time until retention deletes a record that a selected group has not read. To gain time, "
              "lengthen the retention of the topic.", styles.TIME_TO_LOSS, estimate(q.TIME_TO_LOSS, GROUP), width=4),
         stat("Lost records", "The records after the committed offsets that are already deleted.", styles.LOST, total(q.LOST_RECORDS, GROUP), width=4),

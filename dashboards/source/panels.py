@@ -108,9 +108,9 @@ def stat(title, description, style, *queries, label=None, missing="No data", ope
 def graph(title, description, style, *series, link=None, missing="No data", stacked=False, names=None, bridged=False, width=8, height=7):
     """Returns a time series panel, in which the thresholds of `style` are dashed lines.
 
-    `link` is the label in DRILL_DOWNS whose dashboard a click on a series opens. `names` replaces legends, for
-    labels whose values are identifiers. `bridged` joins gaps of up to a minute, which a series has when another
-    broker starts to report it.
+    `link` is the label in DRILL_DOWNS whose dashboard a click on a series opens. `names` maps a legend, such as
+    cpu_ratio, to the text that replaces it. `bridged` joins gaps of up to a minute, which a series has when another
+    broker starts to report it. `missing` is the text of a panel without series.
     """
     panel = _describe(timeseries.Panel(), title, description, style, width, height).no_value(missing)
     for index, one in enumerate(series):
@@ -161,8 +161,8 @@ def table(title, description, labels, *columns, sort_by=None, limit=None, words=
     """Returns a table with one row for each combination of `labels`, by which every column's query must group.
 
     `labels` is a list of labels, and those in DRILL_DOWNS become links. `sort_by` is the title of the column
-    whose largest values come first. With `limit`, only that many rows are queried. `words` maps a label to the
-    texts and colours of its values.
+    whose largest values come first. With `limit`, only that many rows are queried, which needs `sort_by`.
+    `words` maps a label to the texts and colours of its values.
     """
     panel = _describe(table_panel.Panel(), title, description, Style("string", NEUTRAL), width, height).no_value(missing)
     names = {label: DRILL_DOWNS[label][0] if label in DRILL_DOWNS else _OTHER_TITLES.get(label, label.capitalize()) for label in labels}

@@ -97,7 +97,8 @@ metadata:
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 data:
-  {{ base $path }}: |
+  {{- /* Grafana's sidecar writes the keys of all ConfigMaps into one directory, so each key must be unique. */}}
+  dohle-{{ base $path }}: |
     {{- $.Files.Get $path | nindent 4 }}
 {{- end }}
 {{- end }}

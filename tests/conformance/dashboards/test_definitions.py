@@ -119,6 +119,13 @@ def test_links(name):
             check(all("{{" + label + "}}" in target["legendFormat"] for target in panel["targets"]), f"a series of {panel['title']} lacks {label}")
 
 
+@each_dashboard
+def test_controls_are_visible(name):
+    """Grafana 12 moves a link or an annotation into a menu if it has a placement."""
+    dashboard = boards.load(name)
+    equal([], [item for item in dashboard["links"] + dashboard["annotations"]["list"] if "placement" in item], "the hidden controls")
+
+
 def test_overview_drills_down():
     """A broker, a topic and a group are one click away from the overview."""
     selected = {variable for url, _ in links(boards.load("cluster-overview")) for variable in re.findall(r"&var-(\w+)=", url)}
