@@ -24,7 +24,7 @@ from interop.ground import Ground
 ACL_TOOL = "org.apache.kafka.tools.AclCommand"
 ADMIN = "127.0.0.2"
 OPEN_UNTIL_FIRST_ACL = {**acls.AUTHORIZER, "allow.everyone.if.no.acl.found": "true"}
-UNKNOWN_SERVER_ERROR, TOPIC_REFUSED, CLUSTER_REFUSED = -1, 29, 31
+UNKNOWN_SERVER_ERROR, TOPIC_REFUSED, CLUSTER_REFUSED, SESSION_NOT_FOUND = -1, 29, 31, 70
 
 
 class Client:
@@ -166,6 +166,18 @@ def test_revocation_reaches_idle_sessions_and_long_polls(secured):
         equal([(TOPIC_REFUSED, False)], _fetched(idle.ask("Fetch", 12, sessionId=session, sessionEpoch=2)), "the response to the idle session")
         equal(0, _produce(leader, ADMIN, "revoked"), "the error of the producer")
         equal([(TOPIC_REFUSED, False)], _fetched(polling.receive("Fetch", 12)), "the response to the long poll")
+
+
+def test_a_fetch_session_belongs_to_its_client(secured):
+    leader = _create_topic(secured, "private")
+    opened = _ask(leader, "127.0.0.1", "Fetch", 12, **_fetch_request("private", 1, replicaId=-2, sessionEpoch=0))
+    session = opened["sessionId"]
+    check(session != 0, f"the broker has created no session: {opened}")
+    stolen = _ask(leader, "127.0.0.12", "Fetch", 12, sessionId=session, sessionEpoch=1)
+    equal((SESSION_NOT_FOUND, []), (stolen["errorCode"], _fetched(stolen)), "the response to another client")
+    _ask(leader, "127.0.0.12", "Fetch", 12, sessionId=session, sessionEpoch=-1)  # This tries to close the session.
+    continued = _ask(leader, "127.0.0.1", "Fetch", 12, replicaId=-2, sessionId=session, sessionEpoch=1)
+    equal((0, session), (continued["errorCode"], continued["sessionId"]), "the response to the owner")
 
 
 def test_replica_ids_need_permissions(secured):

@@ -43,8 +43,8 @@ class LocalPartitions {
   }
 
   // Authorizes an operation on a topic that a request names by its id. `replica` is a result of Find() for that
-  // topic, and may be null. With an authorizer, an unknown id gets UNKNOWN_TOPIC_ID, because the topic could
-  // otherwise appear after the check.
+  // topic, and may be null. With an authorizer, an unknown id gets UNKNOWN_TOPIC_ID. The caller must then
+  // not look the id up again, because the topic could appear after the check.
   kafka::ErrorCode AuthorizeTopicId(const RequestContext& context, AclOperation operation, const TopicId& id,
                                     const replica::Partition* replica) const;
 

@@ -1,7 +1,7 @@
 // The permission that a row of the ApiTable requires. Every row must state one, in one of these forms:
 //
 //   Anyone()                                       No permission is needed.
-//   CheckedByHandler()                             The handler checks each resource (see access.h).
+//   CheckedByHandler()                             The table checks nothing. The handler must (see access.h).
 //   OnCluster(AclOperation::kAlter)                The request needs an operation on the cluster.
 //   OnGroup(AclOperation::kRead)                   The request needs an operation on its `group_id`.
 //   {OnCluster(AclOperation::kAlter), &RefuseFoo}  A function builds the response to a refused request.

@@ -77,11 +77,21 @@ struct FetchPartitionSummary {
   bool diverging = false;
 };
 
-// Identifies the replica fetcher that owns a session. `follower` is kNoNode for a consumer's session.
+// The identity of a client, as far as ACLs can distinguish it. The strings are borrowed. Both are empty on a
+// broker without an authorizer, where every client may use every session.
+struct SessionClient {
+  std::string_view principal_name;
+  std::string_view host;
+};
+
+// Identifies the client that has created a session. `follower` is kNoNode for a consumer's session.
 struct SessionOwner {
   NodeId follower = kNoNode;
   BrokerEpoch broker_epoch{-1};
   std::string client_id;
+  // These are copies of the fields of SessionClient.
+  std::string principal_name = "";
+  std::string host = "";
 };
 
 // The estimated memory of all sessions of a cache, in bytes. A session may outlive its cache.
@@ -111,6 +121,11 @@ class FetchSession {
   bool uses_topic_ids() const { return uses_topic_ids_; }
   // Returns whether the session belongs to a follower, which gives it priority in the cache.
   bool privileged() const { return owner_.follower != kNoNode; }
+  // Returns whether `client` may use or close the session. A client that has guessed the id of a follower's
+  // session could otherwise change its fetch offsets, and so acknowledge records in the follower's name.
+  bool BelongsTo(SessionClient client) const {
+    return owner_.principal_name == client.principal_name && owner_.host == client.host;
+  }
   // Returns whether a new session of `next` makes this one obsolete. That is the case if the follower has a
   // new broker epoch, or if the same fetcher opens another session. A fetcher uses only one session, but it
   // may have missed the response that created this one.

@@ -13,10 +13,10 @@ constexpr absl::Duration kEvictableAfter = absl::Minutes(2);
 
 }  // namespace
 
-env::Task<std::shared_ptr<FetchSession>> FetchSessionCache::Find(int32_t id) {
+env::Task<std::shared_ptr<FetchSession>> FetchSessionCache::Find(int32_t id, SessionClient client) {
   env::LaneGuard in_lane = co_await lane_.Enter();
   const auto found = sessions_.find(id);
-  if (found == sessions_.end()) co_return nullptr;
+  if (found == sessions_.end() || !found->second->BelongsTo(client)) co_return nullptr;
   found->second->last_used = clock_.Now();
   co_return found->second;
 }
@@ -90,9 +90,10 @@ env::Task<std::shared_ptr<FetchSession>> FetchSessionCache::Create(bool uses_top
   co_return session;
 }
 
-env::Task<void> FetchSessionCache::Remove(int32_t id) {
+env::Task<void> FetchSessionCache::Remove(int32_t id, SessionClient client) {
   env::LaneGuard in_lane = co_await lane_.Enter();
-  sessions_.erase(id);
+  const auto found = sessions_.find(id);
+  if (found != sessions_.end() && found->second->BelongsTo(client)) sessions_.erase(found);
 }
 
 env::Task<std::vector<std::shared_ptr<FetchSession>>> FetchSessionCache::All() {

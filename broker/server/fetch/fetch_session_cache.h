@@ -22,8 +22,9 @@ class FetchSessionCache {
                     metrics::Counter evictions = {})
       : max_sessions_(max_sessions), clock_(clock), random_(random), evictions_(std::move(evictions)) {}
 
-  // Returns the session and marks it as used, or returns null if it does not exist.
-  env::Task<std::shared_ptr<FetchSession>> Find(int32_t id);
+  // Returns the session and marks it as used, or returns null if it does not exist or belongs to another
+  // client. The strings of `client` must outlive the task, here and in Remove().
+  env::Task<std::shared_ptr<FetchSession>> Find(int32_t id, SessionClient client);
   // Creates an empty session, and removes the sessions that it makes obsolete. `expected_bytes` is the memory
   // that the session's first partitions need. The cache evicts sessions to make room for that amount, but
   // does not reserve it. The memory is counted when FetchSession::Update() adds the partitions.
@@ -35,8 +36,9 @@ class FetchSessionCache {
                                                   int64_t expected_bytes = 0);
   // Returns the estimated memory of all sessions.
   int64_t used_bytes() const { return used_bytes_->load(std::memory_order_relaxed); }
-  // Removes the session if it exists. Its memory is counted until the last reference to it is released.
-  env::Task<void> Remove(int32_t id);
+  // Removes the session if it exists and belongs to `client`. Its memory is counted until the last reference
+  // to it is released.
+  env::Task<void> Remove(int32_t id, SessionClient client);
   // Returns a snapshot of all sessions, in no particular order.
   env::Task<std::vector<std::shared_ptr<FetchSession>>> All();
 

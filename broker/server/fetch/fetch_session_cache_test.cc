@@ -36,6 +36,26 @@ TEST(FetchSessionCacheTest, FullCacheEvictsForFollowersAndEvictsExpiredSessions)
   EXPECT_TRUE(is_made({NodeId(2), BrokerEpoch(1), "fetcher"}));
 }
 
+TEST(FetchSessionCacheTest, OnlyTheOwnerFindsOrRemovesASession) {
+  env::SimWorld world(1);
+  env::Env& env = world.AddNode("node").env();
+  env::Executor& executor = *env.executors.front();
+  FetchSessionCache cache(2, env.clock, env.random);
+  const SessionOwner owner{NodeId(2), BrokerEpoch(1), "fetcher", "node", "10.0.0.2"};
+  const int32_t id = env::RunInWorld(world, executor, cache.Create(false, owner)).value()->id();
+  const auto finds = [&](SessionClient client) {
+    return env::RunInWorld(world, executor, cache.Find(id, client)).value() != nullptr;
+  };
+  const SessionClient follower{"node", "10.0.0.2"};
+  for (const SessionClient other : {SessionClient{"eve", "10.0.0.2"}, SessionClient{"node", "10.0.0.3"}}) {
+    EXPECT_FALSE(finds(other));
+    static_cast<void>(env::RunInWorld(world, executor, cache.Remove(id, other)));
+    EXPECT_TRUE(finds(follower));
+  }
+  static_cast<void>(env::RunInWorld(world, executor, cache.Remove(id, follower)));
+  EXPECT_FALSE(finds(follower));
+}
+
 TEST(FetchSessionCacheTest, EvictsLargeSessionsWhenMemoryIsExhausted) {
   env::SimWorld world(1);
   env::Env& env = world.AddNode("node").env();

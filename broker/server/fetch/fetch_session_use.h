@@ -31,6 +31,7 @@ struct FetchReader {
   NodeId follower = kNoNode;  // The follower's broker id, or kNoNode for a consumer.
   BrokerEpoch broker_epoch{-1};
   std::string_view client_id;
+  SessionClient client;  // Borrows from the connection.
   bool uses_topic_ids = false;
   bool only_from_leader = true;  // If false, a follower replica may serve the request (KIP-392).
   // The consumer's rack (KIP-392). It is empty if no preferred read replica is to be selected.
@@ -61,8 +62,9 @@ struct FetchSessionContext {
 };
 
 // Looks up the session that an incremental request names, and sets FETCH_SESSION_ID_NOT_FOUND if it does not
-// exist. For a full request, the function removes the previous session and creates a new one if the client
-// asks for it, the request names a topic, and the cache has room. The references must outlive the task.
+// exist or belongs to another client. For a full request, the function removes the client's previous session
+// and creates a new one if the client asks for it, the request names a topic, and the cache has room. The
+// references must outlive the task.
 env::Task<FetchSessionContext> OpenSession(FetchSessionCache& cache, const kafka::FetchRequest& request,
                                            const FetchReader& reader);
 

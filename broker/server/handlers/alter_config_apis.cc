@@ -246,6 +246,7 @@ env::Task<StatusOr<Response>> ForwardRemainingResources(RequestContext& context,
     // kAborted means that this node has become the active controller in the meantime.
     if (!absl::IsAborted(forwarded.status())) co_return forwarded;
   }
+  if (context.authorizer == nullptr) co_return co_await AlterOnController(components.controller, request);
   co_return co_await AlterPermittedResources<Response>(context, components.controller, request);
 }
 

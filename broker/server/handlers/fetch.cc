@@ -42,6 +42,8 @@ FetchReader ReaderOf(const RequestContext& context, const FetchComponents& compo
   FetchReader reader;
   reader.client_id = context.client_id;
   reader.acl_generation = AclGeneration(context);
+  if (context.authorizer != nullptr)
+    reader.client = {context.connection.principal.name, context.connection.client_host};
   reader.uses_topic_ids = context.api_version >= kFirstFetchVersionWithTopicIds;
   const int32_t id = ReplicaIdOf(request, context.api_version);
   if (id >= 0) {
@@ -383,7 +385,7 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
   if (use.error == ErrorCode::kNone) requested = co_await ApplyRequestToSession(use, request, reader, &poll);
   if (use.error != ErrorCode::kNone) {
     if (use.error == ErrorCode::kFetchSessionIdNotFound && use.session != nullptr)
-      co_await components.sessions.Remove(use.session->id());
+      co_await components.sessions.Remove(use.session->id(), reader.client);
     response.error_code = Code(use.error);
     co_return response;
   }

@@ -134,17 +134,22 @@ env::Task<kafka::CreatePartitionsResponse> HandleCreatePartitions(
     RequestContext& context, const kafka::CreatePartitionsRequest& request,
     controller::Controller& controller) {
   context.AllowNext();
-  kafka::CreatePartitionsRequest permitted = request;
-  const auto refused = TakeUnauthorizedTopics<kafka::CreatePartitionsResponse::CreatePartitionsTopicResult>(
-      context, AclOperation::kAlter, std::nullopt, permitted.topics);
-  auto outcome = co_await controller.CreatePartitions(permitted);
+  using Result = kafka::CreatePartitionsResponse::CreatePartitionsTopicResult;
+  std::optional<kafka::CreatePartitionsRequest> permitted;
+  std::vector<Result> refused;
+  if (context.authorizer != nullptr) {
+    refused = TakeUnauthorizedTopics<Result>(context, AclOperation::kAlter, std::nullopt,
+                                             permitted.emplace(request).topics);
+  }
+  const kafka::CreatePartitionsRequest& served = permitted ? *permitted : request;
+  auto outcome = co_await controller.CreatePartitions(served);
   if (outcome.ok()) {
     outcome->results.insert(outcome->results.end(), refused.begin(), refused.end());
     co_return std::move(*outcome);
   }
   kafka::CreatePartitionsResponse failed;
   for (const auto& requested : request.topics) {
-    kafka::CreatePartitionsResponse::CreatePartitionsTopicResult result;
+    Result result;
     result.name = requested.name;
     result.error_code = Code(ControllerError(outcome.status()));
     result.error_message = ControllerMessage(outcome.status());
@@ -241,11 +246,12 @@ env::Task<DeleteTopicsResponse> HandleDeleteTopics(RequestContext& context,
                                                : kafka::ErrorCode::kTopicDeletionDisabled;
     co_return RefuseDeletions(request, error, "Topic deletion is disabled.");
   }
-  DeleteTopicsRequest permitted = request;
+  std::optional<DeleteTopicsRequest> permitted;
   std::vector<TopicDeletionResult> refused;
   if (!IsAllowedOnCluster(context, AclOperation::kDelete))
-    refused = TakeUnauthorizedDeletions(context, metadata.Current()->topics, permitted);
-  auto outcome = co_await controller.DeleteTopics(permitted);
+    refused = TakeUnauthorizedDeletions(context, metadata.Current()->topics, permitted.emplace(request));
+  const DeleteTopicsRequest& served = permitted ? *permitted : request;
+  auto outcome = co_await controller.DeleteTopics(served);
   if (outcome.ok()) {
     outcome->responses.insert(outcome->responses.end(), refused.begin(), refused.end());
     co_return std::move(*outcome);
