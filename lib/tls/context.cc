@@ -96,6 +96,8 @@ Context::Context(const ContextOptions& options)
   DOHLE_CHECK(native_ != nullptr);
   SSL_CTX_set_options(native_, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET |
                                    SSL_OP_CIPHER_SERVER_PREFERENCE);
+  // Level 2 rejects SHA-1 signatures and RSA keys below 2,048 bits. Not every build of OpenSSL defaults to it.
+  if (SSL_CTX_get_security_level(native_) < 2) SSL_CTX_set_security_level(native_, 2);
   // An idle connection holds no buffers, and the chain is sent as it is instead of being built each time.
   SSL_CTX_set_mode(native_, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_cache_mode(native_, SSL_SESS_CACHE_OFF);

@@ -25,6 +25,17 @@ constexpr size_t kReadAheadBytes = 3 * (kMaxRecordBytes + 256);
 constexpr int64_t kControlMessageCostBytes = 64 * 1024;
 constexpr int64_t kMaxControlAllowanceBytes = 32 * kControlMessageCostBytes;
 
+// A peer can send tiny or padded records faster than they are decrypted, so that its stream never runs dry.
+// Read() pauses after about a millisecond of work. A record costs its size and a fixed amount.
+constexpr size_t kMaxReadWorkBytes = size_t{1} << 20;
+constexpr size_t kRecordCostBytes = 1024;
+
+// OpenSSL allocates the announced size of a ClientHello, up to 128 KiB, and declines to renegotiate only when
+// the message is complete. A client could otherwise hold that memory for as long as it stays connected.
+bool WaitsForRenegotiation(const SSL* ssl) {
+  return SSL_is_server(ssl) == 1 && SSL_version(ssl) == TLS1_2_VERSION && SSL_in_init(ssl) == 1;
+}
+
 void ExpectHost(SSL* ssl, std::string host, bool verify) {
   if (host.ends_with('.')) host.pop_back();
   const Owned<ASN1_OCTET_STRING, ASN1_OCTET_STRING_free> address(a2i_IPADDRESS(host.c_str()));
@@ -86,6 +97,7 @@ struct Session::Callbacks {
     }
     if (result.kind == IoKind::kDone) {
       *got = result.bytes;
+      session.read_work_bytes_ += result.bytes;
       return 1;
     }
     // The session handles the end of the stream itself. For OpenSSL, the data has merely not arrived yet.
@@ -106,8 +118,11 @@ struct Session::Callbacks {
   static long Control(BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1 : 0; }
 
   static void OnMessage(int sent, int, int type, const void*, size_t, SSL* ssl, void*) {
-    if (sent == 0 && (type == SSL3_RT_HANDSHAKE || type == SSL3_RT_ALERT))
-      static_cast<Session*>(SSL_get_app_data(ssl))->control_allowance_bytes_ -= kControlMessageCostBytes;
+    if (sent != 0) return;
+    Session& session = *static_cast<Session*>(SSL_get_app_data(ssl));
+    if (type == SSL3_RT_HEADER) session.read_work_bytes_ += kRecordCostBytes;
+    if (type == SSL3_RT_HANDSHAKE || type == SSL3_RT_ALERT)
+      session.control_allowance_bytes_ -= kControlMessageCostBytes;
   }
 
   // `line` has the form "LABEL CLIENT_RANDOM SECRET", with both values in hexadecimal.
@@ -185,6 +200,11 @@ StatusOr<std::optional<std::string>> Session::PeerName() const {
 }
 
 env::IoResult Session::Read(env::Connection& source, char* buffer, size_t n, std::string& output) {
+  paused_ = !end_ && read_work_bytes_ >= kMaxReadWorkBytes;
+  if (paused_) {
+    read_work_bytes_ = 0;
+    return {IoKind::kWouldBlock, 0};
+  }
   source_ = &source;
   output_ = &output;
   size_t filled = 0;
@@ -195,13 +215,15 @@ env::IoResult Session::Read(env::Connection& source, char* buffer, size_t n, std
       filled += got;
       control_allowance_bytes_ =
           std::min(kMaxControlAllowanceBytes, control_allowance_bytes_ + static_cast<int64_t>(got));
-      if (SSL_has_pending(ssl_) == 0) break;
+      if (SSL_has_pending(ssl_) == 0 || read_work_bytes_ >= kMaxReadWorkBytes) break;
     } else if (control_allowance_bytes_ < 0) {
       end_ = IoKind::kFailed;
       failure_ = "the peer sent too many key updates or other messages without data";
       ERR_clear_error();
     } else if (source_state_ == IoKind::kWouldBlock) {
-      break;
+      if (!WaitsForRenegotiation(ssl_)) break;
+      end_ = IoKind::kFailed;
+      failure_ = "the client tried to renegotiate, which is not supported";
     } else if (source_state_ != IoKind::kDone) {
       // Kafka's framing reveals a truncated message, so an end without close_notify is an ordinary end.
       end_ = source_state_;
@@ -215,6 +237,7 @@ env::IoResult Session::Read(env::Connection& source, char* buffer, size_t n, std
   source_ = nullptr;
   output_ = nullptr;
   if (filled > 0) return {IoKind::kDone, filled};
+  read_work_bytes_ = 0;  // The caller is about to wait, which ends its turn.
   return {end_.value_or(IoKind::kWouldBlock), 0};
 }
 

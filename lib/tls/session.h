@@ -50,6 +50,9 @@ class Session {
   // Decrypts up to `n` (> 0) bytes, and takes the records from `source`. After kFailed, failure() has the
   // reason.
   env::IoResult Read(env::Connection& source, char* buffer, size_t n, std::string& output);
+  // Returns whether the last Read() returned kWouldBlock only to give other connections a turn. The caller
+  // must then yield and read again, without waiting for its source.
+  bool paused() const { return paused_; }
   // Encrypts all of `plaintext`. Returns false if the session has failed.
   bool Write(std::string_view plaintext, std::string& output);
   // Ends the stream with the alert close_notify, unless the session has failed.
@@ -74,8 +77,11 @@ class Session {
   std::string* output_ = nullptr;
   // The result of the last read from `source_` that returned no bytes, or kDone if there was none.
   env::IoResult::Kind source_state_ = env::IoResult::Kind::kDone;
-  // Each message without data reduces this allowance, and each byte of data increases it.
+  // Each key update or other message without data reduces this allowance, and each byte of data increases
+  // it. The session fails when it is used up.
   int64_t control_allowance_bytes_;
+  size_t read_work_bytes_ = 0;  // The cost of the records since Read() last returned kWouldBlock.
+  bool paused_ = false;
   // The result that all further reads return, once the stream has ended or failed.
   std::optional<env::IoResult::Kind> end_;
   std::string failure_;

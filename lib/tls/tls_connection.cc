@@ -183,7 +183,7 @@ env::IoResult TlsConnection::TryRead(char* buffer, size_t n) {
   if (n == 0) return {env::IoResult::Kind::kDone, 0};
   std::string& records = EmptyRecordBuffer();
   const env::IoResult result = session_->Read(*stream_, buffer, n, records);
-  may_read_ = result.kind != env::IoResult::Kind::kWouldBlock;
+  may_read_ = result.kind != env::IoResult::Kind::kWouldBlock || session_->paused();
   if (kernel_ != nullptr) {
     // Most kernels cannot change their key. Peers ask for that after about 100 GB, and they reconnect.
     if (session_->key_update_requested() || !records.empty()) return kFailedIo;

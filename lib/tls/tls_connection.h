@@ -98,8 +98,8 @@ class TlsConnection final : public env::Connection {
   bool may_read_ = true;         // False if the last read found no complete record.
   std::string unsent_;           // The encrypted bytes that the stream has not accepted yet.
   size_t unreported_bytes_ = 0;  // The plaintext that is encrypted, but that no write has reported yet.
-  size_t bytes_since_wait_ = 0;
-  size_t observed_bytes_ = 0;
+  size_t bytes_since_wait_ = 0;  // The bytes of files that were encrypted since the writer last waited.
+  size_t observed_bytes_ = 0;    // The sum of the differences that `on_unsent_bytes_` has received.
   std::function<void(int64_t)> on_unsent_bytes_;
 };
 

@@ -268,5 +268,47 @@ TEST_F(SessionTest, FollowsKeyUpdatesButEndsAFlood) {
   EXPECT_EQ(UpdateKeysAndRead(100), Kind::kFailed);
 }
 
+TEST_F(SessionTest, PausesDuringAFloodOfTinyRecords) {
+  constexpr size_t kRecords = 5000;
+  Connect("TLS_AES_128_GCM_SHA256");
+  for (size_t i = 0; i < kRecords; ++i) SSL_write(client_.get(), "x", 1);
+  std::string buffer(kRecords, '\0');
+  std::string output;
+  size_t total = 0;
+  int pauses = 0;
+  for (;;) {
+    const env::IoResult got = session_->Read(*this, buffer.data(), buffer.size(), output);
+    if (got.kind != Kind::kDone && !session_->paused()) break;
+    total += got.bytes;
+    if (session_->paused()) ++pauses;
+  }
+  EXPECT_EQ(total, kRecords);
+  EXPECT_GE(pauses, 4);
+}
+
+TEST_F(SessionTest, DoesNotWaitForTheRestOfARenegotiation) {
+  // This extension makes the ClientHello span several records.
+  const SSL_custom_ext_add_cb_ex add = [](SSL*, unsigned, unsigned, const unsigned char** data, size_t* size,
+                                          X509*, size_t, int*, void*) {
+    static const unsigned char kFiller[2000] = {};
+    *data = kFiller;
+    *size = sizeof(kFiller);
+    return 1;
+  };
+  SSL_CTX_add_custom_ext(client_context_.get(), 5000, SSL_EXT_CLIENT_HELLO, add, nullptr, nullptr, nullptr,
+                         nullptr);
+  Connect("TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
+  ASSERT_EQ(SSL_connect(client_.get()), 1);
+  SSL_set_max_send_fragment(client_.get(), 512);
+  SSL_renegotiate(client_.get());
+  SSL_do_handshake(client_.get());
+  std::string bytes(20'000, '\0');
+  const size_t hello_bytes = TryRead(bytes.data(), bytes.size()).bytes;
+  BIO_write(SSL_get_wbio(client_.get()), bytes.data(), static_cast<int>(hello_bytes) - 1);
+  std::string output;
+  EXPECT_EQ(session_->Read(*this, bytes.data(), bytes.size(), output).kind, Kind::kFailed);
+  EXPECT_THAT(session_->failure(), ::testing::HasSubstr("renegotiate"));
+}
+
 }  // namespace
 }  // namespace dohle::tls

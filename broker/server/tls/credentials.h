@@ -47,8 +47,10 @@ struct Credentials {
   int64_t trust_store_expiry_ms = 0;
 };
 
+// Reads the stores that `config` names. An error is kept in the result, and MakeCredentials() reports it.
 CredentialSource ReadCredentialSource(env::FileSystem& file_system, SslConfig config);
 
+// Parses the stores and the principal mapping rules. It does not check whether a certificate has expired.
 StatusOr<std::shared_ptr<const Credentials>> MakeCredentials(CredentialSource source, const TlsUse& use);
 
 // Returns an error if the node's certificate has expired or is not valid yet at `now_ms`.

@@ -94,10 +94,15 @@ Status ListenerTls::Replace(const CredentialSource& source, State state) {
   return OkStatus();
 }
 
-// A damaged key store must not delay the removal of an authority. A new authority may also arrive together
-// with its first certificate, which becomes acceptable once the authority is trusted.
-void ListenerTls::ReplaceOneStore(const CredentialSource& source, State state) {
-  CredentialSource mixed = Current()->source;
+// A damaged key store must not delay the removal of an authority, or a stricter ssl.client.auth. A new
+// authority may also arrive together with its first certificate, which becomes acceptable once the authority
+// is trusted.
+void ListenerTls::ReplaceAcceptableParts(const CredentialSource& source, State state) {
+  CredentialSource mixed = source;
+  mixed.config.key_store = Current()->source.config.key_store;
+  mixed.key_store = Current()->source.key_store;
+  if (mixed != source && Replace(mixed, state).ok()) return;
+  mixed = Current()->source;
   mixed.config.trust_store = source.config.trust_store;
   mixed.trust_store = source.trust_store;
   if (mixed != source) Replace(mixed, state).IgnoreError();
@@ -113,7 +118,7 @@ void ListenerTls::Reload(const EffectiveValues& values, State state) {
   const std::shared_ptr<const Credentials> before = Current();
   Status outcome = Replace(*source, state);
   if (!outcome.ok()) {
-    ReplaceOneStore(*source, state);
+    ReplaceAcceptableParts(*source, state);
     if (Current() != before) outcome = Replace(*source, state);
   }
   Report(outcome);

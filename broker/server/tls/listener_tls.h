@@ -36,7 +36,7 @@ class ListenerTls {
   };
   // Reads the stores that `values` name, and uses them from now on if they have changed and are acceptable.
   // Otherwise the rejection is logged and counted once, and the next call tries again. If only one of two
-  // changed stores is acceptable, that one is used.
+  // changed stores is acceptable, that one is used. A rejected key store does not delay the other settings.
   void Reload(const EffectiveValues& values, State state);
 
   // Returns the reason if Reload() would reject `values` while the credentials are in use.
@@ -50,7 +50,8 @@ class ListenerTls {
   // Returns the credentials of `source` if they may replace the current ones.
   StatusOr<std::shared_ptr<const Credentials>> Prepare(const CredentialSource& source, State state) const;
   Status Replace(const CredentialSource& source, State state);
-  void ReplaceOneStore(const CredentialSource& source, State state);
+  // Uses as much as possible of `source`, which was rejected as a whole.
+  void ReplaceAcceptableParts(const CredentialSource& source, State state);
   void Report(const Status& outcome);
   void LogCurrent() const;
 

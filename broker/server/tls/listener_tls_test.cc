@@ -100,6 +100,15 @@ TEST_F(ListenerTlsTest, ADamagedKeyStoreDoesNotDelayTheTrustStore) {
   EXPECT_THAT(Metrics(), HasSubstr("dohle_tls_reload_failing{listener=\"SSL\"} 1\n"));
 }
 
+TEST_F(ListenerTlsTest, ADamagedKeyStoreDoesNotDelayClientAuthentication) {
+  settings_["ssl.client.auth"] = "none";
+  EXPECT_TRUE(Reload());
+  Write("/key", "");
+  settings_["ssl.client.auth"] = "required";
+  EXPECT_TRUE(Reload());
+  EXPECT_EQ(listener_->Current()->context->client_auth(), tls::ClientAuth::kRequired);
+}
+
 TEST_F(ListenerTlsTest, AnExpiredCertificateCanBeReplaced) {
   world_.RunFor(absl::Hours(24 * 100));
   WriteKey(tls::Issue({.common_name = "node", .not_after_ms = 1'800'000'000'000}, &old_authority_));
