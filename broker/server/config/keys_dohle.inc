@@ -28,7 +28,7 @@
 {"dohle.sasl.jaas.file", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The JAAS file for SASL listeners that have no sasl.jaas.config. By default, it is the file that "
  "-Djava.security.auth.login.config names in the environment variable KAFKA_OPTS."},
-{"dohle.ssl.kernel.offload", kBoolean, "true", kLow, kReadOnly, Any(), kHonoured, kPublic,
+{"dohle.ssl.kernel.offload", kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "Whether the kernel encrypts the responses on TLS 1.3 connections, if its module tls is loaded."},
 {"dohle.event.loops", kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPublic,
  "The number of event loops, each of which has its own thread. Use 0 for one per core."},
