@@ -191,6 +191,9 @@ Status Broker::Parts::OpenStorage() {
   options.on_fatal = [this](const Status& status) {
     if (!stopping) on_failure(status);
   };
+  options.on_loaded = [this](const metadata::MetadataImage& image) {
+    security.authentication().RememberUsersOnDisk(image);
+  };
   DOHLE_ASSIGN_OR_RETURN(metadata_log, metadata::MetadataLog::Open(std::move(options)));
   return security.authentication().AttachMetadata(*metadata_log, cluster_id);
 }

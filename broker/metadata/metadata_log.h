@@ -92,6 +92,9 @@ struct MetadataLogOptions {
   MetadataLogConfig config;
   // Called once, on any thread, when the log fails permanently. It may be empty.
   std::function<void(const Status&)> on_fatal;
+  // If set, Open() calls it once with the result of all records on this node's disk. The last of those records
+  // may be uncommitted. The image is valid only during the call.
+  std::function<void(const MetadataImage&)> on_loaded;
   MetadataLogMetrics metrics;
   // Tests disable a rule to show that the cluster simulation detects the resulting bug.
   raft::RaftRules rules;

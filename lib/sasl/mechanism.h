@@ -27,12 +27,12 @@
 
 namespace dohle::sasl {
 
-// A handle to the credential with which a client has logged in. The server asks it periodically whether the
-// credential is still valid, and closes the connection otherwise.
+// A handle to the credential with which a client has logged in. The server asks it whether the credential is
+// still valid, at the end of the login and then periodically. It closes the connection otherwise.
 class SessionCredential {
  public:
   virtual ~SessionCredential() = default;
-  // Returns true if the credential has been deleted. Must be cheap, and must not block.
+  // Returns true if the credential is no longer valid. Must be cheap, and must not block.
   virtual bool IsRevoked() const = 0;
 };
 

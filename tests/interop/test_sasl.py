@@ -4,13 +4,15 @@ Each node has the listeners CLIENT, INTERNAL and CONTROLLER with SASL. The harne
 """
 
 import contextlib
+import hashlib
 import re
 import struct
 
 import pytest
 
-from harness import packages, sasl, wire
+from harness import acls, packages, sasl, wire
 from harness.broker import free_port
+from harness.certificates import Authority
 from harness.cluster import APACHE, BOTH, BROKER, CONTROLLER
 from harness.process import run
 from harness.sasl import MECHANISMS, PLAIN, SCRAM_256, SCRAM_512
@@ -33,6 +35,7 @@ class SaslGround(Ground):
             "sasl.mechanism.controller.protocol": controller_mechanism, "delegation.token.secret.key": "shared by all nodes",
             **PATIENT, **overrides})
         self.protocol = wire.Protocol()
+        self.kcat_security = ["security.protocol=SASL_PLAINTEXT"]
         self.set_node_password(USERS["node"])
         self.client_ports = {}
         for node in self.cluster.brokers():
@@ -62,7 +65,7 @@ class SaslGround(Ground):
         return [eventually(lambda n=node: attempt(n), f"node {node.node_id} accepts {login[1]}") for node in self.client_ports]
 
     def kcat(self, mechanism, user, password, *words, **options):
-        login = ["security.protocol=SASL_PLAINTEXT", f"sasl.mechanism={mechanism}", f"sasl.username={user}", f"sasl.password={password}"]
+        login = [*self.kcat_security, f"sasl.mechanism={mechanism}", f"sasl.username={user}", f"sasl.password={password}"]
         return run([packages.command("kcat", "kcat"), "-b", self.bootstrap, *(w for setting in login for w in ("-X", setting)), *words], **options)
 
     def tool(self, name, *words, mechanism=SCRAM_512, ok=True, **login):
@@ -145,6 +148,24 @@ def test_scram_users_with_kafka_configs(ground):
     contains(ground.tool(tools.TOPIC, "--list", mechanism=SCRAM_256, ok=False, username="dave", password="second"), "invalid credentials", "the error")
 
 
+def test_a_login_in_progress_does_not_outlive_its_password(ground):
+    def set_password(password):
+        salted = hashlib.pbkdf2_hmac("sha256", password.encode(), b"salt", 4096)
+        ground.state.ask(ground.nodes[1], "AlterUserScramCredentials", 0, {"deletions": [], "upsertions": [
+            {"name": "frank", "mechanism": 1, "iterations": 4096, "salt": b"salt", "saltedPassword": salted}]})
+        for session in ground.sessions(SCRAM_256, "frank", password):
+            session.close()
+
+    set_password("leaked")
+    with contextlib.closing(ground.connect(ground.nodes[1])) as held:
+        held.ask("SaslHandshake", 1, mechanism=SCRAM_256)
+        scram = sasl.Scram(SCRAM_256, "frank", "leaked")
+        challenge = held.ask("SaslAuthenticate", 2, authBytes=scram.first())["authBytes"]
+        set_password("new")
+        response = held.ask("SaslAuthenticate", 2, authBytes=scram.final(challenge))
+        check(response is None or response["errorCode"] != 0, "the old password was accepted")
+
+
 def test_delegation_tokens_with_the_java_tool(ground):
     created = ground.tool(TOKENS, "--create", "--max-life-time-period", -1, "--renewer-principal", "User:bob")
     token_id, password = re.search(r"^(\S{22}) +(\S{88}) +User:alice", created, re.MULTILINE).groups()
@@ -202,19 +223,50 @@ def test_secrets_stay_hidden(ground):
 
 
 def test_quorum_restarts_after_its_scram_password_has_changed(testbed):
-    """Neither the bootstrap records nor a snapshot has the new password, and the controllers need it to load the metadata."""
+    """The bootstrap records have the old password, and the controllers need the new one to form a quorum."""
+    def controller_accepts(mechanism, password):
+        with contextlib.closing(sasl.Session(ground.protocol, controller.controller_port, controller.host)) as session:
+            return session.log_in(mechanism, "node", password)
+
     nodes = {1: (testbed.kind, BOTH), 2: (testbed.kind, BOTH), 3: (testbed.kind, CONTROLLER), 4: (testbed.kind, BROKER)}
     with SaslGround(testbed, nodes, **{"controller.quorum.fetch.timeout.ms": "3000", "broker.session.timeout.ms": "6000"}) as ground:
         for mechanism in (SCRAM_256, SCRAM_512):
             ground.tool(tools.CONFIG, "--alter", "--entity-type", "users", "--entity-name", "node", "--add-config", f"{mechanism}=[password=new]")
+        controller = ground.nodes[3]
+        eventually(lambda: controller_accepts(SCRAM_512, "new"), "the controller has stored the new passwords")
         for node in ground.nodes.values():
             node.kill()
         ground.set_node_password("new")
+        # This controller has no quorum. Its own login uses SCRAM-SHA-512, so it takes the other credential from its disk.
+        controller.start()
+        check(not controller_accepts(SCRAM_256, USERS["node"]), "the bootstrap password is accepted without a quorum")
+        check(controller_accepts(SCRAM_256, "new"), "the stored password is refused without a quorum")
+        controller.kill()
         ground.cluster.start()
         ground.replicate("restarted")
-        controller = ground.nodes[3]
-        with contextlib.closing(sasl.Session(ground.protocol, controller.controller_port, controller.host)) as session:
-            check(not session.log_in(SCRAM_512, "node", USERS["node"]), "the old password is still accepted")
+        check(not controller_accepts(SCRAM_512, USERS["node"]), "the old password is still accepted")
+
+
+def test_sasl_ssl_with_acls(testbed):
+    """Clients and nodes log in over TLS, the nodes re-authenticate, and the ACLs apply to the SASL principal."""
+    authority = Authority(testbed.directory / "sasl-ca")
+    settings = {**acls.AUTHORIZER, "super.users": "User:node;User:ANONYMOUS", **authority.issue("node").stores(),
+                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CLIENT:SASL_SSL,INTERNAL:SASL_SSL,CONTROLLER:SASL_SSL",
+                **{f"listener.name.{name}.connections.max.reauth.ms": "3000" for name in ("internal", "controller")}}
+    with SaslGround(testbed, **settings) as ground:
+        ground.kcat_security = ["security.protocol=SASL_SSL", f"ssl.ca.location={authority.certificate}"]
+        nodes = ground.cluster.brokers()
+        grant = acls.acl(acls.TOPIC, "allowed", "ALL", pattern=acls.PREFIXED, principal="User:alice")
+        ground.state.ask(nodes[0], "CreateAcls", 3, {"creations": [grant]})
+        for node in nodes:
+            eventually(lambda n=node: ground.state.ask(n, "DescribeAcls", 3, acls.acl_filter())["resources"], f"node {node.node_id} has the ACL")
+        topic = ground.replicate("allowed")
+        listed = ground.kcat(SCRAM_256, "alice", USERS["alice"], "-L", "-t", ground.topic("forbidden"), check=False)
+        contains(listed[1] + listed[2], "Topic authorization failed", "kcat's output for a topic without an ACL")
+        contains(ground.kcat(PLAIN, "alice", "wrong", "-L", "-m", 3, check=False)[2], "Authentication failed", "kcat's errors")
+        for listener in ("INTERNAL", "CONTROLLER"):
+            _await_reauthentications(nodes, listener, 2)
+        ground.cluster.await_whole(topic)
 
 
 def test_permissions_of_delegation_tokens(testbed):

@@ -37,6 +37,7 @@ StatusOr<std::unique_ptr<MetadataLog>> MetadataLog::Open(MetadataLogOptions opti
 Status KraftLog::Load() {
   DOHLE_RETURN_IF_ERROR(log_.Open());
   DOHLE_RETURN_IF_ERROR(images_.Load());
+  if (options_.on_loaded) options_.on_loaded(images_.image());
   const raft::VoterSet& voters = log_.control().Latest().voters;
   if (voters.voters.empty() && options_.bootstrap_servers.empty()) {
     return MakeStatus(StatusCode::kFailedPrecondition,

@@ -109,6 +109,10 @@ env::Task<void> NodeAuthentication::Stop() {
   for (sasl::Mechanism* mechanism : mechanisms) co_await mechanism->Stop();
 }
 
+void NodeAuthentication::RememberUsersOnDisk(const metadata::MetadataImage& image) {
+  if (!listeners_.empty() && config_.config.controller_role) accounts_.RememberUsersOnDisk(image);
+}
+
 Status NodeAuthentication::AttachMetadata(const metadata::MetadataLog& log, std::string_view cluster_id) {
   if (listeners_.empty()) return OkStatus();
   // Only controller listeners serve connections before the metadata has been loaded.

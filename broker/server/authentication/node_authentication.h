@@ -1,8 +1,8 @@
 // NodeAuthentication owns the SASL state of a node: the mechanisms of its listeners, and the logins with which
 // it connects to other brokers and to the controllers. A node without SASL has none of these.
 //
-// The node calls Load(), Start(), AttachMetadata(), FollowMetadata() and Stop() in this order, one at a time.
-// The listeners and the transports may be used on any thread.
+// The node calls Load(), Start(), RememberUsersOnDisk(), AttachMetadata(), FollowMetadata() and Stop() in this
+// order, one at a time. The listeners and the transports may be used on any thread.
 #pragma once
 
 #include <map>
@@ -36,6 +36,9 @@ class NodeAuthentication {
   env::Task<Status> Start();
   env::Task<void> Stop();
 
+  // Lets a controller accept the SCRAM users in `image` until a quorum has formed. `image` is the metadata on
+  // this node's disk.
+  void RememberUsersOnDisk(const metadata::MetadataImage& image);
   // Provides the SCRAM users and the tokens. Must be called before a listener serves connections. `log` must
   // outlive the connections. This function blocks, because it reads the bootstrap records.
   Status AttachMetadata(const metadata::MetadataLog& log, std::string_view cluster_id);

@@ -242,6 +242,9 @@ env::Task<SaslSession::Reply> SaslSession::ServeToken(RequestContext& context, s
 }
 
 SaslSession::Reply SaslSession::Complete(RequestContext& context, sasl::ServerStep step) {
+  // The mechanism has read the credential at the first token, and the client decides when it sends the last one.
+  if (step.identity.credential != nullptr && step.identity.credential->IsRevoked())
+    return Reject(context, "The credential was changed or deleted during the authentication.", "");
   kafka::Principal& principal = context.connection.principal;
   const kafka::Principal& proven = step.identity.principal;
   if (has_authenticated_ && proven.ToString() != principal.ToString()) {

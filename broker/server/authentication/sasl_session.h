@@ -49,7 +49,7 @@ class SaslSession final : public Authenticator {
   env::Task<Reply> ServeApiVersions(RequestContext& context, const Dispatcher& dispatcher);
   Reply ServeHandshake(RequestContext& context, std::string_view body);
   env::Task<Reply> ServeToken(RequestContext& context, std::string_view token);
-  // Returns the response to the last token, or the failure if the principal has changed.
+  // Returns the response to the last token, or the failure if the principal or the credential has changed.
   Reply Complete(RequestContext& context, sasl::ServerStep step);
   // Fails the authentication, and returns the error response for the client.
   Reply Reject(RequestContext& context, std::string_view reason, std::string client_message);

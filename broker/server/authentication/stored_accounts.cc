@@ -32,7 +32,8 @@ int64_t ExpiryOf(const kafka::DelegationTokenRecord& token) {
 
 class StoredAccounts::UserSession final : public sasl::SessionCredential {
  public:
-  // `unconfirmed_key` is the stored key of a credential that may be outdated, and is otherwise empty.
+  // `unconfirmed_key` is the stored key with which the client logs in. The first check that has the complete
+  // metadata compares it with the current key. It is empty for the node's own login.
   UserSession(const StoredAccounts& accounts, std::string identity, std::string unconfirmed_key)
       : accounts_(accounts), identity_(std::move(identity)), unconfirmed_key_(std::move(unconfirmed_key)) {}
 
@@ -68,6 +69,12 @@ class StoredAccounts::TokenSession final : public sasl::SessionCredential {
   const std::string identity_;
 };
 
+void StoredAccounts::RememberUsersOnDisk(const metadata::MetadataImage& image) {
+  has_metadata_on_disk_ = image.features.metadata_version() > 0;
+  for (const auto& user : metadata::StoredRecords<kafka::UserScramCredentialRecord>(image))
+    startup_credentials_[metadata::ScramIdentity(user.name, user.mechanism)] = CredentialOf(user);
+}
+
 void StoredAccounts::Attach(const metadata::MetadataCache& cache, std::string_view cluster_id,
                             const std::vector<std::string>& bootstrap_records,
                             const std::optional<sasl::ScramLogin>& own_login) {
@@ -76,8 +83,10 @@ void StoredAccounts::Attach(const metadata::MetadataCache& cache, std::string_vi
   decoy_key_ = kafka::ScramHmac(kafka::ScramMechanism::kSha256, token_secret_key_,
                                 fmt::format("salts of unknown users:{}", cluster_id));
   for (const std::string& bytes : bootstrap_records) {
+    // The bootstrap records never change, so they may hold passwords that were revoked long ago.
+    if (has_metadata_on_disk_) break;
     if (const auto user = metadata::DecodeRecordAs<kafka::UserScramCredentialRecord>(bytes))
-      bootstrap_credentials_[metadata::ScramIdentity(user->name, user->mechanism)] = CredentialOf(*user);
+      startup_credentials_[metadata::ScramIdentity(user->name, user->mechanism)] = CredentialOf(*user);
   }
   if (own_login && !own_login->is_token) {
     own_credentials_[UserIdentity(own_login->mechanism, own_login->user)] =
@@ -108,14 +117,14 @@ std::optional<sasl::ScramAccount> StoredAccounts::FindUser(kafka::ScramMechanism
   } else if (const auto user =
                  metadata::FindStoredRecord<kafka::UserScramCredentialRecord>(*image, identity)) {
     account.credential = CredentialOf(*user);
-  } else if (image->features.metadata_version() == 0 && bootstrap_credentials_.contains(identity)) {
-    account.credential = bootstrap_credentials_.at(identity);
+  } else if (image->features.metadata_version() == 0 && startup_credentials_.contains(identity)) {
+    account.credential = startup_credentials_.at(identity);
   } else {
     return std::nullopt;
   }
   account.identity.principal.name = name;
   account.identity.credential = std::make_unique<UserSession>(
-      *this, std::move(identity), complete || is_own ? "" : account.credential.keys.stored_key);
+      *this, std::move(identity), is_own ? "" : account.credential.keys.stored_key);
   return account;
 }
 

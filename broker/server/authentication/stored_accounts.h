@@ -5,10 +5,12 @@
 // have formed a quorum. Until then, a user is looked up in these places, in this order:
 //  1. The node's own login for the controller listener. It is current even if the password has been changed
 //     since the cluster was created.
-//  2. The metadata that has been loaded so far, such as a snapshot.
-//  3. If there is no such metadata, the users that `storage format --add-scram` has created.
+//  2. The metadata that was on the node's disk at the start, which is its snapshot and its log.
+//  3. Only if the disk had no metadata, the users that `storage format --add-scram` has created.
 // A session that relies on the first place ends if the loaded metadata lacks its user. A session that relies
 // on the others also ends if the loaded metadata has another password.
+//
+// A login also fails if its password is changed or deleted between the two messages of the client.
 //
 // The class is thread-safe after Attach().
 #pragma once
@@ -36,6 +38,8 @@ class StoredAccounts final : public sasl::ScramAccounts {
         token_secret_key_(std::move(token_secret_key)),
         token_worker_(env.blocking_pool, 1) {}
 
+  // Copies the users of `image`, which is the metadata on this node's disk. It may only be called before Attach().
+  void RememberUsersOnDisk(const metadata::MetadataImage& image);
   // Must be called before the first login, and not on an event loop. `cache` must outlive this object.
   // `bootstrap_records` are the framed records of bootstrap.checkpoint.
   void Attach(const metadata::MetadataCache& cache, std::string_view cluster_id,
@@ -64,11 +68,12 @@ class StoredAccounts final : public sasl::ScramAccounts {
   const metadata::MetadataCache* cache_ = nullptr;
   std::string decoy_key_;
   std::atomic<bool> caught_up_ = false;
+  bool has_metadata_on_disk_ = false;
   // The keys of these three maps are results of metadata::ScramIdentity().
   std::map<std::string, sasl::ScramCredential> own_credentials_;
-  std::map<std::string, sasl::ScramCredential> bootstrap_credentials_;
-  std::map<std::string, sasl::ScramCredential> token_credentials_;  // Only `token_worker_` uses this cache.
-  FairWorkerPool token_worker_;                                     // It runs one job at a time.
+  std::map<std::string, sasl::ScramCredential> startup_credentials_;  // Places 2 and 3 above.
+  std::map<std::string, sasl::ScramCredential> token_credentials_;    // Only `token_worker_` uses this cache.
+  FairWorkerPool token_worker_;                                       // It runs one job at a time.
 };
 
 }  // namespace dohle::server

@@ -1,5 +1,7 @@
 #include "broker/server/config/sasl_config.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>

@@ -50,7 +50,7 @@ struct ConnectionInfo {
   std::shared_ptr<authorizer::ClientAuthorizer> authorizer;
   // The protocol of the listener that accepted the connection.
   kafka::SecurityProtocol security_protocol = kafka::SecurityProtocol::kPlaintext;
-  // The identity that TLS or SASL has established. It does not change once ordinary requests are served.
+  // The identity that TLS or SASL has established. Its name does not change once ordinary requests are served.
   kafka::Principal principal;
 };
 
