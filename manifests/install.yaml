@@ -262,6 +262,13 @@ spec:
                     - message: advertised.listeners must not be set in spec.config.
                         Use spec.listeners instead.
                       rule: "false"
+                  authorizer.class.name:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: authorizer.class.name must not be set in spec.config.
+                        The operator cannot set up authorisation yet.
+                      rule: "false"
                   broker.id:
                     description: This key must not be set.
                     x-kubernetes-int-or-string: true

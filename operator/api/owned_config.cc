@@ -20,14 +20,17 @@ constexpr std::array<std::string_view, 4> kStorage = {"log.dirs", "log.dir", "me
                                                       "cordoned.log.dirs"};
 constexpr std::array<std::string_view, 1> kRack = {"broker.rack"};
 constexpr std::array<std::string_view, 2> kMetrics = {"metrics.port", "metrics.host"};
+// The nodes and the operator do not authenticate, so an authorizer would refuse their requests.
+constexpr std::array<std::string_view, 1> kAuthorizer = {"authorizer.class.name"};
 
-constexpr std::array<OwnedConfig, 6> kOwned = {{
+constexpr std::array<OwnedConfig, 7> kOwned = {{
     {kIdentity, "The operator assigns the ids and roles of the brokers."},
     {kQuorum, "The operator manages the metadata quorum."},
     {kListeners, "Use spec.listeners instead."},
     {kStorage, "Use spec.storage.volumes instead."},
     {kRack, "Use spec.rack.topologyKey instead."},
     {kMetrics, "Every broker serves its metrics and probes on port 9404."},
+    {kAuthorizer, "The operator cannot set up authorisation yet."},
 }};
 
 }  // namespace

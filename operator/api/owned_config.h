@@ -1,5 +1,5 @@
-// The broker properties that the operator sets itself, and that spec.config therefore must not contain. The
-// functions are pure and may be called on any thread.
+// The broker properties that the operator sets itself or cannot work with, and that spec.config therefore must
+// not contain. The functions are pure and may be called on any thread.
 #pragma once
 
 #include <span>
