@@ -120,8 +120,10 @@ void ConvertBrokerProperty(const Field& property, std::span<const std::string> l
   } else if (!api::IsKnownBrokerKey(key, listeners)) {
     property.Report(Outcome::kNotConverted, api::ExplainUnknownBrokerKey(key, listeners));
   } else if (property.PeekString().find("${") != std::string::npos) {
-    property.Report(Outcome::kNotConverted,
-                    "Dohle has no configuration providers. Write the value itself into spec.config.");
+    // The default retention could delete records that the old cluster keeps.
+    const bool retention = key.starts_with("log.retention.") || key == "log.cleanup.policy";
+    property.Report(retention ? Outcome::kError : Outcome::kNotConverted,
+                    "Dohle has no configuration providers. Replace the placeholder with its value.");
   } else {
     CopyProperty(property, spec);
   }

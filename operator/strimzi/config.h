@@ -9,8 +9,8 @@
 
 namespace dohle::strimzi {
 
-// Copy the properties in `config` that take effect in Dohle to `spec.config`, and report the others. A
-// Cluster's `spec` must already have its brokers and listeners.
+// Both functions copy the properties in `config` that take effect in Dohle to `spec.config`, and report
+// the others. A Cluster's `spec` must already have its brokers and listeners.
 void ConvertBrokerConfig(const Field& config, Json& spec);
 void ConvertTopicConfig(const Field& config, Json& spec);
 

@@ -45,7 +45,8 @@ std::string TextOf(const Field& field) {
 
 // Returns the text that yields each of `values` when {id} in it is replaced, if all `brokers` have a value.
 std::optional<std::string> FindPattern(const PerBroker& values, int64_t brokers) {
-  if (values.empty() || std::ssize(values) != brokers) return std::nullopt;
+  // Entries of removed brokers must not cost the others an annotation that keeps their load balancers private.
+  if (values.empty() || std::ssize(values) < brokers) return std::nullopt;
   const std::string id = std::to_string(values.rbegin()->first), text = TextOf(values.rbegin()->second);
   std::vector<std::string> candidates = {text};
   for (size_t at = 0; (at = text.find(id, at)) != std::string::npos; ++at)
@@ -174,10 +175,6 @@ void ConvertExternalAccess(const Field& configuration, const Templates& template
     ConvertNodePorts(bootstrap["nodePort"], Select(entries, "nodePort"), brokers, listener);
   } else {
     configuration["loadBalancerSourceRanges"].CopyTo(listener, "loadBalancerSourceRanges");
-    configuration["class"].Report(
-        Outcome::kNotConverted,
-        "The Services get the default class of load balancers, which may be reachable "
-        "from more networks. Check that before you apply the Cluster.");
   }
   ConvertAdvertisedHost(configuration["advertisedHostTemplate"], Select(entries, "advertisedHost"), brokers,
                         listener);

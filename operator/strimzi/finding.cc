@@ -27,6 +27,8 @@ std::string Wrapped(std::string_view text, std::string_view first, std::string_v
     lines += fmt::format("{}{}\n", prefix, text.substr(0, size));
     text.remove_prefix(std::min(size + 1, text.size()));
   }
+  // Names and keys come from the input, and must not send escape sequences to the terminal.
+  std::ranges::replace_if(lines, [](unsigned char c) { return c < ' ' && c != '\n'; }, '?');
   return lines;
 }
 

@@ -64,12 +64,20 @@ void ReportInvalid(Source& source, const std::vector<api::FieldError>& errors) {
           api::ToString(errors)));
 }
 
-// `kafka` is null if the input does not contain the Kafka resource.
-void ConvertTopic(Source& source, Source* kafka, const std::string& cluster, std::vector<Json>& topics) {
+// `kafka` is null if the input does not contain the Kafka resource. `names` collects the cluster's topic names.
+void ConvertTopic(Source& source, Source* kafka, const std::string& cluster, std::set<std::string>& names,
+                  std::vector<Json>& topics) {
   const Field spec = source.root()["spec"];
   const std::string name = spec["topicName"].present() ? spec["topicName"].PeekString() : source.name();
   if (StartsWithAny(name, kInternalTopicPrefixes))
     return source.root().Report(Outcome::kNotNeeded, "The topic is internal to Kafka or to Strimzi.");
+  if (!names.insert(name).second) {
+    // Dohle could choose the resource that Strimzi ignores, and apply a shorter retention.
+    return source.root().Report(Outcome::kError,
+                                fmt::format("Another KafkaTopic also describes the topic {}. Remove the one "
+                                            "that is not in effect from the input.",
+                                            name));
+  }
   Json topic = ConvertMetadata(source, k8s::kTopics, source.name());
   Json& out = topic["spec"] = {{"cluster", cluster}};
   for (const char* key : {"topicName", "partitions", "replicas"}) spec[key].CopyTo(out, key);
@@ -104,7 +112,8 @@ void ConvertFamily(const Family& family, const std::string& name, const ImportOp
           "that both have the same namespace.");
     }
   }
-  for (Source* topic : family.topics) ConvertTopic(*topic, family.kafka, name, topics);
+  std::set<std::string> topic_names;
+  for (Source* topic : family.topics) ConvertTopic(*topic, family.kafka, name, topic_names, topics);
   for (Source* user : family.users) ConvertUser(*user);
 }
 

@@ -235,6 +235,34 @@ TEST(ImportTest, MergesPoolsAndReportsTheirDifferences) {
   EXPECT_THAT(FindingsText(imported.findings), HasSubstr("Use --name"));
 }
 
+TEST(ImportTest, RetainsTheClaimsIfAnyPoolDoes) {
+  Json spec = SpecOf(
+      Import({OldKafka(), Child("KafkaNodePool", "a", "{replicas: 1, roles: [broker], storage: {size: 1Gi}}"),
+              Child("KafkaNodePool", "b", "{replicas: 2, roles: [broker], storage: {type: ephemeral}}")},
+             {}));
+  EXPECT_FALSE(spec["storage"].contains("deletionPolicy"));
+}
+
+TEST(ImportTest, KeepsLoadBalancersPrivate) {
+  const Json kafka = OldKafka(
+      "{replicas: 1, listeners: [{name: plain, port: 9092, type: internal}, "
+      "{name: a, port: 9094, type: loadbalancer, configuration: {brokers: ["
+      "{broker: 0, annotations: {private: always}}, {broker: 1, annotations: {private: always}}]}}, "
+      "{name: b, port: 9095, type: loadbalancer, configuration: {class: private}}]}");
+  Json spec = SpecOf(Import({kafka}, {}));
+  EXPECT_EQ(spec["listeners"].size(), 2u);
+  EXPECT_EQ(spec["listeners"][1]["brokerServices"], Value("{annotations: {private: always}}"));
+  EXPECT_THAT(Paths(Import({kafka}, {.allow_plaintext = true}), Outcome::kUnprotected),
+              ElementsAre("spec.kafka.listeners[2].configuration.class"));
+}
+
+TEST(ImportTest, RefusesAnUncertainRetention) {
+  EXPECT_THAT(Import({OldKafka("{config: {log.retention.ms: '${env:KEEP}'}}")}, {}).manifests, IsEmpty());
+  const Imported twice =
+      Import({Child("KafkaTopic", "a", "{}"), Child("KafkaTopic", "b", "{topicName: a}")}, {});
+  EXPECT_THAT(twice.manifests, IsEmpty());
+}
+
 TEST(ImportTest, ConvertsMaintenanceWindows) {
   Json kafka = OldKafka();
   kafka["spec"]["maintenanceTimeWindows"] = {"* 30-59 4 ? * 1,7 *", "* * * * * ?", "0 0 3 ? * MON",

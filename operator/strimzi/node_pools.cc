@@ -88,6 +88,16 @@ bool ConvertControllerStorage(const Field& storage, Json& out) {
   return ConvertVolume(*metadata, out["storage"] = Json::object());
 }
 
+// Returns true if a claim of `pool` outlives its node. It settles nothing.
+bool RetainsAClaim(const Pool& pool) {
+  const Field storage = pool.spec["storage"];
+  const std::vector<Field> volumes =
+      storage["type"].PeekString() == "jbod" ? storage["volumes"].Items() : std::vector<Field>{storage};
+  return std::ranges::any_of(volumes, [](const Field& volume) {
+    return volume["type"].PeekString() != "ephemeral" && volume["deleteClaim"].Peek() != Json(true);
+  });
+}
+
 // A pool without resources inherits those of the Kafka resource.
 void ConvertResources(const Field& pool, const Field& kafka, Json& out) {
   const Field resources = pool["resources"].present() ? pool["resources"] : kafka["resources"];
@@ -176,6 +186,12 @@ PoolTemplates ConvertNodePools(Source& source, const std::vector<Source*>& sourc
   const Pool& model = *ChooseModel(pools, [](const Pool& pool) { return pool.broker; });
   PoolTemplates templates{sources.empty() ? kafka["template"].Absent() : model.spec["template"]};
   bool deletes = ConvertBrokerStorage(model.spec["storage"], spec);
+  if (deletes && std::ranges::any_of(pools, [](const Pool& p) { return p.broker && RetainsAClaim(p); })) {
+    deletes = false;
+    model.spec["storage"].Remark(
+        Outcome::kChanged,
+        "One policy applies to all claims of a Cluster, so all of them are retained when it is deleted.");
+  }
   ConvertResources(model.spec, kafka, spec);
 
   const Pool* controllers = ChooseModel(

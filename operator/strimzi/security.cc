@@ -41,8 +41,15 @@ bool IsInUse(const Field& field) {
   return field.present() && field.Peek() != Json(false) && field.Peek() != Json::array();
 }
 
+// The class often selects a private load balancer, whereas the default class is usually public.
+Field LoadBalancerClass(const Field& listener) {
+  return listener["type"].PeekString() == "loadbalancer" ? listener["configuration"]["class"]
+                                                         : listener.Absent();
+}
+
 bool IsProtected(const Field& listener) {
-  return std::ranges::any_of(kProtections, [&](const Protection& p) { return IsInUse(listener[p.field]); });
+  return LoadBalancerClass(listener).present() ||
+         std::ranges::any_of(kProtections, [&](const Protection& p) { return IsInUse(listener[p.field]); });
 }
 
 }  // namespace
@@ -62,6 +69,11 @@ bool ConvertListenerSecurity(const Field& listener, const ImportOptions& options
       field.Report(Outcome::kNotConverted, protection.gap);
       keep = false;
     }
+  }
+  if (const Field balancer_class = LoadBalancerClass(listener); balancer_class.present()) {
+    balancer_class.Report(options.allow_plaintext ? Outcome::kUnprotected : Outcome::kNotConverted,
+                          "A Cluster uses the default class of load balancers, which may be public.");
+    keep = keep && options.allow_plaintext;
   }
   if (!keep) {
     listener.Report(
