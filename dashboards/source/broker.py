@@ -5,7 +5,7 @@ from . import shared, styles
 from .board import BROKERS, board
 from .panels import Column, Series, graph, table
 from .queries import BROKER, CLUSTER, estimate, largest, rate, request_time, total
-from .shared import broker_graph
+from .shared import NODE_TABLE_HEIGHT, broker_graph
 
 BY = "dohle_broker"
 
@@ -57,13 +57,14 @@ def _disks():
               Column("Used", largest("dohle_volume:used:bytes", BROKER, by), styles.BYTES),
               Column("Capacity", largest("dohle_volume:capacity:bytes", BROKER, by), styles.BYTES),
               Column("Disk use", largest("dohle_volume:used:ratio", BROKER, by), styles.UTILIZATION, bar=True),
-              Column("Full in", estimate("dohle_volume:time_to_full:seconds", BROKER, by), styles.TIME_TO_FULL), sort_by="Disk use", width=12, height=6),
+              Column("Full in", estimate("dohle_volume:time_to_full:seconds", BROKER, by), styles.TIME_TO_FULL), sort_by="Disk use",
+              width=12, height=NODE_TABLE_HEIGHT),
         table("Storage faults", "The failed log directories, the replicas with damage that has not been repaired, and the requests that "
               "failed because of the storage in this time range. The broker's log names the cause.", [BY],
               Column("Failed directories", largest("kafka_log_logmanager_offlinelogdirectorycount", BROKER, BY), styles.CRITICAL_IF_ANY),
               Column("Damaged replicas", largest("dohle_log_damaged_replicas", BROKER, BY), styles.CRITICAL_IF_ANY),
               Column("Failed requests", f"ceil(sum by ({BY}) (increase(dohle_storage_errors_total{{{BROKER}}}[$__range])))", styles.CRITICAL_IF_ANY),
-              width=12, height=6),
+              width=12, height=NODE_TABLE_HEIGHT),
         shared.disk_use(BROKER),
         broker_graph("Size of the logs", "The size of all replicas on each broker.", styles.BYTES, total("kafka_log_log_size", BROKER, BY)),
         graph("Disk throughput", "The bytes that the selected brokers write to disk and read from it. Reads mean that consumers or followers "
@@ -105,19 +106,21 @@ def _quorum():
     roles = {"leader": ("Leader", styles.GOOD), "follower": ("Follower", styles.NEUTRAL), "observer": ("Observer", styles.NEUTRAL),
              "unattached": ("No leader known", styles.CRITICAL)}
     role = " or ".join(f"{code} * " + largest(state, f'{BROKER}, current_state="{name}"', BY) for code, name in enumerate(roles))
+    beside = {"width": 16, "height": NODE_TABLE_HEIGHT // 2}
     return [
         "Does the metadata quorum work?",
         table("Quorum members", "The role of each node in the metadata quorum. Observers have no vote. All nodes should agree on the leader "
               "and the epoch.", [BY], Column("Role", role, styles.Style("none", words=dict(enumerate(roles.values())))),
               Column("Leader", largest("kafka_server_raftmetrics_current_leader", BROKER, BY),
                      styles.Style("none", words={-1: ("Unknown", styles.CRITICAL)})),
-              Column("Epoch", largest("kafka_server_raftmetrics_current_epoch", BROKER, BY), styles.COUNT), width=8),
+              Column("Epoch", largest("kafka_server_raftmetrics_current_epoch", BROKER, BY), styles.COUNT), width=8, height=NODE_TABLE_HEIGHT),
         graph("Quorum epoch", "The epoch increases with every election. Increases without a restart point to an unstable network or to a "
-              "slow disk of a controller.", styles.COUNT, Series(largest("kafka_server_raftmetrics_current_epoch", CLUSTER), "Epoch")),
+              "slow disk of a controller.", styles.COUNT, Series(largest("kafka_server_raftmetrics_current_epoch", CLUSTER), "Epoch"), **beside),
         graph("Metadata commit latency", "The mean time that the leader of the quorum takes to commit a change. It has no value while the "
-              "metadata does not change.", styles.MILLISECONDS, Series(largest("kafka_server_raftmetrics_commit_latency_avg", CLUSTER), "Mean"))]
+              "metadata does not change.", styles.MILLISECONDS, Series(largest("kafka_server_raftmetrics_commit_latency_avg", CLUSTER), "Mean"),
+              **beside)]
 
 
 def build():
     return board("dohle-broker", "Brokers", "Shows the load, the latency, the disks and the replication of the selected brokers.", [BROKERS],
-                 [shared.broker_table(BROKER, height=6)], _load(), _latency(), _disks(), _replication(), _resources(), _quorum())
+                 [shared.broker_table(BROKER)], _load(), _latency(), _disks(), _replication(), _resources(), _quorum())

@@ -9,6 +9,7 @@ from .shared import BY_GROUP, GROUP_AND_TOPIC
 
 
 def _state():
+    unmeasured = f"({total('dohle_consumergroup_stale_partitions', GROUP)} or vector(0)) + {total('dohle_cluster_lags_left_out')}"
     return [
         stat("Largest lag", "The age of the oldest record that a selected group has not read.", styles.LAG, largest(q.LAG_SECONDS, GROUP), width=4),
         stat("Unread records", "The records that the selected groups have not read.", styles.RECORDS, total(q.LAG_RECORDS, GROUP), width=4),
@@ -19,8 +20,9 @@ def _state():
              "lengthen the retention of the topic.", styles.TIME_TO_LOSS, estimate(q.TIME_TO_LOSS, GROUP), width=4),
         stat("Lost records", "The records after the committed offsets that are already deleted.", styles.LOST, total(q.LOST_RECORDS, GROUP), width=4),
         stat("Unmeasured partitions", "The partitions whose lag is unknown or outdated because their leader did not respond, and those that "
-             "exceed the limit on series. Above 0, this dashboard may show too little lag.", styles.WARN_IF_ANY,
-             f"({total('dohle_consumergroup_stale_partitions', GROUP)} or vector(0)) + {total('dohle_cluster_lags_left_out')}", width=4)]
+             "exceed the limit on series. Above 0, this dashboard may show too little lag. The panel does not show 0 while a group "
+             "coordinator is not scraped.", styles.WARN_IF_ANY,
+             q.zero_unless(unmeasured, f"{largest('dohle_cluster:coordinators_scraped:ratio')} < 1"), width=4)]
 
 
 def _trend():
@@ -28,8 +30,7 @@ def _trend():
         "Is the lag growing?",
         shared.lag_graph(GROUP, width=12),
         graph("Lag in records", "The unread records, for the ten largest lags. A line also stops rising when retention deletes unread records.",
-              styles.RECORDS, Series(top_values(q.LAG_RECORDS, GROUP, GROUP_AND_TOPIC), BY_GROUP), link="consumergroup",
-              missing="No consumer groups", width=12)]
+              styles.RECORDS, Series(top_values(q.LAG_RECORDS, GROUP, GROUP_AND_TOPIC), BY_GROUP), link="consumergroup", width=12)]
 
 
 def _causes():
@@ -53,7 +54,7 @@ def _causes():
               Column("Unread records", largest("kafka_consumergroup_lag", GROUP, by), styles.Style("short", styles.BUSY), bar=True),
               Column("Lag", largest("kafka_consumergroup_lag_seconds", GROUP, by), styles.LAG),
               Column("Committed offset", largest("kafka_consumergroup_current_offset", GROUP, by), styles.Style("locale")),
-              sort_by="Unread records", limit=50, missing="No consumer groups", height=9)]
+              sort_by="Unread records", limit=50, height=9)]
 
 
 def build():

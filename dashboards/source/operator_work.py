@@ -18,7 +18,7 @@ DECISIONS = {"WithinTargets": ("Within targets", GOOD), "Stabilizing": ("Stabili
              "ClusterIsFull": ("The cluster has no room", WARNING), "KeyOrderStrict": ("Blocked by keyOrder: Strict", WARNING),
              "FewerConsumersThanPartitions": ("The group needs more consumers", WARNING), "ConsumerStuck": ("A consumer is stuck", WARNING),
              "ConsumersUnknown": ("The consumers are unknown", NEUTRAL), "FewPartitionsBehind": ("Only a few partitions lag", WARNING)}
-NO_AUTOSCALING = "No autoscaling"
+NO_AUTOSCALING = "Off or no data"
 
 
 def _share_of_target(kind, by, where=CLUSTER):
@@ -87,7 +87,7 @@ def _topics():
     scaled = largest("dohle_topic_autoscaler_max_partitions", by="topic")
     partitions = f"{largest('dohle_topic:partitions:max', by='topic')} and on (topic) {scaled}"
     # A Topic may name a Cluster that does not exist, so the selected cluster does not filter this query.
-    not_ready = 'max by (topic) (dohle_topic_condition{namespace="$namespace", condition="Ready"}) != 1'
+    not_ready = '1 - max by (topic) (dohle_topic_condition{namespace="$namespace", condition="Ready"})'
     return [
         "Do the topics have enough partitions?",
         shared.partition_counts(partitions, "The partitions of the topics that have spec.autoscaling.", missing=NO_AUTOSCALING, width=12),
@@ -102,9 +102,10 @@ def _topics():
                 for title, query in (("Partitions", largest("dohle_topic:partitions:max", by="topic")),
                                      ("Wanted", largest("dohle_topic_autoscaler_wanted_partitions", by="topic")), ("Maximum", scaled))),
               words={"reason": DECISIONS}, missing=NO_AUTOSCALING, width=16, height=5),
-        table("Topics that are not Ready", "The Topic resources in this namespace that the operator cannot apply. `kubectl describe` shows the reason.",
-              ["topic"], Column("Ready", not_ready, styles.Style("none", words={0: ("False", CRITICAL), -1: ("Unknown", WARNING)})),
-              missing="All Topics are Ready", width=8, height=5)]
+        table("Readiness of Topics", "Up to 50 Topic resources in this namespace. Those that are not Ready come first, and `kubectl describe` "
+              "shows the reason.",
+              ["topic"], Column("Ready", not_ready, styles.Style("none", words={0: ("True", GOOD), 1: ("False", CRITICAL), 2: ("Unknown", WARNING)})),
+              sort_by="Ready", limit=50, width=8, height=5)]
 
 
 def _process():

@@ -12,11 +12,24 @@ from .queries import CLUSTER, USER_TOPICS, estimate, largest, rate, request_time
 from .styles import BUSY, CRITICAL, GOOD, WARNING
 
 ACTIVE_CONTROLLERS = total("kafka_controller_kafkacontroller_activecontrollercount")
-FIRING = f'{CLUSTER}, alertstate="firing"'
+# Prometheus has no series for an alert that is not firing. These recorded series show that it evaluates Dohle's
+# rules, and that it either scrapes the brokers or knows that the cluster is hibernated.
+RULES_EVALUATED = f"dohle_broker:start_time_seconds:max{{{CLUSTER}}} or dohle_cluster:brokers:max{{{CLUSTER}}} == 0"
+
+
+def _firing(severity='severity=~".*"'):
+    """Selects the firing alerts of the cluster and those of the operator itself, which name no cluster."""
+    operator = 'alertname=~"DohleOperator.*|DohleReconciliationsFail"'
+    return " or ".join(f'ALERTS{{{where}, alertstate="firing", {severity}}}' for where in (CLUSTER, operator))
 
 
 def _alerts(severity):
-    return q.or_zero(f"count(ALERTS{{{FIRING}, {severity}}})", f"up{{{CLUSTER}}}")
+    return q.or_zero(f"count({_firing(severity)})", RULES_EVALUATED)
+
+
+def _alerts_by_name():
+    quiet = f'label_replace(0 * count({RULES_EVALUATED}), "alertname", "No alert is firing", "", "")'
+    return f"count by (alertname, severity) ({_firing()}) or on () {quiet}"
 
 
 def _health():
@@ -24,6 +37,7 @@ def _health():
     degraded = largest("dohle_cluster_condition", f'{CLUSTER}, condition="Degraded"')
     # An election or one missed scrape changes the number of controllers for a moment, which is no emergency.
     no_controller = f"({ACTIVE_CONTROLLERS} != 1 unless count_over_time(({ACTIVE_CONTROLLERS} == 1)[1m:10s]))"
+    evidence = " and ".join([ACTIVE_CONTROLLERS, largest(q.OFFLINE_PARTITIONS), total(q.UNDER_REPLICATED), total(q.UNDER_MIN_ISR), largest("kafka_brokers")])
     # Each state has the conditions that cause it. The first state with a true condition applies.
     states = [("Hibernated", BUSY, [f"{desired} == 0"]),
               ("Critical", CRITICAL, [f"{largest(q.OFFLINE_PARTITIONS)} > 0", f"{total(q.UNDER_MIN_ISR)} > 0", no_controller,
@@ -31,11 +45,12 @@ def _health():
                                       f"{largest('dohle_cluster_brokers_ready')} == 0"]),
               ("Degraded", WARNING, [f"{total(q.UNDER_REPLICATED)} > 0", f"min(up{{{CLUSTER}}}) == 0", f"{fenced} > 0", f"{degraded} == 1",
                                      f"{ACTIVE_CONTROLLERS} != 1"]),
-              ("Healthy", GOOD, [largest("kafka_brokers")])]
+              ("Healthy", GOOD, [f"{evidence} unless {q.BROKERS_UNSEEN}"])]
     query = "\nor ".join(f"(vector({code}) and ({' or '.join(conditions)}))" for code, (_, _, conditions) in enumerate(states))
     return stat("Cluster health", "Critical: a partition is offline or below min.insync.replicas, a log directory has failed, no broker is "
                 "up, or there has not been exactly one active controller for a minute. Degraded: a broker is down, a replica is out of "
-                "sync, the controller is changing, or the Cluster has the condition Degraded. Lag and disk use do not count.",
+                "sync, the controller is changing, or the Cluster has the condition Degraded. Healthy needs the metrics of every broker and of the "
+                "active controller. Lag and disk use do not count.",
                 styles.Style("none", words={code: (name, color) for code, (name, color, _) in enumerate(states)}), query, opens="dohle-broker")
 
 
@@ -43,7 +58,8 @@ def _state():
     registered = " + ".join(largest(f"kafka_controller_kafkacontroller_{kind}brokercount") for kind in ("active", "fenced"))
     return [
         _health(),
-        stat("Firing alerts", "The alerts that are firing for this cluster. A table further down names them.", styles.WARN_IF_ANY,
+        stat("Firing alerts", "The alerts that are firing for this cluster or for the operator. A table further down names them. The panel "
+             "has no data if Prometheus lacks Dohle's rules or the metrics of the brokers.", styles.WARN_IF_ANY,
              Series(_alerts('severity="critical"'), "Critical", style=styles.CRITICAL_IF_ANY),
              Series(_alerts('severity!="critical"'), "Other")),
         stat("Brokers", "The brokers that are ready, and the number that the Cluster specifies. Without the operator, these are the "
@@ -54,8 +70,9 @@ def _state():
              "for one scrape after an election, and for longer if the quorum is split.", styles.EXACTLY_ONE, ACTIVE_CONTROLLERS, opens="dohle-broker"),
         stat("Offline partitions", "The partitions without a leader. Clients can neither write to them nor read from them.",
              styles.CRITICAL_IF_ANY, largest(q.OFFLINE_PARTITIONS), opens="dohle-broker"),
-        stat("Under-replicated", "The partitions with a replica that is out of sync. This is normal for a short time after a restart.",
-             styles.WARN_IF_ANY, total(q.UNDER_REPLICATED), opens="dohle-topics"),
+        stat("Under-replicated", "The partitions with a replica that is out of sync. This is normal for a short time after a restart. "
+             "The panel shows 0 only if every broker is scraped.",
+             styles.WARN_IF_ANY, q.zero_unless(total(q.UNDER_REPLICATED), q.BROKERS_UNSEEN), opens="dohle-topics"),
         stat("Fullest disk", "The used share of the fullest volume of any broker.", styles.UTILIZATION,
              largest("dohle_volume:used:ratio"), opens="dohle-broker"),
         stat("Disk full in", "The estimated time until the first volume is full, based on the growth in the last hour.", styles.TIME_TO_FULL,
@@ -85,10 +102,10 @@ def _groups_and_operator():
 def _problems():
     return [
         "What is failing?",
-        table("Firing alerts by name", "The alerts that are firing for this cluster. Each has a runbook of the same name in the documentation.",
-              ["alertname", "severity"], Column("Count", f"count by (alertname, severity) (ALERTS{{{FIRING}}})", styles.COUNT),
-              words={"severity": {"critical": ("Critical", CRITICAL), "warning": ("Warning", WARNING)}},
-              missing="No alert is firing", width=10),
+        table("Firing alerts by name", "The alerts that are firing for this cluster or for the operator. Each has a runbook of the same "
+              "name in the documentation. The table has no data if Prometheus lacks Dohle's rules or the metrics of the brokers.",
+              ["alertname", "severity"], Column("Count", _alerts_by_name(), styles.COUNT),
+              words={"severity": {"critical": ("Critical", CRITICAL), "warning": ("Warning", WARNING)}}, width=10),
         graph("Unhealthy partitions", "Under-replicated partitions still serve clients. Those below min.insync.replicas reject writes with "
               "acks=all, and offline partitions reject all requests.", styles.COUNT,
               Series(total(q.UNDER_REPLICATED), "Under-replicated", color="yellow"),
@@ -101,6 +118,6 @@ def build():
     return board(
         "dohle-overview", "Overview", "Shows the health, the traffic, the consumer lag and the operator's work of one cluster.", [],
         _state(), _traffic(), _groups_and_operator(), _problems(),
-        ["Which broker is affected?", shared.broker_table(CLUSTER, height=6), shared.broker_bytes_in(CLUSTER), shared.broker_bytes_out(CLUSTER),
+        ["Which broker is affected?", shared.broker_table(CLUSTER), shared.broker_bytes_in(CLUSTER), shared.broker_bytes_out(CLUSTER),
          shared.disk_use(CLUSTER)],
         ["Which topics cause the load?", shared.topic_table(USER_TOPICS)])

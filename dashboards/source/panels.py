@@ -2,6 +2,9 @@
 
 Widths are in Grafana's grid of 24 columns. Stats and tables run instant queries, so that they never present an
 old value as the current one.
+
+A panel shows its text `missing` whenever its queries return nothing, which also happens if a scrape or a rule is
+missing. That text must therefore never be good news. Good news must come from a series that proves it.
 """
 
 import dataclasses

@@ -80,5 +80,12 @@ def or_zero(expression, while_exists):
     return f"{expression} or 0 * count({while_exists})"
 
 
-BROKERS_SCRAPED = f"kafka_brokers{{{CLUSTER}}}"
+def zero_unless(expression, incomplete):
+    """Returns a count of problems, but drops a count of 0 while the expression `incomplete` has a result."""
+    return f"({expression}) > 0 or (({expression}) unless ({incomplete}))"
+
+
+BROKERS_SCRAPED = f"process_start_time_seconds{{{CLUSTER}}}"
+# This has a result while fewer nodes report their partitions than the cluster has brokers.
+BROKERS_UNSEEN = f"count({largest(UNDER_REPLICATED, by='dohle_broker')}) < {largest('kafka_brokers')}"
 OPERATOR_SCRAPED = "dohle_operator_leader"

@@ -9,6 +9,8 @@ from .styles import BUSY, CRITICAL, GOOD, WARNING
 BY_BROKER = "Broker {{dohle_broker}}"
 BY_GROUP = "{{consumergroup}} on {{topic}}"
 GROUP_AND_TOPIC = "consumergroup, topic"
+# A table of this height shows ten nodes without scrolling.
+NODE_TABLE_HEIGHT = 12
 
 
 def broker_graph(title, description, style, query, **options):
@@ -38,7 +40,7 @@ def leaders(where, **size):
                         largest("kafka_server_replicamanager_leadercount", where, "dohle_broker"), **size)
 
 
-def broker_table(where, **size):
+def broker_table(where):
     by = "dohle_broker"
     return table(
         "State of each broker", "The present state of each broker and dedicated controller. A node is down if Prometheus cannot scrape it. A node "
@@ -52,7 +54,7 @@ def broker_table(where, **size):
         Column("Bytes out", largest("dohle_broker:bytes_out:rate2m", where, by), styles.BYTE_RATE),
         Column("CPU", rate("process_cpu_seconds_total", where, by, TABLE_WINDOW), styles.CORES),
         Column("Disk use", largest("dohle_volume:used:ratio", where, by), styles.UTILIZATION, bar=True),
-        Column("Disk full in", estimate("dohle_volume:time_to_full:seconds", where, by), styles.TIME_TO_FULL), **size)
+        Column("Disk full in", estimate("dohle_volume:time_to_full:seconds", where, by), styles.TIME_TO_FULL), height=NODE_TABLE_HEIGHT)
 
 
 def topic_table(where, **size):
@@ -80,21 +82,23 @@ def group_table(where, **size):
         Column("Unread records", largest(q.LAG_RECORDS, where, by), styles.RECORDS),
         Column("Catches up in", estimate(q.TIME_TO_CATCH_UP, where, by), styles.TIME_TO_CATCH_UP),
         Column("Loses data in", estimate(q.TIME_TO_LOSS, where, by), styles.TIME_TO_LOSS),
-        Column("Lost records", largest(q.LOST_RECORDS, where, by), styles.LOST), sort_by="Lag", missing="No consumer groups", **size)
+        Column("Lost records", largest(q.LOST_RECORDS, where, by), styles.LOST), sort_by="Lag", **size)
 
 
 def lag_graph(where, **size):
     return graph("Lag in time", "The age of the oldest unread record, for the ten largest lags. A line that rises by one second per second "
                  "belongs to a group that has stopped.", styles.LAG, Series(q.top_values(q.LAG_SECONDS, where, GROUP_AND_TOPIC), BY_GROUP),
-                 link="consumergroup", missing="No consumer groups", **size)
+                 link="consumergroup", **size)
 
 
 def failed_requests(where, **size):
     errors = rate("kafka_network_requestmetrics_errors_total", f'{where}, error!="NONE", request!~"FetchConsumer|FetchFollower"', "error")
+    occurred = f"{errors.replace('$__rate_interval]', '$__range] @ end()')} > 0"
+    none = f'label_replace(0 * {rate("kafka_network_requestmetrics_requests_total", where)}, "error", "No errors", "", "")'
     return graph("Errors in responses", "The error codes that the brokers return. NOT_LEADER_OR_FOLLOWER and REBALANCE_IN_PROGRESS are "
                  "normal for a short time while leaders move or groups rebalance.", styles.REQUEST_RATE,
-                 Series(f"{errors} and on (error) ({errors.replace('$__rate_interval]', '$__range] @ end()')} > 0)", "{{error}}"),
-                 missing="No errors", stacked=True, **size)
+                 Series(f"({errors} and on (error) ({occurred})) or ({none} unless on () ({occurred}))", "{{error}}"),
+                 stacked=True, **size)
 
 
 def activity(**options):

@@ -40,13 +40,16 @@ def _partitions():
 
 
 def _storage_and_errors():
-    retained = " - ".join(largest(f"kafka_topic_partition_{name}_offset", TOPIC, "topic, partition") for name in ("current", "oldest"))
+    # Every replica reports these offsets. Those that only the leader reports are missing for a moment when it changes.
+    offsets = f"max by (topic, partition) (kafka_log_log_logendoffset{{{TOPIC}}} - kafka_log_log_logstartoffset{{{TOPIC}}})"
+    # A sum that lacks a partition would look like a loss of records.
+    retained = f"sum by (topic) ({offsets}) unless count by (topic) ({offsets}) < {largest('kafka_topic_partitions', TOPIC, 'topic')}"
     size = top_values("kafka_log_log_size", TOPIC, "topic", "sum")
     return [
         "How much is stored, and do requests fail?",
         _topic_graph("Size", "The size of all replicas of the ten largest topics. It drops when retention deletes a segment.", styles.BYTES, size),
         _topic_graph("Retained records", "The offsets between the start and the end of the ten largest topics. Records that compaction has "
-                     "removed are included.", styles.RECORDS, f"sum by (topic) ({retained}) and on (topic) ({size})", bridged=True),
+                     "removed are included.", styles.RECORDS, f"({retained}) and on (topic) ({size})", bridged=True),
         graph("Failed reads and writes", "The reads and writes of a partition that failed, in all selected topics. The dashboard for brokers "
               "shows the error codes.", styles.REQUEST_RATE,
               Series(rate("kafka_server_brokertopicmetrics_failedproducerequests_total", TOPIC), "Writes", color="red"),

@@ -1,22 +1,35 @@
-"""Runs the program behind `make demo`, and checks its story through the metrics that a user would watch."""
+"""Runs the program behind `make demo`, and checks its story through the metrics that a user would watch.
+
+The last tests check the dashboards against a recording of the same run. If DOHLE_RECORDING names the directory of a
+recording of dashboards/screenshots.py, they use that recording, and the tests that start the demo are skipped.
+"""
 
 import json
+import math
 import os
 import pathlib
 import re
+import shutil
 import signal
 import socket
 import sys
+import time
 import urllib.parse
 
 import pytest
 
+from conformance.dashboards import boards
+from dashboards import screenshots
 from demo.processes import http_get
 from harness.process import PATIENCE, Child, run
 from harness.scenario import check, contains, equal, eventually
 from local.world import LONG, ROOT, executable
 
 pytestmark = pytest.mark.story
+
+KEPT_RECORDING = os.environ.get("DOHLE_RECORDING")
+live = pytest.mark.skipif(bool(KEPT_RECORDING), reason="DOHLE_RECORDING replaces the run of the demo")
+CHOICES = {"namespace": "default", "cluster": "demo"}
 
 # Debian does not package Grafana. This fake serves the settings that it was started with.
 FAKE_GRAFANA = f"""#!{sys.executable}
@@ -41,7 +54,19 @@ def directory(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def demo(directory):
+def recording(tmp_path_factory):
+    """Returns the directory of the recording, in the format that screenshots.Replay reads."""
+    return pathlib.Path(KEPT_RECORDING) if KEPT_RECORDING else tmp_path_factory.mktemp("recording")
+
+
+@pytest.fixture(scope="module")
+def replay(recording):
+    with screenshots.Replay(recording) as started:
+        yield started
+
+
+@pytest.fixture(scope="module")
+def demo(directory, recording):
     home = directory / "grafana"
     for name, text in (("bin/grafana", FAKE_GRAFANA), ("conf/defaults.ini", "")):
         (home / name).parent.mkdir(parents=True)
@@ -50,6 +75,7 @@ def demo(directory):
     child = Child(command(), directory / "demo.err", cwd=ROOT,
                   env={**os.environ, "TMPDIR": str(directory), "PATH": f"{home / 'bin'}:{os.environ['PATH']}"})
     child.wait_for(lambda lines: any("Ctrl-C" in line for line in lines), "the demo prints its instructions", LONG)
+    (recording / "start").write_text(str(int(time.time())))
     yield child
     child.kill()
 
@@ -70,6 +96,7 @@ def await_history(demo, *conditions):
         eventually(lambda: query(demo, f"count_over_time(({condition})[30m:5s])"), condition, 2 * LONG, 2)
 
 
+@live
 def test_a_busy_port_is_explained():
     with socket.create_server(("127.0.0.1", 0)) as busy:
         port = busy.getsockname()[1]
@@ -79,6 +106,7 @@ def test_a_busy_port_is_explained():
     contains(err, "make demo ARGS=--prometheus-port=0", "the error")
 
 
+@live
 def test_a_missing_broker_is_explained(tmp_path):
     (tmp_path / "dohle-operator").touch()
     code, _, err = run(command("--programs", tmp_path), cwd=ROOT, check=False)
@@ -86,6 +114,7 @@ def test_a_missing_broker_is_explained(tmp_path):
     contains(err, "does not contain dohle-broker", "the error")
 
 
+@live
 def test_a_directory_that_cannot_be_created_is_explained(tmp_path):
     (tmp_path / "file").touch()
     code, _, err = run(command("--no-grafana", "--directory", tmp_path / "file/demo"), cwd=ROOT, check=False)
@@ -93,6 +122,7 @@ def test_a_directory_that_cannot_be_created_is_explained(tmp_path):
     contains(err, "make demo ARGS=--directory=DIR", "the error")
 
 
+@live
 def test_grafana_gets_the_dashboards_and_the_data_source(demo):
     settings = json.loads(http_get(url_of(demo, "Dashboards")))
     equal("server", settings["arguments"][0], "Grafana's command")
@@ -104,6 +134,7 @@ def test_grafana_gets_the_dashboards_and_the_data_source(demo):
     check(home in pathlib.Path(provider["options"]["path"]).iterdir(), f"{home} is not provisioned")
 
 
+@live
 def test_the_operator_grows_partitions_and_rebalances(demo):
     await_history(
         demo,
@@ -120,6 +151,7 @@ def test_the_operator_grows_partitions_and_rebalances(demo):
         'dohle_broker:bytes_in:rate2m{dohle_broker="3"} > 10000')
 
 
+@live
 def test_groups_fall_behind_and_brokers_restart(demo):
     await_history(
         demo,
@@ -131,6 +163,16 @@ def test_groups_fall_behind_and_brokers_restart(demo):
     equal([], query(demo, 'count_over_time(ALERTS{consumergroup="billing"}[30m])'), "the alerts of the healthy group")
 
 
+@live
+def test_the_story_is_recorded(demo, directory, recording):
+    """Copies the metrics before the demo deletes them. The write-ahead log holds all samples of such a short run."""
+    end = int((recording / "start").read_text()) + screenshots.STORY_SECONDS
+    eventually(lambda: query(demo, f"timestamp(up) > {end}"), "Prometheus has scraped the end of the story", screenshots.STORY_SECONDS + LONG, 2)
+    log, = directory.glob("dohle-demo-*/prometheus/*/wal")
+    shutil.copytree(log, recording / "data/wal")
+
+
+@live
 def test_ctrl_c_stops_everything(demo, directory):
     children = pathlib.Path(f"/proc/{demo.process.pid}/task/{demo.process.pid}/children").read_text().split()
     check(len(children) > 5, f"the demo has only the children {children}")
@@ -138,3 +180,58 @@ def test_ctrl_c_stops_everything(demo, directory):
     equal(0, demo.process.wait(LONG * PATIENCE), "the exit code")
     equal([], [pid for pid in children if os.path.exists(f"/proc/{pid}")], "the remaining processes")
     equal([], list(directory.glob("dohle-demo-*")), "the remaining files")
+
+
+def history(replay, dashboard, query, step_s=screenshots.SCRAPE_SECONDS):
+    """Returns the labels and the values of each series that has a number at some time in the recording."""
+    rows = replay.get("query_range", query=boards.expand(query, dashboard, CHOICES), start=replay.first, end=replay.last, step=step_s)["result"]
+    series = [(row["metric"], [float(value) for _, value in row["values"] if not math.isnan(float(value))]) for row in rows]
+    return [(labels, values) for labels, values in series if values]
+
+
+@pytest.mark.parametrize("name", boards.NAMES)
+def test_dashboards_queries(replay, name):
+    """Every query has data at some time, and none returns a label that identifies a Pod."""
+    dashboard, wrong = boards.load(name), []
+    for place, query in boards.queries(dashboard):
+        series = history(replay, dashboard, query)
+        if not series:
+            wrong.append(f"{place} has no data: {query}")
+        if any({"instance", "pod", "job"} & labels.keys() for labels, _ in series):
+            wrong.append(f"{place} has a series for each Pod: {query}")
+    check(not wrong, "\n".join(wrong))
+
+
+def test_dashboards_annotations(replay):
+    """Each event is marked once."""
+    dashboard = boards.load("cluster-overview")
+    marks = {annotation["name"]: history(replay, dashboard, annotation["expr"], step_s=15) for annotation in dashboard["annotations"]["list"]}
+    equal([({"brokers": "4"}, [1])], marks["Scaling"], "the marks for scaling")
+    equal({"orders"}, {labels["topic"] for labels, _ in marks["Partition growth"]}, "the topics that grew")
+    equal({1}, {len(values) for _, values in marks["Restarts"] + marks["Partition growth"]}, "the number of marks for each event")
+
+
+def test_dashboards_health(replay):
+    """The overview reports the brokers that the rolling restart stops, and a healthy cluster afterwards."""
+    query, words = boards.health()
+    (_, values), = history(replay, boards.load("cluster-overview"), query)
+    states = [words[value] for value in values]
+    check("Degraded" in states and states[-1] == "Healthy", f"the health of the cluster was {states}")
+
+
+def test_dashboards_retained_records(replay):
+    """Leaders move and brokers restart, but the retained records of a topic only fall when retention deletes some."""
+    deleted = "sum by (topic) (max by (topic, partition) (kafka_log_log_logstartoffset))"
+    series = history(replay, boards.load("topics"), f"({boards.query('topics', 'Retained records')}) + {deleted}")
+    equal(3, len(series), "the number of topics")
+    for labels, values in series:
+        # The replicas are scraped at different moments, so the sum can fall slightly when one of them stops.
+        dips = [(before, after) for before, after in zip(values, values[1:]) if after < 0.95 * before]
+        equal([], dips, f"the dips of {labels['topic']}")
+
+
+def test_dashboards_render(replay, tmp_path):
+    """Grafana's components draw every dashboard, and the links of the overview open a broker, a topic and a group."""
+    screenshots.render(replay, tmp_path)
+    equal(["broker", "consumer-lag", "first-screen", "one-broker", "one-group", "one-topic", "operator", "overview", "topics"],
+          sorted(path.stem for path in tmp_path.glob("*.png")), "the pictures")

@@ -23,6 +23,11 @@ def queries(dashboard):
     return [(f"{dashboard['title']}, {title}", expression) for title, expression in found]
 
 
+def query(name, title):
+    """Returns the first query of the panel `title` in the dashboard `name`."""
+    return next(panel for panel in panels(load(name)) if panel["title"] == title)["targets"][0]["expr"]
+
+
 def health():
     """Returns the query of the overview's panel "Cluster health", and {value: the state that the panel shows}."""
     panel = next(panel for panel in panels(load("cluster-overview")) if panel["title"] == "Cluster health")

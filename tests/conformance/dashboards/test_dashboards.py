@@ -256,7 +256,7 @@ def operator_prometheus(operator, port, tmp_path_factory):
 def test_boards(operator_prometheus):
     """Every query and variable of dashboards/*.json runs, both with all items selected and with one.
 
-    A query must also have data, unless it needs an event or a setting that only test_scenario.py provides.
+    A query must also have data, unless it needs an event or a setting that only tests/local/test_demo.py provides.
     """
     prometheus = operator_prometheus
     eventually(lambda: has_data(prometheus, "dohle_consumergroup:time_to_loss:seconds") and has_data(prometheus, "dohle_volume:time_to_full:seconds")

@@ -86,7 +86,7 @@ def test_descriptions_and_units(name):
 
 @each_dashboard
 def test_legends_are_stable(name):
-    """test_scenario.py also checks the labels that the queries return."""
+    """tests/local/test_demo.py also checks the labels that the queries return."""
     for panel in boards.panels(boards.load(name)):
         for target in panel["targets"]:
             check(not re.search(r"\b(instance|pod)\b", target["expr"]), f"a query of {panel['title']} depends on a Pod's address or name")
@@ -133,30 +133,65 @@ def test_overview_drills_down():
 
 
 CONTROLLERS = "kafka_controller_kafkacontroller_activecontrollercount"
+OFFLINE = "kafka_controller_kafkacontroller_offlinepartitionscount"
+UNDER_REPLICATED = "kafka_server_replicamanager_underreplicatedpartitions"
+UNDER_MIN_ISR = "kafka_server_replicamanager_underminisrpartitioncount"
+IN_CLUSTER = '{namespace="a", dohle_cluster="b"}'
+
+
+def check_overview_query(query, series, samples, directory):
+    """Checks with promtool that `query` returns `samples` after two minutes. `series` maps series to their values."""
+    expected = {"expr": boards.expand(query, boards.load("cluster-overview"), {"namespace": "a", "cluster": "b"}), "eval_time": "2m",
+                "exp_samples": [{"labels": labels, "value": value} for labels, value in samples]}
+    inputs = [{"series": name, "values": values} for name, values in series.items()]
+    path = directory / "query_test.yaml"
+    path.write_text(json.dumps({"tests": [{"interval": "15s", "input_series": inputs, "promql_expr_test": [expected]}]}))
+    promtool.test_rules(path)
 
 
 @pytest.mark.parametrize("state, changes", [
     ("Healthy", {}),
-    ("Degraded", {"kafka_server_replicamanager_underreplicatedpartitions": "3x8"}),
+    ("Degraded", {UNDER_REPLICATED: "3x8"}),
     ("Degraded", {"kafka_controller_kafkacontroller_fencedbrokercount": "1x8"}),
     ("Degraded", {CONTROLLERS: "1x7 0"}),
     ("Critical", {CONTROLLERS: "1 0x7"}),
     ("Critical", {CONTROLLERS: "2x8"}),
-    ("Critical", {"kafka_controller_kafkacontroller_offlinepartitionscount": "1x8"}),
-    ("Critical", {"kafka_server_replicamanager_underminisrpartitioncount": "1x8"}),
+    ("Critical", {OFFLINE: "1x8"}),
+    ("Critical", {UNDER_MIN_ISR: "1x8"}),
     ("Critical", {"up": "0x8"}),
+    (None, {CONTROLLERS: None, OFFLINE: None}),
+    (None, {UNDER_REPLICATED: None, UNDER_MIN_ISR: None}),
+    (None, {"kafka_brokers": "3x8"}),
     ("Hibernated", {"dohle_cluster_brokers": "0x8", "dohle_cluster_brokers_ready": "0x8"}),
 ])
 def test_health(state, changes, tmp_path):
     """promtool evaluates the overview's verdict after two minutes in which some metrics differ from a healthy cluster."""
     query, words = boards.health()
-    values = {"up": "1x8", "kafka_brokers": "3x8", CONTROLLERS: "1x8", **changes}
-    series = [{"series": name + '{namespace="a", dohle_cluster="b"}', "values": samples} for name, samples in values.items()]
-    expected = {"expr": boards.expand(query, boards.load("cluster-overview"), {"namespace": "a", "cluster": "b"}), "eval_time": "2m",
-                "exp_samples": [{"labels": "{}", "value": value} for value, word in words.items() if word == state]}
-    path = tmp_path / "health_test.yaml"
-    path.write_text(json.dumps({"tests": [{"interval": "15s", "input_series": series, "promql_expr_test": [expected]}]}))
-    promtool.test_rules(path)
+    values = {"up": "1x8", "kafka_brokers": "1x8", CONTROLLERS: "1x8", OFFLINE: "0x8", UNDER_REPLICATED: "0x8", UNDER_MIN_ISR: "0x8", **changes}
+    series = {name + IN_CLUSTER: samples for name, samples in values.items() if samples}
+    check_overview_query(query, series, [("{}", value) for value, word in words.items() if word == state], tmp_path)
+
+
+RECORDED = "dohle_broker:start_time_seconds:max" + IN_CLUSTER
+
+
+@pytest.mark.parametrize("series, rows", [
+    (["up" + IN_CLUSTER], []),
+    ([RECORDED], [('{alertname="No alert is firing"}', 0)]),
+    ([RECORDED, 'ALERTS{alertname="DohleOperatorAbsent", alertstate="firing", severity="warning"}'],
+     [('{alertname="DohleOperatorAbsent", severity="warning"}', 1)]),
+])
+def test_no_alert_needs_the_rules(series, rows, tmp_path):
+    check_overview_query(boards.query("cluster-overview", "Firing alerts by name"), dict.fromkeys(series, "1x8"), rows, tmp_path)
+
+
+@each_dashboard
+def test_missing_data_is_not_good_news(name):
+    for panel in boards.panels(boards.load(name)):
+        defaults = panel["fieldConfig"]["defaults"]
+        texts = [mapping["options"]["result"]["text"] for mapping in defaults.get("mappings", []) if mapping["type"] == "special"]
+        for text in [*texts, defaults.get("noValue", "No data")]:
+            check(text in ("No data", "Off or no data", "No operator", "–"), f"{panel['title']} shows '{text}' if its metrics are missing")
 
 
 @each_dashboard
