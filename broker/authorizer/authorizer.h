@@ -89,7 +89,8 @@ class ClientAuthorizer {
   // `authorizer` must outlive all calls. `host` is the client's IP address in any notation.
   ClientAuthorizer(Authorizer& authorizer, const kafka::Principal& principal, std::string_view host);
 
-  // Decides one operation, counts the result and writes it to the audit log. `api` is used only for that log.
+  // Decides one operation, counts the result, and writes it to the audit log if `audit` and the audit level
+  // select it. The result kNotLoaded is neither counted nor logged. `api` is used only for that log.
   Verdict Authorize(kafka::AclOperation operation, kafka::AclResource resource, kafka::ApiKey api,
                     Audit audit);
   // Returns all operations that the client may perform on `resource`, without counting or logging them.

@@ -54,6 +54,7 @@ struct ServerStep {
     // The client has authenticated as `identity`. The server sends `token`, which may be empty.
     kSuccess,
     // The server responds with SASL_AUTHENTICATION_FAILED and closes the connection. Clients do not retry.
+    // After version 0 of SaslHandshake, the server closes the connection without a response.
     kFailure,
     // The server closes the connection without a response, so that the client retries. This is meant for
     // transient errors, such as Kerberos' replay detection or credentials that have not been loaded yet.

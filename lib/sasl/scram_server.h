@@ -24,7 +24,8 @@ struct ScramCredential {
   kafka::ScramKeys keys;
 };
 
-// Returns the credential for a password. It takes milliseconds, so it must not run on an event loop.
+// Returns the credential for a password. `iterations` must be positive. The call takes milliseconds, so it
+// must not run on an event loop.
 ScramCredential MakeScramCredential(kafka::ScramMechanism mechanism, std::string_view password,
                                     std::string salt, int32_t iterations = kafka::kMinScramIterations);
 

@@ -42,7 +42,7 @@ struct StoreEntries {
 // Tells the parser of a format whether it must decrypt the private key.
 enum class StoreUse { kKeyStore, kTrustStore };
 
-// Returns the first private key in `content`, with its chain.
+// Returns the first private key in `content`, with its chain. PEM text with more than one key is an error.
 StatusOr<Identity> ParseKeyStore(std::string_view content, const StorePasswords& passwords);
 
 // Returns the DER-encoded trusted certificates in `content`. There is at least one.

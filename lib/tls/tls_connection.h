@@ -57,8 +57,9 @@ class TlsConnection final : public env::Connection {
   // Returns the subject of the peer's certificate in Java's form, or nullopt if the peer has sent none.
   const std::optional<std::string>& peer_name() const { return peer_name_; }
 
-  // Sets a function that is called when the encrypted bytes that wait for a slow peer grow or shrink. Its
-  // argument is the difference in bytes. Close() releases all of them, and the destructor does not call it.
+  // Sets a function that is called when the memory allocated for encrypted bytes that wait for a slow peer
+  // grows or shrinks. Its argument is the difference in bytes. Close() releases all of that memory. The
+  // destructor does not call the function.
   void OnUnsentBytes(std::function<void(int64_t)> observer) { on_unsent_bytes_ = std::move(observer); }
 
   env::IoResult TryRead(char* buffer, size_t n) override;

@@ -33,7 +33,8 @@ class TlsTransport final : public env::Transport {
   // Connects and performs the handshake within `timeout`. The errors of the inner transport are returned
   // unchanged, so env::IsRefused() works. A failed handshake is logged and returns kUnavailable, because a
   // later attempt may meet a renewed certificate. With TLS 1.3, a server that rejects the client's
-  // certificate makes the first read fail instead.
+  // certificate makes the first read fail instead. A handshake that times out returns kDeadlineExceeded and
+  // is not logged.
   env::Task<StatusOr<std::unique_ptr<env::Connection>>> Connect(env::Executor& executor,
                                                                 env::Endpoint endpoint,
                                                                 absl::Duration timeout) override;

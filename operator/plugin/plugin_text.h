@@ -1,5 +1,6 @@
-// Formats stored objects for the output of kubectl-dohle. The functions are pure and accept any JSON. A
-// missing text field is shown as "-".
+// Formats stored objects for the output of kubectl-dohle. The functions are pure and accept any JSON. Missing
+// text is shown as "-" if it is a table cell, the whole value of a summary line, or the action, object or
+// reason of a plan step. Most other missing text, such as the reason of a condition, is left empty.
 #pragma once
 
 #include <cstdint>

@@ -18,8 +18,10 @@ void ConvertTopicConfig(const Field& config, Json& spec);
 // if its num.partitions is not a number.
 std::optional<int32_t> DefaultPartitions(Source& kafka);
 
-// Returns true if Dohle's brokers ignore or refuse the broker or topic property `key`. Properties for security
-// are not included (see security.h). tests/operator/config_keys_test.cc compares this with the broker's tables.
+// Returns true if `key` belongs to a known group of broker or topic properties that Dohle's brokers ignore or
+// refuse. A false result does not mean that the property takes effect: the function does not check for
+// unknown keys, keys that the operator owns, or properties for security (see security.h).
+// tests/operator/config_keys_test.cc compares this with the broker's tables.
 bool LacksEffect(std::string_view key);
 
 }  // namespace dohle::strimzi

@@ -1,7 +1,9 @@
 // Converts the `configuration` of a listener of type nodeport or loadbalancer.
 //
 // Strimzi can list a value for each broker, whereas a Cluster has one pattern with the placeholder {id} for all
-// brokers, whose ids start at 0. A list is therefore converted only if its values follow such a pattern.
+// brokers, whose ids start at 0. A list is therefore converted only if its values follow such a pattern. Node
+// ports are the exception: they become firstBrokerNodePort if every broker has one, they are consecutive, and
+// the bootstrap port is not among the 100 ports that start at the first one.
 #pragma once
 
 #include <cstdint>

@@ -23,7 +23,8 @@ struct Finding {
   std::string advice;  // Complete sentences that explain the outcome and the remedy.
 };
 
-// Returns the findings as text for people, grouped by outcome and advice. The function is pure.
+// Returns the findings as text for people, grouped by outcome and advice. For kNotNeeded, a group lists at
+// most three objects that have the same paths, and only counts the others. The function is pure.
 std::string FindingsText(const std::vector<Finding>& findings);
 
 }  // namespace dohle::strimzi

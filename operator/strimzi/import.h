@@ -17,7 +17,9 @@ struct ImportOptions {
   std::string kafka;
   // If not empty, the Cluster gets this name. The resources must then belong to a single Kafka resource.
   std::string new_name;
-  // If true, secured listeners become open ones. Otherwise they are left out, or the import fails.
+  // If true, secured listeners become open ones, and authorization and load balancer classes are dropped. The
+  // import may also add an open internal listener to a protected cluster. If false, a listener that would
+  // lose its protection or its class is left out, and the import fails in the other cases.
   bool allow_plaintext = false;
 };
 

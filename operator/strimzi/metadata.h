@@ -15,8 +15,9 @@ inline constexpr std::string_view kClusterLabel = "strimzi.io/cluster";
 
 bool StartsWithAny(std::string_view text, std::span<const std::string_view> prefixes);
 
-// Returns a manifest of the kind `resource` with the given name, and with the namespace, the labels and the
-// annotations of `source`. It has no spec yet.
+// Returns a manifest of the kind `resource` with the given name, and with the namespace and the user's own
+// labels and annotations of `source`. It leaves out the keys that start with strimzi.io/, kubectl's last
+// applied configuration, and the ownership marks of Helm, Argo CD and Flux. The manifest has no spec yet.
 Json ConvertMetadata(Source& source, const k8s::Resource& resource, const std::string& name);
 
 // Settles the identity of `source` and the fields that Kubernetes and Strimzi maintain in it. Use it for a

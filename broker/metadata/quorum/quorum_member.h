@@ -38,7 +38,8 @@ class QuorumHandler {
   // Called when the log has been restarted at the end of a fetched snapshot. `replay` holds the snapshot's
   // state.
   virtual void OnSnapshotFetched(LogReplay replay) = 0;
-  // Called after every step of the state machine, because the QuorumDescription may have changed.
+  // Called at the end of every Perform(), because the QuorumDescription may have changed. One Perform() can
+  // include several steps of the state machine.
   virtual void OnStepped() = 0;
   // Called once when the member fails permanently.
   virtual void OnFailure(const Status& status) = 0;
@@ -85,8 +86,10 @@ class QuorumMember {
   raft::Raft& raft() { return *raft_; }
   QuorumLog& log() { return log_; }
   // Performs `effects` in order. Returns an error if the member has failed, and the handler has then already
-  // been notified. A full disk is not an error: effects that need the disk are skipped, and the state machine
-  // retries them later. `fetched` is required for the effects of a Fetch response.
+  // been notified. `fetched` is required for the effects of a Fetch response. A full disk is not an error,
+  // but the effects that need the disk are skipped. Storing the election state, appending fetched records and
+  // truncating the log are retried later. A new leader that cannot write steps down, and a voter change that
+  // cannot be appended times out.
   env::Task<Status> Perform(raft::Effects effects, FetchedRecords* fetched = nullptr);
   // Passes `input` to the state machine immediately, and returns the task that performs the effects.
   env::Task<Status> Step(const raft::Input& input) { return Perform(raft_->Step(input, NowMs())); }
@@ -110,6 +113,8 @@ class QuorumMember {
   WaitingFetches& waiting_fetches() { return waiting_fetches_; }
   // Returns a signal that receives the result of the voter change that Raft::ChangeVoters() has just accepted.
   // It must be called before the effects of that call are performed, because they may contain the result.
+  // Stop() sets a pending signal to kBrokerNotAvailable. Fail() does not set the signal, so the caller must
+  // wait with a timeout.
   VoterChangeResult AwaitVoterChange();
 
   // ---- Methods for followers
@@ -122,8 +127,8 @@ class QuorumMember {
   // `replay` holds the snapshot's state.
   env::Task<Status> OnSnapshotInstalled(LogReplay replay);
   // A node that found its log damaged at start-up fetches the log again and does not vote meanwhile (see
-  // LogRepair). This method ends that repair if the node now has all committed records. On a controller, the
-  // caller must have synced the log first.
+  // LogRepair). This method ends that repair if the node now has all committed records. It may be called only
+  // while a repair is in progress. On a controller, the caller must have synced the log first.
   env::Task<void> FinishRepairIfCaughtUp();
 
   // ---- Failures

@@ -2,7 +2,8 @@
 // first two functions, and its login module in broker/server/config/sasl_config.cc.
 //
 // The functions return kInvalidArgument if the configuration names a Java class whose behaviour Dohle does
-// not have, because ignoring such a class could admit clients that it would refuse.
+// not have, because ignoring such a class could admit clients that it would refuse. The first two functions
+// abort unless the mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.
 #pragma once
 
 #include <memory>

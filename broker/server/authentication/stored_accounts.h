@@ -7,8 +7,9 @@
 //     since the cluster was created.
 //  2. The metadata that was on the node's disk at the start, which is its snapshot and its log.
 //  3. Only if the disk had no metadata, the users that `storage format --add-scram` has created.
-// A session that relies on the first place ends if the loaded metadata lacks its user. A session that relies
-// on the others also ends if the loaded metadata has another password.
+// As soon as the cache holds any metadata, it replaces the second and third places, even if it has not caught
+// up yet. A session that relies on the first place ends if the loaded metadata lacks its user. A session that
+// relies on the others also ends if the loaded metadata has another password.
 //
 // A login also fails if its password is changed or deleted between the two messages of the client.
 //

@@ -24,11 +24,13 @@ inline constexpr size_t kMaxUnfinishedHandshakes = 2048;
 
 class TlsAcceptor {
  public:
-  // `executors` are the event loops of the listener. `max_unfinished` is the limit for all of them together.
+  // `executors` are the event loops of the listener, and must not be empty. `max_unfinished` is the limit for
+  // all of them together.
   TlsAcceptor(const TlsUse& use, std::span<env::Executor* const> executors,
               std::shared_ptr<FairWorkerPool> workers, size_t max_unfinished = kMaxUnfinishedHandshakes);
 
-  // Wraps an accepted connection. Must be called on its executor. The result may outlive this object.
+  // Wraps an accepted connection. Must be called on the connection's executor, which must be one of those
+  // passed to the constructor. The result may outlive this object.
   std::unique_ptr<SecureStream> Accept(std::unique_ptr<env::Connection> stream,
                                        std::shared_ptr<const Credentials> credentials) const;
 

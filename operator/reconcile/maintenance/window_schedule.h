@@ -15,9 +15,10 @@
 
 namespace dohle::reconcile {
 
-// Returns the state of the windows at `now_ms`, or nothing if the Cluster has none. Windows that overlap or
-// touch count as one, and so does the period that resources::kOpenWindowAnnotation opens. The spec must be
-// valid.
+// Returns the state of the windows at `now_ms` for each of the two scopes, restarts and rebalancing. Returns
+// nothing if the Cluster has no spec.maintenance. Work to which no window applies is always allowed, so its
+// scope is reported as open. Windows that overlap or touch count as one, and so does the period that
+// resources::kOpenWindowAnnotation opens. The spec must be valid.
 std::optional<api::MaintenanceStatus> WindowsAt(const ClusterResource& cluster, int64_t now_ms);
 
 // Returns the next time at which a window opens or closes, or nothing if that never happens.

@@ -38,8 +38,9 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
 // Sets the requested sizes and the size annotations of the claims in `desired`. An existing claim keeps its
 // storage class and never shrinks, because Kubernetes allows neither change. If the spec asks for one of them,
 // the claim is replaced later, and it keeps its size until then. As an exception, a full claim that waits only
-// for a new storage class still grows automatically. A new claim is as large as the same volume of other brokers
-// has grown.
+// for a new storage class still grows automatically. A new claim gets the largest size to which the same
+// volume has grown automatically on a node of the same role, up to autoGrow.maxSize. It is never smaller than
+// the size in the spec.
 void SizeClaims(const ClusterResource& cluster, const VolumeStates& volumes,
                 std::vector<DesiredObject>* desired);
 
@@ -54,8 +55,8 @@ PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<Des
 std::vector<PendingRestart> PlanRemounts(const ClusterResource& cluster, const VolumeStates& volumes,
                                          const LiveObjects& live, const ObjectSteps& objects);
 
-// Adds a remedy to the error `refused` if the API server has rejected the growth of a claim. Returns any
-// other error unchanged.
+// Adds advice about volume expansion to `refused` if it is kPermissionDenied and `apply` updates an existing
+// claim. The function does not check whether the update grows the claim. Returns any other error unchanged.
 Status ExplainRejection(const ApplyObject& apply, Status refused);
 
 }  // namespace dohle::reconcile
