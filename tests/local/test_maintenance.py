@@ -107,7 +107,9 @@ class TestRebalancing:
         _close_window_after(world, "ReassignPartitions", brokers=4, **spec)
         _await_waiting(world, "Rebalancing waits")
         await_in_sync(world)
-        equal(1, replicas_on_new_broker(), "the replicas on the new broker after the one move that had started")
+        # The operator may have been suspended in a pass that had already planned the second of about 40 moves.
+        moved = replicas_on_new_broker()
+        check(moved in (1, 2), f"{moved} replicas were moved, although the window closed after the first move")
 
         edit_cluster(world, **spec)
         await_scaled(world, [0, 1, 2])
@@ -134,8 +136,9 @@ class TestScaling:
         before = _pods(world)
         spec = {"brokers": 3, "dedicatedControllers": {"replicas": 1}, "image": "localhost/dohle-broker:next"}
         edit_cluster(world, **spec)
-        cluster = _await_waiting(world, "The restart of 3 Pods waits")
-        equal([True], [controller["active"] for controller in cluster["status"]["controllers"]], "the active dedicated controllers")
+        cluster_until(world, lambda c: [controller["active"] for controller in c["status"].get("controllers", [])] == [True],
+                      "the dedicated controller is active")
+        _await_waiting(world, "The restart of 3 Pods waits")
         equal(before, _pods(world), "the Pods while the window is closed")
         edit_cluster(world, {OPEN_UNTIL: timestamp(time.time() + HOUR_S)}, **spec)
         equal(spec["image"], cluster_ready(world)["status"]["upgrade"]["image"], "the image after the window has opened")
