@@ -67,6 +67,7 @@ nav:
       - security/tls.md
       - security/authentication.md
       - security/authorization.md
+      - security/quotas.md
   - Runbooks:
       - runbooks/index.md
       - runbooks/DohleBelowMinInSyncReplicas.md

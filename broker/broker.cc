@@ -63,6 +63,10 @@ constexpr absl::Duration kLostLeaderMaxWait = absl::Seconds(1);
 constexpr absl::Duration kFirstWaitLogDelay = absl::Seconds(2);
 constexpr absl::Duration kWaitLogInterval = absl::Seconds(10);
 
+server::SamplingWindows ToSamplingWindows(server::QuotaWindow window) {
+  return {window.num, absl::Seconds(window.size_seconds)};
+}
+
 // Periodically logs that the node is waiting for `what`, until `done` is signalled.
 env::Task<void> LogWhileWaiting(std::shared_ptr<env::StopSignal> done, std::string_view what) {
   bool over = co_await done->SleepFor(kFirstWaitLogDelay);
@@ -122,6 +126,8 @@ struct Broker::Parts {
   server::RequestMetricsTable request_metrics{server_metrics};
   server::TopicMetricsTable topic_metrics{server_metrics};
   NodeAuthorization authorization{env, live_config.startup_config(), registry};
+  server::ClientQuotas quotas{ToSamplingWindows(config().quotas.client),
+                              ToSamplingWindows(config().quotas.controller), env.clock, registry};
   server::WaitingRequests waiting;
   server::RecordWorkers record_workers{env.blocking_pool, config().dohle.io_threads};
   std::unique_ptr<server::AdminEndpoint> admin;
@@ -235,7 +241,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   const metadata::MetadataCache& cache = metadata_log->cache();
   const server::LocalPartitions partitions(config().node_id, data->partitions(), cache);
   const server::Forwarder forwarder(control->channel, record_workers, env.clock);
-  server::ApiTable table(record_workers, forwarder, data->partitions(), authorization.for_apis());
+  server::ApiTable table(record_workers, forwarder, data->partitions(), authorization.for_apis(), &quotas);
 
   server::AddProduceApi(
       table, {partitions, cache, record_workers, server_metrics, topic_metrics, waiting, env.clock});
@@ -271,6 +277,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   metadata_log->AddPublisher(&departed_brokers);
   metadata_log->AddPublisher(&suspected_brokers);
   metadata_log->AddPublisher(&live_config);
+  metadata_log->AddPublisher(&quotas);
   if (config().broker_role) {
     metadata_log->AddPublisher(&data->replicas());
     metadata_log->AddPublisher(group_publisher.get());
@@ -350,7 +357,7 @@ env::Task<Status> Broker::Parts::Start() {
   DOHLE_CO_RETURN_IF_ERROR(ListenForAdmin());
   const Status secured = co_await security.Start(registry);
   if (!secured.ok()) co_return secured;
-  DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics, security));
+  DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics, security, quotas));
   auto open = [this] { return OpenStorage(); };
   Status status = co_await env::RunBlocking<Status>(env.blocking_pool, open);
   if (!status.ok()) co_return status;
@@ -366,7 +373,7 @@ env::Task<Status> Broker::Parts::Start() {
     authorization.MarkLoaded();
     co_await security.tls().ApplyStoredSettings();
     if (stopping) co_return OkStatus();
-    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security));
+    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas));
     status = co_await Register();
     if (!status.ok()) co_return status;
     data->maintenance().Start(*env.executors.front());

@@ -17,7 +17,8 @@ Listeners::Listeners(server::ListenerRole role, env::Env& env, const server::Liv
       config_(config.startup_config()),
       host_name_(std::move(host_name)) {}
 
-Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& security) {
+Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& security,
+                       server::ClientQuotas& quotas) {
   const std::vector<server::ListenerConfig>& listeners =
       for_controller() ? config_.config.listeners.controller : config_.config.listeners.broker;
   if (listeners.empty()) return OkStatus();
@@ -35,6 +36,7 @@ Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& secur
     options.memory_budget_bytes = server::kNodeMemoryBudgetBytes;
   } else {
     options.max_descriptors = shares.broker_listeners;
+    options.throttle_address = [&quotas](std::string_view host) { return quotas.AdmitConnection(host); };
     const int64_t configured_bytes = config_.values.Int("queued.max.request.bytes");
     if (configured_bytes > 0) options.memory_budget_bytes = configured_bytes;
   }

@@ -26,7 +26,7 @@ class Listeners {
 
   // Binds the sockets. Clients that connect have to wait until Serve() is called. Does nothing if the node
   // has no listeners of this role. The arguments must outlive this object.
-  Status Bind(const server::ServerMetrics& metrics, NodeSecurity& security);
+  Status Bind(const server::ServerMetrics& metrics, NodeSecurity& security, server::ClientQuotas& quotas);
   // Starts serving the APIs of this role, or does nothing if no socket is bound. Must be called at most once.
   // `apis` is only read during the call. `request_metrics` must outlive this object.
   void Serve(const server::ApiTable& apis, server::RequestMetricsTable& request_metrics);

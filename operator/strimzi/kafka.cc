@@ -31,7 +31,7 @@ constexpr Advice kAdvice[] = {
     {"kafka.logging", Outcome::kNotConverted,
      "Dohle does not use Log4j. Set the property dohle.log.level in spec.config instead."},
     {"kafka.quotas", Outcome::kNotConverted,
-     "Dohle does not enforce quotas. To keep disks from filling up, see spec.storage.autoGrow."},
+     "Dohle has no quota plugins. To keep disks from filling up, see spec.storage.autoGrow."},
     {"kafka.tieredStorage", Outcome::kNotConverted,
      "Dohle has no tiered storage. Make the volumes large enough for all retained records."},
     {"entityOperator", Outcome::kNotNeeded, "The Dohle operator manages topics itself."},

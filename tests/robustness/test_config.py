@@ -319,7 +319,6 @@ def test_directories_and_settings_of_apache_kafka(new_node, tmp_path):
     node.start().await_retention("probe")
     equal(0, node.first_offset("prices"), "the first offset")
     equal(expected, describe(), "the quotas and credentials")
-    contains(node.log_path.read_text(), "does not enforce them", "the log")
     node.ask("AlterClientQuotas", 1, entries=[{"entity": entity, "ops": [{"key": "producer_byte_rate", "remove": True}]}])
     equal([], describe()[0][0]["entries"], "the quotas after their removal")
 

@@ -1,7 +1,8 @@
 # This library holds the table of APIs and the shared code for forwarding, error codes, limits and worker threads.
 dohle_library(broker_api
   SRCS access.cc api_table.cc error_mapping.cc fair_worker_pool.cc forwarding.cc local_partitions.cc request_entries.cc
-  DEPS broker_authorizer broker_network broker_node)
+       throttling.cc
+  DEPS broker_authorizer broker_network broker_node broker_quotas)
 
 dohle_test(broker_api_test
   SRCS api_table_test.cc fair_worker_pool_test.cc forwarding_test.cc

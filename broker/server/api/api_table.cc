@@ -64,8 +64,9 @@ std::unique_ptr<const Dispatcher> ApiTable::MakeDispatcher(ListenerRole role,
     api.forwardable = !on_broker && row.route != Route::kLocal;
     if (!on_broker && has_authorizer()) GuardControllerApi(authorization_, &api);
     if (!on_broker || row.route != Route::kActiveController) continue;
-    api.serve = [forwarder = forwarder_, accept = row.accept, serve = row.api.serve](RequestContext& context,
-                                                                                     std::string_view body) {
+    api.serve = [forwarder = forwarder_, quotas = quotas_, accept = row.accept, serve = row.api.serve](
+                    RequestContext& context, std::string_view body) {
+      if (quotas != nullptr && quotas->limits_requests()) BeginThrottling(*quotas, context);
       return forwarder.ServeOnActiveController(context, body, accept, serve);
     };
   }

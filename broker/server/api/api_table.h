@@ -54,13 +54,14 @@ class ApiTable {
   };
 
   // The number of replicas in `partitions` determines how large a request may be. The references and the
-  // authorizer must outlive the dispatchers.
+  // authorizer must outlive the dispatchers, and so must `quotas`. If `quotas` is null, no client is throttled.
   ApiTable(RecordWorkers& workers, Forwarder forwarder, const replica::PartitionRegistry& partitions,
-           ApiAuthorization authorization = {})
+           ApiAuthorization authorization = {}, ClientQuotas* quotas = nullptr)
       : workers_(workers),
         forwarder_(forwarder),
         partitions_(partitions),
-        authorization_(std::move(authorization)) {}
+        authorization_(std::move(authorization)),
+        quotas_(quotas) {}
 
   bool has_authorizer() const { return authorization_.authorizer != nullptr; }
 
@@ -76,9 +77,11 @@ class ApiTable {
            Handler<Request, Response, Components...> handler, Arguments&&... arguments) {
     static_assert(((std::is_lvalue_reference_v<Arguments> || !std::is_reference_v<Components>) && ...),
                   "The handler must take a temporary argument by value.");
-    auto serve = [&workers = workers_, acls = authorization_.authorizer, permission, handler,
+    auto serve = [&workers = workers_, acls = authorization_.authorizer, quotas = quotas_, permission,
+                  handler,
                   ... bound = Bound<Components>{arguments}](RequestContext& context, std::string_view body) {
       context.authorizer = acls;
+      if (quotas != nullptr && quotas->limits_requests()) BeginThrottling(*quotas, context);
       return ServeApi<Request, Response, Components...>(context, body, workers, permission, handler,
                                                         bound.value...);
     };
@@ -106,6 +109,7 @@ class ApiTable {
   const Forwarder forwarder_;
   const replica::PartitionRegistry& partitions_;
   const ApiAuthorization authorization_;
+  ClientQuotas* const quotas_;
   std::vector<Row> rows_;
 };
 

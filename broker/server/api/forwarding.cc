@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/server/api/throttling.h"
 #include "broker/server/network/limits.h"
 #include "lib/env/env.h"
 #include "lib/env/limited_log.h"
@@ -52,7 +53,11 @@ env::Task<std::optional<kafka::EncodedMessage>> Forwarder::ServeOnActiveControll
     if (!is_local()) {
       context.AllowNext();
       const StatusOr<std::string> forwarded = co_await ForwardFrame(context, context.frame());
-      if (forwarded.ok()) co_return WithSizePrefix(*forwarded);
+      if (forwarded.ok()) {
+        kafka::EncodedMessage relayed = WithSizePrefix(*forwarded);
+        if (context.quota != nullptr) EndThrottlingOfForwarded(context, relayed);
+        co_return relayed;
+      }
       if (absl::IsInternal(forwarded.status())) {
         log::LimitedWarning(
             "server",

@@ -1,5 +1,5 @@
 // Forwards client requests that only the active controller can serve. The request travels unchanged inside an
-// Envelope request (KIP-590), and the controller's response is returned to the client unchanged.
+// Envelope request (KIP-590), and the controller's response is returned to the client. Only its throttle time may change.
 //
 // The methods run on the executor of the request's connection.
 #pragma once

@@ -7,6 +7,7 @@
 
 #include "broker/server/api/permission.h"
 #include "broker/server/api/record_workers.h"
+#include "broker/server/api/throttling.h"
 #include "broker/server/metrics/error_tally.h"
 #include "broker/server/network/limits.h"
 #include "broker/server/network/message_codec.h"
@@ -24,6 +25,11 @@ namespace dohle::server {
 // or context.discard_request. Such a handler must not use the request afterwards.
 template <typename Request, typename Response, typename... Components>
 using Handler = env::Task<Response> (*)(RequestContext& context, const Request& request, Components...);
+
+template <typename Response>
+void SetThrottleTime([[maybe_unused]] int32_t time_ms, [[maybe_unused]] Response* response) {
+  if constexpr (requires { response->throttle_time_ms; }) response->throttle_time_ms = time_ms;
+}
 
 // Decodes the request, calls `handler` if `permission` allows it, and encodes the response. Returns nullopt if
 // no response is sent.
@@ -66,6 +72,7 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context
   } else {
     response = co_await handler(context, request, components...);
   }
+  if (context.quota != nullptr) SetThrottleTime(EndThrottling(context), &response);
   std::optional<kafka::EncodedMessage> encoded;
   const auto encode = [&] {
     if (context.metrics != nullptr || context.tally_errors) TallyErrors(response, context.errors);

@@ -138,6 +138,7 @@ struct QuotaWindow {
 
 struct QuotasConfig {
   QuotaWindow client;
+  QuotaWindow controller;
 };
 
 // The settings that are specific to Dohle.

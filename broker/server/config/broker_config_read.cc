@@ -154,6 +154,7 @@ TransactionsConfig ReadTransactions(const EffectiveValues& v) {
 QuotasConfig ReadQuotas(const EffectiveValues& v) {
   QuotasConfig c;
   c.client = {v.Int32("quota.window.num"), v.Int32("quota.window.size.seconds")};
+  c.controller = {v.Int32("controller.quota.window.num"), v.Int32("controller.quota.window.size.seconds")};
   return c;
 }
 

@@ -6,7 +6,6 @@
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/config/setting_effect.h"
 #include "lib/base/log.h"
-#include "lib/kafka/messages/client_quota_record.h"
 
 namespace dohle::server {
 namespace {
@@ -54,7 +53,6 @@ void StoredConfigMonitor::Update(const metadata::MetadataUpdate& update) {
     return false;
   });
   invalid_settings_ = total;
-  ReportUnenforcedRecords(update);
   if (!has_authorizer_ && update.before->acls.size() == 0 && update.after->acls.size() > 0) {
     log::Warning(
         "config",
@@ -88,15 +86,6 @@ void StoredConfigMonitor::Examine(const metadata::ConfigResource& resource,
   }
   invalid_by_resource_.erase(resource);
   if (invalid > 0) invalid_by_resource_.emplace(resource, invalid);
-}
-
-void StoredConfigMonitor::ReportUnenforcedRecords(const metadata::MetadataUpdate& update) {
-  if (reported_unenforced_records_ || update.after->others.size() == update.before->others.size()) return;
-  for (const auto& [identity, record] : update.after->others) {
-    reported_unenforced_records_ |= record.type == kafka::ClientQuotaRecord::kMetadataRecordType;
-  }
-  if (!reported_unenforced_records_) return;
-  log::Warning("config", "The metadata contains client quotas. Dohle keeps them but does not enforce them.");
 }
 
 }  // namespace dohle::server

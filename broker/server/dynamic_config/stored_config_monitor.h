@@ -11,7 +11,7 @@ namespace dohle::server {
 
 // Logs each such setting when it is stored and after every start, and counts the invalid ones for the
 // metrics. One update logs a limited number of lines. The monitor also warns once if the metadata contains
-// client quotas, which Dohle does not enforce, or ACLs while the node has no authorizer.
+// ACLs while the node has no authorizer.
 class StoredConfigMonitor {
  public:
   // The settings of brokers other than `node_id` are not examined.
@@ -32,13 +32,11 @@ class StoredConfigMonitor {
 
   void Examine(const metadata::ConfigResource& resource, const metadata::MetadataUpdate& update,
                ReportCounts* reports);
-  void ReportUnenforcedRecords(const metadata::MetadataUpdate& update);
 
   const NodeId node_id_;
   const bool has_authorizer_;
   std::map<metadata::ConfigResource, int64_t> invalid_by_resource_;  // Has no entries with the count zero.
   std::atomic<int64_t> invalid_settings_{0};
-  bool reported_unenforced_records_ = false;
 };
 
 }  // namespace dohle::server

@@ -226,6 +226,7 @@ env::Task<EnvelopeResponse> HandleEnvelope(RequestContext& context, const kafka:
   const std::span<char> frame = context.Writable(request.request_data.view());
   RequestContext inner(client, frame, context.received_at);
   inner.tally_errors = true;
+  inner.enveloped = true;
   std::optional<kafka::EncodedMessage> result =
       co_await context.dispatcher->Dispatch(inner, request.request_data.view());
   if (!result) co_return RefuseEnvelope(ErrorCode::kUnsupportedVersion);

@@ -242,19 +242,23 @@ absl::Duration PollTimeout(const FetchComponents& components, const FetchRequest
   return absl::Milliseconds(wait_ms);
 }
 
-int64_t MaxResponseBytes(const FetchComponents& components, const FetchRequest& request) {
-  return std::min<int64_t>(request.max_bytes, components.config.network.fetch_max_bytes);
+int64_t MaxResponseBytes(const RequestContext& context, const FetchComponents& components,
+                         const FetchRequest& request) {
+  const int64_t bytes = std::min<int64_t>(request.max_bytes, components.config.network.fetch_max_bytes);
+  return context.quota == nullptr ? bytes : std::min(bytes, context.quota->MaxFetchBytes());
 }
 
-int64_t MinResponseBytes(const FetchComponents& components, const FetchRequest& request) {
-  return std::min<int64_t>(request.min_bytes, MaxResponseBytes(components, request));
+int64_t MinResponseBytes(const RequestContext& context, const FetchComponents& components,
+                         const FetchRequest& request) {
+  return std::min<int64_t>(request.min_bytes, MaxResponseBytes(context, components, request));
 }
 
 // Creates the long poll. It must exist before the first read, so that no later append is missed.
-FetchPoll BeginPoll(const FetchComponents& components, const FetchRequest& request) {
+FetchPoll BeginPoll(const RequestContext& context, const FetchComponents& components,
+                    const FetchRequest& request) {
   FetchPoll poll;
   if (request.max_wait_ms > 0) {
-    const int64_t least = std::max<int64_t>(1, MinResponseBytes(components, request));
+    const int64_t least = std::max<int64_t>(1, MinResponseBytes(context, components, request));
     poll.waiter = std::make_shared<replica::FetchWaiter>(least);
   }
   poll.listener = poll.waiter;
@@ -276,8 +280,8 @@ env::Task<void> AddChanged(const FetchComponents& components, FetchSession& sess
 env::Task<void> ReadOrWait(RequestContext& context, const FetchComponents& components,
                            const FetchRequest& request, const FetchReader& reader, const FetchPoll& poll,
                            FetchSession* session, std::vector<FetchItem>& items) {
-  const int64_t max_bytes = MaxResponseBytes(components, request);
-  const int64_t min_bytes = MinResponseBytes(components, request);
+  const int64_t max_bytes = MaxResponseBytes(context, components, request);
+  const int64_t min_bytes = MinResponseBytes(context, components, request);
   const std::shared_ptr<replica::FetchWaiter>& waiter = poll.waiter;
   // The row of the API has authorized a follower for all topics.
   if (context.authorizer != nullptr && !reader.follows())
@@ -367,6 +371,30 @@ size_t MemoryOfItems(const std::vector<FetchPartitionRequest>& requested) {
   return bytes;
 }
 
+// The quota must be checked before the session records what was sent, so the response does not exist yet.
+size_t EstimateResponseBytes(const std::vector<FetchItem>& items) {
+  constexpr size_t kHeaderBytes = 20;
+  constexpr size_t kPartitionHeaderBytes = 40;
+  size_t bytes = kHeaderBytes;
+  for (const FetchItem& item : items) {
+    if (item.fetched.records.length > 0) bytes += kPartitionHeaderBytes + item.fetched.records.length;
+  }
+  return bytes;
+}
+
+// Returns the empty response for a throttled consumer. A client does not accept a new session from it.
+env::Task<FetchResponse> WithholdResponse(const FetchComponents& components, const FetchSessionContext& use,
+                                          const FetchReader& reader) {
+  FetchResponse response;
+  if (use.session == nullptr) co_return response;
+  if (use.incremental) {
+    response.session_id = use.session->id();
+  } else {
+    co_await components.sessions.Remove(use.session->id(), reader.client);
+  }
+  co_return response;
+}
+
 }  // namespace
 
 env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest& request,
@@ -379,9 +407,10 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
   if (counted) context.CountFetchBy(replica_id);
   const FetchReader reader = ReaderOf(context, components, request);
   RecognizeFollower(context, components, reader);
+  if (reader.follows()) context.quota = nullptr;  // The row of the API has authorized the follower.
   FetchSessionContext use = co_await OpenSession(components.sessions, request, reader);
   std::vector<FetchPartitionRequest> requested;
-  FetchPoll poll = BeginPoll(components, request);
+  FetchPoll poll = BeginPoll(context, components, request);
   if (use.error == ErrorCode::kNone) requested = co_await ApplyRequestToSession(use, request, reader, &poll);
   if (use.error != ErrorCode::kNone) {
     if (use.error == ErrorCode::kFetchSessionIdNotFound && use.session != nullptr)
@@ -396,6 +425,8 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
   std::vector<FetchItem> items;
   co_await Resolve(components, std::move(requested), reader.uses_topic_ids, items);
   co_await ReadOrWait(context, components, request, reader, poll, use.session.get(), items);
+  if (context.quota != nullptr && ThrottleFetch(context, EstimateResponseBytes(items)))
+    co_return co_await WithholdResponse(components, use, reader);
   if (counted) {
     for (const FetchItem& item : items) CountFetch(components, item, reader);
   }

@@ -305,6 +305,7 @@ bool AnyFailed(const ProduceResponse& response) {
 
 env::Task<ProduceResponse> HandleProduce(RequestContext& context, const ProduceRequest& request,
                                          ProduceComponents components) {
+  if (context.quota != nullptr) ThrottleProduce(context, request.acks != kNoAcks);
   ProduceResponse response;
   using Topic = ProduceRequest::TopicProduceData;
   if (!AdmitEntries(context, CountPartitionEntries(request.topic_data, &Topic::name, &Topic::partition_data)))

@@ -10,6 +10,7 @@
 #include "broker/controller/api_error.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/config/broker_config.h"
+#include "broker/server/handlers/topic_mutations.h"
 #include "lib/env/yield.h"
 #include "lib/kafka/messages/create_partitions_request.h"
 #include "lib/kafka/messages/create_partitions_response.h"
@@ -108,8 +109,14 @@ env::Task<CreateTopicsResponse> HandleCreateTopics(RequestContext& context,
         context, AclOperation::kCreate, kafka::Text("Authorization failed."),
         permitted.emplace(request).topics);
   }
+  TopicMutations mutations(context);
+  if (mutations.limited()) {
+    mutations.Admit(metadata.Current()->topics, live_config.Current()->values.Int("num.partitions"),
+                    permitted ? *permitted : permitted.emplace(request), refused);
+  }
   const CreateTopicsRequest& served = permitted ? *permitted : request;
   auto outcome = co_await controller.CreateTopics(served);
+  mutations.Settle(outcome.ok() ? &outcome->topics : nullptr);
   if (outcome.ok()) {
     if (context.api_version >= kFirstVersionWithConfigs) {
       HideConfigs(context, &*outcome);
@@ -132,7 +139,7 @@ env::Task<CreateTopicsResponse> HandleCreateTopics(RequestContext& context,
 // Serves CreatePartitions (key 37), which adds partitions to existing topics.
 env::Task<kafka::CreatePartitionsResponse> HandleCreatePartitions(
     RequestContext& context, const kafka::CreatePartitionsRequest& request,
-    controller::Controller& controller) {
+    controller::Controller& controller, const metadata::MetadataCache& metadata) {
   context.AllowNext();
   using Result = kafka::CreatePartitionsResponse::CreatePartitionsTopicResult;
   std::optional<kafka::CreatePartitionsRequest> permitted;
@@ -141,8 +148,12 @@ env::Task<kafka::CreatePartitionsResponse> HandleCreatePartitions(
     refused = TakeUnauthorizedTopics<Result>(context, AclOperation::kAlter, std::nullopt,
                                              permitted.emplace(request).topics);
   }
+  TopicMutations mutations(context);
+  if (mutations.limited())
+    mutations.Admit(metadata.Current()->topics, permitted ? *permitted : permitted.emplace(request), refused);
   const kafka::CreatePartitionsRequest& served = permitted ? *permitted : request;
   auto outcome = co_await controller.CreatePartitions(served);
+  mutations.Settle(outcome.ok() ? &outcome->results : nullptr);
   if (outcome.ok()) {
     outcome->results.insert(outcome->results.end(), refused.begin(), refused.end());
     co_return std::move(*outcome);
@@ -250,8 +261,12 @@ env::Task<DeleteTopicsResponse> HandleDeleteTopics(RequestContext& context,
   std::vector<TopicDeletionResult> refused;
   if (!IsAllowedOnCluster(context, AclOperation::kDelete))
     refused = TakeUnauthorizedDeletions(context, metadata.Current()->topics, permitted.emplace(request));
+  TopicMutations mutations(context);
+  if (mutations.limited())
+    mutations.Admit(metadata.Current()->topics, permitted ? *permitted : permitted.emplace(request), refused);
   const DeleteTopicsRequest& served = permitted ? *permitted : request;
   auto outcome = co_await controller.DeleteTopics(served);
+  mutations.Settle(outcome.ok() ? &outcome->responses : nullptr);
   if (outcome.ok()) {
     outcome->responses.insert(outcome->responses.end(), refused.begin(), refused.end());
     co_return std::move(*outcome);
@@ -265,7 +280,8 @@ void AddTopicApis(ApiTable& table, controller::Controller& controller, const Liv
                   const metadata::MetadataCache& metadata) {
   table.Add(Route::kActiveController, {2, 7}, CheckedByHandler(), &HandleCreateTopics, controller,
             live_config, metadata);
-  table.Add(Route::kActiveController, {0, 3}, CheckedByHandler(), &HandleCreatePartitions, controller);
+  table.Add(Route::kActiveController, {0, 3}, CheckedByHandler(), &HandleCreatePartitions, controller,
+            metadata);
   table.Add(Route::kActiveController, {1, 6}, CheckedByHandler(), &HandleDeleteTopics, controller,
             live_config.startup_config().config, metadata);
 }

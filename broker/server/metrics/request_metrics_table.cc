@@ -44,9 +44,9 @@ void ApiMetrics::RecordTimes(const RequestTimes& times) const {
   metrics_.remote_time_us.Record(times.remote_us);
   metrics_.response_queue_time_us.Record(times.response_queue_us);
   metrics_.response_send_time_us.Record(times.total_us - times.served_us - times.response_queue_us);
-  // Dohle has no request queue, and it does not throttle clients.
+  // Dohle has no request queue.
   metrics_.request_queue_time_us.Record(0);
-  metrics_.throttle_time_us.Record(0);
+  metrics_.throttle_time_us.Record(times.throttle_us);
   if (also_ != nullptr) also_->RecordTimes(times);
 }
 

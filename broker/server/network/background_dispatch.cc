@@ -1,5 +1,6 @@
 #include "broker/server/network/background_dispatch.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -15,6 +16,8 @@ struct BackgroundResult {
   std::optional<kafka::EncodedMessage> response;
   std::optional<CloseReason> close_reason;
   const ApiMetrics* metrics = nullptr;
+  env::MonotonicTime muted_until;
+  int64_t throttle_us = 0;
 };
 
 // The posted functions may refer to `outer` and its connection. They run before the connection receives the
@@ -24,10 +27,13 @@ env::Task<void> RunInBackground(const Dispatcher& dispatcher, RequestContext& ou
                                 std::shared_ptr<env::OneShot<BackgroundResult>> done) {
   RequestContext context(connection, frame, outer.received_at);
   context.OnNextAllowed([&home, &outer] { home.Post([&outer] { outer.AllowNext(); }); });
+  context.suspended_at = outer.received_at;  // The change of thread was the first suspension.
   BackgroundResult result;
   result.response = co_await dispatcher.Dispatch(context, context.frame());
   result.close_reason = context.close_reason();
   result.metrics = context.metrics;
+  result.muted_until = connection.muted_until;
+  result.throttle_us = context.throttle_us;
   context.ReleaseMemory();
   home.Post([done, result = std::move(result)]() mutable { done->Set(std::move(result)); });
 }
@@ -62,6 +68,8 @@ env::Task<std::optional<kafka::EncodedMessage>> DispatchInBackground(env::Execut
   std::optional<BackgroundResult> result = co_await done->WaitForever();
   if (result->close_reason) context.CloseConnection(*result->close_reason);
   context.metrics = result->metrics;
+  context.connection.muted_until = std::max(context.connection.muted_until, result->muted_until);
+  context.throttle_us = result->throttle_us;
   co_return std::move(result->response);
 }
 

@@ -35,12 +35,14 @@ struct Sent {
   env::MonotonicTime received;
   env::MonotonicTime served;
   int64_t remote_us;
+  int64_t throttle_us;
 
   // Records the timings. `began` and `ended` delimit the write of the batch that contained the response.
   void Count(env::MonotonicTime began, env::MonotonicTime ended) const {
     RequestTimes times;
     times.total_us = Us(received, ended);
     times.remote_us = remote_us;
+    times.throttle_us = throttle_us;
     times.served_us = Us(received, served);
     times.response_queue_us = std::max<int64_t>(Us(served, began), 0);
     metrics->RecordTimes(times);
@@ -103,6 +105,7 @@ void ClientConnection::Close(CloseReason reason) {
   if (std::exchange(info_.closed, true)) return;
   metrics_.CountClose(reason);
   stream_->Close();
+  if (mute_interrupt_ != nullptr) mute_interrupt_->Stop();
   memory_.EndRequest();
   EndLongPolls();
   DiscardFinishedExchanges();
@@ -157,7 +160,8 @@ void ClientConnection::CheckProgress(env::MonotonicTime now) {
     log::LimitedWarning("server", "Closing the connection from {}. The client does not read its responses.",
                         ToString(stream_->peer()));
     Close(CloseReason::kUnreadResponse);
-  } else if (exchanges_.empty() && !writing_ && !receiving && now - last_active_ > max_idle_time_) {
+  } else if (exchanges_.empty() && !writing_ && !receiving &&
+             now - std::max(last_active_, info_.muted_until) > max_idle_time_) {
     Close(CloseReason::kIdle);
   } else if ((reader_ || memory_.waits_for_memory()) &&
              memory_.StalledFor(Wait::kHandler, now) >= kProgressCheckInterval) {
@@ -174,7 +178,8 @@ void ClientConnection::Reclaim(bool urgent) {
   if (stalled_for >= kStallGrace) return CloseForMemory();
   // Answering a long poll early does no harm to its client, so that is tried first.
   if (EndLongPolls()) return;
-  if (urgent && (writing_ || stalled_for > absl::ZeroDuration() || memory_.waits_for_memory()))
+  if (urgent &&
+      (writing_ || holds_muted_request_ || stalled_for > absl::ZeroDuration() || memory_.waits_for_memory()))
     return CloseForMemory();
   if (writing_) return;
   // Finished responses may be stuck behind a request that waits for a long time, such as JoinGroup. Only
@@ -203,7 +208,8 @@ void ClientConnection::DiscardFinishedExchanges() {
     if (!exchange->done) continue;
     const RequestContext& context = exchange->context;
     if (context.metrics != nullptr)
-      Sent{context.metrics, context.received_at, exchange->done_at, context.remote_us}.Count(now, now);
+      Sent{context.metrics, context.received_at, exchange->done_at, context.remote_us, context.throttle_us}
+          .Count(now, now);
     memory_.Release(exchange->overhead_bytes + exchange->response_bytes);
     AddWaitingResponses(-1);
   }
@@ -227,6 +233,15 @@ void ClientConnection::WakeReader() {
   if (reader_ && CanReadNextRequest()) stream_->executor().Resume(std::exchange(reader_, nullptr));
 }
 
+env::Task<void> ClientConnection::WaitWhileMuted() {
+  if (mute_interrupt_ == nullptr) mute_interrupt_ = std::make_unique<env::StopSignal>();
+  const env::Clock& clock = stream_->executor().clock();
+  // A request that is still in flight may extend the time.
+  while (!info_.closed && clock.Now() < info_.muted_until)
+    co_await mute_interrupt_->SleepFor(info_.muted_until - clock.Now());
+  last_active_ = clock.Now();
+}
+
 env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) {
   const env::Clock& clock = stream_->executor().clock();
   env::MonotonicTime turn_began = last_active_;
@@ -236,10 +251,17 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
       co_await env::Sleep(absl::ZeroDuration());
       turn_began = clock.Now();
     }
+    if (info_.muted_until > last_active_) co_await WaitWhileMuted();
     StatusOr<Frame> frame = co_await frames_.Next();
     if (!frame.ok()) {
       CloseAfterReadError(frame.status());
       break;
+    }
+    if (info_.muted_until > last_active_) {
+      // An earlier request has muted the connection while this one was being read.
+      holds_muted_request_ = true;
+      co_await WaitWhileMuted();
+      holds_muted_request_ = false;
     }
     if (info_.closed) break;
     has_sent_request_ = true;
@@ -255,6 +277,11 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     exchange->context.OnNextAllowed([this] { WakeReader(); });
     // The task runs inline until it first suspends. Most requests complete without suspending.
     env::Spawn(stream_->executor(), HandleRequest(self, exchange));
+    // If the request has completed, its exchange may be gone.
+    if (!exchanges_.empty() && exchanges_.back()->context.quota_clock != nullptr) {
+      env::MonotonicTime& suspended_at = exchanges_.back()->context.suspended_at;
+      suspended_at = std::min(suspended_at, clock.Now());
+    }
     co_await NextRequestAllowed{this};
   }
   Close(CloseReason::kClient);
@@ -310,8 +337,8 @@ env::Task<void> ClientConnection::WriteResponses([[maybe_unused]] std::shared_pt
       close = first.context.close_reason();
       charged_bytes += first.overhead_bytes + first.response_bytes;
       if (first.context.metrics != nullptr) {
-        sent.push_back(
-            {first.context.metrics, first.context.received_at, first.done_at, first.context.remote_us});
+        sent.push_back({first.context.metrics, first.context.received_at, first.done_at,
+                        first.context.remote_us, first.context.throttle_us});
       }
       if (first.response) responses.push_back(std::move(*first.response));
       exchanges_.pop_front();

@@ -5,6 +5,8 @@
 // wait does not delay later requests. The connection yields periodically, so a client that sends continuously
 // cannot starve the other connections of the event loop.
 //
+// While a quota mutes the connection, responses are still sent, but no request starts (KIP-219).
+//
 // Everything that the connection holds in memory is charged to its MemoryAccount.
 //
 // This class is not thread-safe. It must be owned by a shared_ptr and used on the executor of its stream.
@@ -26,6 +28,7 @@
 #include "broker/server/network/memory_account.h"
 #include "broker/server/network/request_context.h"
 #include "lib/env/clock.h"
+#include "lib/env/stop_signal.h"
 #include "lib/env/transport.h"
 #include "lib/kafka/writer.h"
 
@@ -98,6 +101,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   };
 
   env::Task<void> Serve(std::shared_ptr<ClientConnection> self);
+  // Returns when the connection is no longer muted, or when it has been closed.
+  env::Task<void> WaitWhileMuted();
   env::Task<void> HandleRequest(std::shared_ptr<ClientConnection> self, InFlightRequest* exchange);
   env::Task<void> WriteResponses(std::shared_ptr<ClientConnection> self);
   using Responses = absl::InlinedVector<kafka::EncodedMessage, 2>;
@@ -146,6 +151,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   std::function<void()> on_end_;
   std::deque<std::unique_ptr<InFlightRequest>> exchanges_;
   std::coroutine_handle<> reader_;  // The Serve() coroutine while it is suspended in NextRequestAllowed.
+  std::unique_ptr<env::StopSignal> mute_interrupt_;  // It is created when the connection is first muted.
+  bool holds_muted_request_ = false;  // True while a request that has been read waits for the mute to end.
   bool writing_ = false;
   bool has_sent_request_ = false;
   bool is_node_ = false;

@@ -158,6 +158,10 @@ void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> strea
     shard.listeners[listener].metrics.CountClose(CloseReason::kConnectionLimit);
     return;
   }
+  if (options_.throttle_address && !quotas_.IsExempt(listener)) {
+    const absl::Duration delay = options_.throttle_address(stream->peer().host);
+    if (delay > absl::ZeroDuration()) return HoldAndClose(shard, listener, std::move(stream), delay);
+  }
   std::unique_ptr<SecureStream> secured;
   if (const SecureStreamFactory& wrap = options_.listeners[listener].secure)
     secured = wrap(std::move(stream));
@@ -166,6 +170,20 @@ void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> strea
   shard.waiting.push_back(
       {listener, std::move(stream), shard.executor->clock().Now(), std::nullopt, "", secure});
   if (shard.serving) AdmitPending(shard);
+}
+
+void KafkaServer::HoldAndClose(Shard& shard, size_t listener, std::unique_ptr<env::Connection> stream,
+                               absl::Duration delay) {
+  log::LimitedWarning(
+      "server", "Refused the connection from {}. Its address exceeds its quota connection_creation_rate.",
+      ToString(stream->peer()));
+  shard.listeners[listener].metrics.CountClose(CloseReason::kConnectionLimit);
+  if (shard.held.size() >= kMaxWaitingConnections) return;
+  const env::Connection* const key = stream.get();
+  shard.held[key] = shard.executor->RunAfter(delay, [&shard, held = std::move(stream)] {
+    held->Close();
+    shard.held.erase(held.get());
+  });
 }
 
 void KafkaServer::AdmitPending(Shard& shard) {
@@ -430,6 +448,7 @@ env::Task<void> KafkaServer::Stop() {
     it->executor->Post([it, closed] {
       it->stopping = true;
       it->waiting.clear();
+      for (const auto& [stream, timer] : std::exchange(it->held, {})) it->executor->Cancel(timer);
       for (env::TimerId* timer : {&it->maintenance_timer, &it->admission_timer}) {
         if (*timer != env::kNoTimer) it->executor->Cancel(std::exchange(*timer, env::kNoTimer));
       }

@@ -68,6 +68,9 @@ struct KafkaServerOptions {
   ListenerRole role = ListenerRole::kBroker;  // The role selects the names of the memory pools.
   // Whether a connection that claims to be a follower may displace a client (see follower_greeting.h).
   bool trust_follower_greeting = true;
+  // Counts a new connection from `host`. If the result is positive, the connection is held for that long and then
+  // closed (KIP-612). It is called on any thread, but not for a separate inter-broker listener. It may be empty.
+  std::function<absl::Duration(std::string_view host)> throttle_address;
 };
 
 class KafkaServer {
@@ -132,6 +135,8 @@ class KafkaServer {
     std::vector<PendingConnection> waiting;
     env::TimerId admission_timer = env::kNoTimer;  // The timer that retries the admission of `waiting`.
     env::MonotonicTime last_warning;
+    // The timers that close the connections that have exceeded the quota of their address.
+    std::map<const env::Connection*, env::TimerId> held;
     struct ListenerState {
       ListenerMetrics metrics;
       std::atomic<int64_t> connections{0};
@@ -145,6 +150,9 @@ class KafkaServer {
 
   ConnectionLimits Limits() const;
   void Accept(size_t listener, std::unique_ptr<env::Connection> stream);
+  // Closes `stream` after `delay`, or at once if too many connections are being held.
+  void HoldAndClose(Shard& shard, size_t listener, std::unique_ptr<env::Connection> stream,
+                    absl::Duration delay);
   Shard& ShardOf(env::Executor& executor);
   // Admits as many waiting connections as the connection limits and the creation rate allow.
   void AdmitPending(Shard& shard);

@@ -30,6 +30,7 @@ namespace dohle::server {
 
 class Dispatcher;
 class Frame;
+class RequestQuota;
 
 // The state that all requests of a connection share. It must be used on the executor of the handler.
 struct ConnectionInfo {
@@ -52,6 +53,8 @@ struct ConnectionInfo {
   kafka::SecurityProtocol security_protocol = kafka::SecurityProtocol::kPlaintext;
   // The identity that TLS or SASL has established. Its name does not change once ordinary requests are served.
   kafka::Principal principal;
+  // No further request starts before this time, because the client has exceeded a quota (KIP-219).
+  env::MonotonicTime muted_until;
 };
 
 class RequestContext {
@@ -83,6 +86,17 @@ class RequestContext {
   // How long the request waited for replicas, records or group members, in microseconds.
   int64_t remote_us = 0;
 
+  // True if the request arrived inside an Envelope (KIP-590).
+  bool enveloped = false;
+  // The quotas that apply to the request, or null if none does. See broker/server/api/throttling.h.
+  std::shared_ptr<RequestQuota> quota;
+  // How long the quotas mute the connection because of this request, in microseconds.
+  int64_t throttle_us = 0;
+  // If this clock is set, the first call of AllowNext() and the handler's first suspension record their times.
+  const env::Clock* quota_clock = nullptr;
+  env::MonotonicTime next_allowed_at = env::MonotonicTime::Max();
+  env::MonotonicTime suspended_at = env::MonotonicTime::Max();
+
   // Additionally counts a decoded Fetch request under FetchFollower or FetchConsumer, depending on
   // `replica_id`.
   void CountFetchBy(int32_t replica_id) {
@@ -94,6 +108,7 @@ class RequestContext {
   // request order. Safe to call more than once.
   void AllowNext() {
     if (std::exchange(next_allowed_, true)) return;
+    if (quota_clock != nullptr) next_allowed_at = quota_clock->Now();
     if (on_next_allowed_) on_next_allowed_();
   }
   bool next_allowed() const { return next_allowed_; }

@@ -50,8 +50,8 @@ using CreationResult = StatusOr<kafka::client::DecodedResponse<kafka::CreateTopi
 
 env::Task<CreationResult> SendCreation(ControllerChannel& controller, const CreateTopicsRequest& request,
                                        const OriginalClient* client) {
-  // Every controller that uses KRaft supports this version.
-  constexpr int16_t kVersion = 7;
+  // This is the last version that a mutation quota charges without refusing it (KIP-599).
+  constexpr int16_t kVersion = 5;
   if (client != nullptr) {
     const std::string frame = EncodeRequestFrame(*client, request, kVersion);
     const kafka::EnvelopeRequest envelope = MakeEnvelope(*client, frame);

@@ -1,0 +1,102 @@
+#include "broker/server/quotas/sensor_pool.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <functional>
+
+namespace dohle::server {
+namespace {
+
+constexpr size_t kMaxLabelBytes = 128;
+
+struct MetricNames {
+  std::string_view rate;
+  std::string_view rate_help;
+  std::string_view throttle_time;
+};
+
+// The names, in the order of QuotaKind.
+constexpr std::array<MetricNames, kQuotaKinds> kNames = {{
+    {"kafka_server_produce_byte_rate", "The bytes per second that count towards a produce quota.",
+     "kafka_server_produce_throttle_time"},
+    {"kafka_server_fetch_byte_rate", "The bytes per second that count towards a fetch quota.",
+     "kafka_server_fetch_throttle_time"},
+    {"kafka_server_request_request_time", "The percentage of one thread that counts towards a request quota.",
+     "kafka_server_request_throttle_time"},
+    {"kafka_server_controllermutation_mutation_rate", "The partitions created or deleted per second.",
+     "kafka_server_controllermutation_throttle_time"},
+    {"kafka_server_socket_server_metrics_connection_accept_rate",
+     "The connections per second that are accepted from an address with a quota.",
+     "kafka_server_socket_server_metrics_ip_connection_accept_throttle_time"},
+}};
+
+}  // namespace
+
+std::string SensorLabel(std::string_view name) {
+  std::string label;
+  for (const char c : name) {
+    if (label.size() >= kMaxLabelBytes)
+      return fmt::format("{}%~{:016x}", label, std::hash<std::string_view>()(name));
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte >= ' ' && byte <= '~' && byte != '%') {
+      label += c;
+    } else {
+      label += fmt::format("%{:02X}", byte);
+    }
+  }
+  return label;
+}
+
+std::shared_ptr<QuotaSensor> SensorPool::Get(std::string_view owner, std::string_view client_id) {
+  Key key(SensorLabel(owner), SensorLabel(client_id));
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (const auto found = by_key_.find(key); found != by_key_.end()) {
+    entries_.splice(entries_.end(), entries_, found->second);
+  } else {
+    if (entries_.size() >= kMaxSensorsPerPool) RemoveOldest();
+    entries_.push_back({key, std::make_shared<QuotaSensor>(windows_), {}, {}});
+    by_key_.emplace(std::move(key), std::prev(entries_.end()));
+  }
+  Entry& entry = entries_.back();
+  entry.last_used = clock_.Now();
+  if (entry.gauges.empty() && exported_ < kMaxExportedSensorsPerPool) Export(entry);
+  return entry.sensor;
+}
+
+void SensorPool::Expire(absl::Duration unused_for) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  while (!entries_.empty() && clock_.Now() - entries_.front().last_used >= unused_for) RemoveOldest();
+}
+
+void SensorPool::RemoveOldest() {
+  if (!entries_.front().gauges.empty()) --exported_;
+  by_key_.erase(entries_.front().key);
+  entries_.pop_front();
+}
+
+void SensorPool::Export(Entry& entry) {
+  metrics::Labels labels;
+  if (kind_ == QuotaKind::kConnections) {
+    labels.emplace_back("ip", entry.key.first);
+  } else {
+    labels.emplace_back("user", entry.key.first);
+    labels.emplace_back("client_id", entry.key.second);
+  }
+  using Reading = QuotaSensor::Reading;
+  const auto add = [&](std::string_view name, std::string_view help, double Reading::* field) {
+    auto read = [sensor = entry.sensor, clock = &clock_, field] { return sensor->Read(clock->Now()).*field; };
+    entry.gauges.push_back(registry_.AddGauge(name, help, labels, std::move(read)));
+  };
+  const MetricNames& names = kNames[static_cast<size_t>(kind_)];
+  add(names.rate, names.rate_help, &Reading::per_second);
+  add(names.throttle_time, "The mean of the recent delays that a quota has imposed, in milliseconds.",
+      &Reading::mean_throttle_ms);
+  if (kind_ == QuotaKind::kMutations) {
+    add("kafka_server_controllermutation_tokens", "The partitions that may still be created or deleted.",
+        &Reading::tokens);
+  }
+  ++exported_;
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,260 @@
+"""Tests client quotas on three brokers and a separate controller, so that every topic mutation travels in an envelope.
+
+The tests whose names begin with test_wire state what Apache Kafka does, and they also pass with Apache Kafka nodes.
+"""
+
+import contextlib
+import time
+
+import pytest
+
+from harness import packages, wire
+from harness.cluster import APACHE, BROKER, CONTROLLER
+from harness.process import PATIENCE, run
+from harness.scenario import check, contains, equal, eventually
+from interop import tools
+from interop.admin_endpoint import Admin
+from interop.ground import Ground
+
+THROTTLED, TOPIC_EXISTS, INVALID_REPLICATION_FACTOR = 89, 36, 38
+IDLE_MS = 3000
+
+
+class Client:
+    """Sends requests with one client id over one connection."""
+
+    protocol = None
+
+    def __init__(self, node, client_id, source=None):
+        Client.protocol = Client.protocol or wire.Protocol()
+        self.client_id = client_id
+        self.connection = wire.Connection(node.port, 40 * PATIENCE, source=source)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.connection.close()
+
+    def send(self, api, version, **body):
+        self.connection.send(self.protocol.request(api, version, body, client_id=self.client_id))
+
+    def ask(self, api, version, **body):
+        """Returns the response, or None if the node has closed the connection."""
+        self.send(api, version, **body)
+        data = self.connection.receive()
+        return data and self.protocol.response(api, version, data)[1]
+
+    def produce(self, topic, size):
+        response = self.ask("Produce", 9, **_produce_request(topic, size, -1))
+        equal(0, response["responses"][0]["partitionResponses"][0]["errorCode"], "the error of Produce")
+        return response["throttleTimeMs"]
+
+    def fetch(self, topic, offset=0, **fields):
+        topics = [{"topic": topic, "partitions": [{"fetchOffset": offset, "partitionMaxBytes": 1 << 20}]}]
+        return self.ask("Fetch", 12, **{"replicaId": -1, "maxBytes": 1 << 20, "sessionEpoch": -1, "topics": topics, **fields})
+
+    def create(self, version, name, partitions, replicas=1):
+        response = self.ask("CreateTopics", version, timeoutMs=30000, topics=[{"name": name, "numPartitions": partitions, "replicationFactor": replicas}])
+        return response["topics"][0]["errorCode"], response["throttleTimeMs"]
+
+    def seconds_muted(self):
+        began = time.monotonic()
+        check(self.ask("ApiVersions", 0), "the node closed a muted connection")
+        return time.monotonic() - began
+
+
+def _produce_request(topic, size, acks):
+    records = wire.batch([wire.record(0, b"k", b"v" * size)], int(time.time() * 1000))
+    return {"acks": acks, "timeoutMs": 20000, "topicData": [{"name": topic, "partitionData": [{"records": records}]}]}
+
+
+def _record_bytes(response):
+    return sum(len(partition["records"] or b"") for topic in response["responses"] for partition in topic["partitions"])
+
+
+def _set_quota(ground, entity_type, name, key, value):
+    """Sets a quota, or removes it if `value` is None. Returns when all brokers have the change."""
+    def stored(node):
+        with Client(node, "admin") as client:
+            entries = client.ask("DescribeClientQuotas", 1, strict=True, components=[
+                {"entityType": entity_type, "matchType": 1 if name is None else 0, "match": name}])["entries"]
+        return next((pair["value"] for entry in entries for pair in entry["values"] if pair["key"] == key), None)
+
+    with Client(ground.nodes[1], "admin") as admin:
+        admin.ask("AlterClientQuotas", 1, entries=[{"entity": [{"entityType": entity_type, "entityName": name}],
+                                                    "ops": [{"key": key, "value": float(value or 0), "remove": value is None}]}])
+    for node in ground.cluster.brokers():
+        eventually(lambda n=node: stored(n) == value, f"node {node.node_id} has the quota")
+
+
+@contextlib.contextmanager
+def _quota(ground, entity_type, name, key, value):
+    _set_quota(ground, entity_type, name, key, value)
+    try:
+        yield
+    finally:
+        _set_quota(ground, entity_type, name, key, None)
+
+
+def _topic(ground, hint):
+    """Creates a topic with one partition on all brokers, and returns it with its leader."""
+    topic = ground.topic(hint, 1, 3, **{"min.insync.replicas": 3})
+    return topic, ground.nodes[ground.state.partitions(topic)[0].leader]
+
+
+def _near(expected_ms, actual_ms, what):
+    """Allows for the part of a sampling window that has passed, and for the headers of the messages."""
+    check(expected_ms - 1500 <= actual_ms <= expected_ms + 300, f"{what} is {actual_ms} ms instead of about {expected_ms} ms")
+
+
+def _metric(node, series):
+    lines = [line for line in Admin(node).scrape().text.splitlines() if line.startswith(series + " ")]
+    return float(lines[0].split()[-1]) if lines else None
+
+
+@pytest.fixture(scope="module")
+def ground(module_testbed):
+    nodes = {**{i: (module_testbed.kind, BROKER) for i in (1, 2, 3)}, 9: (module_testbed.kind, CONTROLLER)}
+    with Ground(module_testbed, "quotas", nodes, **{"auto.create.topics.enable": "true"}) as started:
+        yield started
+
+
+def test_wire_produce_is_answered_at_once_and_then_muted(ground):
+    topic, leader = _topic(ground, "produce")
+    with Client(leader, "writer") as writer, Client(leader, "writer") as second, Client(leader, "other") as other:
+        equal(0, writer.produce(topic, 150_000), "the throttle time without a quota")
+        with _quota(ground, "client-id", "writer", "producer_byte_rate", 10_000):
+            began = time.monotonic()
+            _near(4000, writer.produce(topic, 140_000), "the throttle time")
+            check(time.monotonic() - began < 2.5, "the response was delayed")
+            check(second.produce(topic, 1) > 0, "another connection with the same client id is not throttled")
+            equal(0, other.produce(topic, 150_000), "the throttle time of another client id")
+            writer.seconds_muted()
+            check(time.monotonic() - began > 3, "the connection was not muted")
+        equal(0, writer.produce(topic, 150_000), "the throttle time after the quota's removal")
+
+
+def test_wire_produce_without_acks_is_muted(ground):
+    topic, leader = _topic(ground, "noacks")
+    with _quota(ground, "client-id", "silent", "producer_byte_rate", 10_000), Client(leader, "silent") as client:
+        client.send("Produce", 9, **_produce_request(topic, 130_000, 0))
+        check(client.seconds_muted() > 2, "the connection was not muted")
+
+
+def test_wire_throttled_fetch_is_empty_and_loses_nothing(ground):
+    topic, leader = _topic(ground, "fetch")
+    with _quota(ground, "client-id", "reader", "consumer_byte_rate", 10_000), Client(leader, "reader") as reader:
+        for _ in range(2):
+            reader.produce(topic, 60_000)
+        first = reader.fetch(topic, sessionEpoch=0, maxBytes=61_000)
+        check(60_000 < _record_bytes(first) <= 61_000 and first["throttleTimeMs"] == 0, "the first batch was not delivered")
+        session = first["sessionId"]
+        second = reader.fetch(topic, 1, sessionId=session, sessionEpoch=1)
+        equal((0, session, []), (second["errorCode"], second["sessionId"], second["responses"]), "the throttled response")
+        _near(2100, second["throttleTimeMs"], "the throttle time")
+        with Client(leader, "reader") as newcomer:
+            full = newcomer.fetch(topic, 1, sessionEpoch=0)
+        equal((0, [], True), (full["sessionId"], full["responses"], full["throttleTimeMs"] > 0), "a throttled full response")
+        epochs = iter(range(2, 1000))
+        eventually(lambda: _record_bytes(reader.fetch(topic, sessionId=session, sessionEpoch=next(epochs), topics=[])) > 60_000,
+                   "the session delivers the withheld batch")
+
+
+def test_wire_request_quota_spares_replication(ground):
+    topic, leader = _topic(ground, "requests")
+    with Client(leader, "free") as free, _quota(ground, "client-id", "free", "request_percentage", 1000), \
+            _quota(ground, "client-id", "free", "consumer_byte_rate", 1 << 30), _quota(ground, "client-id", None, "consumer_byte_rate", 1), \
+            _quota(ground, "client-id", "admin", "request_percentage", 1000), _quota(ground, "client-id", None, "request_percentage", 0.00001):
+        with Client(leader, "busy") as busy:
+            eventually(lambda: busy.ask("Metadata", 12, topics=[])["throttleTimeMs"] == 1000, "the throttle time is one window")
+            check(busy.seconds_muted() > 0.5, "the connection was not muted")
+            equal(1000, busy.create(7, "forwarded", 1)[1], "the throttle time of a forwarded request")
+            equal(0, busy.fetch(topic, replicaId=77)["throttleTimeMs"], "the throttle time of a follower's request")
+            equal(1000, busy.ask("Metadata", 12, topics=[])["throttleTimeMs"], "the throttle time after claiming to be a follower")
+        began = time.monotonic()
+        for _ in range(20):
+            free.produce(topic, 10_000)
+        check(time.monotonic() - began < 10, "the followers were throttled")
+
+
+def test_wire_mutations_through_envelopes(ground):
+    with _quota(ground, "client-id", "creator", "controller_mutation_rate", 0.5), contextlib.ExitStack() as stack:
+        def connect(node_id):
+            return stack.enter_context(Client(ground.nodes[node_id], "creator"))
+
+        client = connect(1)
+        equal((INVALID_REPLICATION_FACTOR, 0), client.create(7, "invalid", 50, replicas=9), "an invalid topic")
+        equal([(0, 0), (0, 0)], [client.create(7, name, 5) for name in ("first", "second")], "the topics that fit")
+        equal((TOPIC_EXISTS, 0), client.create(7, "first", 5), "an existing topic")
+        error, throttle_ms = client.create(7, "third", 1)
+        refused_at = time.monotonic()
+        check(error == THROTTLED and 4000 < throttle_ms <= 9000, f"the third topic got error {error} and {throttle_ms} ms")
+        grown = connect(2).ask("CreatePartitions", 3, timeoutMs=30000, topics=[{"name": "first", "count": 6, "assignments": None}])
+        deleted = connect(3).ask("DeleteTopics", 5, timeoutMs=30000, topicNames=["first"])
+        for result in (grown["results"][0], deleted["responses"][0]):
+            equal(("first", THROTTLED, "The throttling quota has been exceeded."), (result["name"], result["errorCode"], result["errorMessage"]), "the refusal")
+        error, old_throttle_ms = connect(2).create(5, "old", 1)
+        check(error == 0 and old_throttle_ms > 2000, f"an old version got error {error} and {old_throttle_ms} ms")
+        with Client(ground.nodes[1], "bystander") as bystander:
+            equal((0, 0), bystander.create(7, "bystander", 1), "another client of the same broker")
+        check(time.monotonic() - refused_at < throttle_ms / 1000 - 0.5, "the controller muted the broker")
+        client.seconds_muted()
+        check(time.monotonic() - refused_at > throttle_ms / 1000 - 0.5, "the broker did not mute the client")
+
+
+def test_wire_connection_rate_of_an_address(ground):
+    def is_served(source):
+        with contextlib.suppress(ConnectionError), Client(ground.nodes[2], "connector", source) as client:
+            return bool(client.ask("ApiVersions", 0))
+        return False
+
+    with _quota(ground, "ip", "127.0.0.7", "connection_creation_rate", 1):
+        equal([True] * 10, [is_served("127.0.0.7") for _ in range(10)], "the connections within the burst")
+        check(not all(is_served("127.0.0.7") for _ in range(3)), "no connection was refused")
+        check(all(is_served("127.0.0.8") for _ in range(15)), "another address was refused")
+    check(all(is_served("127.0.0.7") for _ in range(15)), "a connection was refused after the quota's removal")
+
+
+def test_automatic_creation_is_never_refused(ground):
+    with _quota(ground, "client-id", "auto", "controller_mutation_rate", 0.001), Client(ground.nodes[3], "auto") as client:
+        equal((0, 0), client.create(7, "overdraft", 1), "the topic that overdraws the quota")
+        eventually(lambda: client.ask("Metadata", 12, topics=[{"name": "automatic"}], allowAutoTopicCreation=True)["topics"][0]["partitions"],
+                   "the topic has been created")
+        if ground.nodes[9].kind != APACHE:
+            check(_metric(ground.nodes[9], 'kafka_server_controllermutation_tokens{user="",client_id="auto"}') < -1, "the topic was not charged")
+
+
+def test_kafka_configs_limits_java_and_librdkafka(ground):
+    """Moves 20 seconds' worth of the quota, half of which is the initial burst."""
+    topic, leader = _topic(ground, "clients")
+    entity = ["--entity-type", "users", "--entity-name", "ANONYMOUS"]
+    ground.tools.ask(tools.CONFIG, "--alter", *entity, "--add-config", "producer_byte_rate=100000,consumer_byte_rate=100000")
+    try:
+        contains(ground.tools.ask(tools.CONFIG, "--describe", *entity), "producer_byte_rate=100000", "the description")
+        began = time.monotonic()
+        ground.tools.apart(tools.PRODUCER_PERFORMANCE, "--topic", topic, "--num-records", 2000, "--record-size", 1000, "--throughput", -1,
+                           "--producer-props", f"bootstrap.servers={ground.cluster.bootstrap}")
+        check(8 < time.monotonic() - began < 45 * PATIENCE, f"the Java producer took {time.monotonic() - began} s")
+        if leader.kind != APACHE:
+            check(50_000 < _metric(leader, 'kafka_server_produce_byte_rate{user="ANONYMOUS",client_id=""}') < 200_000, "the byte rate is wrong")
+            check(_metric(leader, 'kafka_server_produce_throttle_time{user="ANONYMOUS",client_id=""}') > 0, "there is no throttle time")
+        began = time.monotonic()
+        offsets = run([packages.command("kcat", "kcat"), "-b", ground.cluster.bootstrap, "-C", "-t", topic, "-e", "-q", "-f", "%o\n"])[1]
+        equal(list(range(2000)), [int(offset) for offset in offsets.split()], "the offsets that kcat read")
+        check(8 < time.monotonic() - began < 45 * PATIENCE, f"kcat took {time.monotonic() - began} s")
+    finally:
+        ground.tools.ask(tools.CONFIG, "--alter", *entity, "--delete-config", "producer_byte_rate,consumer_byte_rate")
+
+
+def test_a_muted_connection_is_not_idle_and_quotas_survive_a_restart(testbed):
+    with Ground(testbed, "muted", {1: (testbed.kind, BROKER), 9: (testbed.kind, CONTROLLER)}, **{"connections.max.idle.ms": IDLE_MS}) as small:
+        topic = small.topic("muted", 1, 1)
+        _set_quota(small, "user", None, "producer_byte_rate", 10_000)
+        small.nodes[1].stop()
+        small.nodes[1].start()
+        small.cluster.await_whole(topic)
+        with Client(small.nodes[1], "patient") as client:
+            _near(7000, client.produce(topic, 170_000), "the throttle time")
+            check(client.seconds_muted() > 1.5 * IDLE_MS / 1000, "the connection was not muted")
+            equal(None, client.connection.receive(), "the end of the idle connection")
