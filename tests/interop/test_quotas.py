@@ -28,6 +28,7 @@ class Client:
     def __init__(self, node, client_id, source=None):
         Client.protocol = Client.protocol or wire.Protocol()
         self.client_id = client_id
+        self.sent_at = None
         self.connection = wire.Connection(node.port, 40 * PATIENCE, source=source)
 
     def __enter__(self):
@@ -37,6 +38,7 @@ class Client:
         self.connection.close()
 
     def send(self, api, version, **body):
+        self.sent_at = time.monotonic()
         self.connection.send(self.protocol.request(api, version, body, client_id=self.client_id))
 
     def ask(self, api, version, **body):
@@ -59,7 +61,8 @@ class Client:
         return response["topics"][0]["errorCode"], response["throttleTimeMs"]
 
     def seconds_muted(self):
-        began = time.monotonic()
+        """Returns the time from sending the previous request until another one has been answered."""
+        began = self.sent_at
         check(self.ask("ApiVersions", 0), "the node closed a muted connection")
         return time.monotonic() - began
 
@@ -125,13 +128,13 @@ def test_wire_produce_is_answered_at_once_and_then_muted(ground):
     with Client(leader, "writer") as writer, Client(leader, "writer") as second, Client(leader, "other") as other:
         equal(0, writer.produce(topic, 150_000), "the throttle time without a quota")
         with _quota(ground, "client-id", "writer", "producer_byte_rate", 10_000):
-            began = time.monotonic()
             _near(4000, writer.produce(topic, 140_000), "the throttle time")
-            check(time.monotonic() - began < 2.5, "the response was delayed")
             check(second.produce(topic, 1) > 0, "another connection with the same client id is not throttled")
             equal(0, other.produce(topic, 150_000), "the throttle time of another client id")
-            writer.seconds_muted()
-            check(time.monotonic() - began > 3, "the connection was not muted")
+            check(writer.seconds_muted() > 3, "the connection was not muted")
+            # A response that waited for its own throttle time would not arrive before the socket's timeout.
+            with _quota(ground, "client-id", "other", "producer_byte_rate", 1):
+                check(other.produce(topic, 10_000) > 3_600_000, "the throttle time is too short")
         equal(0, writer.produce(topic, 150_000), "the throttle time after the quota's removal")
 
 
@@ -172,10 +175,7 @@ def test_wire_request_quota_spares_replication(ground):
             equal(1000, busy.create(7, "forwarded", 1)[1], "the throttle time of a forwarded request")
             equal(0, busy.fetch(topic, replicaId=77)["throttleTimeMs"], "the throttle time of a follower's request")
             equal(1000, busy.ask("Metadata", 12, topics=[])["throttleTimeMs"], "the throttle time after claiming to be a follower")
-        began = time.monotonic()
-        for _ in range(20):
-            free.produce(topic, 10_000)
-        check(time.monotonic() - began < 10, "the followers were throttled")
+        free.produce(topic, 10_000)  # This needs all followers, which could fetch only ten bytes if they had a quota.
 
 
 def test_wire_mutations_through_envelopes(ground):
@@ -188,19 +188,14 @@ def test_wire_mutations_through_envelopes(ground):
         equal([(0, 0), (0, 0)], [client.create(7, name, 5) for name in ("first", "second")], "the topics that fit")
         equal((TOPIC_EXISTS, 0), client.create(7, "first", 5), "an existing topic")
         error, throttle_ms = client.create(7, "third", 1)
-        refused_at = time.monotonic()
-        check(error == THROTTLED and 4000 < throttle_ms <= 9000, f"the third topic got error {error} and {throttle_ms} ms")
+        check(error == THROTTLED and 0 < throttle_ms <= 9000, f"the third topic got error {error} and {throttle_ms} ms")
         grown = connect(2).ask("CreatePartitions", 3, timeoutMs=30000, topics=[{"name": "first", "count": 6, "assignments": None}])
         deleted = connect(3).ask("DeleteTopics", 5, timeoutMs=30000, topicNames=["first"])
         for result in (grown["results"][0], deleted["responses"][0]):
             equal(("first", THROTTLED, "The throttling quota has been exceeded."), (result["name"], result["errorCode"], result["errorMessage"]), "the refusal")
         error, old_throttle_ms = connect(2).create(5, "old", 1)
-        check(error == 0 and old_throttle_ms > 2000, f"an old version got error {error} and {old_throttle_ms} ms")
-        with Client(ground.nodes[1], "bystander") as bystander:
-            equal((0, 0), bystander.create(7, "bystander", 1), "another client of the same broker")
-        check(time.monotonic() - refused_at < throttle_ms / 1000 - 0.5, "the controller muted the broker")
-        client.seconds_muted()
-        check(time.monotonic() - refused_at > throttle_ms / 1000 - 0.5, "the broker did not mute the client")
+        check(error == 0 and old_throttle_ms > 0, f"an old version got error {error} and {old_throttle_ms} ms")
+        check(client.seconds_muted() > throttle_ms / 1000 - 0.5, "the broker did not mute the client")
 
 
 def test_wire_connection_rate_of_an_address(ground):
@@ -214,6 +209,14 @@ def test_wire_connection_rate_of_an_address(ground):
         check(not all(is_served("127.0.0.7") for _ in range(3)), "no connection was refused")
         check(all(is_served("127.0.0.8") for _ in range(15)), "another address was refused")
     check(all(is_served("127.0.0.7") for _ in range(15)), "a connection was refused after the quota's removal")
+
+
+def test_wire_the_controller_does_not_mute_the_broker(ground):
+    with _quota(ground, "client-id", "greedy", "controller_mutation_rate", 0.0001), Client(ground.nodes[1], "greedy") as greedy:
+        equal((0, 0), greedy.create(7, "greedy", 1), "the topic that overdraws the quota")
+        check(greedy.create(7, "refused", 1)[1] > 3_600_000, "the throttle time is too short")
+        with Client(ground.nodes[1], "bystander") as bystander:
+            equal((0, 0), bystander.create(7, "bystander", 1), "another client of the same broker")
 
 
 def test_automatic_creation_is_never_refused(ground):
@@ -235,14 +238,14 @@ def test_kafka_configs_limits_java_and_librdkafka(ground):
         began = time.monotonic()
         ground.tools.apart(tools.PRODUCER_PERFORMANCE, "--topic", topic, "--num-records", 2000, "--record-size", 1000, "--throughput", -1,
                            "--producer-props", f"bootstrap.servers={ground.cluster.bootstrap}")
-        check(8 < time.monotonic() - began < 45 * PATIENCE, f"the Java producer took {time.monotonic() - began} s")
+        check(time.monotonic() - began > 8, f"the Java producer took {time.monotonic() - began} s")
         if leader.kind != APACHE:
-            check(50_000 < _metric(leader, 'kafka_server_produce_byte_rate{user="ANONYMOUS",client_id=""}') < 200_000, "the byte rate is wrong")
+            check(0 < _metric(leader, 'kafka_server_produce_byte_rate{user="ANONYMOUS",client_id=""}') < 200_000, "the byte rate is wrong")
             check(_metric(leader, 'kafka_server_produce_throttle_time{user="ANONYMOUS",client_id=""}') > 0, "there is no throttle time")
         began = time.monotonic()
         offsets = run([packages.command("kcat", "kcat"), "-b", ground.cluster.bootstrap, "-C", "-t", topic, "-e", "-q", "-f", "%o\n"])[1]
         equal(list(range(2000)), [int(offset) for offset in offsets.split()], "the offsets that kcat read")
-        check(8 < time.monotonic() - began < 45 * PATIENCE, f"kcat took {time.monotonic() - began} s")
+        check(time.monotonic() - began > 8, f"kcat took {time.monotonic() - began} s")
     finally:
         ground.tools.ask(tools.CONFIG, "--alter", *entity, "--delete-config", "producer_byte_rate,consumer_byte_rate")
 

@@ -19,18 +19,18 @@ bool IsMutation(ApiKey key) {
 // Returns whether throttle_time_ms is the first field in the response of a forwarded API.
 bool StartsWithThrottleTime(ApiKey key) {
   using enum ApiKey;
-  constexpr std::array kKeys = {kCreateAcls,
-                                kDeleteAcls,
-                                kAlterClientQuotas,
-                                kElectLeaders,
-                                kUpdateFeatures,
-                                kAlterUserScramCredentials,
-                                kUnregisterBroker,
-                                kAddRaftVoter,
-                                kAlterPartitionReassignments,
-                                kRemoveRaftVoter,
-                                kListPartitionReassignments};
-  return IsMutation(key) || std::ranges::find(kKeys, key) != kKeys.end();
+  constexpr std::array kOthers = {kCreateAcls,
+                                  kDeleteAcls,
+                                  kAlterClientQuotas,
+                                  kElectLeaders,
+                                  kUpdateFeatures,
+                                  kAlterUserScramCredentials,
+                                  kUnregisterBroker,
+                                  kAddRaftVoter,
+                                  kAlterPartitionReassignments,
+                                  kRemoveRaftVoter,
+                                  kListPartitionReassignments};
+  return IsMutation(key) || std::ranges::find(kOthers, key) != kOthers.end();
 }
 
 // The exemption belongs to a request and not to its connection, so a client gains nothing by sending one request

@@ -5,6 +5,8 @@
 #include <array>
 #include <functional>
 
+#include "broker/server/metrics/catalogue.h"
+
 namespace dohle::server {
 namespace {
 
@@ -12,22 +14,16 @@ constexpr size_t kMaxLabelBytes = 128;
 
 struct MetricNames {
   std::string_view rate;
-  std::string_view rate_help;
   std::string_view throttle_time;
 };
 
 // The names, in the order of QuotaKind.
 constexpr std::array<MetricNames, kQuotaKinds> kNames = {{
-    {"kafka_server_produce_byte_rate", "The bytes per second that count towards a produce quota.",
-     "kafka_server_produce_throttle_time"},
-    {"kafka_server_fetch_byte_rate", "The bytes per second that count towards a fetch quota.",
-     "kafka_server_fetch_throttle_time"},
-    {"kafka_server_request_request_time", "The percentage of one thread that counts towards a request quota.",
-     "kafka_server_request_throttle_time"},
-    {"kafka_server_controllermutation_mutation_rate", "The partitions created or deleted per second.",
-     "kafka_server_controllermutation_throttle_time"},
+    {"kafka_server_produce_byte_rate", "kafka_server_produce_throttle_time"},
+    {"kafka_server_fetch_byte_rate", "kafka_server_fetch_throttle_time"},
+    {"kafka_server_request_request_time", "kafka_server_request_throttle_time"},
+    {"kafka_server_controllermutation_mutation_rate", "kafka_server_controllermutation_throttle_time"},
     {"kafka_server_socket_server_metrics_connection_accept_rate",
-     "The connections per second that are accepted from an address with a quota.",
      "kafka_server_socket_server_metrics_ip_connection_accept_throttle_time"},
 }};
 
@@ -84,17 +80,15 @@ void SensorPool::Export(Entry& entry) {
     labels.emplace_back("client_id", entry.key.second);
   }
   using Reading = QuotaSensor::Reading;
-  const auto add = [&](std::string_view name, std::string_view help, double Reading::* field) {
+  const auto add = [&](std::string_view name, double Reading::* field) {
     auto read = [sensor = entry.sensor, clock = &clock_, field] { return sensor->Read(clock->Now()).*field; };
-    entry.gauges.push_back(registry_.AddGauge(name, help, labels, std::move(read)));
+    entry.gauges.push_back(AddGauge(registry_, name, labels, std::move(read)));
   };
   const MetricNames& names = kNames[static_cast<size_t>(kind_)];
-  add(names.rate, names.rate_help, &Reading::per_second);
-  add(names.throttle_time, "The mean of the recent delays that a quota has imposed, in milliseconds.",
-      &Reading::mean_throttle_ms);
+  add(names.rate, &Reading::per_second);
+  add(names.throttle_time, &Reading::mean_throttle_ms);
   if (kind_ == QuotaKind::kMutations) {
-    add("kafka_server_controllermutation_tokens", "The partitions that may still be created or deleted.",
-        &Reading::tokens);
+    add("kafka_server_controllermutation_tokens", &Reading::tokens);
   }
   ++exported_;
 }
