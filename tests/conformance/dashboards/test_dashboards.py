@@ -126,7 +126,9 @@ RULES_WITHOUT_SERIES = {"dohle_broker:restarted:recent", "dohle_cluster:scaled:r
 def differences(text, described, without_series=WITHOUT_SERIES):
     shown = shown_families(text, described)
     wrong = [f"{name} is served, but docs/metrics.md doesn't list it" for name in sorted(shown.keys() - described.keys())]
-    wrong += [f"{name} is in docs/metrics.md, but isn't served" for name in sorted(described.keys() - shown.keys())]
+    # The families of quotas exist only while a client has a quota. tests/interop/test_quotas.py checks them.
+    of_quotas = {name for name, (_, labels) in described.items() if set(labels) in ({"user", "client_id"}, {"ip"})}
+    wrong += [f"{name} is in docs/metrics.md, but isn't served" for name in sorted(described.keys() - shown.keys() - of_quotas)]
     for name in sorted(shown.keys() & described.keys()):
         if name in without_series and shown[name] == (described[name][0], frozenset()):
             continue
