@@ -65,6 +65,7 @@ nav:
           - how-to/run-brokers.md
   - Security:
       - security/tls.md
+      - security/config-providers.md
       - security/authentication.md
       - security/authorization.md
   - Runbooks:

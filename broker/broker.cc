@@ -81,7 +81,7 @@ struct Broker::Parts {
       : env(environment),
         rules(safety_rules),
         on_failure(std::move(failed)),
-        live_config(std::move(config)),
+        live_config(std::move(config), &env),
         departed_brokers(env.clock, absl::Milliseconds(this->config().controller.broker_session_timeout_ms)),
         suspected_brokers(env.clock, kLostLeaderMaxWait),
         host_name(std::move(name)),

@@ -50,6 +50,7 @@ StatusOr<server::LoadedConfig> LoadConfig(env::FileSystem& file_system, const Co
       sources.environment.emplace(text.substr(0, equals), text.substr(equals + 1));
   }
   sources.overrides = line.overrides;
+  sources.file_system = &file_system;
   return server::LoadConfigSources(sources);
 }
 

@@ -22,8 +22,10 @@ constexpr std::array<std::string_view, 1> kRack = {"broker.rack"};
 constexpr std::array<std::string_view, 2> kMetrics = {"metrics.port", "metrics.host"};
 // The nodes and the operator do not authenticate, so an authorizer would refuse their requests.
 constexpr std::array<std::string_view, 1> kAuthorizer = {"authorizer.class.name"};
+// The operator compares and validates the values of spec.config, which a placeholder would hide from it.
+constexpr std::array<std::string_view, 1> kProviders = {"config.providers"};
 
-constexpr std::array<OwnedConfig, 7> kOwned = {{
+constexpr std::array<OwnedConfig, 8> kOwned = {{
     {kIdentity, "The operator assigns the ids and roles of the brokers."},
     {kQuorum, "The operator manages the metadata quorum."},
     {kListeners, "Use spec.listeners instead."},
@@ -31,6 +33,7 @@ constexpr std::array<OwnedConfig, 7> kOwned = {{
     {kRack, "Use spec.rack.topologyKey instead."},
     {kMetrics, "Every broker serves its metrics and probes on port 9404."},
     {kAuthorizer, "The operator cannot set up authorisation yet."},
+    {kProviders, "The operator cannot set up config providers yet."},
 }};
 
 }  // namespace

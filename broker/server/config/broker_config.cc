@@ -8,6 +8,7 @@
 #include "broker/server/config/authorizer_config.h"
 #include "broker/server/config/broker_config_internal.h"
 #include "broker/server/config/config_issues.h"
+#include "broker/server/config/config_providers.h"
 #include "lib/base/java_text.h"
 #include "lib/env/address_bytes.h"
 
@@ -57,7 +58,7 @@ constexpr size_t kMaxHints = 50;
 
 void WarnOfUnknownKeys(const ConfigMap& values, ConfigIssues& warnings) {
   for (const auto& [name, value] : values) {
-    if (FindBrokerKey(name) != nullptr || IsAuthorizerKey(name)) continue;
+    if (FindBrokerKey(name) != nullptr || IsAuthorizerKey(name) || IsProviderKey(name)) continue;
     if (ListenerOverrideOf(name)) continue;  // The name of a SASL mechanism may precede the key.
     const std::vector<std::string_view> defaults = BrokerSynonymsOfTopicKey(name);
     std::string_view hint = defaults.empty() ? std::string_view() : defaults.front();

@@ -174,6 +174,8 @@ struct BrokerConfig {
   DohleConfig dohle;
 };
 
+class ConfigProviders;
+
 struct LoadedConfig {
   // The explicit static settings, plus Dohle's own defaults such as node.id, broker.id and those of a
   // standalone node.
@@ -182,6 +184,8 @@ struct LoadedConfig {
   std::vector<std::string> warnings;
   EffectiveValues values;
   BrokerConfig config;
+  // The providers of the static configuration. Only LoadConfigSources() sets this pointer.
+  std::shared_ptr<const ConfigProviders> providers = nullptr;
 };
 
 // Validates and converts static settings. Unknown keys cause warnings. Returns kInvalidArgument with one line

@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "broker/server/config/config_issues.h"
+#include "broker/server/config/config_providers.h"
 #include "broker/server/config/properties.h"
 #include "broker/server/config/setting_effect.h"
 
@@ -35,6 +36,14 @@ bool MentionsKey(std::string_view message, std::string_view key) {
   return false;
 }
 
+// Messages may quote only one item of a list, and they may change its case.
+bool Quotes(const std::string& message, const std::string& secret) {
+  const std::string lower = absl::AsciiStrToLower(message);
+  return std::ranges::any_of(SplitList(absl::AsciiStrToLower(secret)), [&](const std::string& item) {
+    return !item.empty() && lower.find(item) != std::string::npos;
+  });
+}
+
 // The merged settings, and the place where each of them was set.
 class MergedSettings {
  public:
@@ -61,11 +70,53 @@ class MergedSettings {
     return {places.front().order, fmt::format("{}: {}", text, issue.message)};
   }
 
+  // Replaces the placeholders in all values. A setting that cannot be resolved is reported in `errors`.
+  void Resolve(const ConfigProviders& providers, env::FileSystem& file_system,
+               std::vector<PlacedText>& errors, std::vector<PlacedText>& warnings) {
+    for (auto& [key, value] : values_) {
+      const auto is_unknown = [&](const Placeholder& found) { return !providers.Has(found.provider); };
+      if (std::ranges::any_of(FindPlaceholders(value), is_unknown)) {
+        warnings.push_back(Locate(
+            {{key},
+             fmt::format(
+                 "A placeholder in {} is not replaced, because its provider is not in config.providers.",
+                 key)}));
+      }
+      std::vector<std::string> secrets;
+      StatusOr<std::string> resolved = providers.ResolveStatic(file_system, value, &secrets);
+      if (!resolved.ok()) {
+        errors.push_back(Locate({{key}, std::string(Message(resolved.status()))}));
+      } else if (!secrets.empty()) {
+        value = std::move(*resolved);
+        secrets_[key] = std::move(secrets);
+      }
+    }
+  }
+
+  // Returns `issue` with another message if its own message quotes a value that a provider has read.
+  ConfigIssue WithoutSecrets(ConfigIssue issue) const {
+    for (const std::string& key : issue.keys) {
+      const auto secrets = secrets_.find(key);
+      if (secrets == secrets_.end()) continue;
+      if (std::ranges::none_of(secrets->second,
+                               [&](const std::string& secret) { return Quotes(issue.message, secret); }))
+        continue;
+      issue.message = fmt::format(
+          "There is a problem with the value that {} gets from a config provider. The details are hidden, "
+          "because "
+          "the value may be secret. Set the value directly to see them.",
+          key);
+      break;
+    }
+    return issue;
+  }
+
   const ConfigMap& values() const { return values_; }
 
  private:
   ConfigMap values_;
   std::map<std::string, PlacedText> origins_;
+  std::map<std::string, std::vector<std::string>> secrets_;  // What the providers have read, by key.
 };
 
 std::vector<std::string> InOrderOfPlaces(std::vector<PlacedText> messages) {
@@ -104,9 +155,20 @@ StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources) {
   for (const auto& [key, value] : sources.overrides)
     settings.Set(key, value, {INT32_MAX, "--override " + key});
 
-  CheckedConfig checked = CheckBrokerConfig(settings.values());
-  for (const ConfigIssue& error : checked.errors) errors.push_back(settings.Locate(error));
-  for (const ConfigIssue& warning : checked.warnings) warnings.push_back(settings.Locate(warning));
+  StatusOr<ConfigProviders> providers = ConfigProviders::Create(settings.values(), sources.environment);
+  const size_t syntax_errors = errors.size();
+  if (!providers.ok()) {
+    errors.push_back(settings.Locate({{"config.providers"}, std::string(Message(providers.status()))}));
+  } else if (sources.file_system != nullptr) {
+    settings.Resolve(*providers, *sources.file_system, errors, warnings);
+  }
+  // Unresolved placeholders would cause further errors that are only consequences.
+  CheckedConfig checked;
+  if (errors.size() == syntax_errors) checked = CheckBrokerConfig(settings.values());
+  for (const ConfigIssue& error : checked.errors)
+    errors.push_back(settings.Locate(settings.WithoutSecrets(error)));
+  for (const ConfigIssue& warning : checked.warnings)
+    warnings.push_back(settings.Locate(settings.WithoutSecrets(warning)));
   if (!errors.empty()) {
     // A misspelled key is a mistake too, and it often explains one of the errors.
     errors.insert(errors.end(), warnings.begin(), warnings.end());
@@ -120,6 +182,7 @@ StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources) {
       warnings.push_back(settings.Locate({{key}, std::move(*reason)}));
   }
   checked.loaded.warnings = InOrderOfPlaces(std::move(warnings));
+  checked.loaded.providers = std::make_shared<const ConfigProviders>(std::move(*providers));
   return std::move(checked.loaded);
 }
 

@@ -1,7 +1,7 @@
 // Combines the sources of a broker's static configuration: the properties file, the environment variables
 // and the command line. Later sources override earlier ones.
 //
-// The function is pure and may be called on any thread.
+// The function blocks while config providers read files, so an event loop must not call it.
 #pragma once
 
 #include <string>
@@ -10,6 +10,7 @@
 
 #include "broker/server/config/broker_config.h"
 #include "broker/server/config/kafka_environment.h"
+#include "lib/env/file_system.h"
 
 namespace dohle::server {
 
@@ -18,6 +19,7 @@ struct ConfigSources {
   std::string file_text;  // Empty if there is no file.
   Environment environment;
   std::vector<std::pair<std::string, std::string>> overrides;  // The keys and values of --override, in order.
+  env::FileSystem* file_system = nullptr;  // Config providers read from it. If it is null, placeholders stay.
 };
 
 // Returns the configuration, with a warning for each setting that has no effect. If the broker cannot start,

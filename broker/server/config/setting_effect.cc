@@ -16,8 +16,9 @@ constexpr std::string_view kRetentionTopicKeys[] = {
     "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
 
 // Apache Kafka can change these keys while it runs, but Dohle reads them only from its static configuration.
-constexpr std::string_view kStaticOnlyKeys[] = {"listener.security.protocol.map", "listeners",
-                                                "num.recovery.threads.per.data.dir", "num.replica.fetchers"};
+constexpr std::string_view kStaticOnlyKeys[] = {"config.providers", "listener.security.protocol.map",
+                                                "listeners", "num.recovery.threads.per.data.dir",
+                                                "num.replica.fetchers"};
 
 // These keys are read only from the metadata.
 constexpr std::string_view kStoredOnlyKeys[] = {

@@ -2,16 +2,28 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/config/authorizer_config.h"
+#include "broker/server/config/config_providers.h"
 #include "broker/server/config/config_view.h"
+#include "lib/base/check.h"
+#include "lib/env/blocking_pool.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::server {
 
-LiveConfig::LiveConfig(LoadedConfig startup_config)
-    : startup_config_(std::make_shared<const LoadedConfig>(std::move(startup_config))),
+namespace {
+
+// Each placeholder can cost one read of a file, and a client chooses how many there are.
+constexpr size_t kMaxDynamicPlaceholders = 64;
+
+}  // namespace
+
+LiveConfig::LiveConfig(LoadedConfig startup_config, env::Env* env)
+    : env_(env),
+      startup_config_(std::make_shared<const LoadedConfig>(std::move(startup_config))),
       monitor_(startup_config_->config.node_id, ReadAuthorizerConfig(*startup_config_).has_value()) {
   current_.Set(startup_config_);
 }
@@ -21,6 +33,42 @@ ConfigView LiveConfig::ViewOf(const metadata::MetadataImage& image) const {
   return ConfigView(startup_config_->static_values,
                     image.configs.Find(kBroker, std::to_string(startup_config_->config.node_id.value())),
                     image.configs.Find(kBroker, ""));
+}
+
+env::Task<ConfigMap> LiveConfig::ResolvePlaceholders(EffectiveValues* values) const {
+  const ConfigProviders* providers = startup_config_->providers.get();
+  if (providers == nullptr || env_ == nullptr) co_return ConfigMap();
+  std::vector<std::string> names;
+  for (const auto& [name, value] : values->set()) {
+    // Static values have been resolved already, and a secret may itself look like a placeholder.
+    const std::string* fixed = startup_config_->values.Set(name);
+    if ((fixed == nullptr || *fixed != value) && providers->NeedsResolution(name, value))
+      names.push_back(name);
+  }
+  if (names.empty()) co_return ConfigMap();
+  auto resolve = [&] {
+    ConfigMap settings = values->set();
+    ConfigMap problems;
+    for (const std::string& name : names) {
+      if (names.size() > kMaxDynamicPlaceholders) {
+        problems[name] =
+            fmt::format("At most {} dynamic settings can have placeholders.", kMaxDynamicPlaceholders);
+        continue;
+      }
+      StatusOr<std::string> secret = providers->ResolveDynamic(env_->file_system, name, settings[name]);
+      if (secret.ok()) {
+        settings[name] = std::move(*secret);
+      } else {
+        problems[name] = Abbreviate(Message(secret.status()));
+      }
+    }
+    StatusOr<EffectiveValues> resolved = EffectiveValues::Parse(settings);
+    DOHLE_CHECK(resolved.ok());  // Only passwords have changed, and every text is a valid password.
+    *values = std::move(*resolved);
+    return problems;
+  };
+  ConfigMap unresolved = co_await env::RunBlocking<ConfigMap>(env_->blocking_pool, resolve);
+  co_return unresolved;
 }
 
 env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
@@ -52,8 +100,13 @@ env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
     current_.Set(std::move(partial));
     co_return;
   }
+  EffectiveValues values = view.values();
+  const ConfigMap problems = co_await ResolvePlaceholders(&values);
+  if (!problems.empty()) ++errors_;
+  for (const auto& [key, problem] : problems)
+    log::LimitedError("config", "The dynamic setting {} keeps its placeholder. {}", Abbreviate(key), problem);
   auto next = std::make_shared<const LoadedConfig>(
-      LoadedConfig{startup_config_->static_values, {}, view.values(), std::move(*config)});
+      LoadedConfig{startup_config_->static_values, {}, std::move(values), std::move(*config)});
   current_.Set(std::move(next));
 }
 

@@ -12,12 +12,14 @@
 #include "broker/server/config/broker_config.h"
 #include "broker/server/config/config_view.h"
 #include "broker/server/dynamic_config/stored_config_monitor.h"
+#include "lib/env/env.h"
 
 namespace dohle::server {
 
 class LiveConfig : public metadata::MetadataPublisher {
  public:
-  explicit LiveConfig(LoadedConfig startup_config);
+  // `env` must outlive this object. If it is null, placeholders in dynamic settings are not resolved.
+  explicit LiveConfig(LoadedConfig startup_config, env::Env* env = nullptr);
 
   // Returns the current configuration, which is never null. Read-only keys keep their values from startup. A
   // few keys, such as `listeners`, can be stored but have no effect (see IgnoredStoredSettingReason()). The
@@ -31,7 +33,11 @@ class LiveConfig : public metadata::MetadataPublisher {
   // Returns a view that combines the static configuration with the dynamic per-broker and cluster-wide
   // settings in `image`. It shows the source of each value, as DescribeConfigs reports it.
   ConfigView ViewOf(const metadata::MetadataImage& image) const;
-  // Returns the number of metadata updates whose dynamic settings conflicted and could not be fully applied.
+  // Replaces the placeholders in those of `values` that differ from the static configuration, and reads the
+  // files on an I/O thread. Returns a message for each key that cannot be resolved. Such a key keeps its
+  // placeholder. `values` must outlive the task.
+  env::Task<ConfigMap> ResolvePlaceholders(EffectiveValues* values) const;
+  // Returns the number of metadata updates whose dynamic settings could not be fully applied.
   int64_t errors() const { return errors_; }
   // Returns the number of stored values that this node cannot use.
   int64_t invalid_settings() const { return monitor_.invalid_settings(); }
@@ -40,6 +46,7 @@ class LiveConfig : public metadata::MetadataPublisher {
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
 
  private:
+  env::Env* const env_;
   const std::shared_ptr<const LoadedConfig> startup_config_;
   metadata::Published<LoadedConfig> current_;
   std::atomic<int64_t> errors_{0};

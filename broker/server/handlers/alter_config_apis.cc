@@ -75,6 +75,22 @@ ConfigError CheckBroker(const AlterConfigComponents& components, ResourceChange&
                            &resource.broker_values);
 }
 
+// Resolves the placeholders in `resource.broker_values`, and returns an error if a changed setting has one
+// that cannot be resolved. The request is forwarded with its placeholders.
+env::Task<std::optional<ConfigError>> CheckPlaceholders(const LiveConfig& live_config,
+                                                        ResourceChange& resource) {
+  const ConfigMap problems = co_await live_config.ResolvePlaceholders(&*resource.broker_values);
+  std::optional<ConfigError> error;
+  for (const ConfigChange& change : resource.changes) {
+    const auto problem = problems.find(change.name);
+    if (problem == problems.end() || change.op == AlterOp::kDelete) continue;
+    error =
+        ConfigError{kafka::ErrorCode::kInvalidRequest, fmt::format("{}: {}", change.name, problem->second)};
+    break;
+  }
+  co_return error;
+}
+
 // Loads the stores that the listeners would use after `resource`, and returns the error if that fails.
 env::Task<std::optional<ConfigError>> CheckTlsChange(const NodeTls& tls, ResourceChange& resource) {
   std::vector<std::string> keys;
@@ -195,7 +211,8 @@ env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContex
     std::optional<ConfigError> reply = times[key] > 1 ? ConfigError{kafka::ErrorCode::kInvalidRequest,
                                                                     "Each resource must appear at most once."}
                                                       : PreprocessLocally(context, components, change);
-    if (change.broker_values) reply = co_await CheckTlsChange(components.tls, change);
+    if (change.broker_values) reply = co_await CheckPlaceholders(components.live_config, change);
+    if (change.broker_values && !reply) reply = co_await CheckTlsChange(components.tls, change);
     if (reply) {
       settled.emplace(key, MakeAlterResult<Result>(key, Code(reply->code), reply->message));
     } else {
