@@ -46,6 +46,7 @@ KCAT = Client("kcat", _kcat, reports_offsets=False, makes_topics=False)
 LIBRDKAFKA = Client("librdkafka_c", lambda: [packages.c_program(CLIENTS / "c/driver.c", ["rdkafka"])])
 CONFLUENT = Client("confluent_kafka", lambda: python_command("confluent"))
 JAVA = Client("java_driver_43", lambda: jvm.command("Driver"), alone=False)
+SARAMA = Client("sarama", lambda: [packages.go_program(CLIENTS / "sarama")], makes_topics=False)  # Only the security tests use it.
 ALL = [
     KCAT,
     LIBRDKAFKA,

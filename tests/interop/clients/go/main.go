@@ -3,6 +3,8 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 func check(err error) {
@@ -22,7 +26,33 @@ func check(err error) {
 	}
 }
 
+func security() (options []kgo.Opt) {
+	if path := os.Getenv("DRIVER_CA"); path != "" {
+		authorities, err := os.ReadFile(path)
+		check(err)
+		config := &tls.Config{RootCAs: x509.NewCertPool()}
+		config.RootCAs.AppendCertsFromPEM(authorities)
+		if path := os.Getenv("DRIVER_KEY_AND_CERTIFICATE"); path != "" {
+			identity, err := tls.LoadX509KeyPair(path, path)
+			check(err)
+			config.Certificates = []tls.Certificate{identity}
+		}
+		options = append(options, kgo.DialTLSConfig(config))
+	}
+	user, password := os.Getenv("DRIVER_USER"), os.Getenv("DRIVER_PASSWORD")
+	switch os.Getenv("DRIVER_MECHANISM") {
+	case "PLAIN":
+		options = append(options, kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism()))
+	case "SCRAM-SHA-256":
+		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism()))
+	case "SCRAM-SHA-512":
+		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism()))
+	}
+	return options
+}
+
 func client(options ...kgo.Opt) *kgo.Client {
+	options = append(options, security()...)
 	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(os.Getenv("BOOTSTRAP")))...)
 	check(err)
 	return c

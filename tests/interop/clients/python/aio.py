@@ -9,7 +9,7 @@ import common
 
 
 async def administrate(body):
-    admin = AIOKafkaAdminClient(bootstrap_servers=common.BOOTSTRAP)
+    admin = AIOKafkaAdminClient(**common.python_connection())
     await admin.start()
     try:
         response = await body(admin)
@@ -28,7 +28,7 @@ def delete(topic):
 
 
 async def produce_all(topic, codec, first, end):
-    producer = AIOKafkaProducer(bootstrap_servers=common.BOOTSTRAP, compression_type=None if codec == "none" else codec,
+    producer = AIOKafkaProducer(**common.python_connection(), compression_type=None if codec == "none" else codec,
                                 enable_idempotence=True, linger_ms=5)
     await producer.start()
     try:
@@ -53,7 +53,7 @@ class Listener(ConsumerRebalanceListener):
 
 
 async def join(topic, group):
-    consumer = AIOKafkaConsumer(bootstrap_servers=common.BOOTSTRAP, group_id=group, auto_offset_reset="earliest",
+    consumer = AIOKafkaConsumer(**common.python_connection(), group_id=group, auto_offset_reset="earliest",
                                 enable_auto_commit=False, session_timeout_ms=6000, heartbeat_interval_ms=200,
                                 metadata_max_age_ms=1000)
     consumer.subscribe([topic], listener=Listener())

@@ -2,9 +2,31 @@
 
 import os
 import select
+import ssl
 import sys
 
 BOOTSTRAP = os.environ["BOOTSTRAP"]
+_CA, _IDENTITY, _MECHANISM, _USER, _PASSWORD = (
+    os.environ.get(f"DRIVER_{name}") for name in ("CA", "KEY_AND_CERTIFICATE", "MECHANISM", "USER", "PASSWORD"))
+_PROTOCOL = ("SASL_" if _MECHANISM else "") + ("SSL" if _CA else "PLAINTEXT")
+
+
+def librdkafka_connection():
+    """Returns the properties with which kcat and confluent-kafka connect."""
+    properties = {"bootstrap.servers": BOOTSTRAP, "security.protocol": _PROTOCOL, "ssl.ca.location": _CA,
+                  "ssl.certificate.location": _IDENTITY, "ssl.key.location": _IDENTITY,
+                  "sasl.mechanism": _MECHANISM, "sasl.username": _USER, "sasl.password": _PASSWORD}
+    return {name: text for name, text in properties.items() if text}
+
+
+def python_connection():
+    """Returns the arguments with which kafka-python and aiokafka connect."""
+    context = ssl.create_default_context(cafile=_CA) if _CA else None
+    if _IDENTITY:
+        context.load_cert_chain(_IDENTITY)
+    arguments = {"bootstrap_servers": BOOTSTRAP, "security_protocol": _PROTOCOL, "ssl_context": context,
+                 "sasl_mechanism": _MECHANISM, "sasl_plain_username": _USER, "sasl_plain_password": _PASSWORD}
+    return {name: argument for name, argument in arguments.items() if argument}
 
 
 def key(i):

@@ -7,17 +7,17 @@ import common
 
 
 def create(topic, partitions):
-    admin = AdminClient({"bootstrap.servers": common.BOOTSTRAP})  # The client must outlive the future.
+    admin = AdminClient(common.librdkafka_connection())  # The client must outlive the future.
     admin.create_topics([NewTopic(topic, partitions, 1)])[topic].result(30)
 
 
 def delete(topic):
-    admin = AdminClient({"bootstrap.servers": common.BOOTSTRAP})
+    admin = AdminClient(common.librdkafka_connection())
     admin.delete_topics([topic])[topic].result(30)
 
 
 def produce(topic, codec, first, end):
-    producer = Producer({"bootstrap.servers": common.BOOTSTRAP, "compression.type": codec, "enable.idempotence": True,
+    producer = Producer({**common.librdkafka_connection(), "compression.type": codec, "enable.idempotence": True,
                          "linger.ms": 5})
     sent = {}
 
@@ -35,7 +35,7 @@ def produce(topic, codec, first, end):
 
 
 def member(topic, group):
-    consumer = Consumer({"bootstrap.servers": common.BOOTSTRAP, "group.id": group, "auto.offset.reset": "earliest",
+    consumer = Consumer({**common.librdkafka_connection(), "group.id": group, "auto.offset.reset": "earliest",
                          "enable.auto.commit": False, "session.timeout.ms": 6000, "heartbeat.interval.ms": 200,
                          "topic.metadata.refresh.interval.ms": 1000})
     consumer.subscribe([topic], on_assign=lambda _, ps: common.say("assigned", ",".join(str(p.partition) for p in ps)))

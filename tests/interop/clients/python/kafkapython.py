@@ -9,15 +9,15 @@ import common
 
 
 def create(topic, partitions):
-    KafkaAdminClient(bootstrap_servers=common.BOOTSTRAP).create_topics([NewTopic(topic, partitions, 1)])
+    KafkaAdminClient(**common.python_connection()).create_topics([NewTopic(topic, partitions, 1)])
 
 
 def delete(topic):
-    KafkaAdminClient(bootstrap_servers=common.BOOTSTRAP).delete_topics([topic])
+    KafkaAdminClient(**common.python_connection()).delete_topics([topic])
 
 
 def produce(topic, codec, first, end):
-    producer = KafkaProducer(bootstrap_servers=common.BOOTSTRAP, compression_type=None if codec == "none" else codec, acks="all",
+    producer = KafkaProducer(**common.python_connection(), compression_type=None if codec == "none" else codec, acks="all",
                              enable_idempotence=True, linger_ms=5)
     futures = [producer.send(topic, key=common.key(i), value=common.value(i)) for i in range(first, end)]
     producer.flush(60)
@@ -43,7 +43,7 @@ class Listener(ConsumerRebalanceListener):
 
 
 def member(topic, group):
-    consumer = KafkaConsumer(bootstrap_servers=common.BOOTSTRAP, group_id=group, auto_offset_reset="earliest",
+    consumer = KafkaConsumer(**common.python_connection(), group_id=group, auto_offset_reset="earliest",
                              enable_auto_commit=False, session_timeout_ms=6000, heartbeat_interval_ms=200,
                              metadata_max_age_ms=1000)
     # Load the metadata first. A group leader that does not know the topic assigns nothing and never recovers.

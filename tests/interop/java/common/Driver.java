@@ -25,7 +25,7 @@ public final class Driver {
   public static void main(String[] args) throws Exception {
     switch (args[0]) {
       case "create", "delete" -> {
-        try (Admin admin = Admin.create(Map.of("bootstrap.servers", BOOTSTRAP))) {
+        try (Admin admin = Admin.create(properties())) {
           if (args[0].equals("create")) {
             admin.createTopics(List.of(new NewTopic(args[1], Integer.parseInt(args[2]), (short) 1))).all().get();
           } else {
@@ -43,7 +43,22 @@ public final class Driver {
     Properties properties = new Properties();
     properties.put("bootstrap.servers", BOOTSTRAP);
     for (int i = 0; i < pairs.length; i += 2) properties.put(pairs[i], pairs[i + 1]);
+    addSecurity(properties);
     return properties;
+  }
+
+  private static void addSecurity(Properties properties) {
+    String authority = System.getenv("DRIVER_CA");
+    String identity = System.getenv("DRIVER_KEY_AND_CERTIFICATE");
+    String mechanism = System.getenv("DRIVER_MECHANISM");
+    properties.put("security.protocol", (mechanism == null ? "" : "SASL_") + (authority == null ? "PLAINTEXT" : "SSL"));
+    if (authority != null) properties.putAll(Map.of("ssl.truststore.type", "PEM", "ssl.truststore.location", authority));
+    if (identity != null) properties.putAll(Map.of("ssl.keystore.type", "PEM", "ssl.keystore.location", identity));
+    if (mechanism == null) return;
+    properties.put("sasl.mechanism", mechanism);
+    properties.put("sasl.jaas.config", String.format("org.apache.kafka.common.security.%s required username=\"%s\" password=\"%s\";",
+        mechanism.equals("PLAIN") ? "plain.PlainLoginModule" : "scram.ScramLoginModule", System.getenv("DRIVER_USER"),
+        System.getenv("DRIVER_PASSWORD")));
   }
 
   private static void produce(String topic, String codec, int from, int to) throws Exception {

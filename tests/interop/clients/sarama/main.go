@@ -1,0 +1,118 @@
+// The test driver for sarama, which implements the commands produce and member of ../README.md.
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/IBM/sarama"
+	"github.com/xdg-go/scram"
+)
+
+func must[T any](value T, err error) T {
+	succeed(err)
+	return value
+}
+
+func succeed(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// Sarama leaves the SCRAM messages to another library. Its own examples use this one.
+type scramClient struct {
+	*scram.ClientConversation
+	hash scram.HashGeneratorFcn
+}
+
+func (s *scramClient) Begin(user, password, authorizationID string) error {
+	s.ClientConversation = must(s.hash.NewClient(user, password, authorizationID)).NewConversation()
+	return nil
+}
+
+func newConfig() *sarama.Config {
+	config := sarama.NewConfig()
+	network := &config.Net
+	if path := os.Getenv("DRIVER_CA"); path != "" {
+		network.TLS.Enable, network.TLS.Config = true, &tls.Config{RootCAs: x509.NewCertPool()}
+		network.TLS.Config.RootCAs.AppendCertsFromPEM(must(os.ReadFile(path)))
+	}
+	if path := os.Getenv("DRIVER_KEY_AND_CERTIFICATE"); path != "" {
+		network.TLS.Config.Certificates = []tls.Certificate{must(tls.LoadX509KeyPair(path, path))}
+	}
+	if mechanism := os.Getenv("DRIVER_MECHANISM"); mechanism != "" {
+		network.SASL.Enable, network.SASL.Mechanism = true, sarama.SASLMechanism(mechanism)
+		network.SASL.User, network.SASL.Password = os.Getenv("DRIVER_USER"), os.Getenv("DRIVER_PASSWORD")
+		hash := map[string]scram.HashGeneratorFcn{"SCRAM-SHA-256": scram.SHA256, "SCRAM-SHA-512": scram.SHA512}[mechanism]
+		network.SASL.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &scramClient{hash: hash} }
+	}
+	return config
+}
+
+func produce(brokers []string, topic, codec string, from, to int) {
+	config := newConfig()
+	succeed(config.Producer.Compression.UnmarshalText([]byte(codec)))
+	config.Producer.RequiredAcks, config.Producer.Idempotent, config.Net.MaxOpenRequests = sarama.WaitForAll, true, 1
+	config.Producer.Return.Successes = true
+	producer := must(sarama.NewSyncProducer(brokers, config))
+	for i := from; i < to; i++ {
+		key, value := fmt.Sprintf("k%d", i%10), fmt.Sprintf("v-%d-%s", i, strings.Repeat("x", i%50))
+		partition, offset, err := producer.SendMessage(
+			&sarama.ProducerMessage{Topic: topic, Key: sarama.StringEncoder(key), Value: sarama.StringEncoder(value)})
+		succeed(err)
+		fmt.Println("sent", partition, offset, key)
+	}
+	succeed(producer.Close())
+}
+
+type printer struct{ topic string }
+
+func (p printer) Setup(session sarama.ConsumerGroupSession) error {
+	fmt.Println("assigned", strings.ReplaceAll(strings.Trim(fmt.Sprint(session.Claims()[p.topic]), "[]"), " ", ","))
+	return nil
+}
+
+func (printer) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (printer) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	for message := range claim.Messages() {
+		fmt.Printf("record %d %d %s %s\n", message.Partition, message.Offset, message.Key, message.Value)
+		session.MarkMessage(message, "")
+	}
+	return nil
+}
+
+func member(brokers []string, topic, name string) {
+	config := newConfig()
+	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	group := must(sarama.NewConsumerGroup(brokers, name, config))
+	running, stop := context.WithCancel(context.Background())
+	go func() {
+		defer stop()
+		must(io.Copy(io.Discard, os.Stdin))
+	}()
+	for running.Err() == nil {
+		succeed(group.Consume(running, []string{topic}, printer{topic}))
+	}
+	succeed(group.Close())
+}
+
+func main() {
+	brokers, words := strings.Split(os.Getenv("BOOTSTRAP"), ","), os.Args[1:]
+	switch words[0] {
+	case "produce":
+		produce(brokers, words[1], words[2], must(strconv.Atoi(words[3])), must(strconv.Atoi(words[4])))
+	case "member":
+		member(brokers, words[1], words[2])
+	default:
+		log.Fatalf("unknown command %s", words[0])
+	}
+}
