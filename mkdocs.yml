@@ -66,6 +66,7 @@ nav:
   - Security:
       - security/tls.md
       - security/authentication.md
+      - security/oauth.md
       - security/authorization.md
   - Runbooks:
       - runbooks/index.md

@@ -165,10 +165,11 @@ env::Task<StatusOr<HttpClientResponse>> HttpGet(env::Transport& transport, env::
   if (!connection.ok()) co_return connection.status();
   const env::Deadline deadline(**connection, end - executor.clock().Now());
   std::string request =
-      fmt::format("GET {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: dohle\r\nAccept: */*\r\nConnection: close\r\n",
-                  target, env::ToString(endpoint));
+      fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: dohle\r\nAccept: */*\r\nConnection: close\r\n",
+                  options.post_body.empty() ? "GET" : "POST", target, env::ToString(endpoint));
   for (const auto& [name, value] : options.headers) request += fmt::format("{}: {}\r\n", name, value);
-  request += "\r\n";
+  if (!options.post_body.empty()) request += fmt::format("Content-Length: {}\r\n", options.post_body.size());
+  request += "\r\n" + options.post_body;
   const Status written = co_await env::WriteAll(**connection, request);
   StatusOr<HttpClientResponse> response = MakeStatus(StatusCode::kUnavailable, "{}", Message(written));
   if (written.ok()) response = co_await ReadHttpResponse(**connection, options);

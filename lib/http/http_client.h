@@ -1,4 +1,4 @@
-// A minimal HTTP/1.1 client for health probes and for scraping metrics. It sends each GET request on a new
+// A minimal HTTP/1.1 client for health probes, metrics and identity providers. It sends each request on a new
 // connection.
 #pragma once
 
@@ -20,6 +20,7 @@ struct HttpGetOptions {
   // KiB, because it shares its limit with the headers.
   size_t max_body_bytes = size_t{1} << 20;
   std::vector<std::pair<std::string, std::string>> headers;
+  std::string post_body;  // If it is not empty, the request is a POST with this body.
   // If set, this function receives the body of a response with status 200, and the returned `body` is empty.
   // The body is passed in pieces as it arrives, so the function may have been called before a failure. A
   // chunked body is buffered and passed in one piece.
@@ -31,7 +32,7 @@ struct HttpClientResponse {
   std::string body;
 };
 
-// Sends a GET request for `target`, such as "/metrics?x=1". The caller must run on `executor`. Redirects are
+// Sends a request for `target`, such as "/metrics?x=1". The caller must run on `executor`. Redirects are
 // not followed. Returns kUnavailable if the connection fails or the response is not valid HTTP,
 // kDeadlineExceeded after the timeout, and kResourceExhausted if the response is too large. An HTTP error
 // status, such as 503, is returned as a normal response.

@@ -5,7 +5,9 @@
 #include <string>
 
 #include "absl/strings/ascii.h"
+#include "broker/server/authentication/oauth_factory.h"
 #include "lib/base/log.h"
+#include "lib/oauth/bearer_message.h"
 #include "lib/sasl/plain.h"
 
 namespace dohle::server {
@@ -53,6 +55,7 @@ std::map<std::string, std::string> PlainPasswords(const SaslMechanismConfig& con
 
 StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeServerMechanism(
     const SaslMechanismConfig& config, const MechanismDependencies& dependencies) {
+  if (config.mechanism == oauth::kOauthBearer) return MakeOauthServer(config, dependencies.env);
   DOHLE_RETURN_IF_ERROR(CheckPasswordClasses(config));
   if (const auto scram = kafka::ScramMechanismNamed(config.mechanism))
     return sasl::MakeScramServer(*scram, dependencies.accounts);
@@ -62,6 +65,7 @@ StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeServerMechanism(
 
 StatusOr<std::unique_ptr<sasl::ClientMechanism>> MakeClientMechanism(
     const SaslMechanismConfig& config, const MechanismDependencies& dependencies) {
+  if (config.mechanism == oauth::kOauthBearer) return MakeOauthClient(config, dependencies.env);
   DOHLE_RETURN_IF_ERROR(CheckPasswordClasses(config));
   if (!HasLogin(config)) {
     log::Warning("sasl",

@@ -3,7 +3,7 @@
 //
 // The functions return kInvalidArgument if the configuration names a Java class whose behaviour Dohle does
 // not have, because ignoring such a class could admit clients that it would refuse. The first two functions
-// abort unless the mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.
+// abort unless the mechanism is OAUTHBEARER, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.
 #pragma once
 
 #include <memory>

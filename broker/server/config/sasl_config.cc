@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "broker/server/config/oauth_keys.h"
 #include "lib/base/java_text.h"
 
 namespace dohle::server {
@@ -27,13 +28,12 @@ constexpr std::string_view kSaslClassKeys[] = {"sasl.client.callback.handler.cla
 constexpr std::pair<std::string_view, std::string_view> kLoginModules[] = {
     {"PLAIN", kPlainLoginModule},         {"PLAIN", kScramLoginModule},
     {"SCRAM-SHA-256", kScramLoginModule}, {"SCRAM-SHA-256", kPlainLoginModule},
-    {"SCRAM-SHA-512", kScramLoginModule}, {"SCRAM-SHA-512", kPlainLoginModule}};
+    {"SCRAM-SHA-512", kScramLoginModule}, {"SCRAM-SHA-512", kPlainLoginModule},
+    {"OAUTHBEARER", kOauthLoginModule}};
 
 // These are all login modules of Apache Kafka. Any other module could enforce rules that Dohle does not know.
-constexpr std::string_view kStandardLoginModules[] = {
-    kPlainLoginModule, kScramLoginModule,
-    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
-    "com.sun.security.auth.module.Krb5LoginModule"};
+constexpr std::string_view kStandardLoginModules[] = {kPlainLoginModule, kScramLoginModule, kOauthLoginModule,
+                                                      "com.sun.security.auth.module.Krb5LoginModule"};
 
 std::string SaslPrefix(std::string_view listener, std::string_view mechanism = "") {
   return absl::AsciiStrToLower(
@@ -133,6 +133,10 @@ StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, c
   DOHLE_RETURN_IF_ERROR(ChooseJaasEntry(entries, config));
   DOHLE_ASSIGN_OR_RETURN(config.max_reauth_ms,
                          SaslNumber(values, "connections.max.reauth.ms", listener, mechanism));
+  for (const std::string_view key : kOauthKeys) {
+    if (mechanism != "OAUTHBEARER") break;
+    DOHLE_ASSIGN_OR_RETURN(config.oauth[std::string(key)], SaslValue(values, key, listener, mechanism));
+  }
   for (const std::string_view key : kSaslClassKeys) {
     DOHLE_ASSIGN_OR_RETURN(std::string name, SaslValue(values, key, listener, mechanism));
     if (!name.empty()) config.classes.emplace(key, std::move(name));
@@ -145,8 +149,10 @@ StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, c
 bool IsSaslKey(std::string_view name) {
   const std::optional<std::string_view> base = ListenerOverrideOf(name);
   if (std::ranges::count(kSaslListenerKeys, base.value_or(name)) > 0) return true;
+  if (std::ranges::count(kOauthKeys, base.value_or(name)) > 0) return true;
   if (!base) return false;
   const std::string_view after_mechanism = base->substr(base->find('.') + 1);
+  if (base->starts_with("oauthbearer.") && std::ranges::count(kOauthKeys, after_mechanism) > 0) return true;
   return after_mechanism == "sasl.jaas.config" || after_mechanism == "connections.max.reauth.ms" ||
          std::ranges::count(kSaslClassKeys, after_mechanism) > 0;
 }

@@ -29,6 +29,7 @@ struct SaslMechanismConfig {
   int64_t max_reauth_ms = 0;  // The value of connections.max.reauth.ms. It limits sessions if it is positive.
   // The Java classes that the keys ending in ".class" name, by the plain key. Keys that are not set are omitted.
   ConfigMap classes;
+  ConfigMap oauth;  // For OAUTHBEARER, the value of each key in oauth_keys.h. A null value is empty.
 };
 
 struct SaslListenerConfig {
