@@ -37,7 +37,7 @@ std::optional<BearerMessage> ParseBearerMessage(std::string_view message) {
   message.remove_suffix(1);
   const auto take_part = [&message] {
     const std::string_view part = message.substr(0, message.find(kPairSeparator));
-    message.remove_prefix(part.size() + 1);  // What remains always ends with a separator.
+    message.remove_prefix(part.size() + 1);  // The rest always ends with a separator.
     return part;
   };
   BearerMessage parsed;

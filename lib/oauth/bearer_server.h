@@ -1,7 +1,7 @@
 // The server of the SASL mechanism OAUTHBEARER (RFC 7628, KIP-255, KIP-768).
 //
 // It keeps the last key set that it could read. A token with an unknown key waits for a new fetch, of which
-// clients can cause one in five seconds. If that fetch fails, the client is told to retry. Tokens are
+// clients can cause one in five seconds. If that fetch fails, the connection is closed. Tokens are
 // validated on the blocking pool, one at a time, so that forged ones cannot occupy all of its threads.
 #pragma once
 
