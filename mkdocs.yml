@@ -67,6 +67,7 @@ nav:
       - security/tls.md
       - security/config-providers.md
       - security/authentication.md
+      - security/oauth.md
       - security/authorization.md
       - security/quotas.md
   - Runbooks:
