@@ -67,6 +67,7 @@ nav:
       - security/tls.md
       - security/authentication.md
       - security/authorization.md
+      - security/kerberos.md
   - Runbooks:
       - runbooks/index.md
       - runbooks/DohleBelowMinInSyncReplicas.md

@@ -25,6 +25,7 @@ pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 # RE2 asks for -pthread, which glibc no longer needs and which would not match the precompiled headers.
 set_target_properties(PkgConfig::RE2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")
+pkg_check_modules(KRB5 REQUIRED IMPORTED_TARGET krb5-gssapi krb5)
 find_package(CLI11 REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
 find_package(nlohmann_json REQUIRED)

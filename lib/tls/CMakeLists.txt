@@ -2,7 +2,7 @@
 dohle_library(tls
   SRCS context.cc distinguished_name.cc jks.cc key_store.cc openssl.cc pem.cc pkcs12.cc principal_mapper.cc
        session.cc tls_connection.cc tls_transport.cc
-  DEPS env OpenSSL::SSL OpenSSL::Crypto PkgConfig::RE2)
+  DEPS env regex OpenSSL::SSL OpenSSL::Crypto)
 
 dohle_test(tls_test
   SRCS distinguished_name_test.cc key_store_test.cc principal_mapper_test.cc tls_connection_test.cc

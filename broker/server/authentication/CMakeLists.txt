@@ -1,7 +1,7 @@
 # Authenticates the connections of SASL listeners, and provides the logins of a node.
 dohle_library(broker_authentication
-  SRCS mechanism_factory.cc node_authentication.cc sasl_session.cc stored_accounts.cc
-  DEPS broker_api sasl)
+  SRCS gssapi_factory.cc mechanism_factory.cc node_authentication.cc sasl_session.cc stored_accounts.cc
+  DEPS broker_api kerberos sasl)
 
 dohle_test(broker_authentication_test
   SRCS sasl_session_test.cc

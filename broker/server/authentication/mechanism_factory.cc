@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/ascii.h"
+#include "broker/server/authentication/gssapi_factory.h"
 #include "lib/base/log.h"
 #include "lib/sasl/plain.h"
 
@@ -53,6 +54,7 @@ std::map<std::string, std::string> PlainPasswords(const SaslMechanismConfig& con
 
 StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeServerMechanism(
     const SaslMechanismConfig& config, const MechanismDependencies& dependencies) {
+  if (config.mechanism == kerberos::kGssapi) return MakeGssapiServer(config, dependencies);
   DOHLE_RETURN_IF_ERROR(CheckPasswordClasses(config));
   if (const auto scram = kafka::ScramMechanismNamed(config.mechanism))
     return sasl::MakeScramServer(*scram, dependencies.accounts);
@@ -62,6 +64,7 @@ StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeServerMechanism(
 
 StatusOr<std::unique_ptr<sasl::ClientMechanism>> MakeClientMechanism(
     const SaslMechanismConfig& config, const MechanismDependencies& dependencies) {
+  if (config.mechanism == kerberos::kGssapi) return MakeGssapiClient(config, dependencies);
   DOHLE_RETURN_IF_ERROR(CheckPasswordClasses(config));
   if (!HasLogin(config)) {
     log::Warning("sasl",

@@ -3,7 +3,7 @@
 //
 // The functions return kInvalidArgument if the configuration names a Java class whose behaviour Dohle does
 // not have, because ignoring such a class could admit clients that it would refuse. The first two functions
-// abort unless the mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.
+// abort unless the mechanism is one that sasl_config.cc accepts.
 #pragma once
 
 #include <memory>
@@ -11,6 +11,7 @@
 
 #include "broker/server/config/sasl_config.h"
 #include "lib/env/env.h"
+#include "lib/kerberos/gssapi_server.h"
 #include "lib/sasl/mechanism.h"
 #include "lib/sasl/scram_client.h"
 #include "lib/sasl/scram_server.h"
@@ -22,6 +23,7 @@ struct MechanismDependencies {
   env::Env& env;
   const EffectiveValues& values;
   sasl::ScramAccounts& accounts;
+  kerberos::Acceptor& kerberos_acceptor;
 };
 
 StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeServerMechanism(

@@ -18,6 +18,7 @@
 #include "broker/server/config/broker_config.h"
 #include "broker/server/config/sasl_config.h"
 #include "lib/env/env.h"
+#include "lib/kerberos/gssapi_server.h"
 #include "lib/sasl/sasl_transport.h"
 
 namespace dohle::server {
@@ -67,6 +68,7 @@ class NodeAuthentication {
   env::Env& env_;
   const LoadedConfig& config_;
   StoredAccounts accounts_;
+  kerberos::Acceptor kerberos_acceptor_{env_.blocking_pool, env_.clock};
   std::map<std::string, SaslListener, std::less<>> listeners_;
   std::vector<NodeLogin> logins_;
   std::optional<sasl::ScramLogin> controller_scram_login_;

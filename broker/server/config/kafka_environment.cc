@@ -62,20 +62,6 @@ std::string OnAllInterfaces(std::string_view listeners) {
   return fmt::format("{}", fmt::join(items, ","));
 }
 
-// Returns the JAAS file that the Java options name, or an empty string. As in Java, the last option counts.
-std::string JaasFileOf(std::string java_options) {
-  constexpr std::string_view kOption = "-Djava.security.auth.login.config=";
-  std::ranges::replace_if(
-      java_options, [](char c) { return absl::ascii_isspace(static_cast<unsigned char>(c)); }, ' ');
-  std::string_view path;
-  for (const std::string_view word : NonEmptyParts(java_options, ' ')) {
-    if (word.starts_with(kOption)) path = word.substr(kOption.size());
-  }
-  // Java also accepts a second equals sign and a file URL.
-  if (path.starts_with('=')) path.remove_prefix(1);
-  if (path.starts_with("file:")) path.remove_prefix(path.starts_with("file:///") ? 7 : 5);
-  return std::string(path);
-}
 
 }  // namespace
 
@@ -107,7 +93,7 @@ std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& envir
   if (!advertised.empty() && variable("KAFKA_LISTENERS").empty() && !needs_own_listeners) {
     add("listeners", OnAllInterfaces(advertised), "KAFKA_ADVERTISED_LISTENERS");
   }
-  const std::string jaas_file = JaasFileOf(variable("KAFKA_OPTS"));
+  const std::string jaas_file = FileInJavaOptions(variable("KAFKA_OPTS"), "java.security.auth.login.config");
   if (!jaas_file.empty() && !merged.contains("dohle.sasl.jaas.file"))
     add("dohle.sasl.jaas.file", jaas_file, "KAFKA_OPTS");
   if (merged.contains("dohle.cluster.id")) return settings;
@@ -117,6 +103,20 @@ std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& envir
     add("dohle.cluster.id", std::string(kDefaultImageClusterId), "CLUSTER_ID");
   }
   return settings;
+}
+
+std::string FileInJavaOptions(std::string java_options, std::string_view property) {
+  const std::string option = "-D" + std::string(property) + "=";
+  std::ranges::replace_if(
+      java_options, [](char c) { return absl::ascii_isspace(static_cast<unsigned char>(c)); }, ' ');
+  std::string_view path;
+  for (const std::string_view word : NonEmptyParts(java_options, ' ')) {
+    if (word.starts_with(option)) path = word.substr(option.size());
+  }
+  // Java also accepts a second equals sign and a file URL.
+  if (path.starts_with('=')) path.remove_prefix(1);
+  if (path.starts_with("file:")) path.remove_prefix(path.starts_with("file:///") ? 7 : 5);
+  return std::string(path);
 }
 
 }  // namespace dohle::server

@@ -43,4 +43,8 @@ struct EnvironmentSetting {
 std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& environment,
                                                         const ConfigMap& file);
 
+// Returns the file that the option -D<property> names in `java_options`, or an empty string. As in Java, the
+// last such option counts.
+std::string FileInJavaOptions(std::string java_options, std::string_view property);
+
 }  // namespace dohle::server

@@ -22,18 +22,24 @@ constexpr std::string_view kSaslClassKeys[] = {"sasl.client.callback.handler.cla
                                                "sasl.login.callback.handler.class", "sasl.login.class",
                                                "sasl.server.callback.handler.class"};
 
+constexpr std::string_view kKerberosKeys[] = {
+    "sasl.kerberos.min.time.before.relogin", "sasl.kerberos.principal.to.local.rules", "sasl.kerberos.service.name",
+    "sasl.kerberos.ticket.renew.jitter", "sasl.kerberos.ticket.renew.window.factor"};
+constexpr std::string_view kKrb5LoginModule = "com.sun.security.auth.module.Krb5LoginModule";
+
 // The login modules of each supported mechanism. An earlier row is preferred. PLAIN and SCRAM read the same
 // options, so Apache Kafka works with the module of either.
 constexpr std::pair<std::string_view, std::string_view> kLoginModules[] = {
     {"PLAIN", kPlainLoginModule},         {"PLAIN", kScramLoginModule},
     {"SCRAM-SHA-256", kScramLoginModule}, {"SCRAM-SHA-256", kPlainLoginModule},
-    {"SCRAM-SHA-512", kScramLoginModule}, {"SCRAM-SHA-512", kPlainLoginModule}};
+    {"SCRAM-SHA-512", kScramLoginModule}, {"SCRAM-SHA-512", kPlainLoginModule},
+    {"GSSAPI", kKrb5LoginModule}};
 
 // These are all login modules of Apache Kafka. Any other module could enforce rules that Dohle does not know.
 constexpr std::string_view kStandardLoginModules[] = {
     kPlainLoginModule, kScramLoginModule,
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
-    "com.sun.security.auth.module.Krb5LoginModule"};
+    kKrb5LoginModule};
 
 std::string SaslPrefix(std::string_view listener, std::string_view mechanism = "") {
   return absl::AsciiStrToLower(
@@ -133,6 +139,9 @@ StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, c
   DOHLE_RETURN_IF_ERROR(ChooseJaasEntry(entries, config));
   DOHLE_ASSIGN_OR_RETURN(config.max_reauth_ms,
                          SaslNumber(values, "connections.max.reauth.ms", listener, mechanism));
+  for (const std::string_view key : kKerberosKeys) {
+    DOHLE_ASSIGN_OR_RETURN(config.kerberos[std::string(key)], SaslValue(values, key, listener, mechanism));
+  }
   for (const std::string_view key : kSaslClassKeys) {
     DOHLE_ASSIGN_OR_RETURN(std::string name, SaslValue(values, key, listener, mechanism));
     if (!name.empty()) config.classes.emplace(key, std::move(name));
@@ -145,6 +154,7 @@ StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, c
 bool IsSaslKey(std::string_view name) {
   const std::optional<std::string_view> base = ListenerOverrideOf(name);
   if (std::ranges::count(kSaslListenerKeys, base.value_or(name)) > 0) return true;
+  if (std::ranges::any_of(kKerberosKeys, [&](auto key) { return base.value_or(name).ends_with(key); })) return true;
   if (!base) return false;
   const std::string_view after_mechanism = base->substr(base->find('.') + 1);
   return after_mechanism == "sasl.jaas.config" || after_mechanism == "connections.max.reauth.ms" ||
