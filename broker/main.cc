@@ -3,6 +3,7 @@
 #include <malloc.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "broker/command_line.h"
 #include "broker/format/metadata_directory.h"
 #include "broker/server/config/config_sources.h"
+#include "broker/server/config/kafka_environment.h"
 #include "broker/storage/disk_diagnosis.h"
 #include "broker/storage_command.h"
 #include "broker/version.h"
@@ -51,6 +53,14 @@ StatusOr<server::LoadedConfig> LoadConfig(env::FileSystem& file_system, const Co
   }
   sources.overrides = line.overrides;
   return server::LoadConfigSources(sources);
+}
+
+// MIT Kerberos takes the path of krb5.conf only from the environment, which must not change once threads run.
+void ExportKerberosConfig() {
+  const char* java_options = std::getenv("KAFKA_OPTS");
+  if (java_options == nullptr) return;
+  const std::string path = server::FileInJavaOptions(java_options, "java.security.krb5.conf");
+  if (!path.empty()) setenv("KRB5_CONFIG", path.c_str(), /*replace=*/1);
 }
 
 void SetUpLog(const server::DohleConfig& config) {
@@ -156,6 +166,7 @@ int Main(int argc, char** argv, char** variables) {
   if (line->command == CommandLine::Command::kAwaitFile) return RunAwaitFile(line->awaited_file);
   const bool serve = line->command == CommandLine::Command::kServe;
   if (!serve) log::LogToStderr();
+  ExportKerberosConfig();
   // The configuration determines the number of threads, so a minimal environment is used to read it.
   env::PosixEnv for_files({.event_loops = 1, .io_threads = 1, .own_process = false});
   if (line->command == CommandLine::Command::kStorageRandomUuid) {

@@ -19,8 +19,9 @@ namespace {
 constexpr int kDefaultClockSkewSeconds = 300;
 
 StatusCode CodeOfKerberosError(krb5_error_code error) {
-  constexpr krb5_error_code kTransient[] = {KRB5KDC_ERR_CLIENT_NOTYET, KRB5KRB_AP_ERR_TKT_NYV, KRB5_KDC_UNREACH,
-                                            KRB5_REALM_CANT_RESOLVE, KRB5KDC_ERR_SVC_UNAVAILABLE};
+  constexpr krb5_error_code kTransient[] = {KRB5KDC_ERR_CLIENT_NOTYET, KRB5KRB_AP_ERR_TKT_NYV,
+                                            KRB5_KDC_UNREACH, KRB5_REALM_CANT_RESOLVE,
+                                            KRB5KDC_ERR_SVC_UNAVAILABLE};
   return std::ranges::count(kTransient, error) > 0 ? StatusCode::kUnavailable : StatusCode::kUnauthenticated;
 }
 
@@ -66,12 +67,12 @@ Status ImportPrincipal(std::string_view principal, GssName& name) {
   return major == GSS_S_COMPLETE ? OkStatus() : GssError(major, minor);
 }
 
-Status AcquireCredential(gss_name_t name, gss_cred_usage_t usage, std::vector<gss_key_value_element_desc> store,
-                         GssCredential& credential) {
+Status AcquireCredential(gss_name_t name, gss_cred_usage_t usage,
+                         std::vector<gss_key_value_element_desc> store, GssCredential& credential) {
   OM_uint32 minor = 0;
   const gss_key_value_set_desc set = {static_cast<OM_uint32>(store.size()), store.data()};
-  const OM_uint32 major = gss_acquire_cred_from(&minor, name, GSS_C_INDEFINITE, gss_mech_set_krb5, usage, &set,
-                                                &credential.value, nullptr, nullptr);
+  const OM_uint32 major = gss_acquire_cred_from(&minor, name, GSS_C_INDEFINITE, gss_mech_set_krb5, usage,
+                                                &set, &credential.value, nullptr, nullptr);
   return major == GSS_S_COMPLETE ? OkStatus() : GssError(major, minor);
 }
 
@@ -127,7 +128,8 @@ StatusOr<RealmSettings> CheckKeytab(const Keytab& keytab) {
   Krb5Session session;
   DOHLE_RETURN_IF_ERROR(session.Open(keytab));
   krb5_keytab_entry entry{};
-  DOHLE_RETURN_IF_ERROR(session.Check(krb5_kt_get_entry(session.context, session.keys, session.principal, 0, 0, &entry)));
+  DOHLE_RETURN_IF_ERROR(
+      session.Check(krb5_kt_get_entry(session.context, session.keys, session.principal, 0, 0, &entry)));
   krb5_free_keytab_entry_contents(session.context, &entry);
   RealmSettings settings;
   if (char* realm = nullptr; krb5_get_default_realm(session.context, &realm) == 0) {
@@ -154,17 +156,19 @@ StatusOr<std::shared_ptr<const TicketCache>> TicketCache::LogIn(const Keytab& ke
   auto tickets = std::make_shared<TicketCache>();
   Krb5Session& session = tickets->handles_->session;
   DOHLE_RETURN_IF_ERROR(session.Open(keytab));
-  DOHLE_RETURN_IF_ERROR(session.Check(krb5_cc_new_unique(session.context, "MEMORY", nullptr, &session.cache)));
+  DOHLE_RETURN_IF_ERROR(
+      session.Check(krb5_cc_new_unique(session.context, "MEMORY", nullptr, &session.cache)));
   krb5_get_init_creds_opt* options = nullptr;
   DOHLE_RETURN_IF_ERROR(session.Check(krb5_get_init_creds_opt_alloc(session.context, &options)));
   const absl::Cleanup free_options = [&] { krb5_get_init_creds_opt_free(session.context, options); };
-  DOHLE_RETURN_IF_ERROR(session.Check(krb5_get_init_creds_opt_set_out_ccache(session.context, options, session.cache)));
+  DOHLE_RETURN_IF_ERROR(
+      session.Check(krb5_get_init_creds_opt_set_out_ccache(session.context, options, session.cache)));
   krb5_creds ticket{};
-  DOHLE_RETURN_IF_ERROR(session.Check(
-      krb5_get_init_creds_keytab(session.context, &ticket, session.principal, session.keys, 0, nullptr, options)));
+  DOHLE_RETURN_IF_ERROR(session.Check(krb5_get_init_creds_keytab(session.context, &ticket, session.principal,
+                                                                 session.keys, 0, nullptr, options)));
   // Kerberos timestamps are unsigned, so that they work after 2038.
-  tickets->lifetime_ =
-      absl::Seconds(static_cast<uint32_t>(ticket.times.endtime) - static_cast<uint32_t>(ticket.times.authtime));
+  tickets->lifetime_ = absl::Seconds(static_cast<uint32_t>(ticket.times.endtime) -
+                                     static_cast<uint32_t>(ticket.times.authtime));
   tickets->realm_.assign(ticket.client->realm.data, ticket.client->realm.length);
   krb5_free_cred_contents(session.context, &ticket);
   tickets->name_ = std::string("MEMORY:") + krb5_cc_get_name(session.context, session.cache);
@@ -190,8 +194,9 @@ StatusOr<SecurityContext::Accepted> SecurityContext::Accept(const Keytab& keytab
   gss_buffer_desc input = BufferOf(token);
   GssName client;
   GssBuffer reply;
-  OM_uint32 major = gss_accept_sec_context(&minor, &context_, credential.value, &input, GSS_C_NO_CHANNEL_BINDINGS,
-                                           &client.value, nullptr, &reply.value, &flags, nullptr, nullptr);
+  OM_uint32 major =
+      gss_accept_sec_context(&minor, &context_, credential.value, &input, GSS_C_NO_CHANNEL_BINDINGS,
+                             &client.value, nullptr, &reply.value, &flags, nullptr, nullptr);
   if (major != GSS_S_COMPLETE) return GssError(major, minor);
   GssBuffer name;
   major = gss_display_name(&minor, client.value, &name.value, nullptr);
@@ -225,7 +230,8 @@ StatusOr<std::string> SecurityContext::StepAsClient(std::string_view input) {
   // An empty client keytab keeps the library from logging in with the default one.
   GssCredential credential;
   DOHLE_RETURN_IF_ERROR(AcquireCredential(
-      GSS_C_NO_NAME, GSS_C_INITIATE, {{"ccache", tickets_->name_.c_str()}, {"client_keytab", "MEMORY:empty"}}, credential));
+      GSS_C_NO_NAME, GSS_C_INITIATE, {{"ccache", tickets_->name_.c_str()}, {"client_keytab", "MEMORY:empty"}},
+      credential));
   OM_uint32 minor = 0;
   gss_buffer_desc buffer = BufferOf(input);
   GssBuffer output;

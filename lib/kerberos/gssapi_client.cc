@@ -23,13 +23,15 @@ constexpr absl::Duration kMaxKdcRetryDelay = absl::Seconds(30);
 // The tickets that all connections share. The class is thread-safe.
 class SharedTickets {
  public:
-  SharedTickets(ClientOptions options, const env::Clock& clock) : options_(std::move(options)), clock_(clock) {}
+  SharedTickets(ClientOptions options, const env::Clock& clock)
+      : options_(std::move(options)), clock_(clock) {}
 
   const ClientOptions& options() const { return options_; }
 
   // Replaces the tickets and returns their lifetime. It blocks.
   StatusOr<absl::Duration> LogIn() {
-    DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<const TicketCache> fresh, TicketCache::LogIn(options_.keytab));
+    DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<const TicketCache> fresh,
+                           TicketCache::LogIn(options_.keytab));
     const std::lock_guard<std::mutex> lock(mutex_);
     tickets_ = fresh;
     known_hosts_.clear();
@@ -119,10 +121,13 @@ class GssapiClientExchange : public sasl::ClientExchange {
   }
 
   env::Task<StatusOr<ClientStep>> Respond(std::string_view challenge) override {
-    const bool needs_kdc = conversation_->steps == 0 && !conversation_->tickets->HasTicketFor(conversation_->host);
+    const bool needs_kdc =
+        conversation_->steps == 0 && !conversation_->tickets->HasTicketFor(conversation_->host);
     return env::RunBlocking<StatusOr<ClientStep>>(
         needs_kdc ? pools_.with_kdc : pools_.without_kdc,
-        [conversation = conversation_, copy = std::string(challenge)] { return conversation->Respond(copy); });
+        [conversation = conversation_, copy = std::string(challenge)] {
+          return conversation->Respond(copy);
+        });
   }
 
  private:
@@ -143,8 +148,8 @@ class GssapiClient : public sasl::ClientMechanism {
     const StatusOr<absl::Duration> lifetime = co_await LogIn();
     if (!lifetime.ok() && lifetime.status().code() != StatusCode::kUnavailable) {
       co_return MakeStatus(StatusCode::kInvalidArgument,
-                           "Failed to log in to Kerberos as {}: {}. Check krb5.conf and the keytab.", principal(),
-                           Message(lifetime.status()));
+                           "Failed to log in to Kerberos as {}: {}. Check krb5.conf and the keytab.",
+                           principal(), Message(lifetime.status()));
     }
     env::Spawn(executor, Renew(PlanNextLogin(lifetime), running_.Take()));
     co_return OkStatus();
@@ -163,7 +168,8 @@ class GssapiClient : public sasl::ClientMechanism {
   const std::string& principal() const { return tickets_->options().keytab.principal; }
 
   env::Task<StatusOr<absl::Duration>> LogIn() {
-    return env::RunBlocking<StatusOr<absl::Duration>>(pools_.with_kdc, [tickets = tickets_] { return tickets->LogIn(); });
+    return env::RunBlocking<StatusOr<absl::Duration>>(pools_.with_kdc,
+                                                      [tickets = tickets_] { return tickets->LogIn(); });
   }
 
   // Reports the result of a login, and returns the time until the next one.
@@ -176,7 +182,8 @@ class GssapiClient : public sasl::ClientMechanism {
     retry_delay_ = kFirstKdcRetryDelay;
     log::Info("sasl", "Logged in to Kerberos as {}. The ticket is valid for {}.", principal(),
               absl::FormatDuration(*lifetime));
-    return RenewalDelay(tickets_->options().renewal, *lifetime, static_cast<double>(random_.Below(1000)) / 1000);
+    return RenewalDelay(tickets_->options().renewal, *lifetime,
+                        static_cast<double>(random_.Below(1000)) / 1000);
   }
 
   env::Task<void> Renew(absl::Duration delay, env::RunningTasks::Hold /*hold*/) {

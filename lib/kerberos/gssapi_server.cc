@@ -36,7 +36,8 @@ ServerStep RefuseToken(const Status& status) {
 // The steps of one authentication. They block.
 class ServerConversation {
  public:
-  explicit ServerConversation(std::shared_ptr<const ServerSettings> settings) : settings_(std::move(settings)) {}
+  explicit ServerConversation(std::shared_ptr<const ServerSettings> settings)
+      : settings_(std::move(settings)) {}
 
   ServerStep Evaluate(std::string_view token) {
     if (client_.empty()) return AcceptTicket(token);
@@ -52,7 +53,8 @@ class ServerConversation {
     if (!accepted.ok()) return RefuseToken(accepted.status());
     client_ = accepted->client;
     // An authenticator from a clock that is ahead stays valid for twice the skew. Kerberos counts whole seconds.
-    const int64_t keep_ms = absl::ToInt64Milliseconds(2 * settings_->realm.max_clock_skew + absl::Seconds(10));
+    const int64_t keep_ms =
+        absl::ToInt64Milliseconds(2 * settings_->realm.max_clock_skew + absl::Seconds(10));
     switch (settings_->replays->Add(client_, *tag, now_ms, keep_ms)) {
       case ReplayCache::Verdict::kReplay:
         return ServerStep::RetriableFailure(fmt::format("The token of {} is a replay.", ForLog(client_)));
@@ -77,8 +79,8 @@ class ServerConversation {
       return ServerStep::Failure("The client has chosen a security layer. Use SASL_SSL for encryption.");
     StatusOr<std::string> user = settings_->rules.Map(client_, settings_->realm.default_realm);
     if (!user.ok()) {
-      return ServerStep::Failure(
-          fmt::format("The principal {} has no user name, because {}.", ForLog(client_), Message(user.status())));
+      return ServerStep::Failure(fmt::format("The principal {} has no user name, because {}.",
+                                             ForLog(client_), Message(user.status())));
     }
     sasl::Identity identity;
     identity.principal.name = *std::move(user);
@@ -98,8 +100,9 @@ class GssapiServerExchange : public sasl::ServerExchange {
 
   // The work owns what it uses, because a node that stops destroys the coroutines that wait.
   env::Task<ServerStep> Evaluate(std::string_view token) override {
-    return env::RunBlocking<ServerStep>(
-        pool_, [conversation = conversation_, copy = std::string(token)] { return conversation->Evaluate(copy); });
+    return env::RunBlocking<ServerStep>(pool_, [conversation = conversation_, copy = std::string(token)] {
+      return conversation->Evaluate(copy);
+    });
   }
 
  private:
@@ -118,10 +121,11 @@ class GssapiServer : public sasl::ServerMechanism {
     return env::RunBlocking<Status>(pool_, [settings = settings_] {
       const StatusOr<RealmSettings> realm = CheckKeytab(settings->keytab);
       if (!realm.ok()) {
-        return MakeStatus(StatusCode::kInvalidArgument,
-                          "Failed to load the Kerberos key of {}: {}. Check krb5.conf, and the options keyTab and "
-                          "principal of the JAAS entry.",
-                          settings->keytab.principal, Message(realm.status()));
+        return MakeStatus(
+            StatusCode::kInvalidArgument,
+            "Failed to load the Kerberos key of {}: {}. Check krb5.conf, and the options keyTab and "
+            "principal of the JAAS entry.",
+            settings->keytab.principal, Message(realm.status()));
       }
       settings->realm = *realm;
       return OkStatus();
@@ -141,7 +145,8 @@ class GssapiServer : public sasl::ServerMechanism {
 
 std::unique_ptr<sasl::ServerMechanism> MakeServer(Keytab keytab, NameRules rules, Acceptor& acceptor) {
   return std::make_unique<GssapiServer>(
-      ServerSettings{std::move(keytab), std::move(rules), {}, acceptor.clock, acceptor.replays}, acceptor.pool);
+      ServerSettings{std::move(keytab), std::move(rules), {}, acceptor.clock, acceptor.replays},
+      acceptor.pool);
 }
 
 }  // namespace dohle::kerberos

@@ -7,9 +7,12 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace dohle::kerberos;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
-  if (const auto tag = TagOfToken(input)) DOHLE_CHECK(input.ends_with(std::string_view(tag->data(), tag->size())));
+  if (const auto tag = TagOfToken(input))
+    DOHLE_CHECK(input.ends_with(std::string_view(tag->data(), tag->size())));
   static const auto kRules = NameRules::Parse({"RULE:[2:$1@$0](.*@A)s/@.*//L", "RULE:[1:$1]/U", "DEFAULT"});
-  if (const auto user = kRules->Map(input, "R"); user.ok()) DOHLE_CHECK(user->find_first_of("/@") == std::string::npos);
-  if (const auto rules = NameRules::Parse({std::string(input)}); rules.ok()) (void)rules->Map("kafka/host@R", "R");
+  if (const auto user = kRules->Map(input, "R"); user.ok())
+    DOHLE_CHECK(user->find_first_of("/@") == std::string::npos);
+  if (const auto rules = NameRules::Parse({std::string(input)}); rules.ok())
+    (void)rules->Map("kafka/host@R", "R");
   return 0;
 }

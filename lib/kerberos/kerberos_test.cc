@@ -28,8 +28,8 @@ TEST(NameRulesTest, TheFirstMatchingRuleDecides) {
 }
 
 TEST(NameRulesTest, RefusesInvalidRules) {
-  for (const char* rule : {"default", "RULE:[x:$1]", "RULE:[1:$2]", "RULE:[1:$]", "RULE:[1:$1", "RULE:[1:$1](*)",
-                           "RULE:[1:$1]s/a/b", "RULE:[1:$1]/X"})
+  for (const char* rule : {"default", "RULE:[x:$1]", "RULE:[1:$2]", "RULE:[1:$]", "RULE:[1:$1",
+                           "RULE:[1:$1](*)", "RULE:[1:$1]s/a/b", "RULE:[1:$1]/X"})
     EXPECT_FALSE(NameRules::Parse({rule}).ok()) << rule;
 }
 
@@ -39,7 +39,8 @@ std::string Der(int tag, const std::string& content) {
 
 std::string ApReq(const std::string& ticket, const std::string& cipher, const std::string& extra = "") {
   const std::string authenticator = Der(0xA4, Der(0x30, Der(0xA0, "e") + Der(0xA2, Der(0x04, cipher))));
-  const std::string fields = Der(0xA0, "v") + Der(0xA1, "t") + Der(0xA2, "o") + Der(0xA3, ticket) + authenticator;
+  const std::string fields =
+      Der(0xA0, "v") + Der(0xA1, "t") + Der(0xA2, "o") + Der(0xA3, ticket) + authenticator;
   return Der(0x60, Der(0x06, "\x2A\x86\x48\x86\xF7\x12\x01\x02\x02") + std::string("\x01\x00", 2) +
                        Der(0x6E, Der(0x30, fields + extra)));
 }

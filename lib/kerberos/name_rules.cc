@@ -63,7 +63,8 @@ StatusOr<NameRules::Rule> NameRules::ParseRule(std::string_view rest) {
   Rule rule;
   rule.is_default = rest == "DEFAULT";
   if (rule.is_default) return rule;
-  if (!TakePrefix(rest, "RULE:[")) return absl::InvalidArgumentError("it must be DEFAULT or start with RULE:[");
+  if (!TakePrefix(rest, "RULE:["))
+    return absl::InvalidArgumentError("it must be DEFAULT or start with RULE:[");
   DOHLE_ASSIGN_OR_RETURN(const std::string_view count, TakeUntil(rest, ':'));
   const int32_t components = ParseJavaInt(count).value_or(-1);
   if (components < 0 || components > 255)
@@ -93,7 +94,8 @@ StatusOr<NameRules> NameRules::Parse(const std::vector<std::string>& rules) {
     if (text.empty()) continue;
     StatusOr<Rule> rule = ParseRule(text);
     if (!rule.ok()) {
-      return MakeStatus(StatusCode::kInvalidArgument, "the rule \"{}\" is invalid: {}", text, Message(rule.status()));
+      return MakeStatus(StatusCode::kInvalidArgument, "the rule \"{}\" is invalid: {}", text,
+                        Message(rule.status()));
     }
     parsed.rules_.push_back(*std::move(rule));
   }

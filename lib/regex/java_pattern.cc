@@ -51,45 +51,47 @@ RE2::Options QuietRe2Options() {
   return options;
 }
 
-  // Removes a reference such as $1 or ${name} from the start of `rest`, and returns the number of its group.
-  // As in Apache Kafka, a reference to a group that does not exist is ordinary text.
-  std::optional<size_t> TakeReference(const RE2& pattern, std::string_view& rest, size_t groups) {
-    if (const size_t end = rest.find('}'); rest.starts_with("${") && end != std::string_view::npos) {
-      const auto named = pattern.NamedCapturingGroups().find(std::string(rest.substr(2, end - 2)));
-      if (named == pattern.NamedCapturingGroups().end()) return std::nullopt;
-      rest.remove_prefix(end + 1);
-      return static_cast<size_t>(named->second);
-    }
-    if (rest.front() != '$') return std::nullopt;
-    std::optional<size_t> group;
-    size_t length = 1;
-    for (; length < rest.size() && absl::ascii_isdigit(static_cast<unsigned char>(rest[length])); ++length) {
-      const size_t longer = group.value_or(0) * 10 + static_cast<size_t>(rest[length] - '0');
-      if (longer >= groups) break;
-      group = longer;
-    }
-    if (group) rest.remove_prefix(length);
-    return group;
+// Removes a reference such as $1 or ${name} from the start of `rest`, and returns the number of its group.
+// As in Apache Kafka, a reference to a group that does not exist is ordinary text.
+std::optional<size_t> TakeReference(const RE2& pattern, std::string_view& rest, size_t groups) {
+  if (const size_t end = rest.find('}'); rest.starts_with("${") && end != std::string_view::npos) {
+    const auto named = pattern.NamedCapturingGroups().find(std::string(rest.substr(2, end - 2)));
+    if (named == pattern.NamedCapturingGroups().end()) return std::nullopt;
+    rest.remove_prefix(end + 1);
+    return static_cast<size_t>(named->second);
   }
+  if (rest.front() != '$') return std::nullopt;
+  std::optional<size_t> group;
+  size_t length = 1;
+  for (; length < rest.size() && absl::ascii_isdigit(static_cast<unsigned char>(rest[length])); ++length) {
+    const size_t longer = group.value_or(0) * 10 + static_cast<size_t>(rest[length] - '0');
+    if (longer >= groups) break;
+    group = longer;
+  }
+  if (group) rest.remove_prefix(length);
+  return group;
+}
 
-  void AppendReplacement(const RE2& pattern, std::string_view rest, const std::vector<re2::StringPiece>& groups, std::string& result) {
-    while (!rest.empty()) {
-      if (const std::optional<size_t> group = TakeReference(pattern, rest, groups.size())) {
-        result.append(groups[*group].begin(), groups[*group].end());
-        continue;
-      }
-      if (rest.front() == '\\' && rest.size() > 1) rest.remove_prefix(1);
-      result += rest.front();
-      rest.remove_prefix(1);
+void AppendReplacement(const RE2& pattern, std::string_view rest, const std::vector<re2::StringPiece>& groups,
+                       std::string& result) {
+  while (!rest.empty()) {
+    if (const std::optional<size_t> group = TakeReference(pattern, rest, groups.size())) {
+      result.append(groups[*group].begin(), groups[*group].end());
+      continue;
     }
+    if (rest.front() == '\\' && rest.size() > 1) rest.remove_prefix(1);
+    result += rest.front();
+    rest.remove_prefix(1);
   }
+}
 
 }  // namespace
 
 StatusOr<JavaPattern> JavaPattern::Compile(std::string_view pattern) {
   auto compiled = std::make_shared<const RE2>(ToRe2Syntax(pattern), QuietRe2Options());
   if (compiled->ok()) return JavaPattern(std::move(compiled));
-  return MakeStatus(StatusCode::kInvalidArgument, "the pattern must have the syntax of RE2 ({})", compiled->error());
+  return MakeStatus(StatusCode::kInvalidArgument, "the pattern must have the syntax of RE2 ({})",
+                    compiled->error());
 }
 
 bool JavaPattern::Matches(std::string_view text) const {
@@ -103,7 +105,7 @@ std::string JavaPattern::Replace(std::string_view text, std::string_view replace
   size_t copied = 0;
   size_t from = 0;
   while (from <= text.size() && compiled_->Match(input, from, text.size(), RE2::UNANCHORED, groups.data(),
-                                               static_cast<int>(groups.size()))) {
+                                                 static_cast<int>(groups.size()))) {
     const auto start = static_cast<size_t>(groups[0].data() - input.data());
     result += text.substr(copied, start - copied);
     AppendReplacement(*compiled_, replacement, groups, result);

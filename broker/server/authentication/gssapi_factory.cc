@@ -21,17 +21,19 @@ constexpr std::string_view kDefaultKerberosClasses[] = {
 StatusOr<kerberos::Keytab> KeytabOf(const SaslMechanismConfig& config) {
   for (const auto& [key, name] : config.classes) {
     if (std::ranges::count(kDefaultKerberosClasses, name) > 0) continue;
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{}={} cannot be honoured for GSSAPI on listener {}, because Java classes cannot be loaded. "
-                      "Remove the key to use the built-in mechanism.",
-                      key, name, config.listener);
+    return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "{}={} cannot be honoured for GSSAPI on listener {}, because Java classes cannot be loaded. "
+        "Remove the key to use the built-in mechanism.",
+        key, name, config.listener);
   }
   kerberos::Keytab keytab{config.jaas.Option("keyTab"), config.jaas.Option("principal")};
   if (absl::AsciiStrToLower(config.jaas.Option("useKeyTab")) != "true" || keytab.principal.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{} must have the options useKeyTab=true, keyTab and principal, because a node takes its "
-                      "Kerberos keys only from a keytab.",
-                      config.jaas_origin);
+    return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "{} must have the options useKeyTab=true, keyTab and principal, because a node takes its "
+        "Kerberos keys only from a keytab.",
+        config.jaas_origin);
   }
   // Java also accepts a file URL.
   if (keytab.path.starts_with("file:")) keytab.path.erase(0, keytab.path.starts_with("file:///") ? 7 : 5);
@@ -42,10 +44,11 @@ StatusOr<std::string> KerberosServiceOf(const SaslMechanismConfig& config) {
   const std::string& in_key = config.kerberos.at("sasl.kerberos.service.name");
   const std::string in_jaas = config.jaas.Option("serviceName");
   if (in_key.empty() && in_jaas.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "Nodes log in to listener {} with GSSAPI, so sasl.kerberos.service.name must be set to the "
-                      "first part of their principals, for example kafka.",
-                      config.listener);
+    return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "Nodes log in to listener {} with GSSAPI, so sasl.kerberos.service.name must be set to the "
+        "first part of their principals, for example kafka.",
+        config.listener);
   }
   if (in_key.empty()) return in_jaas;
   if (in_jaas.empty() || in_jaas == in_key) return in_key;
@@ -74,7 +77,8 @@ StatusOr<std::unique_ptr<sasl::ClientMechanism>> MakeGssapiClient(const SaslMech
   kerberos::ClientOptions options;
   DOHLE_ASSIGN_OR_RETURN(options.keytab, KeytabOf(config));
   DOHLE_ASSIGN_OR_RETURN(options.service, KerberosServiceOf(config));
-  options.renewal = {number("sasl.kerberos.ticket.renew.window.factor"), number("sasl.kerberos.ticket.renew.jitter"),
+  options.renewal = {number("sasl.kerberos.ticket.renew.window.factor"),
+                     number("sasl.kerberos.ticket.renew.jitter"),
                      absl::Milliseconds(number("sasl.kerberos.min.time.before.relogin"))};
   return kerberos::MakeClient(std::move(options), dependencies.env);
 }

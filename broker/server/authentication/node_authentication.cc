@@ -31,7 +31,8 @@ Status NodeAuthentication::AddListener(const std::string& name, const sasl::Jaas
   listener.failure_delay = absl::Milliseconds(config.failed_authentication_delay_ms);
   for (const SaslMechanismConfig& mechanism : config.mechanisms) {
     SaslListener::EnabledMechanism enabled;
-    DOHLE_ASSIGN_OR_RETURN(enabled.server, MakeServerMechanism(mechanism, {env_, config_.values, accounts_, kerberos_acceptor_}));
+    DOHLE_ASSIGN_OR_RETURN(enabled.server, MakeServerMechanism(mechanism, {env_, config_.values, accounts_,
+                                                                           kerberos_acceptor_}));
     if (mechanism.max_reauth_ms > 0)
       enabled.max_session_lifetime = absl::Milliseconds(mechanism.max_reauth_ms);
     listener.mechanisms.push_back(std::move(enabled));
@@ -50,7 +51,8 @@ StatusOr<env::Transport*> NodeAuthentication::AddLogin(const SaslMechanismConfig
                       mechanism_key, login.mechanism, login.listener);
   }
   NodeLogin added;
-  DOHLE_ASSIGN_OR_RETURN(added.mechanism, MakeClientMechanism(login, {env_, config_.values, accounts_, kerberos_acceptor_}));
+  DOHLE_ASSIGN_OR_RETURN(added.mechanism,
+                         MakeClientMechanism(login, {env_, config_.values, accounts_, kerberos_acceptor_}));
   added.transport = std::make_unique<sasl::SaslTransport>(inner, *added.mechanism,
                                                           fmt::format("{}", config_.config.node_id.value()));
   return logins_.emplace_back(std::move(added)).transport.get();

@@ -62,7 +62,6 @@ std::string OnAllInterfaces(std::string_view listeners) {
   return fmt::format("{}", fmt::join(items, ","));
 }
 
-
 }  // namespace
 
 std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& environment,

@@ -23,8 +23,9 @@ constexpr std::string_view kSaslClassKeys[] = {"sasl.client.callback.handler.cla
                                                "sasl.server.callback.handler.class"};
 
 constexpr std::string_view kKerberosKeys[] = {
-    "sasl.kerberos.min.time.before.relogin", "sasl.kerberos.principal.to.local.rules", "sasl.kerberos.service.name",
-    "sasl.kerberos.ticket.renew.jitter", "sasl.kerberos.ticket.renew.window.factor"};
+    "sasl.kerberos.min.time.before.relogin", "sasl.kerberos.principal.to.local.rules",
+    "sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.jitter",
+    "sasl.kerberos.ticket.renew.window.factor"};
 constexpr std::string_view kKrb5LoginModule = "com.sun.security.auth.module.Krb5LoginModule";
 
 // The login modules of each supported mechanism. An earlier row is preferred. PLAIN and SCRAM read the same
@@ -38,8 +39,7 @@ constexpr std::pair<std::string_view, std::string_view> kLoginModules[] = {
 // These are all login modules of Apache Kafka. Any other module could enforce rules that Dohle does not know.
 constexpr std::string_view kStandardLoginModules[] = {
     kPlainLoginModule, kScramLoginModule,
-    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
-    kKrb5LoginModule};
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule", kKrb5LoginModule};
 
 std::string SaslPrefix(std::string_view listener, std::string_view mechanism = "") {
   return absl::AsciiStrToLower(
@@ -154,7 +154,8 @@ StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, c
 bool IsSaslKey(std::string_view name) {
   const std::optional<std::string_view> base = ListenerOverrideOf(name);
   if (std::ranges::count(kSaslListenerKeys, base.value_or(name)) > 0) return true;
-  if (std::ranges::any_of(kKerberosKeys, [&](auto key) { return base.value_or(name).ends_with(key); })) return true;
+  if (std::ranges::any_of(kKerberosKeys, [&](auto key) { return base.value_or(name).ends_with(key); }))
+    return true;
   if (!base) return false;
   const std::string_view after_mechanism = base->substr(base->find('.') + 1);
   return after_mechanism == "sasl.jaas.config" || after_mechanism == "connections.max.reauth.ms" ||

@@ -25,7 +25,7 @@ struct SaslMechanismConfig {
   std::string listener;   // The name of the listener, in upper case.
   std::string mechanism;  // For example "SCRAM-SHA-512".
   sasl::JaasEntry jaas;
-  std::string jaas_origin;    // The key or the section from which `jaas` comes, for messages.
+  std::string jaas_origin;  // The key or the section from which `jaas` comes, for messages.
   ConfigMap kerberos;  // The values of the keys "sasl.kerberos.*", by the plain key. Null is an empty string.
   int64_t max_reauth_ms = 0;  // The value of connections.max.reauth.ms. It limits sessions if it is positive.
   // The Java classes that the keys ending in ".class" name, by the plain key. Keys that are not set are omitted.
