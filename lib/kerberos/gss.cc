@@ -214,7 +214,7 @@ StatusOr<std::string> SecurityContext::Initiate(std::shared_ptr<const TicketCach
   tickets_ = std::move(tickets);
   std::string instance = absl::AsciiStrToLower(host);
   if (instance.ends_with('.')) instance.pop_back();
-  DOHLE_ASSIGN_OR_RETURN(const std::string realm, RealmOfHost(instance, tickets_->realm_));
+  DOHLE_ASSIGN_OR_RETURN(const std::string realm, RealmOfHost(instance, tickets_->realm()));
   server_ = service + "/" + instance + "@" + realm;
   return StepAsClient("");
 }
@@ -230,8 +230,8 @@ StatusOr<std::string> SecurityContext::StepAsClient(std::string_view input) {
   // An empty client keytab keeps the library from logging in with the default one.
   GssCredential credential;
   DOHLE_RETURN_IF_ERROR(AcquireCredential(
-      GSS_C_NO_NAME, GSS_C_INITIATE, {{"ccache", tickets_->name_.c_str()}, {"client_keytab", "MEMORY:empty"}},
-      credential));
+      GSS_C_NO_NAME, GSS_C_INITIATE,
+      {{"ccache", tickets_->name().c_str()}, {"client_keytab", "MEMORY:empty"}}, credential));
   OM_uint32 minor = 0;
   gss_buffer_desc buffer = BufferOf(input);
   GssBuffer output;

@@ -43,9 +43,10 @@ class TicketCache {
   ~TicketCache();
 
   absl::Duration lifetime() const { return lifetime_; }
+  const std::string& name() const { return name_; }  // The library opens the cache by this name.
+  const std::string& realm() const { return realm_; }
 
  private:
-  friend class SecurityContext;
   struct Handles;
 
   const std::unique_ptr<Handles> handles_;
