@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/ascii.h"
+#include "broker/server/authentication/gssapi_factory.h"
 #include "broker/server/authentication/oauth_factory.h"
 #include "lib/base/log.h"
 #include "lib/oauth/bearer_message.h"
@@ -56,6 +57,7 @@ std::map<std::string, std::string> PlainPasswords(const SaslMechanismConfig& con
 StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeServerMechanism(
     const SaslMechanismConfig& config, const MechanismDependencies& dependencies) {
   if (config.mechanism == oauth::kOauthBearer) return MakeOauthServer(config, dependencies.env);
+  if (config.mechanism == kerberos::kGssapi) return MakeGssapiServer(config, dependencies);
   DOHLE_RETURN_IF_ERROR(CheckPasswordClasses(config));
   if (const auto scram = kafka::ScramMechanismNamed(config.mechanism))
     return sasl::MakeScramServer(*scram, dependencies.accounts);
@@ -66,6 +68,7 @@ StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeServerMechanism(
 StatusOr<std::unique_ptr<sasl::ClientMechanism>> MakeClientMechanism(
     const SaslMechanismConfig& config, const MechanismDependencies& dependencies) {
   if (config.mechanism == oauth::kOauthBearer) return MakeOauthClient(config, dependencies.env);
+  if (config.mechanism == kerberos::kGssapi) return MakeGssapiClient(config, dependencies);
   DOHLE_RETURN_IF_ERROR(CheckPasswordClasses(config));
   if (!HasLogin(config)) {
     log::Warning("sasl",
