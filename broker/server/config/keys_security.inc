@@ -108,7 +108,7 @@
  "The claim that holds the subject."},
 {"sasl.oauthbearer.token.endpoint.url", kString, kNull, kMedium, kReadOnly, Any(), kHonoured, kPublic,
  "The URL of the OAuth token endpoint."},
-{"sasl.server.callback.handler.class", kClass, kNull, kMedium, kReadOnly, Any(), kAccepted, kPublic,
+{"sasl.server.callback.handler.class", kClass, kNull, kMedium, kReadOnly, Any(), kHonoured, kPublic,
  "The server-side SASL callback class."},
 {"sasl.server.max.receive.size", kInt, "524288", kMedium, kReadOnly, Any(), kHonoured, kPublic,
  "The maximum size of a request before a client is authenticated. A value above 49152 counts as 49152."},
