@@ -47,7 +47,8 @@ def used_topic_keys(users):
 def used_broker_keys(users):
     members = dict(re.findall(r"^  (\w+Config) (\w+);", code(CONFIG / "broker_config.h").split("struct BrokerConfig")[1], re.MULTILINE))
     used = set(re.findall(KEY, users)) | set(re.findall(r"(?:values\.\w+\(|kKey = |values, )" + KEY, code(CONFIG / "listener_config.cc")))
-    used |= set(re.findall(KEY, code(CONFIG / "ssl_config.cc")))
+    for name in ("ssl_config.cc", "authorizer_config.cc"):
+        used |= set(re.findall(KEY, code(CONFIG / name)))
     for struct, body in re.findall(r"^(\w+Config) Read\w+\(.*?\) \{\n(.*?)^\}", code(CONFIG / "broker_config_read.cc"), re.MULTILINE | re.DOTALL):
         names = "|".join([members[struct], *re.findall(rf"\b{struct}& (\w+)", users)])
         # A key belongs to the first field that follows the start of its statement.

@@ -139,7 +139,8 @@ def differences(text, described, without_series=WITHOUT_SERIES):
 def test_documented(page):
     """docs/metrics.md and the catalogue list exactly the families, types and labels that the broker serves."""
     described = documented_families("Metrics of the broker")
-    wrong = differences(page, described)
+    # These families exist only on a node with a TLS listener. tests/interop/test_tls.py checks them.
+    wrong = differences(page, {name: family for name, family in described.items() if not name.startswith("dohle_tls_")})
     known = set(re.findall(r'^\{"(\w+)"', (ROOT / "broker/server/metrics/catalogue.inc").read_text(), re.MULTILINE))
     wrong += [f"{name} is in the catalogue or in docs/metrics.md, but not in both" for name in sorted(known ^ described.keys())]
     check(len(described) > 100, f"only {len(described)} families are documented")
