@@ -16,7 +16,10 @@ KEY = r'"([a-z][a-z0-9]*(?:\.[a-z0-9]+)*)"'
 # The code reads these keys, but they do not have the effect that Apache Kafka documents.
 READ_BUT_IGNORED = {"log.cleaner.threads"}
 # These keys take effect in a way that this test cannot follow.
-INDIRECT = {"broker.id"}  # It is the default of node.id.
+INDIRECT = {
+    "broker.id",  # It is the default of node.id.
+    "config.providers",  # The providers are applied before the other keys are parsed.
+}
 
 pytestmark = pytest.mark.quick
 
@@ -47,7 +50,7 @@ def used_topic_keys(users):
 def used_broker_keys(users):
     members = dict(re.findall(r"^  (\w+Config) (\w+);", code(CONFIG / "broker_config.h").split("struct BrokerConfig")[1], re.MULTILINE))
     used = set(re.findall(KEY, users)) | set(re.findall(r"(?:values\.\w+\(|kKey = |values, )" + KEY, code(CONFIG / "listener_config.cc")))
-    for name in ("ssl_config.cc", "authorizer_config.cc"):
+    for name in ("ssl_config.cc", "authorizer_config.cc", "oauth_keys.h"):
         used |= set(re.findall(KEY, code(CONFIG / name)))
     for struct, body in re.findall(r"^(\w+Config) Read\w+\(.*?\) \{\n(.*?)^\}", code(CONFIG / "broker_config_read.cc"), re.MULTILINE | re.DOTALL):
         names = "|".join([members[struct], *re.findall(rf"\b{struct}& (\w+)", users)])
