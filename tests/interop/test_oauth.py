@@ -6,8 +6,9 @@ import time
 
 import pytest
 
-from harness import oauth
+from harness import oauth, packages
 from harness.certificates import Authority, replace_file
+from harness.cluster import APACHE, BOTH, BROKER
 from harness.oauth import Key, claims
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
@@ -20,9 +21,9 @@ LISTENERS = ("client", "internal", "controller")
 
 
 class OauthGround(SaslGround):
-    def __init__(self, testbed, provider, jaas=None, **overrides):
+    def __init__(self, testbed, provider, jaas=None, nodes=None, **overrides):
         self.provider = provider
-        super().__init__(testbed, None, "OAUTHBEARER", **{
+        super().__init__(testbed, nodes, "OAUTHBEARER", **{
             "sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.mechanism.inter.broker.protocol": "OAUTHBEARER",
             **{f"listener.name.{name}.oauthbearer.sasl.jaas.config": oauth.jaas(**jaas or {}) for name in LISTENERS},
             "sasl.oauthbearer.expected.issuer": oauth.ISSUER, "sasl.oauthbearer.expected.audience": f"other,{oauth.AUDIENCE}",
@@ -75,7 +76,9 @@ def new_ground(testbed):
     directory = _directory(testbed, "keys")
     provider = oauth.Provider([Key(directory, name, name) for name in ("RS256", "PS256", "ES256")])
     provider.lifetimes_s["node"] = 15
-    return OauthGround(testbed, provider, **{"sasl.oauthbearer.scope": "a b&c"})
+    return OauthGround(testbed, provider, **{
+        "sasl.oauthbearer.scope": "a b&c",
+        "listener.name.internal.oauthbearer.sasl.oauthbearer.client.credentials.client.secret": oauth.SECRET})
 
 
 @pytest.mark.parametrize("library", ["confluent", "kafka-python"])
@@ -89,11 +92,12 @@ def test_java_client(ground):
     path.write_text(f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url={url}\n"
                     f"sasl.login.callback.handler.class={oauth.PACKAGE}OAuthBearerLoginCallbackHandler\n"
                     f"sasl.jaas.config={oauth.jaas(clientId='java', clientSecret=oauth.SECRET)}\n")
-    ground.provider.lifetimes_s["java"] = 600
+    ground.provider.lifetimes_s["java"] = 10
     java, *command = ground.tools._command(tools.PRODUCER_PERFORMANCE)
     output = run([java, f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={url}", *command, "--bootstrap-server", ground.bootstrap,
-                  "--command-config", path, "--topic", ground.topic("java"), "--num-records", 300, "--record-size", 1000, "--throughput", -1])[1]
+                  "--command-config", path, "--topic", ground.topic("java"), "--num-records", 300, "--record-size", 1000, "--throughput", 20])[1]
     contains(output, "300 records sent", "the producer's output")
+    _await_reauthentications(ground.cluster.brokers(), "CLIENT", 1)
     path.write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n"
                     f"sasl.jaas.config={oauth.jaas(unsecuredLoginStringClaim_sub='node')}\n")
     refused = ground.tools.call(tools.TOPIC, "--bootstrap-server", ground.bootstrap, "--command-config", path, "--list", ok=False)
@@ -128,6 +132,13 @@ def test_valid_and_forged_tokens(ground):
             equal(error, ground.log_in(session, key.sign(claims(" alice ")), authorization_id)["errorCode"], "the error code")
     log = ground.nodes[1].log_path.read_text()
     check(payload not in log and oauth.SECRET not in log, "the log contains a secret")
+
+
+def test_the_client_secret_is_not_described(ground):
+    resource = {"resourceType": 4, "resourceName": "1", "configurationKeys": None}
+    described = str(ground.state.ask(ground.nodes[1], "DescribeConfigs", 4, {"resources": [resource], "includeSynonyms": True}))
+    contains(described, oauth.ISSUER, "the description")
+    check(oauth.SECRET not in described, "the description contains the secret")
 
 
 def test_session_ends_with_the_token(ground):
@@ -173,6 +184,20 @@ def test_key_rotation_over_https(testbed):
         equal({ACCEPTED}, ground.verdicts(new.sign(claims())), "the verdicts on the last good key")
 
 
+@pytest.mark.parametrize("defect", ["authority", "host"])
+def test_keys_from_an_impostor_are_not_used(testbed, defect):
+    directory = _directory(testbed, "keys")
+    authority, key = Authority(directory / "ca"), Key(directory, "impostor")
+    identity = authority.issue("other", hosts=["DNS:other.example"]) if defect == "host" else Authority(directory / "other").issue("other")
+    keys = oauth.Provider([key], identity)
+    settings = {"listener.name.client.oauthbearer.sasl.oauthbearer.jwks.endpoint.url": f"{keys.url}/keys"}
+    honest = oauth.Provider([Key(directory, "honest")])
+    with contextlib.closing(keys), OauthGround(testbed, honest, {"ssl.truststore.location": authority.certificate}, **settings) as ground:
+        equal(CLOSED, ground.verdict(key.sign(claims())), "the verdict")
+        equal(0, keys.key_fetches, "the requests to the impostor")
+        contains(ground.nodes[1].log_path.read_text(), f"Failed to fetch the OAuth keys from {keys.url}", "the log")
+
+
 def test_files_and_periodic_refresh(testbed):
     directory = _directory(testbed, "keys")
     kept, removed = Key(directory, "kept", "ES256"), Key(directory, "removed")
@@ -191,6 +216,21 @@ def test_files_and_periodic_refresh(testbed):
         ground.round_trip("confluent", kept)
 
 
+def test_mixed_cluster(testbed):
+    """Both kinds log in to each other with the same settings, and they give the same verdicts."""
+    key = Key(_directory(testbed, "keys"), "shared")
+    provider = oauth.Provider([key])
+    handlers = {f"listener.name.{name}.oauthbearer.sasl.{role}.callback.handler.class": f"{oauth.PACKAGE}OAuthBearer{kind}CallbackHandler"
+                for name in LISTENERS for role, kind in (("server", "Validator"), ("login", "Login"))}
+    ground = OauthGround(testbed, provider, nodes={1: (testbed.kind, BOTH), 2: (testbed.kind, BROKER), 3: (APACHE, BROKER)}, **handlers)
+    ground.nodes[3].environment["JAVA_TOOL_OPTIONS"] = f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={provider.url}/keys,{provider.url}/token"
+    with ground:
+        ground.round_trip("confluent", key)
+        for verdict, changes in ((ACCEPTED, {"iat": int(time.time()) + 900}), (ACCEPTED, {"scope": 7}), (REFUSED, {"iat": None}),
+                                 (REFUSED, {"aud": None}), (REFUSED, {"iss": None}), (REFUSED, {"sub": " "})):
+            equal({verdict}, ground.verdicts(key.sign(claims(**changes))), f"the verdicts on {changes}")
+
+
 def test_unsigned_tokens_need_an_explicit_request(testbed):
     broker = testbed.new_broker("unsigned", **{
         "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name": "PLAINTEXT",
@@ -198,7 +238,7 @@ def test_unsigned_tokens_need_an_explicit_request(testbed):
         **{f"listener.name.{name}.oauthbearer.sasl.jaas.config": oauth.jaas(unsecuredLoginStringClaim_sub="node") for name in ("plaintext", "controller")},
         "sasl.server.callback.handler.class": oauth.PACKAGE + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"})
     broker.start()
-    run(["kcat", "-b", broker.bootstrap, "-L", "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=OAUTHBEARER",
+    run([packages.command("kcat", "kcat"), "-b", broker.bootstrap, "-L", "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=OAUTHBEARER",
          "-X", "enable.sasl.oauthbearer.unsecure.jwt=true", "-X", "sasl.oauthbearer.config=principal=alice"])
     broker.stop()
     for handler, error in (("com.example.Handler", "cannot be honoured"), (oauth.PACKAGE + "OAuthBearerValidatorCallbackHandler", "must name the keys"),

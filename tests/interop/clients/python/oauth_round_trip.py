@@ -22,7 +22,7 @@ def with_confluent(bootstrap, token, expiry_time_s, topic, partition):
 
 def with_kafka_python(bootstrap, token, _, topic, partition):
     import kafka
-    from kafka.sasl.oauth import AbstractTokenProvider
+    from kafka.net.sasl.oauth import AbstractTokenProvider
 
     class Provider(AbstractTokenProvider):
         def token(self):
