@@ -129,6 +129,7 @@ TEST(CrdTest, RefusesEveryOwnedConfigKey) {
     }
   }
   EXPECT_GT(keys, 15u);
+  EXPECT_NE(FindOwnedBrokerConfig("config.providers"), nullptr);
   EXPECT_EQ(FindOwnedBrokerConfig("num.partitions"), nullptr);
 }
 

@@ -218,6 +218,12 @@ spec:
                       x-kubernetes-validations:
                         - message: broker.rack must not be set in spec.config. Use spec.rack.topologyKey instead.
                           rule: "false"
+                    config.providers:
+                      description: This key must not be set.
+                      x-kubernetes-int-or-string: true
+                      x-kubernetes-validations:
+                        - message: config.providers must not be set in spec.config. The operator cannot set up config providers yet.
+                          rule: "false"
                     controller.listener.names:
                       description: This key must not be set.
                       x-kubernetes-int-or-string: true
