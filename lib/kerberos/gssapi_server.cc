@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "lib/base/log.h"
 
 namespace dohle::kerberos {
 namespace {
@@ -127,6 +128,9 @@ class GssapiServer : public sasl::ServerMechanism {
             "principal of the JAAS entry.",
             settings->keytab.principal, Message(realm.status()));
       }
+      if (realm->default_realm.empty())
+        log::Warning("sasl",
+                     "krb5.conf is missing or has no default_realm, so the rule DEFAULT matches nobody.");
       settings->realm = *realm;
       return OkStatus();
     });

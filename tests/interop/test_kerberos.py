@@ -2,28 +2,30 @@
 
 import contextlib
 import signal
+import sys
 
 import pytest
 
 from harness import acls, kerberos, packages
+from harness.broker import free_port
 from harness.cluster import APACHE, BOTH, BROKER
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from interop import jvm, tools
-from interop.test_sasl import SaslGround, _await_reauthentications
+from interop.test_sasl import SaslGround, _await_reauthentications, _total
 
 LISTENERS = ("client", "internal", "controller")
 LOGGED_IN = "Logged in to Kerberos"
 
 
 class KerberosGround(SaslGround):
-    def __init__(self, testbed, name, nodes=None, ticket_lifetime="1h", reauthentication_ms=3000):
-        self.kdc = kerberos.Kdc(testbed.directory / f"kdc-{name}")
+    def __init__(self, testbed, nodes=None, ticket_lifetime="1h", reauthentication_ms=3000):
         super().__init__(testbed, nodes, "GSSAPI", **acls.AUTHORIZER, **{
             "sasl.mechanism.inter.broker.protocol": "GSSAPI", "sasl.kerberos.service.name": "kafka",
             "super.users": "User:kafka;User:alice;User:ANONYMOUS",
             "listener.name.client.sasl.kerberos.principal.to.local.rules": "RULE:[1:$1@$0](Alice.*)s/_.*//L,RULE:[1:$1/x](eve.*),DEFAULT",
             **{f"listener.name.{name}.connections.max.reauth.ms": str(reauthentication_ms) for name in LISTENERS[1:]}})
+        self.kdc = kerberos.Kdc(self.directory / "kdc")
         self.keytabs = {host: self.kdc.add(f"kafka/{host}") for host in {node.host for node in self.nodes.values()}}
         for host in self.keytabs:
             self.kdc.admin("modprinc", "-maxlife", ticket_lifetime, f"kafka/{host}")
@@ -39,13 +41,13 @@ class KerberosGround(SaslGround):
     def set_node_password(self, password):
         """Enables no mechanism that uses passwords."""
 
-    def __enter__(self):
+    def start(self):
         self.kdc.start()
-        return super().__enter__()
+        return super().start()
 
-    def __exit__(self, *error):
+    def close(self):
         try:
-            return super().__exit__(*error)
+            super().close()
         finally:
             self.kdc.stop()
 
@@ -74,7 +76,7 @@ class KerberosGround(SaslGround):
 
 
 def new_ground(testbed):
-    return KerberosGround(testbed, "shared")
+    return KerberosGround(testbed)
 
 
 def test_kcat_and_the_rules_for_names(ground):
@@ -132,6 +134,9 @@ def test_nodes_do_not_need_the_kdc_while_their_tickets_last(ground):
     ground.kcat_as(alice, "-C", "-t", topic, "-e")
     ground.kdc.signal(signal.SIGSTOP)
     try:
+        nodes = ground.cluster.brokers()
+        before = sum(_total(node, "kafka_server_socket_server_metrics_successful_reauthentication_total", listener="INTERNAL") for node in nodes)
+        _await_reauthentications(nodes, "INTERNAL", before + 6)
         for partition in range(3):
             ground.kcat_as(alice, "-P", "-t", topic, "-p", partition, "-X", "acks=all", stdin="more\n")
     finally:
@@ -139,18 +144,41 @@ def test_nodes_do_not_need_the_kdc_while_their_tickets_last(ground):
 
 
 def test_tickets_are_renewed_and_survive_an_outage(testbed):
-    with KerberosGround(testbed, "renewal", ticket_lifetime="8s") as ground:
+    with KerberosGround(testbed, ticket_lifetime="8s") as ground:
         # Each node has two logins, so its first tickets have expired after three rounds.
         eventually(lambda: min(ground.count_in_logs(LOGGED_IN)) >= 6, "the nodes renew their tickets", 60)
         ground.round_trip("renewed")
-        ground.kdc.stop()
         ground.nodes[3].kill()
+        ground.kdc.stop()
         eventually(lambda: min(ground.count_in_logs("Failed to log in to Kerberos")[:2]) >= 4, "the nodes report the outage", 60)
-        ground.nodes[3].launch(ground.nodes[3].write_properties())
-        eventually(lambda: "Failed to log in to Kerberos" in ground.nodes[3].log_tail(), "the new process waits for the KDC")
+        ground.nodes[3].launch()
+        eventually(lambda: ground.count_in_logs("Failed to log in to Kerberos")[2] >= 4, "the new process waits for the KDC")
         ground.kdc.start()
-        eventually(lambda: "Started dohle-broker" in ground.nodes[3].log_tail(100), "the node has started", 90)
+        ground.nodes[3].await_answer()
         ground.round_trip("recovered")
+
+
+def test_in_the_read_only_image(testbed):
+    """The nodes see only the files of the image and of Kerberos, and they can write only their own directory."""
+    ground = KerberosGround(testbed)
+    layer, root = ground.directory / "layer.tar", ground.directory / "root"
+    binary = ground.nodes[1].program.command("")[0]
+    run([sys.executable, packages.ROOT / "packaging/image.py", "--layer-only", "--program", "dohle-broker", "--binary", binary, "--output", layer])
+    root.mkdir()
+    run(["tar", "-xf", layer, "--no-same-owner", "-C", root])
+    for node in ground.nodes.values():
+        del node.environment["KRB5RCACHEDIR"]
+        for path in (node.directory, ground.kdc.directory, "/proc", "/dev"):
+            (root / str(path).lstrip("/")).mkdir(parents=True, exist_ok=True)
+        (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
+        node.program.command = lambda properties, node=node: [
+            packages.command("bwrap", "bubblewrap"), "--die-with-parent", "--ro-bind", root, "/", "--proc", "/proc", "--dev", "/dev",
+            "--ro-bind", ground.kdc.directory, ground.kdc.directory, "--bind", node.directory, node.directory, "/dohle-broker", properties]
+    with ground:
+        ground.round_trip("image")
+        node = ground.nodes[1]
+        token = kerberos.first_token(ground.kdc.log_in("Alice_Smith", ground.alice), f"kafka/{node.host}")
+        equal([0, None], [ground.present(node, token) for _ in range(2)], "the responses to a token and its replay")
 
 
 def test_wrong_settings_stop_the_start(testbed):
@@ -160,7 +188,8 @@ def test_wrong_settings_stop_the_start(testbed):
         entry, key = kerberos.jaas(keytab, "kafka/localhost"), "listener.name.plaintext.gssapi.sasl.jaas.config"
         broker = testbed.new_broker("wrong", **{"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
                                                 "inter.broker.listener.name": "PLAINTEXT"})
-        broker.format(broker.write_properties())
+        broker.port, broker.controller_port = free_port(), free_port()
+        broker.format(broker.write_properties(), "--standalone")
         for change, message in [({}, "Failed to log in to Kerberos as kafka/localhost"),
                                 ({key: kerberos.jaas(keytab, "other")}, "Failed to load the Kerberos key of other"),
                                 ({key: entry.replace("useKeyTab", "useTicketCache")}, "useKeyTab=true"),
@@ -178,7 +207,7 @@ def test_mixed_cluster(testbed, controller_kind):
     """Both kinds log in to each other, and re-authenticate."""
     other = APACHE if controller_kind != APACHE else testbed.kind
     nodes = {1: (controller_kind, BOTH), 2: (other, BROKER), 3: (testbed.kind, BROKER)}
-    with KerberosGround(testbed, controller_kind, nodes, reauthentication_ms=10000) as ground:
+    with KerberosGround(testbed, nodes, reauthentication_ms=10000) as ground:
         topic = ground.round_trip("mixed")
         _await_reauthentications([ground.nodes[3]], "INTERNAL", 4)
         ground.cluster.await_whole(topic)

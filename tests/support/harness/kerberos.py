@@ -2,10 +2,11 @@
 
 import os
 import shutil
+import socket
 import subprocess
 import sys
 
-from .broker import answers, free_port
+from .broker import free_port
 from .process import Failure, die_with_parent, run
 from .scenario import eventually
 
@@ -64,7 +65,11 @@ class Kdc:
     def start(self):
         self._process = subprocess.Popen([_program("krb5kdc", "krb5-kdc"), "-n"], env=self._environment,
                                          stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
-        eventually(lambda: answers(self.port), "the KDC listens")
+        eventually(self._listens, "the KDC listens")
+
+    def _listens(self):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.port)) == 0
 
     def stop(self):
         self._process.kill()
