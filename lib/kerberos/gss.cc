@@ -76,6 +76,8 @@ Status AcquireCredential(gss_name_t name, gss_cred_usage_t usage,
   return major == GSS_S_COMPLETE ? OkStatus() : GssError(major, minor);
 }
 
+}  // namespace
+
 // Owns a context of the Kerberos library, and the objects that have been opened in it.
 struct Krb5Session {
   Krb5Session() = default;
@@ -110,6 +112,8 @@ struct Krb5Session {
   krb5_keytab keys = nullptr;
   krb5_ccache cache = nullptr;
 };
+
+namespace {
 
 // Returns the realm that the section domain_realm of krb5.conf assigns to `host`, or else `fallback`.
 StatusOr<std::string> RealmOfHost(const std::string& host, const std::string& fallback) {
