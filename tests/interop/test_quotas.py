@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from harness import packages, wire
+from harness import acls, packages, wire
 from harness.cluster import APACHE, BROKER, CONTROLLER
 from harness.process import PATIENCE, run
 from harness.scenario import check, contains, equal, eventually
@@ -111,15 +111,16 @@ def _near(expected_ms, actual_ms, what):
     check(expected_ms - 1500 <= actual_ms <= expected_ms + 300, f"{what} is {actual_ms} ms instead of about {expected_ms} ms")
 
 
-def _metric(node, series):
-    lines = [line for line in Admin(node).scrape().text.splitlines() if line.startswith(series + " ")]
-    return float(lines[0].split()[-1]) if lines else None
+def _metric(node, name, **labels):
+    return Admin(node).scrape().get(f"kafka_server_{name}", **labels)
 
 
 @pytest.fixture(scope="module")
 def ground(module_testbed):
-    nodes = {**{i: (module_testbed.kind, BROKER) for i in (1, 2, 3)}, 9: (module_testbed.kind, CONTROLLER)}
-    with Ground(module_testbed, "quotas", nodes, **{"auto.create.topics.enable": "true"}) as started:
+    nodes = {9: (module_testbed.kind, CONTROLLER), **{i: (module_testbed.kind, BROKER) for i in (1, 2, 3)}}
+    # Four JVMs need a long time to start on a busy machine.
+    settings = {"auto.create.topics.enable": "true", "initial.broker.registration.timeout.ms": 300_000, "broker.session.timeout.ms": 30_000}
+    with Ground(module_testbed, "quotas", nodes, **settings) as started:
         yield started
 
 
@@ -191,8 +192,9 @@ def test_wire_mutations_through_envelopes(ground):
         check(error == THROTTLED and 0 < throttle_ms <= 9000, f"the third topic got error {error} and {throttle_ms} ms")
         grown = connect(2).ask("CreatePartitions", 3, timeoutMs=30000, topics=[{"name": "first", "count": 6, "assignments": None}])
         deleted = connect(3).ask("DeleteTopics", 5, timeoutMs=30000, topicNames=["first"])
-        for result in (grown["results"][0], deleted["responses"][0]):
-            equal(("first", THROTTLED, "The throttling quota has been exceeded."), (result["name"], result["errorCode"], result["errorMessage"]), "the refusal")
+        created = connect(3).ask("CreateTopics", 7, timeoutMs=30000, topics=[{"name": "fourth", "numPartitions": 1, "replicationFactor": 1}])
+        for name, result in (("fourth", created["topics"][0]), ("first", grown["results"][0]), ("first", deleted["responses"][0])):
+            equal((name, THROTTLED, None), (result["name"], result["errorCode"], result["errorMessage"]), "the refusal")
         error, old_throttle_ms = connect(2).create(5, "old", 1)
         check(error == 0 and old_throttle_ms > 0, f"an old version got error {error} and {old_throttle_ms} ms")
         check(client.seconds_muted() > throttle_ms / 1000 - 0.5, "the broker did not mute the client")
@@ -225,7 +227,39 @@ def test_automatic_creation_is_never_refused(ground):
         eventually(lambda: client.ask("Metadata", 12, topics=[{"name": "automatic"}], allowAutoTopicCreation=True)["topics"][0]["partitions"],
                    "the topic has been created")
         if ground.nodes[9].kind != APACHE:
-            check(_metric(ground.nodes[9], 'kafka_server_controllermutation_tokens{user="",client_id="auto"}') < -1, "the topic was not charged")
+            check(_metric(ground.nodes[9], "controllermutation_tokens", user="", client_id="auto") < -1, "the topic was not charged")
+
+
+def test_large_requests_and_the_metrics_of_every_quota(ground):
+    topic, leader = _topic(ground, "metrics")
+    if leader.kind == APACHE:
+        pytest.skip("Apache Kafka has no metrics endpoint")
+    name = 'odd"\n'
+    labels = {"user": "", "client_id": 'odd\\"%0A'}
+    with _quota(ground, "client-id", name, "request_percentage", 0.00001), _quota(ground, "client-id", name, "consumer_byte_rate", 1000), \
+            _quota(ground, "ip", "127.0.0.9", "connection_creation_rate", 5), Client(leader, name, "127.0.0.9") as client:
+        # A request of this size is served on the background thread.
+        unknown = [{"name": f"{i:0200}"} for i in range(300)]
+        equal(1000, client.ask("Metadata", 12, topics=unknown, allowAutoTopicCreation=False)["throttleTimeMs"], "the throttle time")
+        check(client.seconds_muted() > 0.9, "the connection was not muted")
+        equal([], client.fetch(topic)["responses"], "a Fetch response over the request quota")
+        check(_metric(leader, "request_request_time", **labels) > 0, "there is no request time")
+        equal(1000, round(_metric(leader, "request_throttle_time", **labels)), "the mean throttle time")
+        equal(0, _metric(leader, "fetch_byte_rate", **labels), "the byte rate of withheld responses")
+        check(_metric(leader, "socket_server_metrics_connection_accept_rate", ip="127.0.0.9") > 0, "there is no connection rate")
+    equal(None, _metric(leader, "request_request_time", **labels), "the metric after the quota's removal")
+
+
+def test_only_authorized_senders_are_exempt(testbed):
+    nodes = {1: (testbed.kind, BROKER), 9: (testbed.kind, CONTROLLER)}
+    with Ground(testbed, "exempt", nodes, **acls.AUTHORIZER, **{"allow.everyone.if.no.acl.found": "true"}) as small:
+        topic = small.topic("exempt", 1, 1)
+        with Client(small.nodes[1], "admin") as admin:
+            admin.ask("CreateAcls", 3, creations=acls.administrator())
+        _set_quota(small, "client-id", "claimant", "request_percentage", 0.00001)
+        for source, expected_ms in (("127.0.0.1", 0), ("127.0.0.5", 1000)):
+            with Client(small.nodes[1], "claimant", source) as client:
+                equal(expected_ms, client.fetch(topic, replicaId=77)["throttleTimeMs"], f"the throttle time of a follower from {source}")
 
 
 def test_kafka_configs_limits_java_and_librdkafka(ground):
@@ -240,8 +274,8 @@ def test_kafka_configs_limits_java_and_librdkafka(ground):
                            "--producer-props", f"bootstrap.servers={ground.cluster.bootstrap}")
         check(time.monotonic() - began > 8, f"the Java producer took {time.monotonic() - began} s")
         if leader.kind != APACHE:
-            check(0 < _metric(leader, 'kafka_server_produce_byte_rate{user="ANONYMOUS",client_id=""}') < 200_000, "the byte rate is wrong")
-            check(_metric(leader, 'kafka_server_produce_throttle_time{user="ANONYMOUS",client_id=""}') > 0, "there is no throttle time")
+            check(0 < _metric(leader, "produce_byte_rate", user="ANONYMOUS", client_id="") < 200_000, "the byte rate is wrong")
+            check(_metric(leader, "produce_throttle_time", user="ANONYMOUS", client_id="") > 0, "there is no throttle time")
         began = time.monotonic()
         offsets = run([packages.command("kcat", "kcat"), "-b", ground.cluster.bootstrap, "-C", "-t", topic, "-e", "-q", "-f", "%o\n"])[1]
         equal(list(range(2000)), [int(offset) for offset in offsets.split()], "the offsets that kcat read")

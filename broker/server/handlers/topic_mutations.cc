@@ -16,7 +16,7 @@ Result& AddRefusal(std::string_view topic, std::vector<Result>& refused) {
   Result& result = refused.emplace_back();
   result.name = kafka::Text::Copy(topic);
   result.error_code = static_cast<int16_t>(kafka::ErrorCode::kThrottlingQuotaExceeded);
-  result.error_message = kafka::Text("The throttling quota has been exceeded.");
+  result.error_message = std::nullopt;  // Apache Kafka sends no message either.
   return result;
 }
 
