@@ -174,6 +174,7 @@ def test_wire_request_quota_spares_replication(ground):
             check(busy.seconds_muted() > 0.5, "the connection was not muted")
             equal(1000, busy.create(7, "forwarded", 1)[1], "the throttle time of a forwarded request")
             equal(0, busy.fetch(topic, replicaId=77)["throttleTimeMs"], "the throttle time of a follower's request")
+            equal(0, busy.fetch(topic, replicaId=-2)["throttleTimeMs"], "the throttle time of a repair's request")
             equal(1000, busy.ask("Metadata", 12, topics=[])["throttleTimeMs"], "the throttle time after claiming to be a follower")
         free.produce(topic, 10_000)  # This needs all followers, which could fetch only ten bytes if they had a quota.
 

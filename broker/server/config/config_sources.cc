@@ -103,8 +103,7 @@ class MergedSettings {
         continue;
       issue.message = fmt::format(
           "There is a problem with the value that {} gets from a config provider. The details are hidden, "
-          "because "
-          "the value may be secret. Set the value directly to see them.",
+          "because the value may be secret. Set the value directly to see them.",
           key);
       break;
     }

@@ -371,6 +371,13 @@ size_t MemoryOfItems(const std::vector<FetchPartitionRequest>& requested) {
   return bytes;
 }
 
+// Brokers repair their logs with the debugging replica id, and the operator measures lag and probes with it.
+bool IsExemptFromQuotas(const RequestContext& context, const FetchReader& reader, int32_t replica_id) {
+  if (reader.follows()) return true;  // The row of the API has authorized the follower.
+  return replica_id == kafka::kDebuggingReplicaId &&
+         IsAllowed(context, AclOperation::kClusterAction, AclResource::Cluster(), Audit::kNever);
+}
+
 // The quota must be checked before the session records what was sent, so the response does not exist yet.
 size_t EstimateResponseBytes(const std::vector<FetchItem>& items) {
   constexpr size_t kHeaderBytes = 20;
@@ -407,7 +414,7 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
   if (counted) context.CountFetchBy(replica_id);
   const FetchReader reader = ReaderOf(context, components, request);
   RecognizeFollower(context, components, reader);
-  if (reader.follows()) context.quota = nullptr;  // The row of the API has authorized the follower.
+  if (context.quota != nullptr && IsExemptFromQuotas(context, reader, replica_id)) context.quota = nullptr;
   FetchSessionContext use = co_await OpenSession(components.sessions, request, reader);
   std::vector<FetchPartitionRequest> requested;
   FetchPoll poll = BeginPoll(context, components, request);

@@ -16,6 +16,10 @@ namespace {
 
 constexpr size_t kSizeBytes = 4;  // The length of the size prefix of a request.
 
+// A muted socket is not read, so a disconnect goes unnoticed, and a mute can last for weeks. After this time,
+// a muted connection therefore counts as idle.
+constexpr absl::Duration kLongestActiveMute = absl::Minutes(10);
+
 using Wait = MemoryAccount::Wait;
 
 size_t MemoryOf(const kafka::EncodedMessage& message) {
@@ -151,6 +155,8 @@ void ClientConnection::CheckProgress(env::MonotonicTime now) {
                                             : std::max(kStallTimeout, max_idle_time_);
   const bool receiving =
       memory_.waits_for_memory() || memory_.StalledFor(Wait::kInput, now) > absl::ZeroDuration();
+  const env::MonotonicTime idle_since =
+      std::clamp(info_.muted_until, last_active_, last_active_ + kLongestActiveMute);
   if (memory_.StalledFor(Wait::kInput, now) >= kStallTimeout) {
     log::LimitedWarning("server",
                         "Closing the connection from {}. Its request stopped arriving or arrives too slowly.",
@@ -160,8 +166,7 @@ void ClientConnection::CheckProgress(env::MonotonicTime now) {
     log::LimitedWarning("server", "Closing the connection from {}. The client does not read its responses.",
                         ToString(stream_->peer()));
     Close(CloseReason::kUnreadResponse);
-  } else if (exchanges_.empty() && !writing_ && !receiving &&
-             now - std::max(last_active_, info_.muted_until) > max_idle_time_) {
+  } else if (exchanges_.empty() && !writing_ && !receiving && now - idle_since > max_idle_time_) {
     Close(CloseReason::kIdle);
   } else if ((reader_ || memory_.waits_for_memory()) &&
              memory_.StalledFor(Wait::kHandler, now) >= kProgressCheckInterval) {

@@ -19,10 +19,12 @@
 namespace dohle::server {
 namespace {
 
-// The client id selects the behaviour: "large" gets a response of 2 MiB, and "poll" starts a long poll.
+// The client id selects the behaviour: "large" gets a response of 2 MiB, "poll" starts a long poll, and
+// "muted" mutes the connection for a day.
 env::Task<std::optional<kafka::EncodedMessage>> ServeAnything(RequestContext& context, std::string_view) {
   if (context.client_id.starts_with("broker-") && context.connection.mark_as_node)
     std::exchange(context.connection.mark_as_node, nullptr)();
+  if (context.client_id == "muted") context.connection.muted_until = context.received_at + absl::Hours(24);
   if (context.client_id == "poll") {
     if (!context.ChargeMemory(10'000)) co_return std::nullopt;
     context.AllowNext();
@@ -153,6 +155,16 @@ TEST_F(KafkaServerTest, IdleConnectionsAreClosed) {
   world_.RunFor(absl::Minutes(9));
   EXPECT_TRUE(IsServed(client));
   world_.RunFor(absl::Minutes(9));
+  EXPECT_FALSE(client.ended);
+  world_.RunFor(absl::Minutes(3));
+  EXPECT_TRUE(client.ended);
+}
+
+TEST_F(KafkaServerTest, ALongMuteDoesNotKeepAConnectionOpen) {
+  Start({});
+  Client& client = ConnectAndWrite(HeartbeatFrame("muted"));
+  world_.RunFor(absl::Minutes(19));
+  EXPECT_GT(client.received, 0u);
   EXPECT_FALSE(client.ended);
   world_.RunFor(absl::Minutes(3));
   EXPECT_TRUE(client.ended);
