@@ -1,7 +1,7 @@
 // Serves DescribeClientQuotas (key 48) and AlterClientQuotas (key 49) of KIP-546.
 //
-// Quotas are validated, stored in the metadata and described as in Apache Kafka, but Dohle does not enforce
-// them. StoredConfigMonitor logs a warning about that.
+// Quotas are validated, stored in the metadata and described as in Apache Kafka. The classes in
+// broker/server/quotas enforce them.
 #pragma once
 
 #include "broker/controller/controller.h"
