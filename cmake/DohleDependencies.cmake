@@ -28,6 +28,11 @@ pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 # RE2 asks for -pthread, which glibc no longer needs and which would not match the precompiled headers.
 set_target_properties(PkgConfig::RE2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")
 pkg_check_modules(KRB5 REQUIRED IMPORTED_TARGET krb5-gssapi krb5)
+# On Debian, pkg-config names a private directory. It would become the programs' RUNPATH, which lintian refuses.
+find_library(GSSAPI_KRB5_LIBRARY gssapi_krb5 PATHS ${KRB5_LIBRARY_DIRS} REQUIRED)
+find_library(KRB5_CORE_LIBRARY krb5 PATHS ${KRB5_LIBRARY_DIRS} REQUIRED)
+set_target_properties(PkgConfig::KRB5 PROPERTIES
+  INTERFACE_LINK_LIBRARIES "${GSSAPI_KRB5_LIBRARY};${KRB5_CORE_LIBRARY}")
 find_package(CLI11 REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
 find_package(nlohmann_json REQUIRED)

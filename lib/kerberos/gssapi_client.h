@@ -30,7 +30,8 @@ struct ClientOptions {
 };
 
 // `env` must outlive the mechanism. Start() returns kInvalidArgument if the KDC refuses the login, but it
-// succeeds if the KDC is unreachable.
+// succeeds if the KDC is unreachable. Start() and Stop() wait for a login in progress, which a silent KDC
+// prolongs until MIT Kerberos gives up.
 std::unique_ptr<sasl::ClientMechanism> MakeClient(ClientOptions options, env::Env& env);
 
 }  // namespace dohle::kerberos

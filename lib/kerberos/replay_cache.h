@@ -31,7 +31,7 @@ class ReplayCache {
   explicit ReplayCache(size_t max_tags_per_client = 250'000) : max_tags_per_client_(max_tags_per_client) {}
 
   // Remembers a verified authenticator for `keep_ms`. The time is wall time, because that decides how long
-  // Kerberos accepts the authenticator.
+  // Kerberos accepts the authenticator. The caller must refuse the login unless the result is kNew.
   Verdict Add(const std::string& client, const AuthenticatorTag& tag, int64_t now_ms, int64_t keep_ms);
 
  private:

@@ -1,8 +1,9 @@
 // The server of the SASL mechanism OAUTHBEARER (RFC 7628, KIP-255, KIP-768).
 //
-// It keeps the last key set that it could read. A token with an unknown key waits for a new fetch, of which
-// clients can cause one in five seconds. If that fetch fails, the connection is closed. Tokens are
-// validated on the blocking pool, one at a time, so that forged ones cannot occupy all of its threads.
+// The server keeps the last key set that it could read. A login with an unknown key waits until the keys have
+// been fetched again, and its connection is closed if that fails. Clients can cause at most one fetch in five
+// seconds. Each server validates one token at a time, so forged tokens occupy at most one thread of the
+// blocking pool for each listener.
 #pragma once
 
 #include <memory>
