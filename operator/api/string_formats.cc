@@ -50,8 +50,9 @@ const StringFormat kDaysFormat = {
     "(, ?(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?)*$",
     "must name days of the week with three letters, such as Sat, Mon-Fri or Tue,Thu",
     MatchesFormat<kDaysFormat>};
-const StringFormat kTimeOfDayFormat = {"^([01][0-9]|2[0-3]):[0-5][0-9]$",
-                                       "must be a time of day from 00:00 to 23:59",
-                                       MatchesFormat<kTimeOfDayFormat>};
+const StringFormat kTimeOfDayFormat = {
+    "^([01][0-9]|2[0-3]):[0-5][0-9]$",
+    "must be a time of day from 00:00 to 23:59 in the form HH:MM with a leading zero",
+    MatchesFormat<kTimeOfDayFormat>};
 
 }  // namespace dohle::api

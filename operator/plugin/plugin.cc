@@ -27,6 +27,9 @@ constexpr std::array<const k8s::Resource*, 6> kReported = {
     &k8s::kPods,       &k8s::kPersistentVolumeClaims, &k8s::kServices,
     &k8s::kConfigMaps, &k8s::kServiceAccounts,        &k8s::kPodDisruptionBudgets};
 
+// The same events as k8s::kEvents, in the core API group.
+constexpr k8s::Resource kCoreEvents{"", "v1", "Event", "events"};
+
 std::string Joined(const std::set<std::string>& words) { return fmt::format("{}", fmt::join(words, ",")); }
 
 // Returns the set of fenced brokers after `command`, given the annotation's previous value. Unfencing single
@@ -102,9 +105,12 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const k8s::ObjectMeta& 
 }
 
 bool RegardsOneOf(const Json& event, const std::vector<Json>& objects) {
+  // The two API groups have different names for this field.
+  const Json* subject = k8s::Find(event, event.contains("regarding") ? "regarding" : "involvedObject");
+  if (subject == nullptr) return false;
   return std::any_of(objects.begin(), objects.end(), [&](const Json& object) {
-    return k8s::FindString(event, "regarding.kind") == k8s::FindString(object, "kind") &&
-           k8s::FindString(event, "regarding.name") == k8s::FindString(object, "metadata.name");
+    return k8s::FindString(*subject, "kind") == k8s::FindString(object, "kind") &&
+           k8s::FindString(*subject, "name") == k8s::FindString(object, "metadata.name");
   });
 }
 
@@ -126,6 +132,10 @@ env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::
     if (k8s::FindString(topic, "spec.cluster") == name.name) objects.push_back(std::move(topic));
   }
   StatusOr<std::vector<Json>> events = co_await ListAll(client, k8s::kEvents, everything);
+  if (absl::IsPermissionDenied(events.status())) {
+    // The built-in roles view, edit and admin may list events only in the core API group.
+    events = co_await ListAll(client, kCoreEvents, everything);
+  }
   if (!events.ok()) co_return events.status();
   std::erase_if(*events, [&](const Json& event) { return !RegardsOneOf(event, objects); });
   std::move(events->begin(), events->end(), std::back_inserter(objects));

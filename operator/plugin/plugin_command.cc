@@ -33,6 +33,11 @@ bool IsBrokerId(std::string_view text) {
          std::all_of(text.begin(), text.end(), [](unsigned char c) { return std::isdigit(c) != 0; });
 }
 
+bool LooksLikeFileName(std::string_view text) {
+  return text.find('/') != std::string_view::npos || text.ends_with(".yaml") || text.ends_with(".yml") ||
+         text.ends_with(".json");
+}
+
 StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::string> words) {
   if (action != Action::kLogs && words.size() == 1 && words[0] == "all") return std::vector<std::string>{"*"};
   for (const std::string& word : words) {
@@ -87,6 +92,12 @@ StatusOr<PluginCommand> ParsePluginCommand(std::span<const char* const> argument
   DOHLE_ASSIGN_OR_RETURN(command.action, cli::FindCommand(kProgram, kCommands, words));
   if (words.size() == 1) return command;
   command.cluster = words[1];
+  if (command.action == Action::kImport && LooksLikeFileName(command.cluster)) {
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "expected the name of a Kafka resource, but \"{}\" looks like a file name. To read the "
+                      "file, use -f {}",
+                      command.cluster, command.cluster);
+  }
   if (command.action == Action::kApprove) {
     command.plan_id = words[2];
   } else if (command.action == Action::kOpenWindow && words.size() > 2) {

@@ -50,6 +50,7 @@ TEST(PluginCommandTest, ParsesArgumentsOfEachCommand) {
 }
 
 TEST(PluginCommandTest, ExplainsUsageErrors) {
+  EXPECT_THAT(ErrorOf({"import", "strimzi.yaml"}), HasSubstr("use -f strimzi.yaml"));
   EXPECT_EQ(ErrorOf({"stat", "main"}), "unknown command stat; see kubectl dohle --help");
   EXPECT_EQ(ErrorOf({"status"}), "usage: kubectl dohle status CLUSTER [--watch]");
   EXPECT_EQ(ErrorOf({"status", "main", "0"}), "usage: kubectl dohle status CLUSTER [--watch]");

@@ -178,8 +178,11 @@ const Json& ListAt(const Json& object, std::string_view path) {
 }
 
 std::string BrokerCountText(const Json& cluster) {
-  return fmt::format("{} of {} ready, {} desired", FindInt(cluster, "status.readyReplicas", 0),
-                     FindInt(cluster, "status.replicas", 0), FindInt(cluster, "spec.brokers", 1));
+  const int64_t desired = FindInt(cluster, "spec.brokers", 1);
+  // status.replicas counts Pods, so it omits a broker whose Pod is being recreated.
+  const int64_t total = std::max<int64_t>(FindInt(cluster, "status.replicas", 0), desired);
+  return fmt::format("{} of {} ready, {} desired", FindInt(cluster, "status.readyReplicas", 0), total,
+                     desired);
 }
 
 std::string FencedText(const Json& cluster) {

@@ -65,8 +65,10 @@ std::map<std::string, std::string> LinesOf(const Json& cluster, const std::strin
     const std::string type = FindString(condition, "type");
     if (type == "Reconciling") continue;  // It repeats Progressing for GitOps tools.
     // These messages repeat the number of brokers, or the progress with an estimate that keeps changing.
-    const bool repeats =
-        FindString(condition, "status") == "True" && (type == "Ready" || (type == "Progressing" && has_bar));
+    const bool same_as_bar =
+        has_bar && FindString(condition, "reason") == FindString(cluster, "status.progress.operation");
+    const bool repeats = FindString(condition, "status") == "True" &&
+                         (type == "Ready" || (type == "Progressing" && same_as_bar));
     lines["condition " + type] =
         fmt::format("{} {} ({}){}", type, FindString(condition, "status"), FindString(condition, "reason"),
                     repeats ? "" : " " + FindString(condition, "message"));

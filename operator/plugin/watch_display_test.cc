@@ -61,6 +61,18 @@ TEST_F(WatchDisplayTest, ALogHasOneLineForEachChangeThatMatters) {
   EXPECT_EQ(Log(300'000), "1970-01-01T00:05:00Z  The status is up to date.\n");
 }
 
+TEST_F(WatchDisplayTest, ALogShowsWhatTheProgressBarDoesNot) {
+  SetCopiedMib(25);
+  Log();
+  cluster_["status"]["replicas"] = 2;
+  cluster_["status"]["readyReplicas"] = 2;
+  cluster_["status"]["conditions"] = k8s::ReadJson(
+      R"([{"type":"Progressing","status":"True","reason":"StepsPending","message":"A step is next."}])");
+  const std::string log = Log();
+  EXPECT_THAT(log, HasSubstr("Progressing True (StepsPending) A step is next."));
+  EXPECT_THAT(log, HasSubstr("2 of 3 ready, 3 desired"));
+}
+
 TEST_F(WatchDisplayTest, AFrameFitsTheTerminal) {
   SetCopiedMib(50);
   const std::string frame = display_.Update(cluster_, "", 0, Screen{60, 6});

@@ -15,6 +15,19 @@ PLACE = "payments"
 USERS = {"view": "victor", "edit": "alice", "admin": "adam"}
 
 
+def kinds_in_report(world, role):
+    """Runs `kubectl dohle report` with a built-in role. It uses a token, because the plugin does not support --as."""
+    account = f"report-{role}"
+    world.kubectl("create", "-n", PLACE, "serviceaccount", account)
+    world.kubectl("create", "-n", PLACE, "rolebinding", account, f"--clusterrole={role}", f"--serviceaccount={PLACE}:{account}")
+    config = json.loads(world.kubectl("config", "view", "--minify", "--flatten", "-o", "json")[1])
+    config["users"][0]["user"] = {"token": world.kubectl("create", "-n", PLACE, "token", account)[1].strip()}
+    path = world.directory / f"{account}.kubeconfig"
+    path.write_text(json.dumps(config))
+    report = json.loads(world.dohle("report", NAME, "--kubeconfig", str(path), namespace=PLACE))
+    return " ".join(thing["kind"] for thing in report["items"])
+
+
 def test_roles_are_aggregated(world):
     def allowed(user, *words, namespace=PLACE, stdin=None):
         code, _, err = world.kubectl(*words, "--as", user, "-n", namespace, stdin=stdin, check=False)
@@ -37,6 +50,7 @@ def test_roles_are_aggregated(world):
         equal([role != "view"] * 4, writes, f"whether {role} may create, scale, change and delete")
         check(not allowed(user, "patch", f"clusters.dohle.dev/{NAME}", "--subresource=status", "--type=merge", "-p", "{}"), f"{role} may write a status")
         check(not allowed(user, "get", "topics.dohle.dev", namespace="default"), f"{role} may read another namespace")
+        contains(kinds_in_report(world, role), "Cluster", f"the kinds in the report for the role {role}")
     world.leave(PLACE)
 
 

@@ -200,7 +200,13 @@ ConditionValue Progressing(const ClusterObservation& s, const std::vector<Condit
     return {false, kReasonInvalid, "The operator changes nothing until the spec is corrected."};
   if (s.cluster->spec.paused)
     return {false, kReasonPaused, "The operator changes nothing while spec.paused is true."};
-  if (s.operation) return {true, s.operation->reason, ProgressMessage(*s.operation)};
+  if (s.operation) {
+    Operation operation = *s.operation;
+    // Earlier progress does not predict when a stuck rolling restart will continue.
+    if (operation.reason == "RollingRestart" && (!s.roll_halted.empty() || FirstPodWithProblem(s) != nullptr))
+      operation.estimate_ms.reset();
+    return {true, operation.reason, ProgressMessage(operation)};
+  }
   for (const PlannedStep& step : s.steps) {
     if (step.blocked() && (!step.waiting || step.background)) continue;
     if (step.apply() != nullptr && !step.blocked())

@@ -69,23 +69,40 @@ std::optional<Operation> StartOperation(const ClusterObservation& s) {
   return Operation{"StartingBrokers", "Starting " + NamedNodes("broker", ids)};
 }
 
-std::optional<Operation> RestartOperation(const ClusterObservation& s) {
+// Names the dedicated controllers among `ids`, because they restart first. Names the brokers if there are no
+// such controllers. `ids` must not be empty.
+std::string NamedControllersOrBrokers(const std::vector<int32_t>& ids) {
   std::vector<int32_t> brokers, controllers;
+  for (const int32_t id : ids) (resources::IsDedicated(id) ? controllers : brokers).push_back(id);
+  std::ranges::sort(brokers);
+  std::ranges::sort(controllers);
+  return controllers.empty() ? NamedNodes("broker", brokers) : NamedNodes("controller", controllers);
+}
+
+// Describes a rolling restart in which the restarts of all nodes in `blocked` have to wait.
+std::string BlockedRestartSummary(const ClusterObservation& s, const std::vector<int32_t>& blocked) {
+  std::vector<int32_t> not_ready;
+  for (const PodState& pod : s.pods) {
+    if (!pod.ready && std::ranges::count(blocked, pod.id.value()) == 0) not_ready.push_back(pod.id.value());
+  }
+  if (not_ready.empty()) return "Waiting to restart " + NamedControllersOrBrokers(blocked);
+  return fmt::format("Waiting for {} to become ready before restarting {}",
+                     NamedControllersOrBrokers(not_ready), NamedControllersOrBrokers(blocked));
+}
+
+std::optional<Operation> RestartOperation(const ClusterObservation& s) {
+  std::vector<int32_t> restarting, blocked;
   std::string cause;
   for (const PlannedStep& step : s.steps) {
     if (step.restart() == nullptr) continue;
     if (cause.empty()) cause = fmt::format("{}: {}", step.description.object, step.description.reason);
-    const int32_t id = step.restart()->node.value();
-    (resources::IsDedicated(id) ? controllers : brokers).push_back(id);
+    (step.blocked() ? blocked : restarting).push_back(step.restart()->node.value());
   }
-  if (brokers.empty() && controllers.empty()) return std::nullopt;
-  std::ranges::sort(brokers);
-  std::ranges::sort(controllers);
-  const std::string nodes =
-      controllers.empty() ? NamedNodes("broker", brokers) : NamedNodes("controller", controllers);
+  if (restarting.empty() && blocked.empty()) return std::nullopt;
   return Operation{.reason = "RollingRestart",
-                   .summary = "Restarting " + nodes,
-                   .items_left = std::ssize(brokers) + std::ssize(controllers),
+                   .summary = restarting.empty() ? BlockedRestartSummary(s, blocked)
+                                                 : "Restarting " + NamedControllersOrBrokers(restarting),
+                   .items_left = std::ssize(restarting) + std::ssize(blocked),
                    .item = "restart",
                    .cause = std::move(cause)};
 }

@@ -49,6 +49,17 @@ TEST_F(ProgressTest, ARestartIsFinishedWhenItsNodeIsReady) {
   EXPECT_EQ(Next(), "none") << "a later crash is not a rolling restart";
 }
 
+TEST_F(ProgressTest, BlockedBrokersAreNotReportedAsRestarting) {
+  PlanRestarts({1, 2});
+  observed_.steps[1].description.blocked_by = "another broker restarts first";
+  EXPECT_EQ(CurrentOperation(observed_)->summary, "Restarting broker 1");
+  observed_.steps[0].description.blocked_by = "a replica is not in sync";
+  EXPECT_EQ(CurrentOperation(observed_)->summary, "Waiting to restart brokers 1 and 2");
+  observed_.pods[0].ready = false;
+  EXPECT_EQ(CurrentOperation(observed_)->summary,
+            "Waiting for broker 0 to become ready before restarting brokers 1 and 2");
+}
+
 TEST_F(ProgressTest, TheTotalsBelongToOneOperation) {
   observed_.operation = Operation{"DrainingBrokers", "", 10, "replica", 5000};
   EXPECT_EQ(Next(), "10 of 10, 5000 of 5000 bytes");

@@ -666,14 +666,14 @@ spec:
                             maxLength: 8
                             type: string
                             x-kubernetes-validations:
-                              - message: must be a time of day from 00:00 to 23:59
+                              - message: must be a time of day from 00:00 to 23:59 in the form HH:MM with a leading zero
                                 rule: self.matches('^([01][0-9]|2[0-3]):[0-5][0-9]$')
                           start:
                             description: The time of day at which the window opens, such as `22:00`.
                             maxLength: 8
                             type: string
                             x-kubernetes-validations:
-                              - message: must be a time of day from 00:00 to 23:59
+                              - message: must be a time of day from 00:00 to 23:59 in the form HH:MM with a leading zero
                                 rule: self.matches('^([01][0-9]|2[0-3]):[0-5][0-9]$')
                         required:
                           - start
