@@ -44,7 +44,7 @@ class Demo:
         self._cleanup.close()
 
     def run(self, seconds=math.inf):
-        """Plays the story for `seconds`. Another call continues it. The load goes on after the last step."""
+        """Plays the story for `seconds`. Another call resumes it. The load continues after the last step."""
         self._started = self._started or time.monotonic()
         end = time.monotonic() + seconds
         while time.monotonic() < end:

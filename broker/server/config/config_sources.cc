@@ -115,7 +115,8 @@ class MergedSettings {
  private:
   ConfigMap values_;
   std::map<std::string, PlacedText> origins_;
-  std::map<std::string, std::vector<std::string>> secrets_;  // What the providers have read, by key.
+  // Maps each key to the values that the providers have read for it.
+  std::map<std::string, std::vector<std::string>> secrets_;
 };
 
 std::vector<std::string> InOrderOfPlaces(std::vector<PlacedText> messages) {

@@ -21,8 +21,8 @@ kafka::ErrorCode CheckFollower(const RequestContext& context, const kafka::Fetch
 kafka::FetchResponse RefuseFollower(RequestContext& context, const kafka::FetchRequest& request,
                                     kafka::ErrorCode refusal);
 
-// Replaces each item that the client may not read with an error, and discards what has been read for it. The
-// arguments must outlive the task.
+// Replaces each item that the client may not read with an error, and discards the records of that item.
+// The arguments must outlive the task.
 env::Task<void> RefuseUnauthorizedItems(const RequestContext& context, const LocalPartitions& partitions,
                                         const kafka::FetchRequest& request, const FetchReader& reader,
                                         std::span<FetchItem> items);

@@ -305,7 +305,7 @@ env::Task<void> ReadOrWait(RequestContext& context, const FetchComponents& compo
   if (!waiter->woken()) {
     (reader.follows() ? metrics.expired_follower_fetches : metrics.expired_consumer_fetches).Increment();
   }
-  // The client chooses how long it waits, so a permission that it has lost meanwhile must not count.
+  // The client can wait for a long time, so all items are authorized again if the ACLs have changed.
   const size_t authorized = AclGeneration(context) == reader.acl_generation ? items.size() : 0;
   if (session != nullptr) co_await AddChanged(components, *session, items);
   if (context.authorizer != nullptr && authorized < items.size()) {
@@ -378,7 +378,7 @@ bool IsExemptFromQuotas(const RequestContext& context, const FetchReader& reader
          IsAllowed(context, AclOperation::kClusterAction, AclResource::Cluster(), Audit::kNever);
 }
 
-// The quota must be checked before the session records what was sent, so the response does not exist yet.
+// The size is an estimate, because the quota is checked before the session is updated and the response built.
 size_t EstimateResponseBytes(const std::vector<FetchItem>& items) {
   constexpr size_t kHeaderBytes = 20;
   constexpr size_t kPartitionHeaderBytes = 40;

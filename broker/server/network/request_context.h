@@ -90,7 +90,7 @@ class RequestContext {
   bool enveloped = false;
   // The quotas that apply to the request, or null if none does. See broker/server/api/throttling.h.
   std::shared_ptr<RequestQuota> quota;
-  // How long the quotas mute the connection because of this request, in microseconds.
+  // The time in microseconds for which the quotas mute the connection after this request.
   int64_t throttle_us = 0;
   // If this clock is set, the first call of AllowNext() and the handler's first suspension record their times.
   const env::Clock* quota_clock = nullptr;

@@ -24,7 +24,7 @@ inline constexpr size_t kQuotaKinds = 5;
 
 struct QuotaLimit {
   double per_second = 0;  // Zero means that there is no limit.
-  // These fields say whether each user and each client id has the limit to itself.
+  // These fields are true if the limit applies separately to each user or to each client id.
   bool by_user = false;
   bool by_client_id = false;
 

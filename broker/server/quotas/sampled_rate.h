@@ -19,7 +19,7 @@ class SampledRate {
  public:
   explicit SampledRate(SamplingWindows windows) : windows_(windows) {}
 
-  // Adds `amount` to the current window. A negative amount takes back what has just been recorded.
+  // Adds `amount` to the current window. A negative amount cancels an amount that was just recorded.
   void Record(double amount, env::MonotonicTime now);
   double PerSecond(env::MonotonicTime now) const;
   // Returns the time after which the rate would be back at `limit`, or zero if it does not exceed the limit.

@@ -15,7 +15,7 @@ struct TerminalSize {
 };
 
 // Returns the current size of the terminal on standard output. Returns nothing if standard output is not a
-// terminal, or if $TERM says that it cannot move the cursor. May be called on any thread.
+// terminal, or if $TERM names a terminal that cannot move the cursor. May be called on any thread.
 std::optional<TerminalSize> StandardOutputTerminal();
 
 // Reads a file or a pipe to its end. The path "-" means standard input. Returns kOutOfRange if there are more

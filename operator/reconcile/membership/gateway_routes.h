@@ -21,7 +21,7 @@
 namespace dohle::reconcile {
 
 // The type of the condition that reports on the routes. A Cluster has it for as long as it may have routes,
-// which tells a restarted operator to look for routes that are no longer needed.
+// so that a restarted operator looks for routes that are no longer needed.
 inline constexpr std::string_view kRoutesReadyCondition = "RoutesReady";
 
 struct ObservedRoutes {
