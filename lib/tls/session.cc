@@ -180,8 +180,14 @@ StatusOr<bool> Session::Handshake(std::string_view received, std::string& output
     ERR_clear_error();
     return true;
   }
-  if (SSL_get_error(ssl_, result) == SSL_ERROR_WANT_READ) return false;
+  const bool incomplete = SSL_get_error(ssl_, result) == SSL_ERROR_WANT_READ;
+  // OpenSSL allocates the announced size of the ClientHello that follows a HelloRetryRequest, up to 128 KiB.
+  // A real one fits into a record.
+  const bool waits_for_second_hello = has_replied_ && SSL_get_state(ssl_) == TLS_ST_SR_CLNT_HELLO;
+  has_replied_ |= !output.empty();
+  if (incomplete && !waits_for_second_hello) return false;
   end_ = IoKind::kFailed;
+  if (incomplete) return absl::UnauthenticatedError("the second ClientHello is larger than one record");
   const std::string reason = TakeOpenSslError();
   if (const long verified = SSL_get_verify_result(ssl_); verified != X509_V_OK) {
     return MakeStatus(StatusCode::kUnauthenticated, "the certificate of the {} was rejected: {}",

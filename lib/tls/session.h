@@ -82,6 +82,7 @@ class Session {
   int64_t control_allowance_bytes_;
   size_t read_work_bytes_ = 0;  // The cost of the records since Read() last returned kWouldBlock.
   bool paused_ = false;
+  bool has_replied_ = false;  // Whether Handshake() has produced any output.
   // The result that all further reads return, once the stream has ended or failed.
   std::optional<env::IoResult::Kind> end_;
   std::string failure_;
