@@ -19,6 +19,8 @@
 #include <fstream>
 #include <sstream>
 
+#include "tests/bench/channel.h"
+
 namespace dohle::bench {
 namespace {
 
@@ -35,7 +37,7 @@ int64_t Nanoseconds(clockid_t clock) {
 double OwnCpuSeconds() { return static_cast<double>(Nanoseconds(CLOCK_PROCESS_CPUTIME_ID)) * 1e-9; }
 
 struct Connection {
-  int fd = -1;
+  std::optional<Channel> channel;
   std::string_view unsent;
   // The send times of the requests in flight, oldest first. With a fixed rate, these are the due times.
   std::deque<int64_t> sent_ns;
@@ -75,7 +77,6 @@ class Loop {
       }
       Turn();
     }
-    for (Connection& c : connections_) close(c.fd);
     close(epoll_);
     return std::move(measured_);
   }
@@ -86,13 +87,12 @@ class Loop {
     for (size_t i = 0; i < connections_.size(); ++i) {
       Connection& c = connections_[i];
       const int port = plan_.ports[i % plan_.ports.size()];
-      c.fd = Connect(port);
-      if (c.fd < 0) Die(fmt::format("nobody listens on port {}", port));
-      fcntl(c.fd, F_SETFL, O_NONBLOCK);
+      const int fd = c.channel.emplace(port, plan_.tls).fd();
+      fcntl(fd, F_SETFL, O_NONBLOCK);
       epoll_event event{};
       event.events = EPOLLIN | EPOLLOUT | EPOLLET;
       event.data.u64 = i;
-      epoll_ctl(epoll_, EPOLL_CTL_ADD, c.fd, &event);
+      epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event);
     }
   }
 
@@ -164,12 +164,9 @@ class Loop {
         c.unsent = request;
         if (plan_.answered) c.sent_ns.push_back(SendTime(c));
       }
-      const ssize_t n = send(c.fd, c.unsent.data(), c.unsent.size(), MSG_NOSIGNAL);
-      if (n < 0) {
-        if (errno == EAGAIN) return;
-        Die(fmt::format("send: {}", strerror(errno)));
-      }
-      c.unsent.remove_prefix(static_cast<size_t>(n));
+      const std::optional<size_t> sent = c.channel->Send(c.unsent);
+      if (!sent) return;
+      c.unsent.remove_prefix(*sent);
       if (c.unsent.empty() && !plan_.answered) Count(workload_.OnAnswer(i, {}));
     }
   }
@@ -177,13 +174,10 @@ class Loop {
   void Receive(size_t i) {
     Connection& c = connections_[i];
     while (true) {
-      const ssize_t n = recv(c.fd, c.in.get() + c.received, kReceiveBytes - c.received, 0);
-      if (n == 0) Die("the server closed the connection");
-      if (n < 0) {
-        if (errno == EAGAIN) return;
-        Die(fmt::format("recv: {}", strerror(errno)));
-      }
-      c.received += static_cast<size_t>(n);
+      const std::optional<size_t> got =
+          c.channel->Receive(c.in.get() + c.received, kReceiveBytes - c.received);
+      if (!got) return;
+      c.received += *got;
       TakeFrames(i);
       Pump(i);
     }

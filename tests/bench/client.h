@@ -56,6 +56,7 @@ class Workload {
 // The parameters of one measurement.
 struct Plan {
   std::vector<int> ports;  // The server ports. Connection i uses ports[i % ports.size()].
+  bool tls = false;        // Whether the connections use TLS (see channel.h).
   size_t connections = 1;
   size_t depth = 1;  // The maximum number of requests in flight on each connection.
   // The requests per second over all connections. Latency is then measured from the time at which a request

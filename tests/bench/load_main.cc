@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tests/bench/bare.h"
+#include "tests/bench/channel.h"
 #include "tests/bench/client.h"
 #include "tests/bench/wire.h"
 #include "tests/bench/workloads.h"
@@ -29,6 +30,7 @@ modes
   topics    --prefix P --bytes COUNT                        creates COUNT topics of --partitions
   create    --topic T  --partitions N                       one topic, and waits until all its partitions have leaders
   delete    --topic T
+  handshakes --seconds 5                connects with TLS, sends one request and disconnects, again and again
   led       --prefix P --topics N --partitions M [--without ID]     waits until all partitions of P0, P1, … have a leader,
                                         another than ID; prints the monotonic clock in ns
   first     [--topic T --partition P]   says "ready", then tries until a request is served (Metadata, or with a topic
@@ -38,6 +40,7 @@ modes
 for all loads
   --connections 8 --partitions 8 --depth 1    requests in flight on a connection
   --warmup 1 --seconds 5 | --bytes N          the measured window
+  --tls 1                                     encrypts the connections
   --rate R                                    requests a second, timed from when they are due
   --pid P                                     the server, whose CPU time is measured
 )";
@@ -76,6 +79,7 @@ class Flags {
 Plan PlanOf(const Flags& flags) {
   Plan plan;
   plan.ports = flags.Ports();
+  plan.tls = flags.Integer("tls", 0) != 0;
   plan.rate = flags.Number("rate", 0);
   plan.connections = flags.Integer<size_t>("connections", 8);
   plan.depth = flags.Integer<size_t>("depth", 1);
@@ -108,6 +112,22 @@ int Fetch(const Flags& flags) {
   FetchLoad load(flags.Text("topic"), flags.Integer("partitions", 8), flags.Integer("max-bytes", 1 << 20),
                  plan.connections);
   PrintJson("fetch", plan, Drive(plan, load));
+  return 0;
+}
+
+int Handshakes(const Flags& flags) {
+  const Plan plan = PlanOf(flags);
+  const std::string request = MetadataRequest("").bytes;
+  int64_t count = 0;
+  for (const int64_t end_ns = MonotonicNs() + static_cast<int64_t>(plan.seconds * 1e9);
+       MonotonicNs() < end_ns;) {
+    Channel channel(plan.ports.front(), /*tls=*/true);
+    channel.Send(request);
+    char response[4096];
+    channel.Receive(response, sizeof(response));
+    ++count;
+  }
+  fmt::print("{{\"mode\": \"handshakes\", \"requests\": {}}}\n", count);
   return 0;
 }
 
@@ -208,6 +228,7 @@ int Main(int argc, char** argv) {
   const Flags flags(argc, argv);
   if (mode == "produce" || mode == "single") return Produce(flags, mode);
   if (mode == "fetch") return Fetch(flags);
+  if (mode == "handshakes") return Handshakes(flags);
   if (mode == "topics") return Topics(flags);
   if (mode == "create") return Create(flags);
   if (mode == "delete") return Delete(flags);

@@ -71,7 +71,8 @@ class Server:
 
     name = ""
 
-    def __init__(self, directory):
+    def __init__(self, directory, settings=None):
+        self.settings = settings or {}  # Further properties of a broker. A value may name a port, such as {port}.
         self.directory = pathlib.Path(directory)
         self.directory.mkdir(parents=True)
         self.process = None
@@ -145,10 +146,12 @@ class Broker(Server):
     extra = {}
 
     def prepare(self):
-        self.port, controller_port, self.metrics_port = free_ports(3)
+        names = ("port", "controller_port", "metrics_port", "ec_port", "rsa_port")
+        self.ports = dict(zip(names, free_ports(len(names))))
+        self.port, self.metrics_port = self.ports["port"], self.ports["metrics_port"]
         self.config = self.directory / "server.properties"
-        extra = {key: value.format(metrics_port=self.metrics_port) for key, value in self.extra.items()}
-        self.config.write_text(properties(self.directory / "data", self.port, controller_port, extra))
+        extra = {key: value.format(**self.ports) for key, value in {**self.extra, **self.settings}.items()}
+        self.config.write_text(properties(self.directory / "data", self.port, self.ports["controller_port"], extra))
 
 
 class Dohle(Broker):
