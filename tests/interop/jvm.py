@@ -17,4 +17,6 @@ def command(main_class, version=packages.KAFKA_VERSION, options=()):
     """Returns the command that runs a class with the given version of kafka-clients. Compiles it on first use."""
     jars = f"{packages.java_clients(version)}/*"
     classes = packages.javac(f"interop-v{version[0]}", jars, sources(version))
-    return ["java", *OPTIONS, *options, "-cp", f"{classes}:{jars}", main_class]
+    # The OAuth login needs these optional dependencies of the client.
+    optional = [str(jar) for pattern in ("jose4j-*", "jackson-*") for jar in sorted(pathlib.Path(packages.kafka_jars()).glob(pattern))]
+    return ["java", *OPTIONS, *options, "-cp", ":".join([str(classes), jars, *optional]), main_class]

@@ -86,6 +86,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
     def _respond(self, status, body):
         self.send_response(status)
+        self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)

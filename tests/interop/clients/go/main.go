@@ -13,8 +13,13 @@ import (
 	"strings"
 	"time"
 
+	krbclient "github.com/jcmturner/gokrb5/v8/client"
+	krbconfig "github.com/jcmturner/gokrb5/v8/config"
+	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/kerberos"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
@@ -47,6 +52,15 @@ func security() (options []kgo.Opt) {
 		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism()))
 	case "SCRAM-SHA-512":
 		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism()))
+	case "OAUTHBEARER":
+		options = append(options, kgo.SASL(oauth.Auth{Token: os.Getenv("DRIVER_TOKEN")}.AsMechanism()))
+	case "GSSAPI":
+		config, err := krbconfig.Load(os.Getenv("KRB5_CONFIG"))
+		check(err)
+		keys, err := keytab.Load(os.Getenv("DRIVER_KEYTAB"))
+		check(err)
+		login := krbclient.NewWithKeytab(user, config.LibDefaults.DefaultRealm, keys, config)
+		options = append(options, kgo.SASL(kerberos.Auth{Client: login, Service: "kafka", PersistAfterAuth: true}.AsMechanism()))
 	}
 	return options
 }

@@ -2,10 +2,13 @@
 const { readFileSync } = require('fs');
 const { CompressionTypes, Kafka, logLevel } = require('kafkajs');
 
-const { DRIVER_CA, DRIVER_KEY_AND_CERTIFICATE, DRIVER_MECHANISM, DRIVER_USER, DRIVER_PASSWORD } = process.env;
+const { DRIVER_CA, DRIVER_KEY_AND_CERTIFICATE, DRIVER_MECHANISM, DRIVER_USER, DRIVER_PASSWORD, DRIVER_TOKEN } = process.env;
 const identity = DRIVER_KEY_AND_CERTIFICATE && readFileSync(DRIVER_KEY_AND_CERTIFICATE);
 const ssl = DRIVER_CA && { ca: readFileSync(DRIVER_CA), key: identity, cert: identity };
-const sasl = DRIVER_MECHANISM && { mechanism: DRIVER_MECHANISM.toLowerCase(), username: DRIVER_USER, password: DRIVER_PASSWORD };
+const sasl = DRIVER_MECHANISM && {
+  mechanism: DRIVER_MECHANISM.toLowerCase(), username: DRIVER_USER, password: DRIVER_PASSWORD,
+  oauthBearerProvider: async () => ({ value: DRIVER_TOKEN }),
+};
 const kafka = new Kafka({ brokers: [process.env.BOOTSTRAP], ssl, sasl, clientId: 'driver', logLevel: logLevel.ERROR });
 const say = (...words) => process.stdout.write(words.join(' ') + '\n');
 const value = (i) => `v-${i}-${'x'.repeat(i % 50)}`;

@@ -2,10 +2,9 @@
 
 import asyncio
 
+import common  # It comes first, because aiokafka looks for the Kerberos module when it is imported.
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener
 from aiokafka.admin import AIOKafkaAdminClient, NewTopic
-
-import common
 
 
 async def administrate(body):

@@ -9,6 +9,8 @@ BOOTSTRAP = os.environ["BOOTSTRAP"]
 _CA, _IDENTITY, _MECHANISM, _USER, _PASSWORD = (
     os.environ.get(f"DRIVER_{name}") for name in ("CA", "KEY_AND_CERTIFICATE", "MECHANISM", "USER", "PASSWORD"))
 _PROTOCOL = ("SASL_" if _MECHANISM else "") + ("SSL" if _CA else "PLAINTEXT")
+if _MECHANISM == "GSSAPI":
+    sys.path.append("/usr/lib/python3/dist-packages")  # Debian's python3-gssapi is there. PyPI has only its sources.
 
 
 def librdkafka_connection():
@@ -16,7 +18,26 @@ def librdkafka_connection():
     properties = {"bootstrap.servers": BOOTSTRAP, "security.protocol": _PROTOCOL, "ssl.ca.location": _CA,
                   "ssl.certificate.location": _IDENTITY, "ssl.key.location": _IDENTITY,
                   "sasl.mechanism": _MECHANISM, "sasl.username": _USER, "sasl.password": _PASSWORD}
+    if _MECHANISM == "OAUTHBEARER":
+        properties |= {"sasl.oauthbearer.method": "oidc", "sasl.oauthbearer.token.endpoint.url": os.environ["DRIVER_TOKEN_URL"],
+                       "sasl.oauthbearer.client.id": _USER, "sasl.oauthbearer.client.secret": _PASSWORD}
+    elif _MECHANISM == "GSSAPI":
+        properties["sasl.kerberos.min.time.before.relogin"] = "0"  # The client uses the existing ticket.
     return {name: text for name, text in properties.items() if text}
+
+
+def _token_provider():
+    """Returns an object that supplies the OAuth token to the library that the driver has imported."""
+    token = os.environ["DRIVER_TOKEN"]
+
+    async def coroutine(_):
+        return token
+
+    if "aiokafka" in sys.modules:
+        from aiokafka.abc import AbstractTokenProvider
+        return type("Provider", (AbstractTokenProvider,), {"token": coroutine})()
+    from kafka.net.sasl.oauth import AbstractTokenProvider
+    return type("Provider", (AbstractTokenProvider,), {"token": lambda _: token})()
 
 
 def python_connection():
@@ -25,7 +46,8 @@ def python_connection():
     if _IDENTITY:
         context.load_cert_chain(_IDENTITY)
     arguments = {"bootstrap_servers": BOOTSTRAP, "security_protocol": _PROTOCOL, "ssl_context": context,
-                 "sasl_mechanism": _MECHANISM, "sasl_plain_username": _USER, "sasl_plain_password": _PASSWORD}
+                 "sasl_mechanism": _MECHANISM, "sasl_plain_username": _USER, "sasl_plain_password": _PASSWORD,
+                 "sasl_oauth_token_provider": _MECHANISM == "OAUTHBEARER" and _token_provider()}
     return {name: argument for name, argument in arguments.items() if argument}
 
 

@@ -38,6 +38,12 @@ func (s *scramClient) Begin(user, password, authorizationID string) error {
 	return nil
 }
 
+type fixedToken string
+
+func (token fixedToken) Token() (*sarama.AccessToken, error) {
+	return &sarama.AccessToken{Token: string(token)}, nil
+}
+
 func newConfig() *sarama.Config {
 	config := sarama.NewConfig()
 	network := &config.Net
@@ -53,6 +59,9 @@ func newConfig() *sarama.Config {
 		network.SASL.User, network.SASL.Password = os.Getenv("DRIVER_USER"), os.Getenv("DRIVER_PASSWORD")
 		hash := map[string]scram.HashGeneratorFcn{"SCRAM-SHA-256": scram.SHA256, "SCRAM-SHA-512": scram.SHA512}[mechanism]
 		network.SASL.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &scramClient{hash: hash} }
+		network.SASL.TokenProvider = fixedToken(os.Getenv("DRIVER_TOKEN"))
+		network.SASL.GSSAPI = sarama.GSSAPIConfig{AuthType: sarama.KRB5_KEYTAB_AUTH, KeyTabPath: os.Getenv("DRIVER_KEYTAB"),
+			KerberosConfigPath: os.Getenv("KRB5_CONFIG"), ServiceName: "kafka", Username: network.SASL.User, Realm: "DOHLE.TEST"}
 	}
 	return config
 }

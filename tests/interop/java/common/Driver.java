@@ -56,9 +56,21 @@ public final class Driver {
     if (identity != null) properties.putAll(Map.of("ssl.keystore.type", "PEM", "ssl.keystore.location", identity));
     if (mechanism == null) return;
     properties.put("sasl.mechanism", mechanism);
-    properties.put("sasl.jaas.config", String.format("org.apache.kafka.common.security.%s required username=\"%s\" password=\"%s\";",
-        mechanism.equals("PLAIN") ? "plain.PlainLoginModule" : "scram.ScramLoginModule", System.getenv("DRIVER_USER"),
-        System.getenv("DRIVER_PASSWORD")));
+    String security = "org.apache.kafka.common.security.";
+    String entry = security + (mechanism.equals("PLAIN") ? "plain.PlainLoginModule" : "scram.ScramLoginModule")
+        + " required username=\"%1$s\" password=\"%2$s\";";
+    if (mechanism.equals("OAUTHBEARER")) {
+      System.setProperty("org.apache.kafka.sasl.oauthbearer.allowed.urls", System.getenv("DRIVER_TOKEN_URL"));
+      properties.put("sasl.oauthbearer.token.endpoint.url", System.getenv("DRIVER_TOKEN_URL"));
+      properties.put("sasl.login.callback.handler.class", security + "oauthbearer.OAuthBearerLoginCallbackHandler");
+      entry = security + "oauthbearer.OAuthBearerLoginModule required clientId=\"%1$s\" clientSecret=\"%2$s\";";
+    } else if (mechanism.equals("GSSAPI")) {
+      System.setProperty("java.security.krb5.conf", System.getenv("KRB5_CONFIG"));
+      properties.put("sasl.kerberos.service.name", "kafka");
+      entry = "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true principal=\"%1$s\" keyTab=\"%3$s\";";
+    }
+    properties.put("sasl.jaas.config",
+        String.format(entry, System.getenv("DRIVER_USER"), System.getenv("DRIVER_PASSWORD"), System.getenv("DRIVER_KEYTAB")));
   }
 
   private static void produce(String topic, String codec, int from, int to) throws Exception {
