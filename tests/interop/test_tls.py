@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import pathlib
 import resource
 import socket
 import ssl
@@ -323,3 +324,22 @@ def test_testssl_finds_nothing_above_low(testbed, authority):
     # The test's authority publishes no revocation list, which is not a property of the broker.
     findings.pop("cert_revocation", None)
     equal([], [f for f in findings.values() if f["severity"] in ("MEDIUM", "HIGH", "CRITICAL", "FATAL")], "the findings above low")
+
+
+@pytest.mark.parametrize("suite", ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384"])
+def test_the_kernel_encrypts_fetches(testbed, authority, suite):
+    counters = pathlib.Path("/proc/net/tls_stat")
+    if not counters.exists():
+        pytest.skip("The Linux module tls is not loaded.")
+
+    def kernel_sessions():
+        return sum(int(line.split()[1]) for line in counters.read_text().splitlines() if line.startswith(("TlsTxSw", "TlsTxDevice")))
+
+    broker = _secure_broker(testbed, authority, **{"dohle.ssl.kernel.offload": "true", "ssl.cipher.suites": suite}).start()
+    client, before = authority.issue("client"), kernel_sessions()
+    records = "".join(f"{i}-{'x' * (i * 37 % 20_000)}\n" for i in range(3000))
+    _kcat(broker.bootstrap, client, "-P", "-t", "kernel", "-p", 0, stdin=records)
+    for fetch_bytes in (1000, 1 << 20):  # Small responses are copied, and large ones use sendfile.
+        fetched = _kcat(broker.bootstrap, client, "-C", "-t", "kernel", "-e", "-q", "-X", f"max.partition.fetch.bytes={fetch_bytes}")
+        check(fetched == records, "the records differ")
+    check(kernel_sessions() > before, "the kernel has not encrypted any connection")
