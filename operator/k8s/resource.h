@@ -26,17 +26,21 @@ struct Resource {
 
 inline constexpr Resource kClusters{"dohle.dev", "v1alpha1", "Cluster", "clusters"};
 inline constexpr Resource kTopics{"dohle.dev", "v1alpha1", "Topic", "topics"};
+inline constexpr Resource kUsers{"dohle.dev", "v1alpha1", "User", "users"};
 inline constexpr Resource kPods{"", "v1", "Pod", "pods"};
 inline constexpr Resource kPersistentVolumeClaims{"", "v1", "PersistentVolumeClaim",
                                                   "persistentvolumeclaims"};
 inline constexpr Resource kPersistentVolumes{"", "v1", "PersistentVolume", "persistentvolumes", false};
 inline constexpr Resource kServices{"", "v1", "Service", "services"};
 inline constexpr Resource kConfigMaps{"", "v1", "ConfigMap", "configmaps"};
+// The operator gets Secrets by name. It has no permission to list or watch them.
+inline constexpr Resource kSecrets{"", "v1", "Secret", "secrets"};
 inline constexpr Resource kServiceAccounts{"", "v1", "ServiceAccount", "serviceaccounts"};
 inline constexpr Resource kNodes{"", "v1", "Node", "nodes", false};
 inline constexpr Resource kNamespaces{"", "v1", "Namespace", "namespaces", false};
 inline constexpr Resource kPodDisruptionBudgets{"policy", "v1", "PodDisruptionBudget",
                                                 "poddisruptionbudgets"};
+inline constexpr Resource kNetworkPolicies{"networking.k8s.io", "v1", "NetworkPolicy", "networkpolicies"};
 // The Gateway API is optional. It serves TCPRoute as v1 since its release 1.6, and as v1alpha2 before that.
 inline constexpr Resource kTcpRoutes{"gateway.networking.k8s.io", "v1", "TCPRoute", "tcproutes"};
 inline constexpr Resource kAlphaTcpRoutes{"gateway.networking.k8s.io", "v1alpha2", "TCPRoute", "tcproutes"};
