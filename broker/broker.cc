@@ -225,8 +225,10 @@ void Broker::Parts::MakeComponents() {
   group_log = std::make_unique<server::GroupPartitionLog>(data->partitions(), topic_metrics, env.clock,
                                                           env.blocking_pool);
   topic_lookup = std::make_unique<server::ImageTopicLookup>(metadata_log->cache());
+  coordinator::GroupConfig group_config = ToGroupConfig(config());
+  group_config.transaction_rules = rules.transactions;
   groups = std::make_unique<coordinator::GroupCoordinator>(
-      ToGroupConfig(config()),
+      group_config,
       coordinator::GroupCoordinator::Parts{env.clock, env.random, env.blocking_pool, *group_log,
                                            *topic_lookup, env.executors});
   group_publisher = std::make_unique<server::GroupPublisher>(config().node_id, incarnation_id, *groups);

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "broker/coordinator/transaction_rules.h"
 #include "lib/kafka/compression.h"
 
 namespace dohle::coordinator {
@@ -31,6 +32,8 @@ struct GroupConfig {
   size_t max_bytes_per_address = size_t{512} << 20;      // For the state that one client address has added.
   size_t max_member_bytes_per_group = size_t{64} << 20;  // For members, subscriptions and assignments.
   size_t max_offset_bytes_per_group = size_t{64} << 20;  // For committed offsets and their metadata.
+
+  TransactionRules transaction_rules;  // Only tests change these switches.
 };
 
 }  // namespace dohle::coordinator

@@ -143,6 +143,7 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
 }
 
 void GroupOffsets::Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable) {
+  require_stable = require_stable && core_.config.transaction_rules.require_stable_offsets;
   FetchedGroup fetched_group;
   fetched_group.group_id = Own(request.group_id);
   const bool exists = require_stable ? core_.FindGroup(request.group_id) != nullptr

@@ -87,13 +87,14 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   storage::ReadOptions read;
   read.offset = options.offset;
   read.max_bytes = options.max_bytes;
-  read.upper_bound = options.read_committed ? fetched.last_stable_offset : local.high_watermark();
+  const bool stable_only = options.read_committed && rules.read_below_last_stable_offset;
+  read.upper_bound = stable_only ? fetched.last_stable_offset : local.high_watermark();
   if (options.follower || !rules.read_below_high_watermark) read.upper_bound = log.log_end_offset();
   DOHLE_CHECK(read.upper_bound <= log.log_end_offset());
   fetched.at_end = options.offset >= read.upper_bound;
   read.min_one_batch = options.min_one_batch;
   read.may_block = may_block;
-  read.aborted_transactions = options.read_committed;
+  read.aborted_transactions = options.read_committed && rules.list_aborted_transactions;
   auto result = ReadUndamaged(local, role, read, options.from_debugging_replica);
   if (result.ok()) {
     // A partial batch is useless to the client, so no records are returned. The partition then comes earlier

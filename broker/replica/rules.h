@@ -22,6 +22,15 @@ struct ReplicationRules {
   bool check_sequences = true;
   // An append is acknowledged only after the flush that flush.messages requires.
   bool flush_before_response = true;
+  // The first batch of a transaction is appended only if the coordinator confirms that the partition belongs
+  // to the transaction (KIP-890).
+  bool verify_transactions = true;
+  // A verified batch is rejected if a marker has ended its transaction since the verification (KIP-890).
+  bool check_verification_guard = true;
+  // Consumers with read_committed read only below the last stable offset.
+  bool read_below_last_stable_offset = true;
+  // Consumers with read_committed are told which transactions were aborted.
+  bool list_aborted_transactions = true;
 };
 
 }  // namespace dohle::replica

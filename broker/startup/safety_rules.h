@@ -4,6 +4,7 @@
 #pragma once
 
 #include "broker/controller/rules.h"
+#include "broker/coordinator/transaction_rules.h"
 #include "broker/raft/rules.h"
 #include "broker/replica/rules.h"
 
@@ -13,6 +14,7 @@ struct SafetyRules {
   raft::RaftRules quorum;
   controller::ControllerRules controller;
   replica::ReplicationRules replication;
+  coordinator::TransactionRules transactions;
 };
 
 }  // namespace dohle
