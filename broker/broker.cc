@@ -228,9 +228,8 @@ void Broker::Parts::MakeComponents() {
   coordinator::GroupConfig group_config = ToGroupConfig(config());
   group_config.transaction_rules = rules.transactions;
   groups = std::make_unique<coordinator::GroupCoordinator>(
-      group_config,
-      coordinator::GroupCoordinator::Parts{env.clock, env.random, env.blocking_pool, *group_log,
-                                           *topic_lookup, env.executors});
+      group_config, coordinator::GroupCoordinator::Parts{env.clock, env.random, env.blocking_pool, *group_log,
+                                                         *topic_lookup, env.executors});
   group_publisher = std::make_unique<server::GroupPublisher>(config().node_id, incarnation_id, *groups);
 
   fetch_sessions = std::make_unique<server::FetchSessionCache>(

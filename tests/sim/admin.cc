@@ -80,6 +80,15 @@ env::Task<StatusOr<Uuid>> CreateTopic(Client* client, NewTopic topic) {
   co_return result.topic_id;
 }
 
+env::Task<bool> DeleteTopic(Client* client, std::string name) {
+  kafka::DeleteTopicsRequest request;
+  request.timeout_ms = 5000;
+  request.topics.emplace_back().name = kafka::Text::Copy(name);
+  auto response =
+      co_await client->Call<kafka::DeleteTopicsResponse>(RequestTarget::Any(), std::move(request), 6);
+  co_return response.ok() && response->message.responses.at(0).error_code == 0;
+}
+
 Admin::Admin(env::Env& env, std::vector<env::Endpoint> brokers, Control& control, ClusterModel& model)
     : env_(env), client_(env, std::move(brokers), "admin"), control_(control), model_(model) {}
 
@@ -128,13 +137,8 @@ env::Task<void> Admin::Create() {
 env::Task<void> Admin::Delete(std::string name) {
   TopicModel& model = model_[name];
   model.state = TopicModel::State::kUnknown;
-  kafka::DeleteTopicsRequest request;
-  request.timeout_ms = 5000;
-  request.topics.emplace_back().name = kafka::Text::Copy(name);
-  auto response =
-      co_await client_.Call<kafka::DeleteTopicsResponse>(RequestTarget::Any(), std::move(request), 6);
-  if (response.ok() && response->message.responses.at(0).error_code == 0)
-    model.state = TopicModel::State::kAbsent;
+  const bool deleted = co_await DeleteTopic(&client_, name);
+  if (deleted) model.state = TopicModel::State::kAbsent;
 }
 
 env::Task<void> Admin::Alter(std::string name) {

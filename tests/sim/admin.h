@@ -35,6 +35,8 @@ struct NewTopic {
 // Creates a topic and returns its id. Returns kAlreadyExists if the name is taken. After any other error, the
 // topic may or may not have been created.
 env::Task<StatusOr<Uuid>> CreateTopic(Client* client, NewTopic topic);
+// Deletes a topic. If it returns false, the topic may or may not have been deleted.
+env::Task<bool> DeleteTopic(Client* client, std::string name);
 
 class Admin {
  public:

@@ -39,7 +39,7 @@ env::Task<StatusOr<Client::ConnectionPtr>> Client::Connect(RequestTarget request
     if (request_target.partition) {
       endpoint = co_await LookUpLeader(*request_target.partition);
     } else {
-      endpoint = co_await LookUpCoordinator(*request_target.group);
+      endpoint = co_await LookUpCoordinator(request_target);
     }
     if (!endpoint.ok()) co_return endpoint.status();
     known_[request_target] = *endpoint;
@@ -70,9 +70,11 @@ env::Task<StatusOr<env::Endpoint>> Client::LookUpLeader(TopicPartition partition
   co_return MakeStatus(StatusCode::kUnavailable, "partition {} has no leader", ToString(partition));
 }
 
-env::Task<StatusOr<env::Endpoint>> Client::LookUpCoordinator(std::string group) {
+env::Task<StatusOr<env::Endpoint>> Client::LookUpCoordinator(RequestTarget coordinator) {
+  const std::string key = coordinator.group ? *coordinator.group : *coordinator.transactional_id;
   kafka::FindCoordinatorRequest request;
-  request.coordinator_keys.push_back(kafka::Text::Copy(group));
+  request.key_type = coordinator.group ? 0 : 1;
+  request.coordinator_keys.push_back(kafka::Text::Copy(key));
   auto answer = co_await Call<kafka::FindCoordinatorResponse>(RequestTarget::Any(), std::move(request), 4);
   if (!answer.ok()) co_return answer.status();
   const auto& found = answer->message.coordinators.at(0);
@@ -80,7 +82,7 @@ env::Task<StatusOr<env::Endpoint>> Client::LookUpCoordinator(std::string group) 
     co_return env::Endpoint{std::string(found.host.view()), static_cast<uint16_t>(found.port)};
   }
   ++next_;
-  co_return MakeStatus(StatusCode::kUnavailable, "group {} has no coordinator", group);
+  co_return MakeStatus(StatusCode::kUnavailable, "{} has no coordinator", key);
 }
 
 void Client::Lost(const RequestTarget& request_target, const ConnectionPtr& connection) {

@@ -18,16 +18,21 @@
 
 namespace dohle::sim {
 
-// The target of a request: any broker, the leader of a partition, or the coordinator of a group.
+// The target of a request: any broker, the leader of a partition, or the coordinator of a group or of a
+// transactional id.
 struct RequestTarget {
   static RequestTarget Any() { return {}; }
   static RequestTarget LeaderOf(TopicPartition partition) { return {.partition = std::move(partition)}; }
   static RequestTarget CoordinatorOf(std::string group) {
     return {.partition = {}, .group = std::move(group)};
   }
+  static RequestTarget TransactionCoordinatorOf(std::string id) {
+    return {.transactional_id = std::move(id)};
+  }
 
   std::optional<TopicPartition> partition = {};
   std::optional<std::string> group = {};
+  std::optional<std::string> transactional_id = {};
 
   friend auto operator<=>(const RequestTarget&, const RequestTarget&) = default;
 };
@@ -52,6 +57,9 @@ class Client {
   // Discards the cached address of the target, so that the next request looks it up again.
   void Forget(const RequestTarget& request_target) { known_.erase(request_target); }
   void Disconnect();
+  // Asks any broker for the address of the target, which must be a coordinator. The first such request
+  // creates the coordinator's topic. Returns kUnavailable if there is no coordinator yet.
+  env::Task<StatusOr<env::Endpoint>> LookUpCoordinator(RequestTarget coordinator);
 
   // Sends `request` to the target. If the call fails, the connection and the cached address are discarded.
   template <typename Response, typename Request>
@@ -69,7 +77,6 @@ class Client {
   env::Task<StatusOr<ConnectionPtr>> Open(env::Endpoint endpoint);
   env::Task<StatusOr<ConnectionPtr>> ConnectToAny();
   env::Task<StatusOr<env::Endpoint>> LookUpLeader(TopicPartition partition);
-  env::Task<StatusOr<env::Endpoint>> LookUpCoordinator(std::string group);
   void Lost(const RequestTarget& request_target, const ConnectionPtr& connection);
 
   env::Env& env_;

@@ -119,6 +119,7 @@ server::LoadedConfig Cluster::ReadConfig(size_t i) const {
   properties["log.segment.delete.delay.ms"] = "1000";
   if (options_.flush_every_message) properties["log.flush.interval.messages"] = "1";
   if (size() > 1) AddQuorum(i, &properties);
+  for (const auto& [name, value] : options_.properties) properties[name] = value;
   StatusOr<server::LoadedConfig> config = server::LoadBrokerConfig(std::move(properties));
   if (!config.ok()) log::Error("sim", "{}", Message(config.status()));
   DOHLE_CHECK(config.ok());
@@ -216,6 +217,17 @@ void Cluster::SuperviseOne(size_t i) {
 void Cluster::Supervise() {
   for (size_t i = 0; i < nodes_.size(); ++i) SuperviseOne(i);
   if (watch_) watch_();
+}
+
+bool Cluster::RunUntil(const std::function<bool()>& done, absl::Duration limit) {
+  const env::MonotonicTime end = world_.now() + limit;
+  while (!done() && world_.now() < end) {
+    const env::MonotonicTime slice = world_.now() + absl::Milliseconds(200);
+    // RunUntil() stops the clock at the last event, so the rest of the slice is run separately.
+    if (!world_.RunUntil(done, slice - world_.now())) world_.RunFor(slice - world_.now());
+    Supervise();
+  }
+  return done();
 }
 
 }  // namespace dohle::sim

@@ -26,6 +26,7 @@ struct ClusterOptions {
   int64_t roll_ms = 5000;
   int64_t snapshot_bytes = 4000;  // The amount of metadata records between two snapshots.
   SafetyRules rules;
+  server::ConfigMap properties;  // Further broker properties, which override those of the simulation.
 };
 
 class Cluster {
@@ -62,6 +63,9 @@ class Cluster {
   // Acts as the init system. It completes clean restarts, and restarts brokers that have failed or could not
   // start. The test must call it periodically.
   void Supervise();
+  // Advances the simulation and supervises the nodes until `done` returns true. Returns false if that does
+  // not happen within `limit`.
+  bool RunUntil(const std::function<bool()>& done, absl::Duration limit);
   // Sets a function that runs after every call of Supervise().
   void SetWatch(std::function<void()> watch) { watch_ = std::move(watch); }
   // Returns the longest time that a clean shutdown has taken.

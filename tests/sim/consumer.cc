@@ -4,25 +4,12 @@
 
 #include <utility>
 
-#include "lib/kafka/codec.h"
-#include "lib/kafka/messages/consumer_protocol_assignment.h"
-#include "lib/kafka/messages/consumer_protocol_subscription.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"
-#include "lib/kafka/messages/find_coordinator_request.h"
-#include "lib/kafka/messages/find_coordinator_response.h"
-#include "lib/kafka/messages/heartbeat_request.h"
-#include "lib/kafka/messages/heartbeat_response.h"
-#include "lib/kafka/messages/join_group_request.h"
-#include "lib/kafka/messages/join_group_response.h"
-#include "lib/kafka/messages/leave_group_request.h"
-#include "lib/kafka/messages/leave_group_response.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_commit_response.h"
 #include "lib/kafka/messages/offset_fetch_request.h"
 #include "lib/kafka/messages/offset_fetch_response.h"
-#include "lib/kafka/messages/sync_group_request.h"
-#include "lib/kafka/messages/sync_group_response.h"
 #include "lib/kafka/record.h"
 
 namespace dohle::sim {
@@ -33,28 +20,8 @@ using kafka::ErrorCode;
 constexpr int16_t kFetchVersion = 12;
 constexpr int16_t kOffsetFetchVersion = 9;
 constexpr int16_t kOffsetCommitVersion = 9;
-constexpr int16_t kJoinVersion = 9;
-constexpr int16_t kSyncVersion = 5;
-constexpr int16_t kHeartbeatVersion = 4;
-constexpr int16_t kLeaveVersion = 5;
-constexpr std::string_view kProtocol = "dealt";
 constexpr int32_t kPollMs = 400;
 constexpr int32_t kQuietPollMs = 700;
-const absl::Duration kHeartbeatInterval = absl::Seconds(1);
-
-kafka::FetchRequest RequestFrom(const TopicPartition& where, int64_t offset, int32_t wait_ms) {
-  kafka::FetchRequest request;
-  request.max_wait_ms = wait_ms;
-  request.min_bytes = 1;
-  request.max_bytes = 1 << 20;
-  auto& topic = request.topics.emplace_back();
-  topic.topic = kafka::Text::Copy(where.topic);
-  auto& partition = topic.partitions.emplace_back();
-  partition.partition = where.partition.value();
-  partition.fetch_offset = offset;
-  partition.partition_max_bytes = 64 << 10;
-  return request;
-}
 
 Status Decode(std::string_view bytes, int64_t from, MonotonicTime now, std::vector<ReadRecord>* records) {
   kafka::BatchCursor cursor(bytes);
@@ -73,10 +40,24 @@ Status Decode(std::string_view bytes, int64_t from, MonotonicTime now, std::vect
 
 }  // namespace
 
+kafka::FetchRequest FetchRequestOf(const TopicPartition& where, int64_t offset, int32_t wait_ms) {
+  kafka::FetchRequest request;
+  request.max_wait_ms = wait_ms;
+  request.min_bytes = 1;
+  request.max_bytes = 1 << 20;
+  auto& topic = request.topics.emplace_back();
+  topic.topic = kafka::Text::Copy(where.topic);
+  auto& partition = topic.partitions.emplace_back();
+  partition.partition = where.partition.value();
+  partition.fetch_offset = offset;
+  partition.partition_max_bytes = 64 << 10;
+  return request;
+}
+
 env::Task<StatusOr<Fetched>> FetchFrom(Client* client, TopicPartition partition, int64_t offset,
                                        int32_t wait_ms) {
   const MonotonicTime asked_at = client->now();
-  kafka::FetchRequest request = RequestFrom(partition, offset, wait_ms);
+  kafka::FetchRequest request = FetchRequestOf(partition, offset, wait_ms);
   auto response = co_await client->Call<kafka::FetchResponse>(RequestTarget::LeaderOf(partition),
                                                               std::move(request), kFetchVersion);
   if (!response.ok()) co_return response.status();
@@ -94,16 +75,10 @@ env::Task<StatusOr<Fetched>> FetchFrom(Client* client, TopicPartition partition,
   co_return fetched;
 }
 
-env::Task<bool> FindCoordinator(Client* client, std::string group) {
-  kafka::FindCoordinatorRequest request;
-  request.coordinator_keys.push_back(kafka::Text::Copy(group));
-  auto response =
-      co_await client->Call<kafka::FindCoordinatorResponse>(RequestTarget::Any(), std::move(request), 4);
-  co_return response.ok() && response->message.coordinators.at(0).error_code == 0;
-}
-
-env::Task<StatusOr<int64_t>> FetchCommitted(Client* client, std::string group, TopicPartition partition) {
+env::Task<StatusOr<int64_t>> FetchCommitted(Client* client, std::string group, TopicPartition partition,
+                                            bool require_stable) {
   kafka::OffsetFetchRequest request;
+  request.require_stable = require_stable;
   auto& of_group = request.groups.emplace_back();
   of_group.group_id = kafka::Text::Copy(group);
   auto& topic = of_group.topics->emplace_back();
@@ -115,6 +90,8 @@ env::Task<StatusOr<int64_t>> FetchCommitted(Client* client, std::string group, T
   const auto& result = response->message.groups.at(0);
   int16_t error = result.error_code;
   if (error == 0) error = result.topics.at(0).partitions.at(0).error_code;
+  if (kafka::ErrorFromCode(error) == ErrorCode::kUnstableOffsetCommit)
+    co_return MakeStatus(StatusCode::kFailedPrecondition, "an open transaction may change the offset");
   if (error != 0) {
     client->Forget(RequestTarget::CoordinatorOf(group));
     co_return MakeStatus(StatusCode::kUnavailable, "{}", kafka::Name(kafka::ErrorFromCode(error)));
@@ -129,85 +106,26 @@ Consumer::Consumer(env::Env& env, std::vector<env::Endpoint> brokers, History& h
       history_(history),
       control_(control),
       options_(std::move(options)),
-      coordinator_(RequestTarget::CoordinatorOf(options_.group)) {}
+      coordinator_(RequestTarget::CoordinatorOf(options_.group)),
+      member_(client_, options_.group, options_.partitions) {}
 
 env::Task<void> Consumer::Run() {
   ++control_.running;
   while (!control_.stopping) {
-    bool going = co_await Join();
+    bool going = co_await member_.Join();
     if (going) going = co_await StartFromCommitted();
     while (going && !control_.stopping) going = co_await Consume();
     client_.Forget(coordinator_);
     co_await env::Sleep(absl::Milliseconds(100 + static_cast<int64_t>(env_.random.Below(400))));
   }
-  co_await Leave();
+  co_await member_.Leave();
   client_.Disconnect();
   --control_.running;
 }
 
-env::Task<bool> Consumer::Join() {
-  const bool found = co_await FindCoordinator(&client_, options_.group);
-  if (!found) co_return false;
-  kafka::ConsumerProtocolSubscription subscription;
-  for (const TopicPartition& partition : options_.partitions)
-    subscription.topics.push_back(kafka::Text::Copy(partition.topic));
-  kafka::JoinGroupRequest request;
-  request.group_id = kafka::Text::Copy(options_.group);
-  request.session_timeout_ms = 6000;
-  request.rebalance_timeout_ms = 3000;
-  request.member_id = kafka::Text::Copy(member_id_);
-  request.protocol_type = "consumer";
-  request.protocols.push_back({kProtocol, kafka::Text(kafka::EncodeVersionPrefixed(subscription, 0))});
-  auto response =
-      co_await client_.Call<kafka::JoinGroupResponse>(coordinator_, std::move(request), kJoinVersion);
-  if (!response.ok()) co_return false;
-  const kafka::JoinGroupResponse& joined = response->message;
-  const ErrorCode error = kafka::ErrorFromCode(joined.error_code);
-  if (error == ErrorCode::kMemberIdRequired) {
-    member_id_ = std::string(joined.member_id.view());
-    co_return co_await Join();
-  }
-  if (error == ErrorCode::kUnknownMemberId) member_id_.clear();
-  if (error != ErrorCode::kNone) co_return false;
-  member_id_ = std::string(joined.member_id.view());
-  generation_ = joined.generation_id;
-  std::vector<std::string> members;
-  for (const auto& member : joined.members) members.emplace_back(member.member_id.view());
-  co_return co_await Sync(std::move(members));
-}
-
-env::Task<bool> Consumer::Sync(std::vector<std::string> members) {
-  kafka::SyncGroupRequest request;
-  request.group_id = kafka::Text::Copy(options_.group);
-  request.generation_id = generation_;
-  request.member_id = kafka::Text::Copy(member_id_);
-  request.protocol_type = "consumer";
-  request.protocol_name = kProtocol;
-  for (size_t m = 0; m < members.size(); ++m) {
-    kafka::ConsumerProtocolAssignment assignment;
-    for (size_t p = m; p < options_.partitions.size(); p += members.size()) {
-      auto& assigned = assignment.assigned_partitions.emplace_back();
-      assigned.topic = kafka::Text::Copy(options_.partitions[p].topic);
-      assigned.partitions = {options_.partitions[p].partition.value()};
-    }
-    auto& one = request.assignments.emplace_back();
-    one.member_id = kafka::Text::Copy(members[m]);
-    one.assignment = kafka::Text(kafka::EncodeVersionPrefixed(assignment, 0));
-  }
-  auto response =
-      co_await client_.Call<kafka::SyncGroupResponse>(coordinator_, std::move(request), kSyncVersion);
-  if (!response.ok() || response->message.error_code != 0) co_return false;
-  kafka::ConsumerProtocolAssignment assignment;
-  if (!kafka::DecodeVersionPrefixed(response->message.assignment.view(), &assignment).ok()) co_return false;
-  positions_.clear();
-  for (const auto& topic : assignment.assigned_partitions) {
-    for (const int32_t index : topic.partitions)
-      positions_[{std::string(topic.topic.view()), PartitionIndex(index)}] = 0;
-  }
-  co_return true;
-}
-
 env::Task<bool> Consumer::StartFromCommitted() {
+  positions_.clear();
+  for (const TopicPartition& partition : member_.assignment()) positions_[partition] = 0;
   const std::map<TopicPartition, int64_t> assigned = positions_;
   for (const auto& [partition, unused] : assigned) {
     const MonotonicTime asked_at = client_.now();
@@ -230,12 +148,10 @@ env::Task<bool> Consumer::Consume() {
     if (!committed) co_return false;
   }
   if (env_.random.Below(60) == 0) {
-    co_await Leave();
+    co_await member_.Leave();
     co_return false;
   }
-  if (client_.now() - last_heartbeat_ < kHeartbeatInterval) co_return true;
-  last_heartbeat_ = client_.now();
-  co_return co_await SendHeartbeat();
+  co_return co_await member_.KeepAlive();
 }
 
 env::Task<bool> Consumer::Read(TopicPartition partition) {
@@ -277,8 +193,8 @@ env::Task<bool> Consumer::Commit() {
   const MonotonicTime sent_at = client_.now();
   kafka::OffsetCommitRequest request;
   request.group_id = kafka::Text::Copy(options_.group);
-  request.generation_id_or_member_epoch = generation_;
-  request.member_id = kafka::Text::Copy(member_id_);
+  request.generation_id_or_member_epoch = member_.generation();
+  request.member_id = kafka::Text::Copy(member_.member_id());
   const std::map<TopicPartition, int64_t> committing = positions_;
   for (const auto& [partition, position] : committing) {
     auto& topic = request.topics.emplace_back();
@@ -302,25 +218,6 @@ env::Task<bool> Consumer::Commit() {
     }
   }
   co_return all;
-}
-
-env::Task<bool> Consumer::SendHeartbeat() {
-  kafka::HeartbeatRequest request;
-  request.group_id = kafka::Text::Copy(options_.group);
-  request.generation_id = generation_;
-  request.member_id = kafka::Text::Copy(member_id_);
-  auto response =
-      co_await client_.Call<kafka::HeartbeatResponse>(coordinator_, std::move(request), kHeartbeatVersion);
-  if (!response.ok()) co_return false;
-  if (kafka::ErrorFromCode(response->message.error_code) == ErrorCode::kUnknownMemberId) member_id_.clear();
-  co_return response->message.error_code == 0;
-}
-
-env::Task<void> Consumer::Leave() {
-  kafka::LeaveGroupRequest request;
-  request.group_id = kafka::Text::Copy(options_.group);
-  request.members.emplace_back().member_id = kafka::Text::Copy(std::exchange(member_id_, {}));
-  (void)co_await client_.Call<kafka::LeaveGroupResponse>(coordinator_, std::move(request), kLeaveVersion);
 }
 
 }  // namespace dohle::sim

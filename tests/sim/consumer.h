@@ -6,7 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "lib/kafka/messages/fetch_request.h"
 #include "tests/sim/client.h"
+#include "tests/sim/group_member.h"
 #include "tests/sim/producer.h"
 
 namespace dohle::sim {
@@ -17,6 +19,9 @@ struct ConsumerOptions {
   // The partitions of the whole group, which the group leader assigns round-robin.
   std::vector<TopicPartition> partitions;
 };
+
+// Returns a request for one partition that waits up to `wait_ms` for records.
+kafka::FetchRequest FetchRequestOf(const TopicPartition& where, int64_t offset, int32_t wait_ms);
 
 // The result of FetchFrom().
 struct Fetched {
@@ -29,10 +34,10 @@ struct Fetched {
 // kDataLoss if the response contains a corrupt batch.
 env::Task<StatusOr<Fetched>> FetchFrom(Client* client, TopicPartition partition, int64_t offset,
                                        int32_t wait_ms);
-// Returns whether `group` has a coordinator. The first such request creates __consumer_offsets.
-env::Task<bool> FindCoordinator(Client* client, std::string group);
-// Returns the group's committed offset for `partition`, or -1 if there is none.
-env::Task<StatusOr<int64_t>> FetchCommitted(Client* client, std::string group, TopicPartition partition);
+// Returns the group's committed offset for `partition`, or -1 if there is none. With `require_stable`, it
+// returns kFailedPrecondition while an open transaction may change the offset.
+env::Task<StatusOr<int64_t>> FetchCommitted(Client* client, std::string group, TopicPartition partition,
+                                            bool require_stable = false);
 
 class Consumer {
  public:
@@ -44,14 +49,10 @@ class Consumer {
 
  private:
   // Each of these steps returns false if the member must rejoin the group.
-  env::Task<bool> Join();
-  env::Task<bool> Sync(std::vector<std::string> members);
   env::Task<bool> StartFromCommitted();
   env::Task<bool> Consume();
   env::Task<bool> Read(TopicPartition partition);
   env::Task<bool> Commit();
-  env::Task<bool> SendHeartbeat();
-  env::Task<void> Leave();
 
   env::Env& env_;
   Client client_;
@@ -59,9 +60,7 @@ class Consumer {
   Control& control_;
   const ConsumerOptions options_;
   const RequestTarget coordinator_;
-  std::string member_id_;
-  int32_t generation_ = -1;
-  MonotonicTime last_heartbeat_;
+  GroupMember member_;
   std::map<TopicPartition, int64_t> positions_;
 };
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <span>
 #include <utility>
 
 namespace dohle::sim {
@@ -15,10 +16,6 @@ const absl::Duration kQuietTick = absl::Seconds(2);
 // Corrupt data from a faulty disk may still be in flight for this long.
 const absl::Duration kLiesAreOver = absl::Seconds(10);
 
-struct DiskTarget {
-  std::string_view pattern;
-  env::DiskOp op;
-};
 constexpr std::array kDiskTargets = {
     DiskTarget{"/data/orders-0/*.log", env::DiskOp::kWrite},
     DiskTarget{"/data/orders-0/*.log", env::DiskOp::kSync},
@@ -42,8 +39,8 @@ Faults::Faults(env::SimWorld& world, Cluster& cluster, History& history, Control
       history_(history),
       control_(control),
       clients_(std::move(clients)),
-      options_(options),
-      duplicator_(world, cluster) {}
+      options_(std::move(options)),
+      duplicator_(world, cluster, options_.duplicated_requests) {}
 
 void Faults::At(absl::Duration when, std::string what, Action action) {
   plan_.emplace(when, std::pair(std::move(what), std::move(action)));
@@ -108,7 +105,9 @@ void Faults::FullDisk(absl::Duration when) {
 
 void Faults::IoErrors(absl::Duration when) {
   const size_t node = ChooseCrashVictim();
-  const DiskTarget& target = kDiskTargets[world_.random().Below(kDiskTargets.size())];
+  std::span<const DiskTarget> targets = options_.disk_targets;
+  if (targets.empty()) targets = kDiskTargets;
+  const DiskTarget& target = targets[world_.random().Below(targets.size())];
   env::DiskFault fault;
   fault.pattern = target.pattern;
   fault.op = target.op;
@@ -204,7 +203,7 @@ void Faults::RollingRestart(absl::Duration when) {
 // Replaces the victim's disk with an empty one. In half of the cases, the disk first misdirects some writes.
 void Faults::Replacement(absl::Duration when) {
   const size_t node = options_.power_victim;
-  if (world_.random().Chance(0.5)) {
+  if (options_.misdirected_writes && world_.random().Chance(0.5)) {
     env::DiskFault fault;
     fault.pattern = world_.random().Chance(0.5) ? "*.log" : "*";
     fault.kind = env::DiskFaultKind::kMisdirected;
@@ -326,6 +325,15 @@ void Faults::Run() {
     const Action action = std::move(next->second.second);
     plan_.erase(next);
     action();
+  }
+  for (size_t i = 0; i < cluster_.size(); ++i) StartAgain(i);
+}
+
+void Faults::CrashAndRestart() {
+  if (options_.power_cuts) {
+    Kill(options_.power_victim, SimNode::CrashKind::kPower);
+  } else {
+    for (size_t i = 0; i < cluster_.size(); ++i) Kill(i, SimNode::CrashKind::kProcess);
   }
   for (size_t i = 0; i < cluster_.size(); ++i) StartAgain(i);
 }

@@ -16,6 +16,12 @@
 
 namespace dohle::sim {
 
+// An operation on the files that match a pattern.
+struct DiskTarget {
+  std::string_view pattern;
+  env::DiskOp op;
+};
+
 struct FaultOptions {
   absl::Duration duration = absl::Seconds(30);  // The length of the schedule, excluding quiet periods.
   // Whether the schedule contains quiet periods.
@@ -25,8 +31,14 @@ struct FaultOptions {
   // shutdown counts as a possible loss of data (KIP-966), and the guarantees hold only while fewer than
   // min.insync.replicas replicas are affected.
   size_t power_victim = 0;
-  // Whether the victim may lose its disk permanently. The disk may misdirect writes shortly before that.
+  // Whether the victim may lose its disk permanently.
   bool replacement = false;
+  // Whether the disk may misdirect writes shortly before it is lost.
+  bool misdirected_writes = true;
+  // The files that get I/O errors. If there are none, the files of the workload in scenario.h are used.
+  std::vector<DiskTarget> disk_targets;
+  // The requests between brokers that are duplicated in addition to those of replication and of the quorum.
+  std::vector<kafka::ApiKey> duplicated_requests;
 };
 
 class Faults {
@@ -38,6 +50,8 @@ class Faults {
   // Advances the simulation through the whole fault schedule. When the function returns, all faults have
   // ended and every broker has been started.
   void Run();
+  // Crashes every node that may shut down uncleanly, and starts all nodes that are down.
+  void CrashAndRestart();
   // Returns the faults that were injected, one per line.
   const std::string& log() const { return log_; }
 

@@ -41,15 +41,19 @@ kafka::ProduceRequest ProduceRequestOf(const SentBatch& batch, int64_t producer_
     const std::string value = RecordValue(batch, i);
     builder.Append(now_ms, std::nullopt, std::string_view(value));
   }
+  return ProduceRequestOf(batch.partition, builder);
+}
+
+kafka::ProduceRequest ProduceRequestOf(const TopicPartition& where, kafka::RecordBatchBuilder& builder) {
   auto bytes = builder.Build();
   DOHLE_CHECK(bytes.ok());
   kafka::ProduceRequest request;
   request.acks = -1;
   request.timeout_ms = 5000;
   auto& topic = request.topic_data.emplace_back();
-  topic.name = kafka::Text::Copy(batch.partition.topic);
+  topic.name = kafka::Text::Copy(where.topic);
   auto& partition = topic.partition_data.emplace_back();
-  partition.index = batch.partition.partition.value();
+  partition.index = where.partition.value();
   partition.records.emplace(std::move(*bytes));
   return request;
 }

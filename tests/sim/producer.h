@@ -8,6 +8,7 @@
 
 #include "lib/env/one_shot.h"
 #include "lib/kafka/messages/produce_request.h"
+#include "lib/kafka/record_batch_builder.h"
 #include "tests/sim/client.h"
 #include "tests/sim/control.h"
 #include "tests/sim/history.h"
@@ -23,6 +24,9 @@ struct ProducerOptions {
 // Builds a version 12 Produce request with acks=all for `batch`. A `producer_id` of -1 disables idempotence.
 kafka::ProduceRequest ProduceRequestOf(const SentBatch& batch, int64_t producer_id, int16_t producer_epoch,
                                        int32_t base_sequence, int64_t now_ms);
+
+// Returns a request with acks=all for the batch in `builder`, which cannot be used afterwards.
+kafka::ProduceRequest ProduceRequestOf(const TopicPartition& where, kafka::RecordBatchBuilder& builder);
 
 class Producer {
  public:

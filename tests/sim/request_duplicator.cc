@@ -4,8 +4,6 @@
 #include <array>
 #include <utility>
 
-#include "lib/kafka/messages/api_keys.h"
-
 namespace dohle::sim {
 namespace {
 
@@ -33,14 +31,17 @@ size_t Big(std::string_view bytes) {
   return value;
 }
 
-bool IsRepeated(std::string_view frame) {
+bool IsOneOf(const std::vector<ApiKey>& keys, std::string_view frame) {
   const size_t key = frame.size() < kPrefix + 2 ? SIZE_MAX : Big(frame.substr(kPrefix, 2));
-  return std::ranges::any_of(kRepeated, [key](ApiKey one) { return static_cast<size_t>(one) == key; });
+  return std::ranges::any_of(keys, [key](ApiKey one) { return static_cast<size_t>(one) == key; });
 }
 
 }  // namespace
 
-RequestDuplicator::RequestDuplicator(env::SimWorld& world, const Cluster& cluster) : world_(world) {
+RequestDuplicator::RequestDuplicator(env::SimWorld& world, const Cluster& cluster,
+                                     std::vector<ApiKey> further_requests)
+    : world_(world), repeated_(std::move(further_requests)) {
+  repeated_.insert(repeated_.end(), kRepeated.begin(), kRepeated.end());
   for (size_t i = 0; i < cluster.size(); ++i) hosts_.insert(cluster.host(i));
   if (cluster.size() == 1) return;
   world_.network().SetTap([this](uint64_t connection, const env::Endpoint& from, const env::Endpoint& to,
@@ -58,7 +59,7 @@ void RequestDuplicator::See(uint64_t connection, const env::Endpoint& from, cons
     const size_t whole = kPrefix + Big(bytes.substr(0, kPrefix));
     if (bytes.size() < whole) break;
     const std::string_view frame = bytes.substr(0, whole);
-    if (chance_ > 0 && IsRepeated(frame) && world_.random().Chance(chance_))
+    if (chance_ > 0 && IsOneOf(repeated_, frame) && world_.random().Chance(chance_))
       Repeat(from, to, std::string(frame));
     bytes.remove_prefix(whole);
   }

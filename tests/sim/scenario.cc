@@ -85,7 +85,6 @@ class Run {
  private:
   ClusterOptions Drawn(ClusterOptions options);
   env::Env& client(size_t i) { return client_nodes_[i % client_nodes_.size()]->env(); }
-  bool RunUntil(const std::function<bool()>& done, absl::Duration limit);
   void StartWorkload();
   void ChangeTempo();
   env::Task<void> SetUp();
@@ -137,17 +136,6 @@ ClusterOptions Run::Drawn(ClusterOptions options) {
   options.long_idle_intervals = world_.random().Chance(0.5);
   if (options.nodes > 3 && world_.random().Chance(0.5)) options.controllers = 3;
   return options;
-}
-
-bool Run::RunUntil(const std::function<bool()>& done, absl::Duration limit) {
-  const env::MonotonicTime end = world_.now() + limit;
-  while (!done() && world_.now() < end) {
-    const env::MonotonicTime slice = world_.now() + absl::Milliseconds(200);
-    // RunUntil() stops the clock at the last event, so the rest of the slice is run separately.
-    if (!world_.RunUntil(done, slice - world_.now())) world_.RunFor(slice - world_.now());
-    cluster_.Supervise();
-  }
-  return done();
 }
 
 env::Task<void> Run::SetUp() {
@@ -452,7 +440,7 @@ RunResult Run::Execute() {
   looker_ = std::make_unique<Client>(client(1), cluster_.endpoints(), "looker");
   for (size_t i = 0; i < cluster_.size(); ++i) cluster_.Start(i);
   env::Spawn(*client(1).executors.front(), SetUp());
-  if (!RunUntil([this] { return set_up_; }, kServedAgainWithin)) {
+  if (!cluster_.RunUntil([this] { return set_up_; }, kServedAgainWithin)) {
     history_.Violation("the new cluster did not become available");
     return Result(faults);
   }
@@ -461,20 +449,11 @@ RunResult Run::Execute() {
   world_.RunFor(absl::Seconds(1));
   control_.stopping = true;
   // One more crash tests that everything that was acknowledged survives recovery.
-  for (size_t i = 0; i < cluster_.size(); ++i) {
-    if (!cluster_.running(i)) continue;
-    const bool power = power_cuts_ && i == options.power_victim;
-    if (power_cuts_ && !power) continue;
-    if (power && cluster_.size() == 1) history_.PowerCut(world_.now());
-    cluster_.Crash(i, power ? env::SimNode::CrashKind::kPower : env::SimNode::CrashKind::kProcess);
-  }
-  for (size_t i = 0; i < cluster_.size(); ++i) {
-    if (!cluster_.running(i)) cluster_.Start(i);
-  }
-  if (!RunUntil([this] { return control_.running == 0; }, kServedAgainWithin))
+  faults.CrashAndRestart();
+  if (!cluster_.RunUntil([this] { return control_.running == 0; }, kServedAgainWithin))
     history_.Violation(fmt::format("{} clients did not finish", control_.running));
   env::Spawn(*client(1).executors.front(), VerifyCluster());
-  if (!RunUntil([this] { return looked_; }, kServedAgainWithin))
+  if (!cluster_.RunUntil([this] { return looked_; }, kServedAgainWithin))
     history_.Violation(fmt::format("the cluster did not recover after the faults ended: {}", step_));
   CompareReplicas();
   CompareMetadata();

@@ -1,5 +1,5 @@
-// Checks that the simulation can detect bugs. Each test disables one safety rule of replication or of the
-// quorum, and the simulation must then find a violation.
+// Checks that the simulation can detect bugs. Each test disables one safety rule of replication, of the
+// quorum or of transactions, and the simulation must then find a violation.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -12,6 +12,7 @@
 #include "lib/base/log.h"
 #include "lib/base/testing/test_sanitized.h"
 #include "tests/sim/scenario.h"
+#include "tests/sim/transactions/scenario.h"
 #include "tests/support/processor_time.h"
 
 namespace dohle::sim {
@@ -26,6 +27,7 @@ struct DisabledRule {
   const char* name;
   int nodes;
   SafetyRules rules;
+  decltype(&RunSeed) run = &RunSeed;  // The workload that needs the rule.
 };
 
 class MutationTest : public testing::TestWithParam<DisabledRule> {
@@ -42,7 +44,7 @@ void Search(const DisabledRule& disabled_rule, double max_seconds) {
   options.rules = disabled_rule.rules;
   const double began = ProcessorSeconds();
   for (uint64_t seed = 1;; ++seed) {
-    const RunResult result = RunSeed(seed, options, QuietPeriods::kNever);
+    const RunResult result = disabled_rule.run(seed, options, QuietPeriods::kNever);
     const double seconds = ProcessorSeconds() - began;
     ASSERT_LT(seconds, max_seconds) << "No violation was found in time without the rule "
                                     << disabled_rule.name << " in " << seed << " seeds";
@@ -71,6 +73,26 @@ INSTANTIATE_TEST_SUITE_P(
         DisabledRule{"JoinCaughtUp", 3, {.replication = {.join_caught_up = false}}},
         DisabledRule{"UncleanShutdownClearsElr", 3, {.controller = {.unclean_shutdown_clears_elr = false}}},
         DisabledRule{"Majority", 4, {.quorum = {.majority = false}}}),
+    NameOf);
+
+DisabledRule TransactionRule(const char* name, SafetyRules rules) {
+  return {name, 3, rules, &RunTransactionSeed};
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Transactions, MutationTest,
+    testing::Values(
+        TransactionRule("FenceOldEpochs", {.transactions = {.fence_old_epochs = false}}),
+        TransactionRule("RetryMarkers", {.transactions = {.retry_markers = false}}),
+        TransactionRule("ResendMarkersAfterLoad", {.transactions = {.resend_markers_after_load = false}}),
+        TransactionRule("AbortOnTimeout", {.transactions = {.abort_on_timeout = false}}),
+        TransactionRule("RequireStableOffsets", {.transactions = {.require_stable_offsets = false}}),
+        TransactionRule("LoadPendingOffsets", {.transactions = {.load_pending_offsets = false}}),
+        TransactionRule("VerifyTransactions", {.replication = {.verify_transactions = false}}),
+        TransactionRule("CheckVerificationGuard", {.replication = {.check_verification_guard = false}}),
+        TransactionRule("ReadBelowLastStableOffset",
+                        {.replication = {.read_below_last_stable_offset = false}}),
+        TransactionRule("ListAbortedTransactions", {.replication = {.list_aborted_transactions = false}})),
     NameOf);
 
 // The simulation has not detected the absence of these rules yet, so the search runs only on request.

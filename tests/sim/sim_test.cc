@@ -2,6 +2,8 @@
 // default, only a few seeds run. These environment variables change that:
 //  - DOHLE_SIM_SEEDS=n runs n seeds for each cluster size.
 //  - DOHLE_SIM_SECONDS=s runs as many seeds as fit into s seconds.
+//  - DOHLE_SIM_HOURS=h runs seeds until they have covered h simulated hours.
+//  - DOHLE_SIM_TRANSACTIONS=1 runs only the transactional workload, and =0 only the other one.
 //  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
 //  - DOHLE_SIM_NODES=n runs only clusters of n nodes.
 //  - DOHLE_SIM_JOBS=n runs n seeds in parallel, in separate processes.
@@ -30,6 +32,7 @@
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "tests/sim/scenario.h"
+#include "tests/sim/transactions/scenario.h"
 #include "tests/support/processor_time.h"
 #include "tests/support/test_scale.h"
 
@@ -40,31 +43,34 @@ using Clock = std::chrono::steady_clock;
 
 uint64_t g_seed = 0;
 int g_nodes = 1;
-// The additional environment variable, if any, that is needed to repeat the latest run.
+// The additional environment variables, if any, that are needed to repeat the latest run.
 const char* g_calm_setting = "";
+const char* g_workload_setting = "";
 
 // Prints the seed on SIGABRT, so that a failed invariant check can be reproduced.
 void PrintSeed(int) {
-  std::fprintf(stderr, "aborted; repeat with %sDOHLE_SIM_NODES=%d DOHLE_SEED=%llu tests/run sim_test\n",
-               g_calm_setting, g_nodes, static_cast<unsigned long long>(g_seed));
-}
-
-RunResult RunOne(uint64_t seed, int nodes, QuietPeriods quiet = QuietPeriods::kNowAndThen) {
-  g_seed = seed;
-  g_nodes = nodes;
-  if (NumberFromEnvironment("DOHLE_SIM_NO_CALM").value_or(0) != 0) quiet = QuietPeriods::kNever;
-  g_calm_setting = quiet == QuietPeriods::kNever ? "DOHLE_SIM_NO_CALM=1 " : "";
-  ClusterOptions options;
-  options.nodes = nodes;
-  return RunSeed(seed, options, quiet);
+  std::fprintf(stderr, "aborted; repeat with %s%sDOHLE_SIM_NODES=%d DOHLE_SEED=%llu tests/run sim_test\n",
+               g_workload_setting, g_calm_setting, g_nodes, static_cast<unsigned long long>(g_seed));
 }
 
 struct Size {
   int nodes;
-  uint64_t quick_seeds;
-  uint64_t full_seeds;
-  double part_of_time;
+  uint64_t quick_seeds = 0;
+  uint64_t full_seeds = 0;
+  double part_of_time = 0;  // The parts of all sizes of one workload add up to 1.
+  bool transactions = false;
 };
+
+RunResult RunOne(uint64_t seed, const Size& size, QuietPeriods quiet = QuietPeriods::kNowAndThen) {
+  g_seed = seed;
+  g_nodes = size.nodes;
+  g_workload_setting = size.transactions ? "DOHLE_SIM_TRANSACTIONS=1 " : "";
+  if (NumberFromEnvironment("DOHLE_SIM_NO_CALM").value_or(0) != 0) quiet = QuietPeriods::kNever;
+  g_calm_setting = quiet == QuietPeriods::kNever ? "DOHLE_SIM_NO_CALM=1 " : "";
+  ClusterOptions options;
+  options.nodes = size.nodes;
+  return size.transactions ? RunTransactionSeed(seed, options, quiet) : RunSeed(seed, options, quiet);
+}
 
 void SetUpLog() {
   log::LogToStderr();
@@ -80,24 +86,35 @@ class SimTest : public testing::TestWithParam<Size> {
     const uint64_t every = NumberFromEnvironment("DOHLE_SEED") ? 1 : static_cast<uint64_t>(GetParam().nodes);
     if (NumberFromEnvironment("DOHLE_SIM_NODES").value_or(every) != static_cast<uint64_t>(GetParam().nodes))
       GTEST_SKIP();
+    // Likewise, it runs the transactional workload only on request.
+    const bool by_default = GetParam().transactions && !NumberFromEnvironment("DOHLE_SEED");
+    if ((NumberFromEnvironment("DOHLE_SIM_TRANSACTIONS").value_or(by_default) != 0) !=
+        GetParam().transactions)
+      GTEST_SKIP();
   }
 };
 
-// The range of seeds to run, and an optional deadline.
+// The range of seeds to run, and optional limits on the elapsed and the simulated time.
 struct Extent {
   uint64_t first = 1;
   uint64_t seeds = 1;
   std::optional<Clock::time_point> end;
+  std::optional<double> simulated_s;
 };
 
 Extent ExtentOf(const Size& size) {
   const auto only = NumberFromEnvironment("DOHLE_SEED");
-  if (only) return {*only, 1, std::nullopt};
+  if (only) return {*only, 1, std::nullopt, std::nullopt};
   Extent extent;
   extent.first = NumberFromEnvironment("DOHLE_SIM_FIRST").value_or(1);
   extent.seeds = NumberFromEnvironment("DOHLE_SIM_SEEDS").value_or(Scaled(size.quick_seeds, size.full_seeds));
+  double part = NumberFromEnvironment("DOHLE_SIM_NODES") ? 1 : size.part_of_time;
+  if (!NumberFromEnvironment("DOHLE_SIM_TRANSACTIONS")) part /= 2;  // The two workloads share the time.
+  if (const auto hours = NumberFromEnvironment("DOHLE_SIM_HOURS")) {
+    extent.seeds = UINT64_MAX - extent.first;
+    extent.simulated_s = static_cast<double>(*hours) * 3600 * part;
+  }
   if (const auto seconds = NumberFromEnvironment("DOHLE_SIM_SECONDS")) {
-    const double part = NumberFromEnvironment("DOHLE_SIM_NODES") ? 1 : size.part_of_time;
     extent.seeds = UINT64_MAX - extent.first;
     extent.end = Clock::now() +
                  std::chrono::milliseconds(static_cast<int64_t>(static_cast<double>(*seconds) * 1e3 * part));
@@ -109,8 +126,8 @@ std::string Describe(uint64_t seed, int nodes, const RunResult& result) {
   std::string text = fmt::format("seed {}:\n", seed);
   for (const std::string& violation : result.violations) text += "  " + violation + "\n";
   return text +
-         fmt::format("faults:\n{}{}\nrepeat with {}DOHLE_SIM_NODES={} DOHLE_SEED={} tests/run sim_test",
-                     result.faults, result.summary, g_calm_setting, nodes, seed);
+         fmt::format("faults:\n{}{}\nrepeat with {}{}DOHLE_SIM_NODES={} DOHLE_SEED={} tests/run sim_test",
+                     result.faults, result.summary, g_workload_setting, g_calm_setting, nodes, seed);
 }
 
 // The results of the seeds that one process has run.
@@ -121,20 +138,21 @@ struct Share {
   std::string failure;  // The report of the first failed seed, after which the process stops.
 };
 
-// Runs every `jobs`th seed of `extent`, starting at index `first`. Stops at the deadline or at the first
+// Runs every `jobs`th seed of `extent`, starting at index `first`. Stops at a limit or at the first
 // failure.
-Share RunShare(const Extent& extent, int nodes, uint64_t first, uint64_t jobs) {
+Share RunShare(const Extent& extent, const Size& size, uint64_t first, uint64_t jobs) {
   Share share;
   const double before_s = ProcessorSeconds();
   for (uint64_t i = first; i < extent.seeds && share.failure.empty(); i += jobs) {
     if (extent.end && Clock::now() >= *extent.end) break;
+    if (extent.simulated_s && share.simulated_s * static_cast<double>(jobs) >= *extent.simulated_s) break;
     const uint64_t seed = extent.first + i;
-    const RunResult result = RunOne(seed, nodes);
+    const RunResult result = RunOne(seed, size);
     ++share.runs;
     share.simulated_s += absl::ToDoubleSeconds(result.simulated);
     if (NumberFromEnvironment("DOHLE_SEED"))
       fmt::print("{}{}\ntrace {:016x}\n", result.faults, result.summary, result.trace);
-    if (!result.violations.empty()) share.failure = Describe(seed, nodes, result);
+    if (!result.violations.empty()) share.failure = Describe(seed, size.nodes, result);
   }
   share.core_s = ProcessorSeconds() - before_s;
   return share;
@@ -178,12 +196,11 @@ class OtherShare {
   std::FILE* output_ = nullptr;
 };
 
-void Search(const Extent& extent, int nodes, uint64_t jobs) {
+void Search(const Extent& extent, const Size& size, uint64_t jobs) {
   const Clock::time_point began = Clock::now();
   std::vector<OtherShare> others;
-  for (uint64_t i = 1; i < jobs; ++i)
-    others.emplace_back([&, i] { return RunShare(extent, nodes, i, jobs); });
-  std::vector<Share> shares{RunShare(extent, nodes, 0, jobs)};
+  for (uint64_t i = 1; i < jobs; ++i) others.emplace_back([&, i] { return RunShare(extent, size, i, jobs); });
+  std::vector<Share> shares{RunShare(extent, size, 0, jobs)};
   for (OtherShare& other : others) shares.push_back(other.Take());
   const double seconds = std::chrono::duration<double>(Clock::now() - began).count();
   Share all;
@@ -196,26 +213,26 @@ void Search(const Extent& extent, int nodes, uint64_t jobs) {
   fmt::print(
       "{} nodes: {} seeds from {}, {:.0f} simulated s in {:.1f} s: {:.0f} per second, {:.0f} per "
       "core-second\n",
-      nodes, all.runs, extent.first, all.simulated_s, seconds, all.simulated_s / seconds,
+      size.nodes, all.runs, extent.first, all.simulated_s, seconds, all.simulated_s / seconds,
       all.simulated_s / all.core_s);
 }
 
 TEST_P(SimTest, GuaranteesHoldUnderFaults) {
   const Extent extent = ExtentOf(GetParam());
-  // Ordinary test runs share the machine with other tests, so only a timed search uses all cores.
-  const uint64_t jobs = extent.end ? std::max(1U, std::thread::hardware_concurrency()) : 1;
-  Search(extent, GetParam().nodes,
-         std::max<uint64_t>(1, NumberFromEnvironment("DOHLE_SIM_JOBS").value_or(jobs)));
+  // Ordinary test runs share the machine with other tests, so only a search with a time limit uses all cores.
+  const uint64_t jobs =
+      extent.end || extent.simulated_s ? std::max(1U, std::thread::hardware_concurrency()) : 1;
+  Search(extent, GetParam(), std::max<uint64_t>(1, NumberFromEnvironment("DOHLE_SIM_JOBS").value_or(jobs)));
 }
 
 TEST_P(SimTest, ASeedIsARun) {
   // Clusters of up to three nodes are enough to show that runs are deterministic.
   if (NumberFromEnvironment("DOHLE_SEED") || GetParam().nodes > 3) GTEST_SKIP();
-  const int nodes = GetParam().nodes;
+  const Size& size = GetParam();
   std::set<uint64_t> traces;
   for (const uint64_t seed : Seeds(1, 2, /*first=*/3)) {
-    const uint64_t trace = RunOne(seed, nodes).trace;
-    EXPECT_EQ(RunOne(seed, nodes).trace, trace) << "seed " << seed;
+    const uint64_t trace = RunOne(seed, size).trace;
+    EXPECT_EQ(RunOne(seed, size).trace, trace) << "seed " << seed;
     EXPECT_TRUE(traces.insert(trace).second) << "Two seeds produced the same trace.";
   }
 }
@@ -223,6 +240,7 @@ TEST_P(SimTest, ASeedIsARun) {
 // Each of these seeds has revealed a bug in the past.
 TEST(RegressionSeedsTest, FindNoViolations) {
   if (NumberFromEnvironment("DOHLE_SEED") || NumberFromEnvironment("DOHLE_SIM_NODES")) GTEST_SKIP();
+  if (NumberFromEnvironment("DOHLE_SIM_TRANSACTIONS").value_or(0) != 0) GTEST_SKIP();
   SetUpLog();
   struct Found {
     int nodes;
@@ -246,7 +264,7 @@ TEST(RegressionSeedsTest, FindNoViolations) {
         Found{3, 1913064543, "a segment's log file was missing after a power cut, but its indexes remained"},
         Found{4, 1797612211, "a former leader told consumers that a valid offset was out of range"}}) {
     // These seeds were found without quiet periods, which would change the sequence of random numbers.
-    const RunResult result = RunOne(found.seed, found.nodes, QuietPeriods::kNever);
+    const RunResult result = RunOne(found.seed, Size{found.nodes}, QuietPeriods::kNever);
     for (const std::string& violation : result.violations) {
       ADD_FAILURE() << found.bug << "; " << violation << "\nrepeat with " << g_calm_setting
                     << "DOHLE_SIM_NODES=" << found.nodes << " DOHLE_SEED=" << found.seed
@@ -255,11 +273,19 @@ TEST(RegressionSeedsTest, FindNoViolations) {
   }
 }
 
+std::string NameOfSize(const testing::TestParamInfo<Size>& size) {
+  return fmt::format("{}", size.param.nodes);
+}
+
 INSTANTIATE_TEST_SUITE_P(Nodes, SimTest,
                          testing::Values(Size{1, 2, 20, 0.1}, Size{2, 1, 4, 0.1}, Size{3, 2, 20, 0.4},
                                          Size{4, 1, 2, 0.1}, Size{5, 1, 3, 0.15}, Size{6, 1, 1, 0.05},
                                          Size{7, 1, 2, 0.1}),
-                         [](const auto& size) { return fmt::format("{}", size.param.nodes); });
+                         NameOfSize);
+INSTANTIATE_TEST_SUITE_P(Transactions, SimTest,
+                         testing::Values(Size{1, 2, 20, 0.2, true}, Size{3, 2, 20, 0.65, true},
+                                         Size{5, 1, 3, 0.15, true}),
+                         NameOfSize);
 
 }  // namespace
 }  // namespace dohle::sim
