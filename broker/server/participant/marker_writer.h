@@ -1,0 +1,55 @@
+// MarkerWriter ends transactions in the partitions that this broker leads, by appending commit and abort
+// markers (KIP-98). The handler of WriteTxnMarkers uses it, and this broker's transaction coordinator calls it
+// directly.
+//
+// A marker for __consumer_offsets passes through the group coordinator, which applies or discards the
+// transaction's pending offsets. The methods may be called on any executor, but not from inside a lane.
+#pragma once
+
+#include <string_view>
+
+#include "absl/time/time.h"
+#include "broker/server/api/local_partitions.h"
+#include "lib/env/clock.h"
+#include "lib/env/task.h"
+#include "lib/kafka/error_code.h"
+#include "lib/kafka/messages/write_txn_markers_request.h"
+#include "lib/kafka/messages/write_txn_markers_response.h"
+#include "lib/kafka/transaction_marker.h"
+
+namespace dohle::coordinator {
+class GroupCoordinator;
+}
+
+namespace dohle::server {
+
+class MarkerWriter {
+ public:
+  // `timeout` limits the wait for the replication of a marker. `groups` and `clock` must outlive this object.
+  MarkerWriter(LocalPartitions partitions, coordinator::GroupCoordinator& groups, const env::Clock& clock,
+               absl::Duration timeout)
+      : partitions_(partitions), groups_(groups), clock_(clock), timeout_(timeout) {}
+
+  // Appends `marker` to one partition, and returns NONE when it is replicated. A repeated marker succeeds too.
+  // `topic` must outlive the task. The errors are those that Apache Kafka's coordinator understands:
+  // - UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS,
+  //   NOT_ENOUGH_REPLICAS_AFTER_APPEND, REQUEST_TIMED_OUT and KAFKA_STORAGE_ERROR mean that the caller should
+  //   look up the leader and try again after a delay.
+  // - INVALID_PRODUCER_EPOCH and TRANSACTION_COORDINATOR_FENCED mean that the partition has seen a newer
+  //   producer or coordinator, and that a retry is pointless.
+  // A negative producer id or epoch, which no coordinator sends, gets UNKNOWN_SERVER_ERROR.
+  env::Task<kafka::ErrorCode> Write(std::string_view topic, PartitionIndex partition,
+                                    kafka::TransactionMarker marker) const;
+
+  // Writes all markers of `request` concurrently, and returns when each of them has a result. The response has
+  // one entry for each producer id. It borrows the topic names from `request`, which must outlive the task.
+  env::Task<kafka::WriteTxnMarkersResponse> WriteAll(const kafka::WriteTxnMarkersRequest& request) const;
+
+ private:
+  const LocalPartitions partitions_;
+  coordinator::GroupCoordinator& groups_;
+  const env::Clock& clock_;
+  const absl::Duration timeout_;
+};
+
+}  // namespace dohle::server
