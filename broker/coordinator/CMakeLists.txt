@@ -1,12 +1,13 @@
 dohle_library(broker_coordinator
   SRCS classic_join.cc classic_membership.cc classic_sync.cc group.cc group_admission.cc group_budget.cc group_coordinator.cc
     group_filter.cc group_offsets.cc group_records.cc group_replay.cc group_shard.cc growth_announcements.cc offset_requests.cc
-    offset_store.cc responses.cc runtime/shard_loader.cc runtime/write_queue.cc shard_core.cc subscribed_topics.cc timer_queue.cc
+    offset_store.cc pending_offsets.cc txn_offset_commit.cc
+    responses.cc runtime/shard_loader.cc runtime/write_queue.cc shard_core.cc subscribed_topics.cc timer_queue.cc
   DEPS kafka env base)
 
 dohle_test(broker_coordinator_test
   SRCS classic_membership_test.cc group_budget_test.cc group_coordinator_test.cc growth_announcements_test.cc
-    offset_requests_test.cc replay_test.cc runtime/pending_writes_test.cc runtime/write_queue_test.cc
+    offset_requests_test.cc pending_offsets_test.cc replay_test.cc runtime/pending_writes_test.cc runtime/write_queue_test.cc
     scenario_test.cc shard_driver_test.cc testing/shard_harness.cc testing/shard_text.cc
   DEPS broker_coordinator env_posix env_sim)
 

@@ -150,6 +150,15 @@ ErrorCode ClassicMembership::AcceptCommit(Group& group, const kafka::OffsetCommi
   return ErrorCode::kNone;
 }
 
+ErrorCode ClassicMembership::AcceptTransactionalCommit(Group& group, const kafka::OffsetCommitRequest& request) {
+  const int32_t generation = request.generation_id_or_member_epoch;
+  const bool anonymous = request.member_id.empty() && !request.group_instance_id;
+  if (generation < 0 && (anonymous || group.Is(GroupState::kEmpty))) return ErrorCode::kNone;
+  const ErrorCode error = group.ValidateMember(request.member_id, View(request.group_instance_id));
+  if (error != ErrorCode::kNone) return error;
+  return generation == group.generation() ? ErrorCode::kNone : ErrorCode::kIllegalGeneration;
+}
+
 void ClassicMembership::Leave(const Call& call, const kafka::LeaveGroupRequest& request) {
   kafka::LeaveGroupResponse response;
   Group* group = core_.FindClassicGroup(request.group_id);

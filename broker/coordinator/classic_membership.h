@@ -27,6 +27,9 @@ class ClassicMembership {
   // Returns the error for a commit that does not come from a member of the current generation, unless the
   // group is empty and the commit names no generation. A valid commit counts as a heartbeat.
   ErrorCode AcceptCommit(Group& group, const kafka::OffsetCommitRequest& request);
+  // Does the same for a commit in a transaction (KIP-447). It is also accepted during a rebalance, and if it names
+  // neither a member nor a generation. It comes from a producer, so it does not count as a heartbeat.
+  static ErrorCode AcceptTransactionalCommit(Group& group, const kafka::OffsetCommitRequest& request);
 
   // Handles a timer of `group` that has fired.
   void OnTimer(Group& group, const TimerQueue::Due& due);

@@ -121,15 +121,17 @@ void GroupCoordinator::OnTopicsDeleted(std::vector<DeletedTopic> topics) {
     env::Spawn(shard->executor(), DeleteTopics(shard->shared_from_this(), shared));
 }
 
-env::Task<void> GroupCoordinator::OnTransactionEnded(PartitionIndex partition, ProducerId producer,
-                                                     bool commit) {
+env::Task<ErrorCode> GroupCoordinator::WriteMarker(PartitionIndex partition, const kafka::TransactionMarker& marker) {
   GroupDriver* shard = shards_->Find(partition);
-  if (shard == nullptr) co_return;
-  GroupDriver::Operation operation = [producer, commit](GroupShard& groups, RequestId, Instant) {
-    groups.EndTransaction(producer, commit);
-    return Effects();
+  if (shard == nullptr) co_return ErrorCode::kNotLeaderOrFollower;
+  GroupDriver::Operation operation = [&marker](GroupShard& groups, RequestId id, Instant now) {
+    return groups.WriteMarker(id, marker, now);
   };
-  co_await shard->ExecuteWithoutResponse(std::move(operation));
+  const auto outcome = co_await shard->Execute(std::move(operation), /*writes=*/true);
+  // A transaction coordinator would give the marker up after the errors that group members get.
+  if (outcome.error != ErrorCode::kNone) co_return ErrorCode::kNotLeaderOrFollower;
+  const ErrorCode error = std::get<MarkerResponse>(*outcome.response).error;
+  co_return error == ErrorCode::kNotCoordinator ? ErrorCode::kNotLeaderOrFollower : error;
 }
 
 CoordinatorStats GroupCoordinator::Stats() const {
@@ -232,6 +234,11 @@ env::Task<kafka::LeaveGroupResponse> GroupCoordinator::LeaveGroup(const kafka::L
 env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
     const kafka::OffsetCommitRequest& request, int16_t version, TopicFilter may_read, RequestOrigin origin) {
   return ServeOffsetCommit(*shards_, topics_, request, version, std::move(may_read), origin);
+}
+
+env::Task<kafka::TxnOffsetCommitResponse> GroupCoordinator::TxnOffsetCommit(const kafka::TxnOffsetCommitRequest& request,
+    int16_t version, TopicFilter may_read, TransactionCheck check, RequestOrigin origin) {
+  return ServeTxnOffsetCommit(*shards_, topics_, request, version, std::move(may_read), std::move(check), origin);
 }
 
 env::Task<kafka::OffsetFetchResponse> GroupCoordinator::OffsetFetch(const kafka::OffsetFetchRequest& request,

@@ -46,6 +46,9 @@ struct OffsetFetchRequest;
 struct OffsetFetchResponse;
 struct SyncGroupRequest;
 struct SyncGroupResponse;
+struct TransactionMarker;
+struct TxnOffsetCommitRequest;
+struct TxnOffsetCommitResponse;
 }  // namespace dohle::kafka
 
 namespace dohle::coordinator {
@@ -99,9 +102,10 @@ class GroupCoordinator {
   void OnDeleted(PartitionIndex partition);
   // Deletes the committed offsets of topics that were deleted. The work runs in the background.
   void OnTopicsDeleted(std::vector<DeletedTopic> topics);
-  // Commits or aborts the transactional offsets of `producer`. Call it when the transaction's marker is
-  // committed in this partition of __consumer_offsets.
-  env::Task<void> OnTransactionEnded(PartitionIndex partition, ProducerId producer, bool commit);
+  // Appends `marker` to this partition of __consumer_offsets, and commits or discards the producer's pending
+  // offsets. Returns kNone when the marker is replicated and has taken effect, and otherwise one of the errors of
+  // WriteTxnMarkers. `marker` must outlive the task.
+  env::Task<kafka::ErrorCode> WriteMarker(PartitionIndex partition, const kafka::TransactionMarker& marker);
 
   // Returns the partition of __consumer_offsets that stores `group_id`. FindCoordinator responds with the
   // leader of that partition.
@@ -122,6 +126,10 @@ class GroupCoordinator {
   env::Task<kafka::OffsetCommitResponse> OffsetCommit(const kafka::OffsetCommitRequest& request,
                                                       int16_t version, TopicFilter may_read,
                                                       RequestOrigin origin = {});
+  // Stores offsets that take effect when the producer's transaction commits (KIP-98, KIP-447). `check` is called
+  // once, unless the request has no valid offset.
+  env::Task<kafka::TxnOffsetCommitResponse> TxnOffsetCommit(const kafka::TxnOffsetCommitRequest& request, int16_t version,
+      TopicFilter may_read, TransactionCheck check, RequestOrigin origin = {});
   // A group, topic or partition that the request repeats appears in the response only once.
   // A group that `may_describe_group` rejects gets the error GROUP_AUTHORIZATION_FAILED.
   env::Task<kafka::OffsetFetchResponse> OffsetFetch(const kafka::OffsetFetchRequest& request, int16_t version,

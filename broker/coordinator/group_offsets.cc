@@ -60,21 +60,30 @@ void SetOffset(FetchedGroup& fetched_group, int32_t partition, const CommittedOf
 
 }  // namespace
 
-size_t GroupOffsets::CommitGrowthBytes(const kafka::OffsetCommitRequest& request) const {
+size_t GroupOffsets::OffsetGrowthBytes(std::string_view group, std::string_view topic, int32_t partition,
+                                       size_t metadata_size, bool transactional) const {
+  const size_t bytes = core_.offsets.OffsetGrowthBytes(group, topic, partition, metadata_size);
+  // The commit marker cannot be refused, so the memory that the offset needs afterwards is checked now.
+  return transactional ? std::max(bytes, PendingOffsets::EntryBytes(group, topic, metadata_size)) : bytes;
+}
+
+size_t GroupOffsets::CommitGrowthBytes(const kafka::OffsetCommitRequest& request, bool transactional) const {
   size_t bytes = 0;
   for (const auto& topic : request.topics) {
     bytes += core_.offsets.TopicGrowthBytes(request.group_id, topic.name);
     for (const auto& partition : topic.partitions) {
-      bytes += core_.offsets.OffsetGrowthBytes(request.group_id, topic.name, partition.partition_index,
-                                               MetadataOf(partition).size());
+      bytes += OffsetGrowthBytes(request.group_id, topic.name, partition.partition_index,
+                                               MetadataOf(partition).size(), transactional);
     }
   }
   return bytes;
 }
 
 ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
-                                       const GroupGrowth& growth) {
-  if (Group* group = core_.FindGroup(request.group_id)) return membership_.AcceptCommit(*group, request);
+                                       const GroupGrowth& growth, bool transactional) {
+  if (Group* group = core_.FindGroup(request.group_id)) {
+    return transactional ? ClassicMembership::AcceptTransactionalCommit(*group, request) : membership_.AcceptCommit(*group, request);
+  }
   if (request.generation_id_or_member_epoch >= 0) {
     return call.version >= kFirstVersionWithGroupIdNotFound ? ErrorCode::kGroupIdNotFound
                                                             : ErrorCode::kIllegalGeneration;
@@ -85,12 +94,13 @@ ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetComm
                                 call.client_host, core_.now.monotonic);
 }
 
-void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& request) {
+void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& request, std::shared_ptr<const TransactionalWrite> transaction) {
+  const bool transactional = transaction != nullptr;
   GroupGrowth growth{.address = call.client_host, .group_full_error = ErrorCode::kInvalidCommitOffsetSize};
   ErrorCode error = ToGroupError(ErrorCode::kRecordListTooLarge);
   if (EstimateRecordBytes(request) <= kMaxCommitRecordBytes) {
-    growth.offset_bytes = CommitGrowthBytes(request);
-    error = ValidateCommit(call, request, growth);
+    growth.offset_bytes = CommitGrowthBytes(request, transactional);
+    error = ValidateCommit(call, request, growth, transactional);
   }
   // This error applies only to offsets that need more memory. The group can always replace the offsets that
   // it has.
@@ -102,6 +112,7 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
   }
   kafka::OffsetCommitResponse response;
   std::vector<Record> records;
+  ShardCore::KeyedOffsets staged;
   CommittedOffset offset;
   offset.commit_timestamp_ms = core_.now.wall_ms;
   offset.expire_timestamp_ms = ExpiryTimestampMs(core_.now.wall_ms, request.retention_time_ms);
@@ -123,8 +134,8 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
         continue;
       }
       if (memory_error != ErrorCode::kNone &&
-          core_.offsets.OffsetGrowthBytes(request.group_id, topic.name, result.partition_index,
-                                          metadata.size()) > 0) {
+          OffsetGrowthBytes(request.group_id, topic.name, result.partition_index,
+                                          metadata.size(), transactional) > 0) {
         result.error_code = Code(memory_error);
         continue;
       }
@@ -132,12 +143,19 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
       offset.leader_epoch = partition.committed_leader_epoch;
       offset.metadata = metadata;
       records.push_back(OffsetRecord(request.group_id, topic.name, partition.partition_index, offset));
+      if (transactional) {
+        staged.emplace_back(OffsetKey{std::string(request.group_id.view()), std::string(topic.name.view()), result.partition_index}, offset);
+      } else {
       core_.PutOffset(request.group_id, topic.name, partition.partition_index, offset, records.size() - 1);
+      }
     }
     DOHLE_CHECK(topic_response.partitions.size() == topic.partitions.size());
   }
   DOHLE_CHECK(error == ErrorCode::kNone || records.empty());
   if (error != ErrorCode::kNone) return core_.Respond(call.id, std::move(response));
+  if (!staged.empty()) {
+    return core_.AppendTransactional(std::move(transaction), std::move(records), std::move(staged), call.id, std::move(response));
+  }
   if (!records.empty()) core_.AppendRecords(std::move(records));
   core_.RespondWhenCommitted(call.id, std::move(response));
 }
@@ -175,7 +193,7 @@ void GroupOffsets::FetchSome(const FetchGroupRequest& request, const OffsetStore
       if (found != offsets->end()) partitions = &found->second;
     }
     for (const int32_t index : topic.partition_indexes) {
-      if (stable && core_.offsets.HasOpenTransaction(request.group_id, topic.name, index)) {
+      if (stable && core_.offsets.pending().Has(request.group_id, topic.name, index)) {
         SetOffset(fetched_group, index, nullptr, ErrorCode::kUnstableOffsetCommit);
         continue;
       }
@@ -208,7 +226,7 @@ void GroupOffsets::FetchAll(std::string_view group_id, const OffsetStore::Topics
   for (const auto& [topic, partitions] : sorted) {
     fetched_group.topics.emplace_back().name = Own(topic);
     for (const auto& [index, offset] : partitions) {
-      const bool unstable = stable && core_.offsets.HasOpenTransaction(group_id, topic, index);
+      const bool unstable = stable && core_.offsets.pending().Has(group_id, topic, index);
       SetOffset(fetched_group, index, offset, unstable ? ErrorCode::kUnstableOffsetCommit : ErrorCode::kNone);
     }
   }
@@ -238,7 +256,7 @@ void GroupOffsets::Delete(const Call& call, const kafka::OffsetDeleteRequest& re
       if (subscribed) {
         result.error_code = Code(ErrorCode::kGroupSubscribedToTopic);
       } else if ((slot != nullptr && slot->Latest() != nullptr) ||
-                 core_.offsets.HasOpenTransaction(request.group_id, topic.name, partition.partition_index)) {
+                 core_.offsets.pending().Has(request.group_id, topic.name, partition.partition_index)) {
         Erase({group->id(), std::string(topic.name.view()), partition.partition_index}, tombstones);
       }
     }
@@ -256,7 +274,7 @@ void GroupOffsets::EraseAll(std::string_view group_id, Tombstones& tombstones) {
       }
     }
   }
-  for (OffsetKey& key : core_.offsets.OpenPartitions(group_id)) {
+  for (OffsetKey& key : core_.offsets.pending().KeysOf(group_id)) {
     if (core_.offsets.Latest(key.group, key.topic, key.partition) == nullptr) keys.push_back(std::move(key));
   }
   std::sort(keys.begin(), keys.end());
@@ -303,7 +321,7 @@ bool GroupOffsets::IsExpired(const CommittedOffset& offset, const Group& group) 
 bool GroupOffsets::ExpireGroup(Group& group, Tombstones& tombstones) {
   const std::string& id = group.id();
   const OffsetStore::Topics* topics = core_.offsets.Find(id);
-  const bool open = core_.offsets.HasOpenTransactions(id);
+  const bool open = core_.offsets.pending().HasGroup(id);
   if (topics == nullptr) return !open;
   if (group.protocol_type() && !group.Is(GroupState::kEmpty) &&
       !(group.Is(GroupState::kStable) && group.UsesConsumerProtocol() && group.KnowsSubscriptions())) {
@@ -316,7 +334,7 @@ bool GroupOffsets::ExpireGroup(Group& group, Tombstones& tombstones) {
     for (const auto& [index, slot] : partitions) {
       const CommittedOffset* offset = slot.Latest();
       if (offset == nullptr) continue;
-      if (!subscribed && IsExpired(*offset, group) && !core_.offsets.HasOpenTransaction(id, topic, index)) {
+      if (!subscribed && IsExpired(*offset, group) && !core_.offsets.pending().Has(id, topic, index)) {
         expired.push_back({id, topic, index});
       } else {
         all_expired = false;
@@ -373,7 +391,7 @@ bool GroupOffsets::OnTopicsDeleted(const std::vector<DeletedTopic>& topics) {
     return std::any_of(begin, end, [&id](const auto& topic) { return id.is_zero() || id == topic.second; });
   };
   Tombstones tombstones;
-  for (const auto& [key, topic_id] : core_.offsets.OpenCommits()) {
+  for (const auto& [key, topic_id] : core_.offsets.pending().AllKeys()) {
     if (is_deleted(key.topic, topic_id)) Erase(key, tombstones);
   }
   // The records are written in a fixed order, because a simulation must not depend on the order of a hash

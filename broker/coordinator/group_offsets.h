@@ -31,8 +31,10 @@ class GroupOffsets {
   GroupOffsets(ShardCore& core, ClassicMembership& membership, GrowthAnnouncements& growth)
       : core_(core), membership_(membership), growth_(growth) {}
 
-  // The caller must have filled in both the name and the ID of each topic, in every request version.
-  void Commit(const Call& call, const kafka::OffsetCommitRequest& request);
+  // The caller must have filled in both the name and the ID of each topic, in every request version. With
+  // `transaction`, the offsets stay pending until the transaction's marker arrives.
+  void Commit(const Call& call, const kafka::OffsetCommitRequest& request,
+              std::shared_ptr<const TransactionalWrite> transaction = nullptr);
   // Topics must be resolved as for Commit(). Responds with the offsets whose records are replicated. If
   // `require_stable` is true, it responds with the newest offsets instead, once their records are replicated.
   // A partition that has an offset in an open transaction then gets UNSTABLE_OFFSET_COMMIT.
@@ -57,8 +59,10 @@ class GroupOffsets {
 
   // Creates the group if the commit is valid and the group does not exist.
   ErrorCode ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
-                           const GroupGrowth& growth);
-  size_t CommitGrowthBytes(const kafka::OffsetCommitRequest& request) const;
+                           const GroupGrowth& growth, bool transactional);
+  size_t CommitGrowthBytes(const kafka::OffsetCommitRequest& request, bool transactional) const;
+  size_t OffsetGrowthBytes(std::string_view group, std::string_view topic, int32_t partition, size_t metadata_size,
+                           bool transactional) const;
   bool ExpireGroup(Group& group, Tombstones& tombstones);
   bool IsExpired(const CommittedOffset& offset, const Group& group) const;
   void FetchSome(const FetchGroupRequest& request, const OffsetStore::Topics* offsets, bool stable,

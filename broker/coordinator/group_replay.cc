@@ -112,7 +112,7 @@ Status ReplayForeign(ShardCore& core, GroupType type, std::string_view key, bool
   if (!group->non_classic_record_keys.empty() || group->type == GroupType::kClassic) return OkStatus();
   // Any remaining offsets now belong to a classic group without members.
   group->type = GroupType::kClassic;
-  if (!core.offsets.HasAny(group_id)) core.RemoveGroup(group_id);
+  if (!core.offsets.HasAny(group_id) && !core.offsets.pending().HasGroup(group_id)) core.RemoveGroup(group_id);
   return OkStatus();
 }
 
@@ -142,8 +142,8 @@ Status ReplayOffset(ShardCore& core, Offset offset, ProducerId producer, std::st
   if (producer == kNoProducerId) {
     core.PutOffset(key.group, key.topic, key.partition, std::move(committed), 0);
   } else {
-    OffsetKey owned{std::string(key.group.view()), std::string(key.topic.view()), key.partition};
-    core.offsets.PutTransactional(producer, std::move(owned), std::move(committed));
+    const OffsetKey owned{std::string(key.group.view()), std::string(key.topic.view()), key.partition};
+    core.offsets.pending().Put(producer, owned, std::move(committed));
   }
   return OkStatus();
 }

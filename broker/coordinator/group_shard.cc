@@ -60,14 +60,23 @@ Effects GroupShard::Leave(const Call& call, const kafka::LeaveGroupRequest& requ
   return SettleAndTakeEffects(request.group_id);
 }
 
-Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now) {
+Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now, std::shared_ptr<const TransactionalWrite> transaction) {
   core_.now = now;
   if (kafka::IsGrowthGroup(request.group_id)) {
+    DOHLE_CHECK(transaction == nullptr);
     growth_.Announce(call, request);
   } else {
-    offsets_.Commit(call, request);
+    offsets_.Commit(call, request, std::move(transaction));
   }
   return SettleAndTakeEffects(request.group_id);
+}
+
+Effects GroupShard::WriteMarker(RequestId request, const kafka::TransactionMarker& marker, Instant now) {
+  core_.now = now;
+  auto transaction = std::make_shared<TransactionalWrite>();
+  transaction->marker = marker;
+  core_.AppendTransactional(std::move(transaction), std::vector<Record>(1), {}, request, MarkerResponse());
+  return core_.TakeEffects();
 }
 
 Effects GroupShard::Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable,
@@ -106,6 +115,12 @@ Effects GroupShard::Expire(Instant now) {
 Effects GroupShard::OnWritten(WritePosition position, Offset base_offset, Instant now) {
   core_.now = now;
   core_.OnWritten(position, base_offset.value());
+  return core_.TakeEffects();
+}
+
+Effects GroupShard::OnTransactionalWrite(WritePosition position, PartitionLog::TransactionalResult result, Instant now) {
+  core_.now = now;
+  core_.OnWritten(position, result.base_offset.value(), result.rejection);
   return core_.TakeEffects();
 }
 
@@ -155,10 +170,7 @@ Status GroupShard::Replay(Offset offset, ProducerId producer, std::string_view k
 Effects GroupShard::OnLoaded(Instant now) {
   core_.now = now;
   core_.set_loading(false);
-  // Open transactions were started under Apache Kafka's transaction coordinator. Dohle has none that could
-  // end them, so consumers that request stable offsets would wait forever. The transactions are therefore
-  // discarded, and WriteTxnMarkers refuses to commit them.
-  core_.offsets.DiscardOpenTransactions();
+  if (!core_.config.transaction_rules.load_pending_offsets) core_.offsets.pending() = PendingOffsets();
   for (const auto& [id, slot] : core_.groups()) core_.SettleGroup(id);
   membership_.OnLoaded();
   growth_.OnLoaded();

@@ -52,8 +52,8 @@ class GroupShard final : public ReplayTarget {
              std::shared_ptr<GroupBudget> budget = nullptr);
 
   // To load the shard, call StartLoading(), then Replay() for every record of the partition in order, and
-  // then OnLoaded() once. group_replay.h describes what happens to unreadable records. OnLoaded() discards
-  // the offsets of all transactions that are still open.
+  // then OnLoaded() once. group_replay.h describes what happens to unreadable records. The offsets of
+  // transactions without a marker stay pending.
   void StartLoading(Instant now);
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value) override;
@@ -68,8 +68,12 @@ class GroupShard final : public ReplayTarget {
   // The caller must fill in `request.members`, even for versions that lack this field.
   Effects Leave(const Call& call, const kafka::LeaveGroupRequest& request, Instant now);
   // Topics carry both their name and their id in every version. A commit for a reserved group is a growth
-  // announcement (growth_announcements.h).
-  Effects Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now);
+  // announcement (growth_announcements.h). With `transaction`, the offsets stay pending until its marker is
+  // written, and the group must not be reserved.
+  Effects Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now,
+                 std::shared_ptr<const TransactionalWrite> transaction = nullptr);
+  // Writes `marker`, and responds with a MarkerResponse when it is committed and has taken effect.
+  Effects WriteMarker(RequestId request, const kafka::TransactionMarker& marker, Instant now);
   Effects Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable, Instant now);
   Effects Delete(const Call& call, const kafka::OffsetDeleteRequest& request, Instant now);
   // The response may cover only a prefix of `group_ids`. The caller then sends the other groups again.
@@ -85,14 +89,15 @@ class GroupShard final : public ReplayTarget {
   kafka::DescribeGroupsResponse::DescribedGroup Describe(std::string_view group_id, int16_t version) const;
   void List(const GroupFilter& filter, std::vector<kafka::ListGroupsResponse::ListedGroup>* groups) const;
 
-  // Commits or aborts the offsets of `producer`. Call it when its transaction marker is written or replayed.
-  void EndTransaction(ProducerId producer, bool commit) override {
-    core_.offsets.EndTransaction(producer, commit);
-  }
+  // Commits or aborts the offsets of `producer`, because the replay has found its marker.
+  void EndTransaction(ProducerId producer, bool commit) override { core_.EndTransaction(producer, commit); }
 
   // Reports that all writes up to `position` are committed. `base_offset` is the log offset of the first
   // record that was not committed before.
   Effects OnWritten(WritePosition position, Offset base_offset, Instant now);
+  // Reports that the oldest uncommitted write, which is transactional, is committed or was rejected. A rejection
+  // affects no other write.
+  Effects OnTransactionalWrite(WritePosition position, PartitionLog::TransactionalResult result, Instant now);
   // Reports that all uncommitted writes have failed, and reverts their changes.
   Effects OnWriteFailed(ErrorCode error, Instant now) {
     return OnWritesRefused(core_.committed() + 1, error, now);

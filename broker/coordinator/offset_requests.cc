@@ -4,6 +4,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/txn_offset_commit.h"
 #include "lib/env/yield.h"
 
 namespace dohle::coordinator {
@@ -82,11 +83,10 @@ kafka::OffsetCommitResponse RefuseOversizedCommit(const kafka::OffsetCommitReque
 }
 
 // Returns the part of a commit that can go to the shard, and adds the errors for the rest to `rejected`.
-env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitRequest& request, int16_t version,
+env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitRequest& request, int16_t version, bool announcement,
                                                   const TopicLookup& topics, const TopicFilter& may_read,
                                                   TopicEntries<CommitTopic>* rejected) {
   const bool by_id = version >= kFirstCommitWithTopicIds;
-  const bool announcement = kafka::IsGrowthGroup(request.group_id);
   kafka::OffsetCommitRequest accepted;
   accepted.group_id = request.group_id;
   accepted.generation_id_or_member_epoch = request.generation_id_or_member_epoch;
@@ -324,23 +324,34 @@ env::Task<FetchedGroup> FetchGroup(GroupDriver& shard, const TopicLookup& topics
   co_return fetched;
 }
 
-}  // namespace
+// The producer of a transactional commit, and the function that verifies its transaction.
+struct CommitTransaction {
+  std::shared_ptr<TransactionalWrite> write;  // Null for an ordinary commit.
+  TransactionCheck check;
+};
 
-env::Task<kafka::OffsetCommitResponse> ServeOffsetCommit(const GroupShards& shards, const TopicLookup& topics,
-                                                         const kafka::OffsetCommitRequest& request,
-                                                         int16_t version, TopicFilter may_read,
-                                                         RequestOrigin origin) {
+env::Task<kafka::OffsetCommitResponse> CommitOffsets(const GroupShards& shards, const TopicLookup& topics,
+                                                     const kafka::OffsetCommitRequest& request, int16_t version,
+                                                     TopicFilter may_read, RequestOrigin origin,
+                                                     CommitTransaction transaction) {
   if (CountElements(request) > kMaxGroupRequestElements) co_return RefuseOversizedCommit(request);
   kafka::OffsetCommitResponse response;
   TopicEntries<CommitTopic> entries(&response.topics);
+  const bool announcement = transaction.write == nullptr && kafka::IsGrowthGroup(request.group_id);
   const kafka::OffsetCommitRequest accepted =
-      co_await CheckCommit(request, version, topics, may_read, &entries);
+      co_await CheckCommit(request, version, announcement, topics, may_read, &entries);
   if (accepted.topics.empty()) co_return response;
-  GroupDriver::Operation operation = [&accepted, &origin, version](GroupShard& shard, RequestId id,
-                                                                   Instant now) {
-    return shard.Commit({id, version, origin.client_id, origin.client_host}, accepted, now);
+  GroupDriver::OperationResult outcome;
+  if (transaction.write != nullptr) {
+    outcome.error = ErrorCode::kInvalidGroupId;
+    if (!request.group_id.empty() && !kafka::IsGrowthGroup(request.group_id))
+      outcome.error = co_await transaction.check(&transaction.write->verification);
+  }
+  GroupDriver::Operation operation = [&, version](GroupShard& shard, RequestId id, Instant now) {
+    return shard.Commit({id, version, origin.client_id, origin.client_host}, accepted, now, transaction.write);
   };
-  auto outcome = co_await shards.For(request.group_id).Execute(std::move(operation), /*writes=*/true);
+  if (outcome.error == ErrorCode::kNone)
+    outcome = co_await shards.For(request.group_id).Execute(std::move(operation), /*writes=*/true);
   kafka::OffsetCommitResponse decided;
   if (outcome.error == ErrorCode::kNone) {
     decided = std::get<kafka::OffsetCommitResponse>(*std::move(outcome.response));
@@ -362,6 +373,28 @@ env::Task<kafka::OffsetCommitResponse> ServeOffsetCommit(const GroupShards& shar
     merged.partitions.insert(merged.partitions.end(), topic.partitions.begin(), topic.partitions.end());
   }
   co_return response;
+}
+
+}  // namespace
+
+env::Task<kafka::OffsetCommitResponse> ServeOffsetCommit(const GroupShards& shards, const TopicLookup& topics,
+                                                         const kafka::OffsetCommitRequest& request,
+                                                         int16_t version, TopicFilter may_read,
+                                                         RequestOrigin origin) {
+  return CommitOffsets(shards, topics, request, version, std::move(may_read), origin, CommitTransaction());
+}
+
+env::Task<kafka::TxnOffsetCommitResponse> ServeTxnOffsetCommit(const GroupShards& shards, const TopicLookup& topics,
+    const kafka::TxnOffsetCommitRequest& request, int16_t version, TopicFilter may_read, TransactionCheck check, RequestOrigin origin) {
+  // This version of OffsetCommit has the same fields and error codes as TxnOffsetCommit.
+  constexpr int16_t kEquivalentCommitVersion = 8;
+  CommitTransaction transaction{std::make_shared<TransactionalWrite>(), std::move(check)};
+  transaction.write->producer_id = ProducerId(request.producer_id);
+  transaction.write->producer_epoch = ProducerEpoch(request.producer_epoch);
+  const kafka::OffsetCommitRequest commit = ToOffsetCommit(request);
+  kafka::OffsetCommitResponse response = co_await CommitOffsets(shards, topics, commit, kEquivalentCommitVersion,
+                                                                std::move(may_read), origin, std::move(transaction));
+  co_return ToTxnOffsetCommit(std::move(response), version);
 }
 
 env::Task<kafka::OffsetFetchResponse> ServeOffsetFetch(const GroupShards& shards, const TopicLookup& topics,

@@ -1,4 +1,4 @@
-// Serves OffsetCommit, OffsetFetch and OffsetDelete outside of the shards. The functions convert between the
+// Serves OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete outside of the shards. The functions convert between the
 // API versions, resolve and authorize topics, send the rest of the request to the group's shard, and merge
 // the results. group_offsets.h has the part that runs in the shard.
 //
@@ -9,6 +9,8 @@
 #include "broker/coordinator/group_shard.h"
 #include "broker/coordinator/request_origin.h"
 #include "broker/coordinator/runtime/shard_set.h"
+#include "lib/kafka/messages/txn_offset_commit_request.h"
+#include "lib/kafka/messages/txn_offset_commit_response.h"
 
 namespace dohle::coordinator {
 
@@ -19,6 +21,8 @@ env::Task<kafka::OffsetCommitResponse> ServeOffsetCommit(const GroupShards& shar
                                                          const kafka::OffsetCommitRequest& request,
                                                          int16_t version, TopicFilter may_read,
                                                          RequestOrigin origin);
+env::Task<kafka::TxnOffsetCommitResponse> ServeTxnOffsetCommit(const GroupShards& shards, const TopicLookup& topics,
+    const kafka::TxnOffsetCommitRequest& request, int16_t version, TopicFilter may_read, TransactionCheck check, RequestOrigin origin);
 env::Task<kafka::OffsetFetchResponse> ServeOffsetFetch(const GroupShards& shards, const TopicLookup& topics,
                                                        const kafka::OffsetFetchRequest& request,
                                                        int16_t version, TopicFilter may_describe_group,

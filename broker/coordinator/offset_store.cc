@@ -34,7 +34,7 @@ size_t LatestBytes(std::string_view group, const Versioned<CommittedOffset>& slo
 
 size_t OffsetStore::BytesOf(std::string_view group) const {
   const auto found = groups_.find(group);
-  return found == groups_.end() ? 0 : found->second.bytes;
+  return (found == groups_.end() ? 0 : found->second.bytes) + pending_.BytesOf(group);
 }
 
 size_t OffsetStore::TopicGrowthBytes(std::string_view group, std::string_view topic) const {
@@ -65,16 +65,20 @@ void OffsetStore::Put(std::string_view group, std::string_view topic, int32_t pa
 void OffsetStore::Erase(std::string_view group, std::string_view topic, int32_t partition,
                         WritePosition position) {
   const OffsetKey key{std::string(group), std::string(topic), partition};
-  Versioned<CommittedOffset>* slot = FindSlot(key);
-  if (slot != nullptr && slot->Latest() != nullptr) {
+  // The erasure needs a version even if there is no offset, because an earlier marker may still commit one.
+  StoredGroup& stored = FindOrCreate(groups_, group);
+  Partitions& partitions = FindOrCreate(stored.topics, topic);
+  if (partitions.empty()) stored.bytes += TopicBytes(topic);
+  Versioned<CommittedOffset>& slot = partitions[partition];
+  if (slot.Latest() != nullptr) {
     DOHLE_CHECK(size_ > 0);
     --size_;
-    groups_.find(group)->second.bytes -= LatestBytes(group, *slot);
-    slot->Set(std::nullopt, position);
+    stored.bytes -= LatestBytes(group, slot);
   }
+  slot.Set(std::nullopt, position);
   if (position != kLoaded) return;
   DropIfVacant(key);
-  ForgetOpen(key);
+  pending_.Forget(key);
 }
 
 const OffsetStore::Topics* OffsetStore::Find(std::string_view group) const {
@@ -133,19 +137,14 @@ void OffsetStore::DropIfVacant(const OffsetKey& key) {
 
 void OffsetStore::Commit(const OffsetKey& key, WritePosition committed, int64_t record_offset) {
   Versioned<CommittedOffset>* slot = FindSlot(key);
-  if (slot == nullptr) {
-    // The erased offset existed only in an open transaction.
-    ForgetOpen(key);
-    return;
-  }
-  if (!slot->HasUncommitted(committed)) {
-    if (CommittedOffset* offset = slot->Latest()) {
-      offset->record_offset = record_offset;
-    } else {
-      ForgetOpen(key);
-    }
-  }
+  // The slot is gone if the same write has erased the key twice.
+  if (slot == nullptr) return;
   slot->Commit(committed);
+  if (std::optional<CommittedOffset>& offset = slot->Oldest()) {
+    offset->record_offset = record_offset;
+  } else {
+    pending_.Forget(key);
+  }
   DropIfVacant(key);
 }
 
@@ -165,75 +164,22 @@ void OffsetStore::Revert(const OffsetKey& key, WritePosition committed) {
   DropIfVacant(key);
 }
 
-void OffsetStore::PutTransactional(ProducerId producer, OffsetKey key, CommittedOffset offset) {
-  open_[key].insert(producer);
-  transactional_[producer].insert_or_assign(std::move(key), std::move(offset));
-}
-
-void OffsetStore::DiscardOpenTransactions() {
-  transactional_.clear();
-  open_.clear();
-}
-
-void OffsetStore::EndTransaction(ProducerId producer, bool commit) {
-  const auto found = transactional_.find(producer);
-  if (found == transactional_.end()) return;
-  const std::map<OffsetKey, CommittedOffset> commits = std::move(found->second);
-  transactional_.erase(found);
-  for (const auto& [key, offset] : commits) {
-    const auto open = open_.find(key);
-    DOHLE_CHECK(open != open_.end());
-    open->second.erase(producer);
-    if (open->second.empty()) open_.erase(open);
+std::vector<std::string> OffsetStore::EndTransaction(ProducerId producer, bool commit) {
+  std::vector<std::string> groups;
+  for (auto& [key, offset] : pending_.Take(producer)) {
+    if (groups.empty() || groups.back() != key.group) groups.push_back(key.group);
     if (!commit) continue;
     // A plain commit may lie between the transactional commit and its marker. The later record wins, because
     // that is the one that compaction keeps.
-    const Versioned<CommittedOffset>* slot = FindSlot(key);
-    if (slot != nullptr && slot->HasUncommitted(kLoaded)) continue;
-    const CommittedOffset* existing = slot == nullptr ? nullptr : slot->Latest();
-    if (existing != nullptr && existing->record_offset >= offset.record_offset) continue;
-    Put(key.group, key.topic, key.partition, offset, kLoaded);
+    Versioned<CommittedOffset>* slot = FindSlot(key);
+    if (slot != nullptr && slot->Oldest() && slot->Oldest()->record_offset >= offset.record_offset) continue;
+    if (slot != nullptr && slot->HasUncommitted(kLoaded)) {
+      slot->Oldest() = std::move(offset);
+    } else {
+      Put(key.group, key.topic, key.partition, std::move(offset), kLoaded);
+    }
   }
-}
-
-void OffsetStore::ForgetOpen(const OffsetKey& key) {
-  const auto open = open_.find(key);
-  if (open == open_.end()) return;
-  for (const ProducerId producer : open->second) {
-    const auto commits = transactional_.find(producer);
-    DOHLE_CHECK(commits != transactional_.end());
-    commits->second.erase(key);
-    if (commits->second.empty()) transactional_.erase(commits);
-  }
-  open_.erase(open);
-}
-
-bool OffsetStore::HasOpenTransactions(std::string_view group) const {
-  const auto first = open_.lower_bound(OffsetKey{std::string(group), "", INT32_MIN});
-  return first != open_.end() && first->first.group == group;
-}
-
-bool OffsetStore::HasOpenTransaction(std::string_view group, std::string_view topic,
-                                     int32_t partition) const {
-  if (open_.empty()) return false;
-  return open_.contains(OffsetKey{std::string(group), std::string(topic), partition});
-}
-
-std::vector<OffsetKey> OffsetStore::OpenPartitions(std::string_view group) const {
-  std::vector<OffsetKey> keys;
-  for (auto it = open_.lower_bound(OffsetKey{std::string(group), "", INT32_MIN});
-       it != open_.end() && it->first.group == group; ++it) {
-    keys.push_back(it->first);
-  }
-  return keys;
-}
-
-std::vector<std::pair<OffsetKey, Uuid>> OffsetStore::OpenCommits() const {
-  std::vector<std::pair<OffsetKey, Uuid>> commits;
-  for (const auto& [producer, offsets] : transactional_) {
-    for (const auto& [key, offset] : offsets) commits.emplace_back(key, offset.topic_id);
-  }
-  return commits;
+  return groups;
 }
 
 }  // namespace dohle::coordinator

@@ -4,41 +4,18 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "broker/coordinator/pending_offsets.h"
 #include "broker/coordinator/runtime/versioned.h"
 #include "lib/base/ids.h"
 #include "lib/base/string_map.h"
 #include "lib/base/uuid.h"
 
 namespace dohle::coordinator {
-
-inline constexpr int64_t kNoExpiry = -1;
-inline constexpr int64_t kNotWrittenYet = INT64_MAX;
-
-struct CommittedOffset {
-  int64_t offset = 0;
-  int64_t commit_timestamp_ms = 0;
-  // The expiry time that the client requested. Only versions 2 to 4 of OffsetCommit can set it.
-  int64_t expire_timestamp_ms = kNoExpiry;
-  int64_t record_offset = kNotWrittenYet;  // The position of this commit's record in the log.
-  Uuid topic_id;                           // Zero if the topic ID is unknown.
-  int32_t leader_epoch = -1;
-  std::string metadata;
-};
-
-struct OffsetKey {
-  std::string group;
-  std::string topic;
-  int32_t partition = 0;
-
-  friend auto operator<=>(const OffsetKey&, const OffsetKey&) = default;
-};
 
 class OffsetStore {
  public:
@@ -67,7 +44,7 @@ class OffsetStore {
   bool HasAny(std::string_view group) const;  // Considers only the newest versions.
   const StringMap<StoredGroup>& groups() const { return groups_; }
 
-  // Returns the estimated memory of a group's offsets.
+  // Returns the estimated memory of a group's offsets, including the pending ones.
   size_t BytesOf(std::string_view group) const;
   // Returns how much BytesOf() grows, apart from the offsets themselves, if the group commits to `topic`.
   size_t TopicGrowthBytes(std::string_view group, std::string_view topic) const;
@@ -82,21 +59,13 @@ class OffsetStore {
   // Discards the versions of `key` that are newer than the write `committed`.
   void Revert(const OffsetKey& key, WritePosition committed);
 
-  // Stores an offset of an open transaction (KIP-98). It takes effect when EndTransaction() commits the
-  // transaction.
-  void PutTransactional(ProducerId producer, OffsetKey key, CommittedOffset offset);
-  // Commits or discards the offsets of `producer`. An offset is discarded in either case if its partition has
-  // an offset with a later record in the log, or an uncommitted change.
-  void EndTransaction(ProducerId producer, bool commit);
-  // Discards all open transactions, so that their offsets never take effect and stable reads do not wait for
-  // them.
-  void DiscardOpenTransactions();
-  bool HasOpenTransactions(std::string_view group) const;
-  bool HasOpenTransaction(std::string_view group, std::string_view topic, int32_t partition) const;
-  // Returns the partitions for which `group` has offsets in open transactions.
-  std::vector<OffsetKey> OpenPartitions(std::string_view group) const;
-  // Returns the key and the topic ID of every offset in an open transaction.
-  std::vector<std::pair<OffsetKey, Uuid>> OpenCommits() const;
+  // Returns the offsets of open transactions (KIP-98).
+  PendingOffsets& pending() { return pending_; }
+  const PendingOffsets& pending() const { return pending_; }
+  // Commits or discards the offsets of `producer`, and returns the affected groups. Call it when the marker and
+  // all earlier writes are committed. An offset is discarded in either case if its partition has an offset with a
+  // later record in the log. Uncommitted changes follow the marker in the log, so they stay in effect.
+  std::vector<std::string> EndTransaction(ProducerId producer, bool commit);
 
   // Returns the number of offsets whose newest version is not an erasure.
   size_t size() const { return size_; }
@@ -104,12 +73,10 @@ class OffsetStore {
  private:
   Versioned<CommittedOffset>* FindSlot(const OffsetKey& key);
   void DropIfVacant(const OffsetKey& key);
-  void ForgetOpen(const OffsetKey& key);
 
   StringMap<StoredGroup> groups_;
   size_t size_ = 0;
-  std::map<ProducerId, std::map<OffsetKey, CommittedOffset>> transactional_;
-  std::map<OffsetKey, std::set<ProducerId>> open_;
+  PendingOffsets pending_;
 };
 
 }  // namespace dohle::coordinator

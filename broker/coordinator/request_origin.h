@@ -4,6 +4,10 @@
 #include <functional>
 #include <string_view>
 
+#include "lib/env/task.h"
+#include "lib/kafka/append_verification.h"
+#include "lib/kafka/error_code.h"
+
 namespace dohle::coordinator {
 
 // Identifies the client that sent a request.
@@ -14,6 +18,11 @@ struct RequestOrigin {
 
 // Returns whether the client is authorized for a topic. An empty function authorizes all topics.
 using TopicFilter = std::function<bool(std::string_view topic)>;
+
+// Confirms with the transaction coordinator that the group's partition of __consumer_offsets belongs to the
+// producer's transaction (KIP-890), and fills in the evidence for the append. Returns kNone or the error for the
+// client. The pointer is valid until the task has ended.
+using TransactionCheck = std::function<env::Task<kafka::ErrorCode>(kafka::AppendVerification* verification)>;
 
 // Decides whether a partly built response may stay in memory. The coordinator calls the function on the
 // caller's executor before it pauses, and passes the estimated memory of the response so far. If the result

@@ -21,9 +21,14 @@ using kafka::ErrorCode;
 
 using FetchedGroup = kafka::OffsetFetchResponse::OffsetFetchResponseGroup;
 
+// The result of writing a transaction marker. An error is that of the log, and is not mapped for clients.
+struct MarkerResponse {
+  ErrorCode error = ErrorCode::kNone;
+};
+
 using Response = std::variant<kafka::JoinGroupResponse, kafka::SyncGroupResponse, kafka::HeartbeatResponse,
                               kafka::LeaveGroupResponse, kafka::OffsetCommitResponse, FetchedGroup,
-                              kafka::OffsetDeleteResponse, kafka::DeleteGroupsResponse>;
+                              kafka::OffsetDeleteResponse, kafka::DeleteGroupsResponse, MarkerResponse>;
 
 using Reply = BasicReply<Response>;
 using Effects = BasicEffects<Response>;

@@ -98,9 +98,53 @@ void ShardCore::AppendRecords(std::vector<Record> records, Continuation continua
   writes_.Append(std::move(records), std::exchange(touched_, {}), std::move(continuation), WriteDeadline());
 }
 
-void ShardCore::OnWritten(WritePosition position, int64_t base_offset) {
+void ShardCore::AppendTransactional(std::shared_ptr<const TransactionalWrite> transaction, std::vector<Record> records,
+                                    KeyedOffsets staged, RequestId request, Response response) {
+  DOHLE_CHECK(!loading_ && touched_.offsets.empty());
+  DOHLE_CHECK(records.size() == (transaction->marker ? 1 : staged.size()));
+  for (const auto& [key, offset] : staged) offsets.pending().BeginWrite(key, offset);
+  touched_.transaction = transaction;
+  touched_.staged = std::move(staged);
+  // Other responses may wait for the same write, and a rejection must not fail them.
+  Continuation respond = [this, request, reply = std::move(response)](ErrorCode error) mutable {
+    if (error == ErrorCode::kNone) error = rejection_;
+    if (error != ErrorCode::kNone) MakeError(reply, error);
+    Respond(request, std::move(reply));
+  };
+  writes_.Append(std::move(records), std::exchange(touched_, {}), std::move(respond), WriteDeadline(),
+                 std::move(transaction));
+}
+
+void ShardCore::EndTransaction(ProducerId producer, bool commit) {
+  for (const std::string& id : offsets.EndTransaction(producer, commit)) {
+    if (!loading_) SettleGroup(id);
+  }
+}
+
+void ShardCore::EndTransactionalWrite(const Touched& touched, std::optional<int64_t> first_offset) {
+  const TransactionalWrite& transaction = *touched.transaction;
+  if (transaction.marker && first_offset) EndTransaction(transaction.marker->producer_id, transaction.marker->commit);
+  for (size_t i = 0; i < touched.staged.size(); ++i) {
+    const auto& [key, offset] = touched.staged[i];
+    if (first_offset) {
+      CommittedOffset written = offset;
+      written.record_offset = *first_offset + static_cast<int64_t>(i);
+      offsets.pending().Put(transaction.producer_id, key, std::move(written));
+    }
+    offsets.pending().EndWrite(key, offset);
+  }
+  if (!touched.staged.empty()) SettleGroup(touched.staged.front().first.group);
+}
+
+void ShardCore::OnWritten(WritePosition position, int64_t base_offset, ErrorCode rejection) {
   DOHLE_CHECK(touched_.offsets.empty());  // Earlier operations have written every offset that they changed.
+  rejection_ = rejection;
   writes_.OnWritten(position, base_offset, [this](const Touched& touched, int64_t first_offset) {
+    const bool accepted = rejection_ == ErrorCode::kNone;
+    DOHLE_CHECK(accepted || touched.transaction != nullptr);
+    // A group that a rejected write has created stays, because later writes may use it. It expires if it is unused.
+    if (touched.transaction != nullptr)
+      EndTransactionalWrite(touched, accepted ? std::optional(first_offset) : std::nullopt);
     for (const TouchedOffset& offset : touched.offsets) {
       offsets.Commit(offset.key, committed(), first_offset + static_cast<int64_t>(offset.record_index));
     }
@@ -112,11 +156,13 @@ void ShardCore::OnWritten(WritePosition position, int64_t base_offset) {
     }
     SettleGroupsOf(touched.offsets);
   });
+  rejection_ = ErrorCode::kNone;
 }
 
 void ShardCore::OnWritesFailed(WritePosition first, ErrorCode error) {
   const WritePosition last = first - 1;
   writes_.Fail(first, error, [&](const Touched& touched) {
+    if (touched.transaction != nullptr) EndTransactionalWrite(touched, std::nullopt);
     for (const TouchedOffset& offset : touched.offsets) offsets.Revert(offset.key, last);
     for (const std::string& id : touched.groups) {
       const auto found = groups_.find(id);

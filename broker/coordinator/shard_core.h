@@ -76,12 +76,22 @@ class ShardCore {
   // write, and are reverted if it fails.
   void AppendRecords(std::vector<Record> records, Continuation continuation = nullptr);
 
+  using KeyedOffsets = std::vector<std::pair<OffsetKey, CommittedOffset>>;
+  // Starts a write in a producer's transaction, and sends `response` or an error when the write has ended. The
+  // offsets become pending, or the marker takes effect, only when the write is committed. `records` has one
+  // record for each of `staged`, or one placeholder for a marker.
+  void AppendTransactional(std::shared_ptr<const TransactionalWrite> transaction, std::vector<Record> records,
+                           KeyedOffsets staged, RequestId request, Response response);
+  // Commits or discards the pending offsets of `producer`, whose marker is in the log.
+  void EndTransaction(ProducerId producer, bool commit);
+
   // While the shard is loading, every change counts as committed.
   void set_loading(bool loading) { loading_ = loading; }
   WritePosition committed() const { return writes_.committed(); }
 
   // These methods commit the writes up to `position`, or revert and fail those from `first` onwards.
-  void OnWritten(WritePosition position, int64_t base_offset);
+  // `rejection` is the reason why the log has rejected the write, which must then be a single transactional one.
+  void OnWritten(WritePosition position, int64_t base_offset, ErrorCode rejection = ErrorCode::kNone);
   void OnWritesFailed(WritePosition first, ErrorCode error);
   void ExpireWrites() { writes_.Expire(now.monotonic); }
   env::MonotonicTime NextDeadline() const { return std::min(timers.Next(), writes_.NextDeadline()); }
@@ -103,15 +113,20 @@ class ShardCore {
   struct Touched {
     std::vector<std::string> groups;
     std::vector<TouchedOffset> offsets;
+    std::shared_ptr<const TransactionalWrite> transaction;  // Null for an ordinary write.
+    KeyedOffsets staged;  // The offsets of a transactional write, in the order of their records.
   };
 
   WritePosition next_position() const { return loading_ ? kLoaded : writes_.next_position(); }
   void SettleGroupsOf(const std::vector<TouchedOffset>& touched);
+  // Ends a transactional write. `first_offset` is the offset of its first record, or nullopt if it has failed.
+  void EndTransactionalWrite(const Touched& touched, std::optional<int64_t> first_offset);
   env::MonotonicTime WriteDeadline() const {
     return now.monotonic + absl::Milliseconds(config.offsets_commit_timeout_ms);
   }
 
   bool loading_ = false;
+  ErrorCode rejection_ = ErrorCode::kNone;  // The argument of OnWritten() while that method runs.
   StringMap<Versioned<std::unique_ptr<Group>>> groups_;
   PendingWrites<Response, Touched> writes_{MakeError};
   Touched touched_;  // The changes since the last AppendRecords() call.

@@ -1,6 +1,7 @@
 #include "broker/replica/partition.h"
 
 #include "lib/base/log.h"
+#include "lib/kafka/control_record.h"
 
 namespace dohle::replica {
 namespace {
@@ -75,18 +76,19 @@ env::Task<std::unique_ptr<storage::Log>> Partition::Release() {
 
 // ---- Produce and DeleteRecords
 
-env::Task<StatusOr<Appended>> Partition::Append(std::span<char> batches, AppendOptions options) {
+env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, AppendOptions options, const kafka::TransactionMarker* marker) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   const Status allowed = role_.CheckAppend(options.acks_all);
   if (!allowed.ok()) co_return rejected_producers_.OnAppend(batches, allowed).status();
+  // Another leader may have written a marker since the guard was issued.
+  const kafka::VerificationGuard* guard = options.verification == nullptr ? nullptr : options.verification->guard.get();
+  if (guard != nullptr && guard->leader_epoch != role_.leadership().leader_epoch)
+    co_return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
   if (options.origin == storage::AppendOrigin::kClient) DOHLE_CO_RETURN_IF_ERROR(CheckOrder(batches));
   Status created;
   if (!local_.log().has_files()) created = co_await local_.CreateFiles();
   const LeaderEpoch epoch = role_.leadership().leader_epoch;
-  const auto origin =
-      role_.context().rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
-  auto appended = created.ok() ? local_.log().Append(batches, origin, epoch, options.now_ms)
-                               : StatusOr<storage::AppendResult>(created);
+  auto appended = created.ok() ? AppendToLog(batches, options, marker) : StatusOr<storage::AppendResult>(created);
   LeaderState::Proposal handover;
   if (!appended.ok()) {
     // CreateFiles() reports its own failure.
@@ -113,6 +115,67 @@ env::Task<StatusOr<Appended>> Partition::Append(std::span<char> batches, AppendO
   result.committed = role_.leader_state() == nullptr;
   LeaveAndNotify(in_lane_again, std::move(after_flush));
   co_return result;
+}
+
+StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, const AppendOptions& options,
+                                                       const kafka::TransactionMarker* marker) {
+  storage::Log& log = local_.log();
+  const ReplicationRules& rules = role_.context().rules;
+  const auto origin = rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
+  const auto append = [&] { return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms); };
+  if (marker != nullptr) {
+    // The open transaction is the producer's next one, so the marker is a late duplicate.
+    if (marker->bumps_epoch() && log.HasOngoingTransaction(marker->producer_id, marker->producer_epoch))
+      return storage::AppendResult{.rejection = kafka::ErrorCode::kInvalidProducerEpoch};
+    StatusOr<storage::AppendResult> appended = append();
+    if (appended.ok() && appended->bytes > 0) guards_.OnMarker(*marker);
+    return appended;
+  }
+  if (options.verification == nullptr || !options.verification->required) return append();
+  DOHLE_CHECK(batches.size() >= storage::kBatchHeaderBytes);
+  const storage::BatchHeader batch = storage::DecodeBatchHeader(batches.data());
+  if (!batch.transactional() || log.HasOngoingTransaction(batch.producer_id, batch.producer_epoch)) return append();
+  if (auto rejected = guards_.Check(batch, origin, *options.verification, log.producers(), rules.check_verification_guard)) {
+    rejected->log_start_offset = log.log_start_offset();
+    return *std::move(rejected);
+  }
+  StatusOr<storage::AppendResult> appended = append();
+  if (appended.ok() && appended->bytes > 0) guards_.OnTransactionOpened(batch.producer_id, batch.producer_epoch);
+  return appended;
+}
+
+env::Task<StatusOr<Appended>> Partition::AppendMarker(kafka::TransactionMarker marker, int64_t now_ms) {
+  kafka::BatchOptions producer;
+  producer.producer_id = marker.producer_id;
+  producer.producer_epoch = marker.producer_epoch;
+  std::string batch = kafka::EndTransactionBatch(producer, marker.commit, marker.coordinator_epoch, now_ms);
+  const std::span<char> bytes(batch.data(), batch.size());
+  const AppendOptions options{.origin = storage::AppendOrigin::kCoordinator, .now_ms = now_ms, .acks_all = true};
+  co_return co_await AppendBatches(bytes, options, &marker);
+}
+
+env::Task<Partition::VerificationStart> Partition::BeginVerification(ProducerSequence batch) {
+  VerificationStart start;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!role_.leads()) {
+    start.status = local_.NotLeaderError();
+    rejected_producers_.RecordRejection(batch, start.status);
+    co_return start;
+  }
+  const auto& producers = local_.log().producers().producers();
+  if (const auto known = producers.find(batch.producer); known != producers.end()) {
+    start.old_epoch = batch.epoch < known->second.epoch;
+    start.coordinator_epoch = known->second.coordinator_epoch;
+  }
+  if (!start.old_epoch && !local_.log().HasOngoingTransaction(batch.producer, batch.epoch))
+    start.guard = guards_.Issue(batch.producer, batch.epoch, batch.base_sequence, role_.leadership().leader_epoch);
+  co_return start;
+}
+
+env::Task<void> Partition::OnVerificationPostponed(ProducerSequence batch) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  rejected_producers_.RecordRejection(
+      batch, MakeStatus(StatusCode::kUnavailable, "an earlier batch of the transaction could not be verified"));
 }
 
 Status Partition::CheckOrder(std::span<const char> batches) {
@@ -308,6 +371,8 @@ env::Task<Status> Partition::Inspect(absl::FunctionRef<Status(const ReplicaAcces
   DOHLE_CHECK(access.high_watermark <= access.log.log_end_offset());
   // A move may have copied the damage before it was found, so the copy starts again after a repair.
   if (access.damage.repair_count() != old_repair_count) log_move_.InvalidateFrom(Offset(0));
+  // A repair may have rebuilt the producer state, in which all completed transactions count as unreplicated.
+  access.log.OnHighWatermark(access.high_watermark);
   if (env::IsDeviceFailure(inspected)) local_.ReportFailure("verification or repair", inspected);
   local_.PublishDamage();
   co_return inspected;
@@ -328,6 +393,7 @@ env::Task<PartitionSummary> Partition::Summarize() {
   summary.size_bytes = log.size_bytes();
   summary.segment_count = log.segment_count();
   summary.producer_ids = log.producer_count();
+  summary.oldest_transaction_timestamp_ms = log.producers().oldest_transaction_timestamp_ms();
   if (summary.leader) {
     summary.retention = storage::MeasureRetentionHeadroom(log.segments(), log.log_start_offset(),
                                                           log.log_end_offset(), log.config());

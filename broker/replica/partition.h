@@ -27,6 +27,7 @@
 #include "broker/replica/log_reader.h"
 #include "broker/replica/rejected_producers.h"
 #include "broker/replica/replica_follower.h"
+#include "broker/replica/verification_guards.h"
 #include "broker/storage/retention_headroom.h"
 
 namespace dohle::replica {
@@ -36,6 +37,9 @@ struct AppendOptions {
   int64_t now_ms = 0;  // The time on the wall clock.
   // If true, the append is rejected unless at least min.insync.replicas replicas are in sync.
   bool acks_all = false;
+  // The evidence that a transactional batch needs in order to open a transaction. If it is null, none is needed.
+  // It must outlive the append.
+  const kafka::AppendVerification* verification = nullptr;
 };
 
 struct Appended : storage::AppendResult {
@@ -73,6 +77,8 @@ struct PartitionSummary {
   uint64_t size_bytes = 0;
   size_t segment_count = 0;
   size_t producer_ids = 0;               // The number of producers for which the log keeps state.
+  // The timestamp of the latest batch of the oldest open transaction, if a transaction is open.
+  std::optional<int64_t> oldest_transaction_timestamp_ms;
   storage::RetentionHeadroom retention;  // It is set only on the leader.
 };
 
@@ -140,7 +146,28 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // An error does not prove that the batch is absent from the log. The flush can fail after the append, and
   // the leadership can end during the flush. A new leader also returns kFailedPrecondition for a batch of an
   // unknown producer while an earlier batch of that producer may still arrive.
-  env::Task<StatusOr<Appended>> Append(std::span<char> batches, AppendOptions options);
+  env::Task<StatusOr<Appended>> Append(std::span<char> batches, AppendOptions options) {
+    return AppendBatches(batches, options, nullptr);
+  }
+  // Appends the control batch for `marker` with acks=all, and otherwise behaves like Append(). A marker that
+  // bumps the epoch is rejected with INVALID_PRODUCER_EPOCH if a transaction of its own epoch is open (KIP-1228).
+  env::Task<StatusOr<Appended>> AppendMarker(kafka::TransactionMarker marker, int64_t now_ms);
+
+  struct VerificationStart {
+    Status status;  // An error if this broker is not the leader. The other fields are then not set.
+    bool old_epoch = false;  // True if the log has seen a higher epoch of the producer.
+    // The guard to pass to Append() after the coordinator has confirmed the partition. It is null if the
+    // transaction is already open in this partition, so that the coordinator need not be asked.
+    std::shared_ptr<const kafka::VerificationGuard> guard;
+    int32_t coordinator_epoch = -1;  // The coordinator epoch of the producer's last marker.
+  };
+  // Prepares the verification of a transactional batch (KIP-890). It must be called before the coordinator is
+  // asked.
+  env::Task<VerificationStart> BeginVerification(ProducerSequence batch);
+  // Records that `batch` was refused because its coordinator is unavailable. The producer's later batches then
+  // get a retriable error too, instead of OUT_OF_ORDER_SEQUENCE_NUMBER (see RejectedProducers).
+  env::Task<void> OnVerificationPostponed(ProducerSequence batch);
+
   // Waits until the high watermark reaches `end`, which is the exclusive end of an append in the leader epoch
   // `appended_under`. It can fail with the following codes:
   // - kDeadlineExceeded means that `timeout` has elapsed. The records may still be committed later.
@@ -222,6 +249,12 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<std::unique_ptr<storage::Log>> Release();
 
  private:
+  // Implements Append() and AppendMarker(). `marker` is null unless `batches` is its control batch.
+  env::Task<StatusOr<Appended>> AppendBatches(std::span<char> batches, AppendOptions options,
+                                              const kafka::TransactionMarker* marker);
+  // Applies the rules of transactions, and appends to the log if they allow it. It runs in the lane.
+  StatusOr<storage::AppendResult> AppendToLog(std::span<char> batches, const AppendOptions& options,
+                                              const kafka::TransactionMarker* marker);
   // Returns an error if the batch comes from an unknown producer whose earlier batch may still arrive. The
   // log itself would accept such a batch. It runs in the lane.
   Status CheckOrder(std::span<const char> batches);
@@ -243,6 +276,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   LogMove log_move_;
   ReplicaFollower follower_;
   RejectedProducers rejected_producers_;
+  VerificationGuards guards_;
 };
 
 }  // namespace dohle::replica

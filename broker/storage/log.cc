@@ -8,6 +8,7 @@
 #include "broker/storage/retention.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::storage {
 
@@ -126,8 +127,8 @@ void Log::ApplyBatches(const ParsedBatches& batches) {
     if (const auto aborted = producers_.Apply(header, MarkerOf(header, rest))) {
       directory_->MarkChanged();
       if (const Status written = segments_.active().AddAbortedTransaction(*aborted); !written.ok())
-        log::Error("storage", "Cannot add an aborted transaction to the transaction index: {}",
-                   Message(written));
+        log::LimitedWarning("storage", "Cannot write the transaction index of {}. The next flush tries again: {}",
+                   ToString(partition()), Message(written));
     }
     rest.remove_prefix(static_cast<size_t>(header.size()));
   }
@@ -214,6 +215,8 @@ std::optional<Offset> Log::first_unstable_offset() const {
 Status Log::PrepareSegmentsForFlush(FlushBy by, FlushPlan& plan) {
   for (size_t i = segments_.FirstToFlush(recovery_point()); i < segments_.size(); ++i) {
     Segment& segment = segments_.at(i);
+    // A restart does not rebuild the entries below the recovery point or a producer snapshot.
+    DOHLE_RETURN_IF_ERROR(segment.WriteAbortedTransactions());
     if (!segments_.is_active(i)) {
       DOHLE_RETURN_IF_ERROR(segment.index().Write());
     } else if (config_->flush_messages == INT64_MAX) {
@@ -435,11 +438,20 @@ Status Log::InstallCleaned(const CleanedSegment& cleaned, int64_t now_ms) {
   return OkStatus();
 }
 
-Status Log::InstallRepaired(const Segment& copy) {
+Status Log::InstallRepaired(const Segment& copy, bool has_new_transactions) {
   const size_t i = segments_.IndexOf(copy.base_offset());
   DOHLE_CHECK(segments_.HasBase(copy.base_offset()) && !segments_.is_active(i));
   segments_.BeginRewrite();  // Compactions and verifications that are in progress have read the old file.
-  return segments_.at(i).ReplaceFilesWith(copy);
+  if (!has_new_transactions) return segments_.at(i).ReplaceFilesWith(copy);
+  // The snapshots are removed first, so that a restart completes the rebuild.
+  DOHLE_RETURN_IF_ERROR(snapshots_.RemoveAbove(copy.base_offset()));
+  DOHLE_RETURN_IF_ERROR(segments_.at(i).ReplaceFilesWith(copy));
+  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset newest, segments_.at(i).MaxTimestamp());
+  Status replayed = ReplayProducers(segments_, offsets_, newest.timestamp_ms, config_->producer_id_expiration_ms,
+                                    snapshots_, producers_, findings_.suspects);
+  // The next write repeats the replay, as it does after a failed truncation.
+  if (!replayed.ok()) truncation_unfinished_ = true;
+  return replayed;
 }
 
 Status Log::RebuildEpochs() {

@@ -209,8 +209,11 @@ class Log {
   Status Roll(int64_t now_ms) { return RollAt(log_end_offset(), now_ms); }
   // Replaces segments with the result of their compaction. After a failure, the log may lack segments.
   Status InstallCleaned(const CleanedSegment& cleaned, int64_t now_ms);
-  // Replaces the files of the inactive segment that has the same base offset as `copy`.
-  Status InstallRepaired(const Segment& copy);
+  // Replaces the files of the inactive segment that has the same base offset as `copy`. If
+  // `has_new_transactions` is true, the copy has transactional batches that were missing or damaged. The producer
+  // state and the transaction indexes are then rebuilt from that segment on, because a recovery may have skipped
+  // those batches.
+  Status InstallRepaired(const Segment& copy, bool has_new_transactions);
   // Replaces the leader epochs with those in the batches.
   Status RebuildEpochs();
   // Takes over the state of `source` that cannot be rebuilt from the batches, such as the leader epochs and

@@ -85,15 +85,12 @@ StatusOr<std::unique_ptr<LogCleaner>> LogCleaner::Plan(Log& log, const Cleanline
     round->last_records_[id] = {last == nullptr ? kNoOffset : last->last_offset, entry.epoch};
   }
   // All segments are searched, because the marker of a transaction may be beyond the range that is compacted.
-  for (size_t i = 0; i < log.segments().size(); ++i) {
-    Segment& segment = log.segments().at(i);
-    if (!segment.maybe_has_transaction_index()) continue;
-    DOHLE_ASSIGN_OR_RETURN(const std::vector<AbortedTransactionEntry> entries,
-                           ReadTransactionIndex(segment.place()));
-    for (const AbortedTransactionEntry& entry : entries) {
-      if (entry.first_offset < cleanliness.first_uncleanable) round->aborted_.push_back(entry);
-    }
-  }
+  const auto collect = [&](const AbortedTransactionEntry& entry) {
+    if (entry.first_offset < cleanliness.first_uncleanable) round->aborted_.push_back(entry);
+    return true;
+  };
+  for (size_t i = 0; i < log.segments().size(); ++i)
+    DOHLE_RETURN_IF_ERROR(log.segments().at(i).VisitAbortedTransactions(Offset(0), collect));
   return round;
 }
 

@@ -35,6 +35,7 @@ class LogLoader {
   LeaderEpochStore epochs_{*directory_};
   LoadFindings findings_;
   uint64_t scanned_bytes_ = 0;
+  std::optional<Offset> first_unsynced_marker_;  // The first transaction marker that the recovery has scanned.
   bool truncated_ = false;  // True if recovery has removed records.
 };
 
@@ -73,6 +74,9 @@ StatusOr<LogState> LogLoader::Load() {
 
   // A snapshot beyond the log end shows that records were lost, even if the log ends at a batch boundary.
   if (snapshots.latest() > end) truncated_ = true;
+  // After a power failure, a snapshot may have survived although the transaction index lacks the entries of
+  // earlier markers. Without that snapshot, the replay rebuilds them.
+  if (first_unsynced_marker_) DOHLE_RETURN_IF_ERROR(snapshots.RemoveAbove(*first_unsynced_marker_));
   ProducerStates producers;
   producers.set_end_offset(end);
   // A clean shutdown writes a snapshot for every log with records. If it is missing, the log is replayed.
@@ -184,11 +188,13 @@ StatusOr<RecoveredSegment> LogLoader::Recover(size_t i, Offset trusted,
 Status LogLoader::RecoverTail() {
   const bool epochs_loaded = !epochs_.cache().entries().empty();
   for (size_t i = segments_.FirstToFlush(options_.recovery_point); i < segments_.size(); ++i) {
-    const auto record_epoch = [&](const BatchHeader& header) {
+    const auto on_batch = [&](const BatchHeader& header) {
       // The checkpoint already covers synced batches, whose epoch field may be damaged.
       if (!epochs_loaded || header.base_offset >= SyncedEnd(i)) epochs_.OnBatch(header);
+      if (header.control() && header.transactional() && header.base_offset >= SyncedEnd(i) && !first_unsynced_marker_)
+        first_unsynced_marker_ = header.base_offset;
     };
-    DOHLE_ASSIGN_OR_RETURN(const RecoveredSegment result, Recover(i, options_.recovery_point, record_epoch));
+    DOHLE_ASSIGN_OR_RETURN(const RecoveredSegment result, Recover(i, options_.recovery_point, on_batch));
     scanned_bytes_ += result.scanned_bytes;
     const Offset next_base = segments_.EndOf(i, result.next_offset);
     // A crash can lose the tail of a segment without leaving a torn batch. The only sign is then a gap before

@@ -58,6 +58,9 @@ Status ReplayProducers(const SegmentList& segments, const LogOffsets& offsets, i
     DOHLE_RETURN_IF_ERROR(segment.SyncWrittenFiles());
     if (!segments.is_active(i)) segment.CloseFiles();
   }
+  // The loop does not reach the active segment if the snapshot is at the log end. Its index may still list markers
+  // that a crash has removed from the log.
+  DOHLE_RETURN_IF_ERROR(segments.active().TruncateAbortedTransactions(offsets.end()));
   states.set_end_offset(offsets.end());
   return snapshots.RemoveStrays(segments);
 }

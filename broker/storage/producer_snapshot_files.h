@@ -35,6 +35,9 @@ class ProducerSnapshotFiles {
   Status RemoveBelow(Offset offset) {
     return RemoveIf([offset](Offset own) { return own < offset; });
   }
+  Status RemoveAbove(Offset offset) {
+    return RemoveIf([offset](Offset own) { return own > offset; });
+  }
   Status RemoveAll() {
     return RemoveIf([](Offset) { return true; });
   }

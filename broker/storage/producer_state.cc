@@ -238,6 +238,13 @@ std::optional<Offset> ProducerStates::first_unstable_offset() const {
   return first;
 }
 
+std::optional<int64_t> ProducerStates::oldest_transaction_timestamp_ms() const {
+  if (ongoing_.empty()) return std::nullopt;
+  const auto producer = producers_.find(ongoing_.begin()->second.producer_id);
+  if (producer == producers_.end()) return std::nullopt;
+  return producer->second.last_timestamp_ms;
+}
+
 void ProducerStates::OnHighWatermark(Offset high_watermark) {
   if (unreplicated_.empty()) return;
   std::erase_if(unreplicated_, [&](const auto& entry) { return entry.second.last_offset < high_watermark; });

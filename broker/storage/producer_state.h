@@ -102,6 +102,8 @@ class ProducerStates {
   void OnHighWatermark(Offset high_watermark);
   bool HasOngoingTransaction(ProducerId producer_id, ProducerEpoch epoch) const;
   std::vector<ProducerDescription> Describe() const;
+  // Returns the timestamp of the latest batch of the oldest open transaction, if a transaction is open.
+  std::optional<int64_t> oldest_transaction_timestamp_ms() const;
   // Forgets idle producers without an open transaction.
   void RemoveExpired(int64_t now_ms, int64_t expiration_ms);
 

@@ -173,11 +173,37 @@ Status Segment::ReplaceFilesWith(const Segment& copy) {
 
 Status Segment::AddAbortedTransaction(const AbortedTransactionEntry& entry) {
   maybe_transaction_index_ = true;
-  return AppendToTransactionIndex(place_, entry, transaction_index_);
+  last_abort_offset_ = entry.last_offset;
+  unwritten_aborts_.push_back(entry);
+  return WriteAbortedTransactions();
+}
+
+Status Segment::WriteAbortedTransactions() {
+  Status written;
+  auto next = unwritten_aborts_.begin();
+  for (; next != unwritten_aborts_.end(); ++next) {
+    written = AppendToTransactionIndex(place_, *next, transaction_index_);
+    if (!written.ok()) break;
+  }
+  unwritten_aborts_.erase(unwritten_aborts_.begin(), next);
+  return written;
+}
+
+Status Segment::VisitAbortedTransactions(Offset from, AbortedVisitor visit) {
+  if (!MayHaveAbortedTransactions(from)) return OkStatus();
+  bool continues = true;
+  const auto forward = [&](const AbortedTransactionEntry& entry) { return continues = visit(entry); };
+  DOHLE_ASSIGN_OR_RETURN(const Offset last, VisitTransactionIndex(place_, from, !unwritten_aborts_.empty(), forward));
+  last_abort_offset_ = unwritten_aborts_.empty() ? last : unwritten_aborts_.back().last_offset;
+  for (const AbortedTransactionEntry& entry : unwritten_aborts_) {
+    if (continues && entry.last_offset >= from) forward(entry);
+  }
+  return OkStatus();
 }
 
 Status Segment::TruncateAbortedTransactions(Offset offset) {
   if (!maybe_transaction_index_) return OkStatus();
+  std::erase_if(unwritten_aborts_, [offset](const AbortedTransactionEntry& entry) { return entry.last_offset >= offset; });
   // The truncation may remove the file, so the descriptor must not be used afterwards.
   if (const auto written = std::exchange(transaction_index_, nullptr)) DOHLE_RETURN_IF_ERROR(written->Sync());
   return TruncateTransactionIndex(place_, offset);
@@ -285,6 +311,7 @@ StatusOr<int64_t> Segment::LargestTimestampMs() {
 }
 
 Status Segment::Seal() {
+  DOHLE_RETURN_IF_ERROR(WriteAbortedTransactions());
   if (has_partial_write_) DOHLE_RETURN_IF_ERROR(RemovePartialWrite());
   DOHLE_RETURN_IF_ERROR(MaxTimestamp().status());
   return index_.Seal();

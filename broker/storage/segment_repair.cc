@@ -214,6 +214,7 @@ Status SegmentRepair::CopyFetchedBatch(std::string_view batch) {
     return OkStatus();
   }
   changed_ = true;
+  fetched_transactions_ = fetched_transactions_ || DecodeBatchHeader(batch.data()).transactional();
   hole_->has_intact_records = false;
   // The fetched batch may reveal that the search for the end of the hole has found a false batch.
   while (hole_->end_position < view_.size_bytes) {
@@ -270,7 +271,7 @@ Status SegmentRepair::Install(Log& log) {
   DOHLE_CHECK(done_);
   if (view_.FindIn(log) == nullptr)
     return MakeStatus(StatusCode::kAborted, "the segment changed during the repair");
-  if (changed_) DOHLE_RETURN_IF_ERROR(log.InstallRepaired(*copy_));
+  if (changed_) DOHLE_RETURN_IF_ERROR(log.InstallRepaired(*copy_, fetched_transactions_));
   return epochs_wrong_ ? log.RebuildEpochs() : OkStatus();
 }
 

@@ -110,6 +110,7 @@ class SegmentRepair {
   uint64_t fetched_bytes_ = 0;
   bool needs_offer_ = false;
   bool changed_ = false;
+  bool fetched_transactions_ = false;  // True if a transactional batch or a marker was replaced.
   bool epochs_wrong_ = false;
   bool done_ = false;
 };

@@ -1,5 +1,7 @@
 #include "broker/storage/transaction_index.h"
 
+#include <algorithm>
+
 #include "lib/kafka/writer.h"
 
 namespace dohle::storage {
@@ -21,24 +23,59 @@ AbortedTransactionEntry DecodeEntry(const char* entry) {
   return {ProducerId(field(0)), Offset(field(1)), Offset(field(2)), Offset(field(3))};
 }
 
+// Calls `visit` for the entries [first, end) of `file` until it returns false.
+Status VisitEntries(const env::File& file, const std::string& path, uint64_t first, uint64_t end,
+                    AbortedVisitor visit) {
+  constexpr uint64_t kEntriesPerRead = 120;
+  char buffer[kEntriesPerRead * kEntryBytes];
+  for (; first < end; first += kEntriesPerRead) {
+    const auto bytes = static_cast<size_t>(std::min(kEntriesPerRead, end - first) * kEntryBytes);
+    DOHLE_ASSIGN_OR_RETURN(const size_t read, file.ReadAt(first * kEntryBytes, buffer, bytes));
+    if (read != bytes) return MakeStatus(StatusCode::kDataLoss, "{} ends within an entry", path);
+    for (const char* entry = buffer; entry < buffer + bytes; entry += kEntryBytes) {
+      if (const auto version = kafka::LoadBigEndian<int16_t>(entry); version != 0)
+        return MakeStatus(StatusCode::kDataLoss, "{} has an entry with the unsupported version {}", path, version);
+      if (!visit(DecodeEntry(entry))) return OkStatus();
+    }
+  }
+  return OkStatus();
+}
+
+StatusOr<Offset> MarkerOffsetAt(const env::File& file, const std::string& path, uint64_t index) {
+  Offset marker;
+  const auto keep_marker = [&marker](const AbortedTransactionEntry& entry) {
+    marker = entry.last_offset;
+    return true;
+  };
+  DOHLE_RETURN_IF_ERROR(VisitEntries(file, path, index, index + 1, keep_marker));
+  return marker;
+}
+
 }  // namespace
 
-StatusOr<std::vector<AbortedTransactionEntry>> ReadTransactionIndex(const SegmentPlace& place) {
+StatusOr<Offset> VisitTransactionIndex(const SegmentPlace& place, Offset from, bool allow_partial,
+                                       AbortedVisitor visit) {
   const std::string path = place.Path(kTransactionIndexSuffix);
-  std::vector<AbortedTransactionEntry> entries;
-  auto content = place.file_system->ReadFileToString(path);
-  if (content.status().code() == StatusCode::kNotFound) return entries;
-  if (!content.ok()) return content.status();
-  if (content->size() % kEntryBytes != 0)
+  const auto file = place.file_system->Open(path, env::OpenMode::kReadOnly);
+  if (file.status().code() == StatusCode::kNotFound) return kNoOffset;
+  if (!file.ok()) return file.status();
+  DOHLE_ASSIGN_OR_RETURN(const uint64_t size, (*file)->Size());
+  if (size % kEntryBytes != 0 && !allow_partial)
     return MakeStatus(StatusCode::kDataLoss, "{} ends within an entry", path);
-  for (size_t at = 0; at < content->size(); at += kEntryBytes) {
-    const char* entry = content->data() + at;
-    if (const auto version = kafka::LoadBigEndian<int16_t>(entry); version != 0)
-      return MakeStatus(StatusCode::kDataLoss, "{} has an entry with the unsupported version {}", path,
-                        version);
-    entries.push_back(DecodeEntry(entry));
+  const uint64_t count = size / kEntryBytes;
+  if (count == 0) return kNoOffset;
+  uint64_t first = 0;
+  for (uint64_t end = count; first < end;) {
+    const uint64_t middle = first + (end - first) / 2;
+    DOHLE_ASSIGN_OR_RETURN(const Offset marker, MarkerOffsetAt(**file, path, middle));
+    if (marker < from) {
+      first = middle + 1;
+    } else {
+      end = middle;
+    }
   }
-  return entries;
+  DOHLE_RETURN_IF_ERROR(VisitEntries(**file, path, first, count, visit));
+  return MarkerOffsetAt(**file, path, count - 1);
 }
 
 Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransactionEntry& entry,
@@ -58,12 +95,15 @@ Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset) {
   if (file.status().code() == StatusCode::kNotFound) return OkStatus();
   if (!file.ok()) return file.status();
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, (*file)->Size());
-  uint64_t keep = 0;
-  char entry[kEntryBytes];
-  while (keep + kEntryBytes <= size) {
-    DOHLE_ASSIGN_OR_RETURN(const size_t read, (*file)->ReadAt(keep, entry, sizeof(entry)));
-    if (read != sizeof(entry) || DecodeEntry(entry).last_offset >= offset) break;
-    keep += kEntryBytes;
+  uint64_t keep = size - size % kEntryBytes;
+  // The search runs backwards, because a crash can only have damaged the end, for example by leaving zeros there.
+  // A marker follows its records, so such an entry is implausible.
+  char bytes[kEntryBytes];
+  for (; keep > 0; keep -= kEntryBytes) {
+    DOHLE_ASSIGN_OR_RETURN(const size_t read, (*file)->ReadAt(keep - kEntryBytes, bytes, sizeof(bytes)));
+    if (read != sizeof(bytes)) continue;
+    const AbortedTransactionEntry entry = DecodeEntry(bytes);
+    if (entry.first_offset < entry.last_offset && entry.last_offset < offset) break;
   }
   if (keep == 0) return place.file_system->Remove(path);
   if (keep == size) return OkStatus();

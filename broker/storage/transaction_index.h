@@ -2,13 +2,14 @@
 // (KIP-98). Each entry has 34 bytes. It contains the version 0, the producer id, the transaction's first
 // offset, the offset of its marker, and the last stable offset at the time of the abort.
 //
-// The file exists only if the segment has such a transaction. It is small, so it is read on demand and not
+// The file exists only if the segment has such a transaction. It is read on demand and not
 // cached. The functions that access it block.
 #pragma once
 
 #include <cstdint>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "broker/storage/segment_place.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
@@ -25,13 +26,19 @@ struct AbortedTransactionEntry {
   friend bool operator==(const AbortedTransactionEntry&, const AbortedTransactionEntry&) = default;
 };
 
-// Returns all entries, or none if the file does not exist. Returns kDataLoss if an entry is incomplete or has
-// an unknown version.
-StatusOr<std::vector<AbortedTransactionEntry>> ReadTransactionIndex(const SegmentPlace& place);
+// Receives one entry, and returns false to end the visit.
+using AbortedVisitor = absl::FunctionRef<bool(const AbortedTransactionEntry&)>;
+
+// Visits the entries whose markers are at or above `from` in the order of the file, and finds the first one with
+// a binary search. Returns the offset of the file's last marker, or -1 if the file is empty or missing. Returns
+// kDataLoss if an entry has an unknown version, or if the last one is incomplete and `allow_partial` is false.
+StatusOr<Offset> VisitTransactionIndex(const SegmentPlace& place, Offset from, bool allow_partial,
+                                       AbortedVisitor visit);
 // Appends `entry` through `file`, which is opened first if it is null. The caller must sync `file`.
 Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransactionEntry& entry,
                                 std::shared_ptr<env::File>& file);
-// Removes the entries whose markers are at or above `offset`, and deletes the file if no entry remains.
+// Removes the entries whose markers are at or above `offset`, and whatever a crash has left behind the last
+// valid entry. Deletes the file if no entry remains.
 Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset);
 
 }  // namespace dohle::storage

@@ -2,12 +2,15 @@
 // and returns the records to append and the responses to send.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/coordinator/runtime/versioned.h"
 #include "lib/env/clock.h"
+#include "lib/kafka/append_verification.h"
+#include "lib/kafka/transaction_marker.h"
 
 namespace dohle::coordinator {
 
@@ -29,10 +32,21 @@ struct Record {
   size_t size() const { return key.size() + (value ? value->size() : 0); }
 };
 
+// Makes a write part of a producer's transaction (KIP-98). Such a write gets a batch of its own, and the log may
+// reject it without affecting other writes. No later write may therefore depend on it.
+struct TransactionalWrite {
+  ProducerId producer_id = kNoProducerId;
+  ProducerEpoch producer_epoch{-1};
+  kafka::AppendVerification verification;
+  // If this is set, the marker is appended instead of the write's only record, and the other fields are not used.
+  std::optional<kafka::TransactionMarker> marker;
+};
+
 // Records that must be appended atomically, in one batch.
 struct Write {
   WritePosition position = 0;
   std::vector<Record> records;
+  std::shared_ptr<const TransactionalWrite> transaction = nullptr;  // Null for an ordinary write.
 };
 
 // A response for the request with the given ID. The response owns its strings.

@@ -3,13 +3,16 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
+#include "broker/coordinator/runtime/effects.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/clock.h"
 #include "lib/env/task.h"
 #include "lib/kafka/compression.h"
+#include "lib/kafka/error_code.h"
 
 namespace dohle::coordinator {
 
@@ -30,6 +33,22 @@ class PartitionLog {
   //   another coordinator.
   // - kResourceExhausted or kInvalidArgument: The batch is too large.
   virtual env::Task<StatusOr<Offset>> Append(PartitionIndex partition, std::string batch) = 0;
+
+  struct TransactionalBatch {
+    std::string bytes;  // Empty for a marker.
+    std::shared_ptr<const TransactionalWrite> transaction;
+  };
+  struct TransactionalResult {
+    kafka::ErrorCode rejection = kafka::ErrorCode::kNone;  // The reason why the batch is not in the log.
+    Offset base_offset{-1};
+  };
+  // Appends the batches in order, and returns one result for each when all accepted batches are committed. An
+  // error means that this broker no longer leads the partition. It counts as the one append in progress. A log
+  // whose coordinator has no transactional writes need not override it.
+  virtual env::Task<StatusOr<std::vector<TransactionalResult>>> AppendTransactional(
+      PartitionIndex, std::vector<TransactionalBatch>) {
+    co_return MakeStatus(StatusCode::kUnimplemented, "this log has no transactions");
+  }
 
   // Returns the size of the largest batch that the partition currently accepts. This is the smaller of the
   // topic's max.message.bytes and segment.bytes, which can change at run time. Returns 0 if the partition no

@@ -51,12 +51,12 @@ class PendingWrites {
   // Starts a write of `records`, which must not be empty, at next_position(). `continuation` may be null.
   // Deadlines must not decrease from call to call.
   void Append(std::vector<Record> records, Changes changes, Continuation continuation,
-              env::MonotonicTime deadline) {
+              env::MonotonicTime deadline, std::shared_ptr<const TransactionalWrite> transaction = nullptr) {
     DOHLE_CHECK(!records.empty());
     pending_.push_back(
         {++last_position_, deadline, records.size(), std::move(changes), std::move(continuation)});
     for (const Record& record : records) appended_bytes_ += record.size();
-    effects_.writes.push_back({last_position_, std::move(records)});
+    effects_.writes.push_back({last_position_, std::move(records), std::move(transaction)});
   }
 
   // Completes the pending writes up to `position`. `base_offset` is the log offset of the first record of the

@@ -4,7 +4,8 @@
 //
 // `Shard` is the state machine. It derives from ReplayTarget, and defines the type Response and the methods
 // StartLoading, OnLoaded, OnUnloaded, OnWritten, OnWriteFailed, OnWritesRefused, NextDeadline, Advance and
-// Summary. GroupShard documents their contracts.
+// Summary. GroupShard documents their contracts. A shard with transactional writes also defines
+// OnTransactionalWrite.
 //
 // The methods may be called on any executor, but not from inside a lane. The driver must be owned by a
 // shared_ptr, because timers and appends can outlive the call that started them.
@@ -222,15 +223,24 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
   static env::Task<void> Flush(std::shared_ptr<ShardDriver> self, WriteQueue::Batch batch,
                                uint64_t incarnation) {
     for (std::optional<WriteQueue::Batch> next = std::move(batch); next && !self->stopped_;) {
-      const StatusOr<Offset> appended =
-          co_await self->parts_.log.Append(self->partition_, std::move(next->bytes));
+      StatusOr<Offset> appended = kNoOffset;
+      std::vector<PartitionLog::TransactionalResult> results;
+      if (next->positions.empty()) {
+        appended = co_await self->parts_.log.Append(self->partition_, std::move(next->bytes));
+      } else {
+        auto all = co_await self->parts_.log.AppendTransactional(self->partition_, std::move(next->transactional));
+        if (all.ok()) results = *std::move(all);
+        if (!all.ok()) appended = all.status();
+      }
       DeferredActions deferred;
       {
         env::LaneGuard in_lane = co_await self->lane_.Enter();
         if (self->stopped_ || self->incarnation_ != incarnation) co_return;
         DOHLE_CHECK(self->appending_);
         self->appending_ = false;
-        if (appended.ok()) {
+        if (appended.ok() && !next->positions.empty()) {
+          deferred = self->ProcessTransactionalResults(next->positions, results);
+        } else if (appended.ok()) {
           deferred = self->ProcessEffects(self->shard_->OnWritten(next->last, *appended, self->Now()));
         } else {
           log::LimitedWarning(kModule, "Cannot append to partition {} of {}: {}", self->partition_.value(),
@@ -296,8 +306,18 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
     return state_ == State::kLoading ? ErrorCode::kCoordinatorLoadInProgress : ErrorCode::kNotCoordinator;
   }
 
-  DeferredActions ProcessEffects(Effects effects) {
+  DeferredActions ProcessTransactionalResults(const std::vector<WritePosition>& positions,
+                                              const std::vector<PartitionLog::TransactionalResult>& results) {
+    DOHLE_CHECK(positions.size() == results.size());
     DeferredActions deferred;
+    if constexpr (requires { &Shard::OnTransactionalWrite; }) {
+      for (size_t i = 0; i < results.size(); ++i)
+        Queue(shard_->OnTransactionalWrite(positions[i], results[i], Now()), &deferred);
+    }
+    return ProcessEffects(Effects(), std::move(deferred));
+  }
+
+  DeferredActions ProcessEffects(Effects effects, DeferredActions deferred = DeferredActions()) {
     Queue(std::move(effects), &deferred);
     if (!appending_ && !writes_.empty()) {
       appending_ = true;

@@ -34,6 +34,13 @@ class Versioned {
     return nullptr;
   }
 
+  // Returns the oldest version, which is the committed one if Commit() was called for all committed writes.
+  std::optional<V>& Oldest() {
+    Version* version = &newest_;
+    while (version->older != nullptr) version = version->older.get();
+    return version->value;
+  }
+
   // Adds `value` as the version at `position`. Passing nullopt adds an erasure. `position` must not be lower
   // than that of an earlier version.
   void Set(std::optional<V> value, WritePosition position) {

@@ -23,10 +23,15 @@ size_t SizeOf(const Write& write) {
 
 }  // namespace
 
-std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms, kafka::Codec codec) {
+std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms, kafka::Codec codec, const TransactionalWrite* transaction) {
   kafka::BatchOptions options;
   options.codec = codec;
-  options.base_sequence = 0;
+  options.base_sequence = transaction == nullptr ? 0 : -1;
+  if (transaction != nullptr) {
+    options.producer_id = transaction->producer_id;
+    options.producer_epoch = transaction->producer_epoch;
+    options.transactional = true;
+  }
   kafka::RecordBatchBuilder builder(options);
   for (const Record& record : records) builder.Append(timestamp_ms, record.key, record.value);
   StatusOr<std::string> batch = builder.Build();
@@ -34,7 +39,7 @@ std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms
   // Without compression, only a batch of more than 1 GiB fails, and the memory limits keep writes far
   // smaller.
   DOHLE_CHECK(codec != kafka::Codec::kNone);
-  return EncodeBatch(records, timestamp_ms);
+  return EncodeBatch(records, timestamp_ms, kafka::Codec::kNone, transaction);
 }
 
 ErrorCode ToAppendError(const Status& status) {
@@ -82,15 +87,15 @@ bool WriteQueue::FitsIntoABatch(const QueuedWrite& queued) const {
   // A limit of 0 means that the partition was just removed. The append will report that.
   if (max_batch_bytes == 0 || kafka::kBatchHeaderSize + queued.size <= max_batch_bytes) return true;
   if (queued.size > std::max(2 * max_batch_bytes, kMaxCompressibleWriteBytes)) return false;
-  return Encode(queued.write.records).size() <= max_batch_bytes;
+  return Encode(queued.write.records, queued.write.transaction.get()).size() <= max_batch_bytes;
 }
 
-std::string WriteQueue::Encode(const std::vector<Record>& records) const {
-  std::string batch = EncodeBatch(records, parts_.clock.WallTimeMs(), parts_.codec);
+std::string WriteQueue::Encode(const std::vector<Record>& records, const TransactionalWrite* transaction) const {
+  std::string batch = EncodeBatch(records, parts_.clock.WallTimeMs(), parts_.codec, transaction);
   if (parts_.codec == kafka::Codec::kNone || batch.size() <= parts_.log.MaxBatchBytes(partition_))
     return batch;
   // A codec makes incompressible data larger, so the records may still fit without it.
-  return EncodeBatch(records, parts_.clock.WallTimeMs());
+  return EncodeBatch(records, parts_.clock.WallTimeMs(), kafka::Codec::kNone, transaction);
 }
 
 void WriteQueue::Clear() {
@@ -104,17 +109,24 @@ WriteQueue::Batch WriteQueue::TakeBatch() {
   std::vector<Record> records;
   size_t size = kafka::kBatchHeaderSize;
   const size_t max_batch_bytes = parts_.log.MaxBatchBytes(partition_);
-  while (!writes_.empty()) {
+  const bool transactional = writes_.front().write.transaction != nullptr;
+  for (bool first = true; !writes_.empty(); first = false) {
     Write& write = writes_.front().write;
     size += writes_.front().size;
-    if (!records.empty() && size > max_batch_bytes) break;
+    if (!first && (size > max_batch_bytes || transactional != (write.transaction != nullptr))) break;
     queued_bytes_ -= writes_.front().size;
-    std::ranges::move(write.records, std::back_inserter(records));
+    if (transactional) {
+      std::string bytes = write.transaction->marker ? "" : Encode(write.records, write.transaction.get());
+      batch.transactional.push_back({std::move(bytes), std::move(write.transaction)});
+      batch.positions.push_back(write.position);
+    } else {
+      std::ranges::move(write.records, std::back_inserter(records));
+    }
     batch.last = write.position;
     writes_.pop_front();
   }
   DOHLE_CHECK(writes_.empty() == (queued_bytes_ == 0));
-  batch.bytes = Encode(records);
+  if (!transactional) batch.bytes = Encode(records, nullptr);
   return batch;
 }
 

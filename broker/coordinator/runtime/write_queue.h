@@ -13,9 +13,10 @@
 namespace dohle::coordinator {
 
 // Encodes `records` as one batch like Kafka's coordinator does: with the timestamp type CreateTime, the base
-// sequence 0 and no producer ID. If the codec fails, the batch is not compressed.
+// sequence 0 and no producer ID. If the codec fails, the batch is not compressed. With `transaction`, the
+// batch is transactional, and has that producer and no sequence number.
 std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms,
-                        kafka::Codec codec = kafka::Codec::kNone);
+                        kafka::Codec codec = kafka::Codec::kNone, const TransactionalWrite* transaction = nullptr);
 
 // Returns the error that a state machine receives when PartitionLog::Append() has failed with `status`. It is
 // NOT_ENOUGH_REPLICAS for a timeout or too few replicas, NOT_LEADER_OR_FOLLOWER for a lost leadership,
@@ -30,6 +31,9 @@ class WriteQueue {
   struct Batch {
     std::string bytes;
     WritePosition last = 0;  // The position of the last write in the batch.
+    // If these are not empty, they replace `bytes`. They have one element for each transactional write.
+    std::vector<PartitionLog::TransactionalBatch> transactional;
+    std::vector<WritePosition> positions;
   };
 
   // `parts` must outlive this object.
@@ -41,7 +45,7 @@ class WriteQueue {
   // must increase.
   kafka::ErrorCode Push(Write write);
   // Removes as many of the oldest writes as fit into one batch, but at least one. The queue must not be
-  // empty.
+  // empty. Transactional writes are taken together with each other, but never with ordinary writes.
   Batch TakeBatch();
   void Clear();
 
@@ -55,7 +59,7 @@ class WriteQueue {
   };
 
   bool FitsIntoABatch(const QueuedWrite& queued) const;
-  std::string Encode(const std::vector<Record>& records) const;
+  std::string Encode(const std::vector<Record>& records, const TransactionalWrite* transaction) const;
 
   const PartitionIndex partition_;
   const ShardParts& parts_;

@@ -159,6 +159,7 @@ struct ReplyText {
     return fmt::format("synced protocol={} assignment={}", Show(r.protocol_name), r.assignment.view());
   }
   std::string operator()(const kafka::HeartbeatResponse& r) const { return ErrorText(r.error_code); }
+  std::string operator()(const MarkerResponse& r) const { return ErrorText(Code(r.error)); }
   std::string operator()(const kafka::LeaveGroupResponse& r) const {
     std::string text = ErrorText(r.error_code);
     for (const auto& member : r.members) {
