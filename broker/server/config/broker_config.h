@@ -129,6 +129,16 @@ struct GroupsConfig {
 struct TransactionsConfig {
   int32_t producer_id_expiration_ms = 0;
   int32_t producer_id_expiration_check_interval_ms = 0;
+  InternalTopicConfig state_log;
+  int32_t state_log_min_isr = 0;
+  int32_t state_log_load_buffer_size = 0;
+  int32_t max_timeout_ms = 0;
+  int32_t transactional_id_expiration_ms = 0;
+  int32_t abort_timed_out_transaction_cleanup_interval_ms = 0;
+  int32_t remove_expired_transaction_cleanup_interval_ms = 0;
+  bool partition_verification_enable = true;
+  int32_t add_partitions_to_txn_retry_backoff_ms = 0;
+  int32_t add_partitions_to_txn_retry_backoff_max_ms = 0;
 };
 
 struct QuotaWindow {

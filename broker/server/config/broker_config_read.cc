@@ -148,6 +148,20 @@ TransactionsConfig ReadTransactions(const EffectiveValues& v) {
   TransactionsConfig c;
   c.producer_id_expiration_ms = v.Int32("producer.id.expiration.ms");
   c.producer_id_expiration_check_interval_ms = v.Int32("producer.id.expiration.check.interval.ms");
+  c.state_log = {v.Int32("transaction.state.log.num.partitions"),
+                 static_cast<int16_t>(v.Int("transaction.state.log.replication.factor")),
+                 v.Int32("transaction.state.log.segment.bytes")};
+  c.state_log_min_isr = v.Int32("transaction.state.log.min.isr");
+  c.state_log_load_buffer_size = v.Int32("transaction.state.log.load.buffer.size");
+  c.max_timeout_ms = v.Int32("transaction.max.timeout.ms");
+  c.transactional_id_expiration_ms = v.Int32("transactional.id.expiration.ms");
+  c.abort_timed_out_transaction_cleanup_interval_ms =
+      v.Int32("transaction.abort.timed.out.transaction.cleanup.interval.ms");
+  c.remove_expired_transaction_cleanup_interval_ms =
+      v.Int32("transaction.remove.expired.transaction.cleanup.interval.ms");
+  c.partition_verification_enable = v.Bool("transaction.partition.verification.enable");
+  c.add_partitions_to_txn_retry_backoff_ms = v.Int32("add.partitions.to.txn.retry.backoff.ms");
+  c.add_partitions_to_txn_retry_backoff_max_ms = v.Int32("add.partitions.to.txn.retry.backoff.max.ms");
   return c;
 }
 

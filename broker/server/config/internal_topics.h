@@ -6,9 +6,10 @@
 namespace dohle::server {
 
 inline constexpr std::string_view kConsumerOffsetsTopic = "__consumer_offsets";
+inline constexpr std::string_view kTransactionStateTopic = "__transaction_state";
 
 inline bool IsInternalTopic(std::string_view topic) {
-  return topic == kConsumerOffsetsTopic || topic == "__transaction_state" || topic == "__share_group_state";
+  return topic == kConsumerOffsetsTopic || topic == kTransactionStateTopic || topic == "__share_group_state";
 }
 
 }  // namespace dohle::server
