@@ -80,6 +80,7 @@ nav:
       - runbooks/DohleConsumerLag.md
       - runbooks/DohleDamagedReplicas.md
       - runbooks/DohleInvalidSettings.md
+      - runbooks/DohleLastStableOffsetStuck.md
       - runbooks/DohleLogDirOffline.md
       - runbooks/DohleNoActiveController.md
       - runbooks/DohleOfflinePartitions.md

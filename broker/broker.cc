@@ -26,6 +26,7 @@
 #include "broker/server/handlers/log_dir_apis.h"
 #include "broker/server/handlers/log_offset_apis.h"
 #include "broker/server/handlers/metadata.h"
+#include "broker/server/handlers/participant_apis.h"
 #include "broker/server/handlers/produce.h"
 #include "broker/server/handlers/producer_apis.h"
 #include "broker/server/handlers/quorum_apis.h"
@@ -46,6 +47,8 @@
 #include "broker/startup/listeners.h"
 #include "broker/startup/node_authorization.h"
 #include "broker/startup/node_security.h"
+#include "broker/startup/transaction_participant.h"
+#include "broker/startup/transaction_plane.h"
 #include "broker/storage/log_registry.h"
 #include "broker/storage/meta_properties.h"
 #include "broker/version.h"
@@ -143,6 +146,9 @@ struct Broker::Parts {
   std::unique_ptr<server::ImageTopicLookup> topic_lookup;
   std::unique_ptr<coordinator::GroupCoordinator> groups;
   std::unique_ptr<server::GroupPublisher> group_publisher;
+  std::unique_ptr<server::MarkerWriter> marker_writer;
+  std::unique_ptr<TransactionPlane> transactions;
+  std::unique_ptr<TransactionParticipant> participant;
   std::unique_ptr<server::FetchSessionCache> fetch_sessions;
   std::unique_ptr<server::Registration> registration;
   std::unique_ptr<server::BrokerMetricsSource> metrics_source;
@@ -228,10 +234,21 @@ void Broker::Parts::MakeComponents() {
   coordinator::GroupConfig group_config = ToGroupConfig(config());
   group_config.transaction_rules = rules.transactions;
   groups = std::make_unique<coordinator::GroupCoordinator>(
-      group_config,
-      coordinator::GroupCoordinator::Parts{env.clock, env.random, env.blocking_pool, *group_log,
-                                           *topic_lookup, env.executors});
+      group_config, coordinator::GroupCoordinator::Parts{env.clock, env.random, env.blocking_pool, *group_log,
+                                                         *topic_lookup, env.executors});
   group_publisher = std::make_unique<server::GroupPublisher>(config().node_id, incarnation_id, *groups);
+  const metadata::MetadataCache& cache = metadata_log->cache();
+  marker_writer = std::make_unique<server::MarkerWriter>(
+      server::LocalPartitions(config().node_id, data->partitions(), cache), *groups, env.clock,
+      absl::Milliseconds(config().network.request_timeout_ms));
+  transactions = std::make_unique<TransactionPlane>(
+      security.inter_broker_env(),
+      TransactionPlane::Components{config(), cache, data->partitions(), topic_metrics, control->producer_ids,
+                                   *marker_writer},
+      incarnation_id, rules.transactions);
+  participant =
+      std::make_unique<TransactionParticipant>(security.inter_broker_env(), live_config, cache,
+                                               transactions->coordinator(), registry, rules.replication);
 
   fetch_sessions = std::make_unique<server::FetchSessionCache>(
       static_cast<size_t>(config().network.max_incremental_fetch_session_cache_slots), env.clock, env.random,
@@ -245,8 +262,9 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   const server::Forwarder forwarder(control->channel, record_workers, env.clock);
   server::ApiTable table(record_workers, forwarder, data->partitions(), authorization.for_apis(), &quotas);
 
-  server::AddProduceApi(
-      table, {partitions, cache, record_workers, server_metrics, topic_metrics, waiting, env.clock});
+  server::AddProduceApi(table, {partitions, cache, record_workers, server_metrics, topic_metrics, waiting,
+                                env.clock, participant->verifier});
+  server::AddParticipantApis(table, *marker_writer, participant->verifier, *groups, partitions);
   server::AddFetchApi(table, {config(), partitions, cache, *fetch_sessions, data->replicas().leader_quota(),
                               server_metrics, topic_metrics, waiting, env.clock});
   server::AddLogOffsetApis(table, partitions, record_workers, env.clock);
@@ -347,9 +365,9 @@ void Broker::Parts::ServeMetrics() {
   if (admin == nullptr) return;
   metrics_source = std::make_unique<server::BrokerMetricsSource>(
       security.inter_broker_env(),
-      server::BrokerMetricsSource::Components{live_config, *metadata_log, control->controller,
-                                              data->partitions(), *groups, *fetch_sessions, waiting,
-                                              Servers(), [this] { return data->CheckLogs(); }});
+      server::BrokerMetricsSource::Components{
+          live_config, *metadata_log, control->controller, data->partitions(), *groups, *fetch_sessions,
+          waiting, Servers(), [this] { return data->CheckLogs(); }, &transactions->coordinator()});
   scraper = std::make_unique<server::MetricsScraper>(env, registry, *metrics_source);
   admin->Ready(scraper.get());
 }
@@ -446,6 +464,7 @@ env::Task<void> Broker::Parts::Stop() {
   // about the new leaders and would keep acting as a leader, so the clients must be disconnected first.
   const bool keeps_serving = registration != nullptr && HasOtherBrokers() && !metadata_log->Describe().failed;
   if (keeps_serving) co_await registration->Stop();
+  if (participant != nullptr) co_await participant->coordinators.Stop();
   co_await broker_listeners.Stop();
   if (registration != nullptr) co_await registration->Stop();
   if (data != nullptr) co_await data->maintenance().Stop();

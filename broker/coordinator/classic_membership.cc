@@ -150,7 +150,8 @@ ErrorCode ClassicMembership::AcceptCommit(Group& group, const kafka::OffsetCommi
   return ErrorCode::kNone;
 }
 
-ErrorCode ClassicMembership::AcceptTransactionalCommit(Group& group, const kafka::OffsetCommitRequest& request) {
+ErrorCode ClassicMembership::AcceptTransactionalCommit(Group& group,
+                                                       const kafka::OffsetCommitRequest& request) {
   const int32_t generation = request.generation_id_or_member_epoch;
   const bool anonymous = request.member_id.empty() && !request.group_instance_id;
   if (generation < 0 && (anonymous || group.Is(GroupState::kEmpty))) return ErrorCode::kNone;

@@ -121,7 +121,8 @@ void GroupCoordinator::OnTopicsDeleted(std::vector<DeletedTopic> topics) {
     env::Spawn(shard->executor(), DeleteTopics(shard->shared_from_this(), shared));
 }
 
-env::Task<ErrorCode> GroupCoordinator::WriteMarker(PartitionIndex partition, const kafka::TransactionMarker& marker) {
+env::Task<ErrorCode> GroupCoordinator::WriteMarker(PartitionIndex partition,
+                                                   const kafka::TransactionMarker& marker) {
   GroupDriver* shard = shards_->Find(partition);
   if (shard == nullptr) co_return ErrorCode::kNotLeaderOrFollower;
   GroupDriver::Operation operation = [&marker](GroupShard& groups, RequestId id, Instant now) {
@@ -236,9 +237,11 @@ env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
   return ServeOffsetCommit(*shards_, topics_, request, version, std::move(may_read), origin);
 }
 
-env::Task<kafka::TxnOffsetCommitResponse> GroupCoordinator::TxnOffsetCommit(const kafka::TxnOffsetCommitRequest& request,
-    int16_t version, TopicFilter may_read, TransactionCheck check, RequestOrigin origin) {
-  return ServeTxnOffsetCommit(*shards_, topics_, request, version, std::move(may_read), std::move(check), origin);
+env::Task<kafka::TxnOffsetCommitResponse> GroupCoordinator::TxnOffsetCommit(
+    const kafka::TxnOffsetCommitRequest& request, int16_t version, TopicFilter may_read,
+    TransactionCheck check, RequestOrigin origin) {
+  return ServeTxnOffsetCommit(*shards_, topics_, request, version, std::move(may_read), std::move(check),
+                              origin);
 }
 
 env::Task<kafka::OffsetFetchResponse> GroupCoordinator::OffsetFetch(const kafka::OffsetFetchRequest& request,

@@ -128,8 +128,10 @@ class GroupCoordinator {
                                                       RequestOrigin origin = {});
   // Stores offsets that take effect when the producer's transaction commits (KIP-98, KIP-447). `check` is called
   // once, unless the request has no valid offset.
-  env::Task<kafka::TxnOffsetCommitResponse> TxnOffsetCommit(const kafka::TxnOffsetCommitRequest& request, int16_t version,
-      TopicFilter may_read, TransactionCheck check, RequestOrigin origin = {});
+  env::Task<kafka::TxnOffsetCommitResponse> TxnOffsetCommit(const kafka::TxnOffsetCommitRequest& request,
+                                                            int16_t version, TopicFilter may_read,
+                                                            TransactionCheck check,
+                                                            RequestOrigin origin = {});
   // A group, topic or partition that the request repeats appears in the response only once.
   // A group that `may_describe_group` rejects gets the error GROUP_AUTHORIZATION_FAILED.
   env::Task<kafka::OffsetFetchResponse> OffsetFetch(const kafka::OffsetFetchRequest& request, int16_t version,

@@ -73,7 +73,7 @@ size_t GroupOffsets::CommitGrowthBytes(const kafka::OffsetCommitRequest& request
     bytes += core_.offsets.TopicGrowthBytes(request.group_id, topic.name);
     for (const auto& partition : topic.partitions) {
       bytes += OffsetGrowthBytes(request.group_id, topic.name, partition.partition_index,
-                                               MetadataOf(partition).size(), transactional);
+                                 MetadataOf(partition).size(), transactional);
     }
   }
   return bytes;
@@ -82,7 +82,8 @@ size_t GroupOffsets::CommitGrowthBytes(const kafka::OffsetCommitRequest& request
 ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
                                        const GroupGrowth& growth, bool transactional) {
   if (Group* group = core_.FindGroup(request.group_id)) {
-    return transactional ? ClassicMembership::AcceptTransactionalCommit(*group, request) : membership_.AcceptCommit(*group, request);
+    return transactional ? ClassicMembership::AcceptTransactionalCommit(*group, request)
+                         : membership_.AcceptCommit(*group, request);
   }
   if (request.generation_id_or_member_epoch >= 0) {
     return call.version >= kFirstVersionWithGroupIdNotFound ? ErrorCode::kGroupIdNotFound
@@ -94,7 +95,8 @@ ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetComm
                                 call.client_host, core_.now.monotonic);
 }
 
-void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& request, std::shared_ptr<const TransactionalWrite> transaction) {
+void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& request,
+                          std::shared_ptr<const TransactionalWrite> transaction) {
   const bool transactional = transaction != nullptr;
   GroupGrowth growth{.address = call.client_host, .group_full_error = ErrorCode::kInvalidCommitOffsetSize};
   ErrorCode error = ToGroupError(ErrorCode::kRecordListTooLarge);
@@ -134,8 +136,8 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
         continue;
       }
       if (memory_error != ErrorCode::kNone &&
-          OffsetGrowthBytes(request.group_id, topic.name, result.partition_index,
-                                          metadata.size(), transactional) > 0) {
+          OffsetGrowthBytes(request.group_id, topic.name, result.partition_index, metadata.size(),
+                            transactional) > 0) {
         result.error_code = Code(memory_error);
         continue;
       }
@@ -144,9 +146,11 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
       offset.metadata = metadata;
       records.push_back(OffsetRecord(request.group_id, topic.name, partition.partition_index, offset));
       if (transactional) {
-        staged.emplace_back(OffsetKey{std::string(request.group_id.view()), std::string(topic.name.view()), result.partition_index}, offset);
+        staged.emplace_back(OffsetKey{std::string(request.group_id.view()), std::string(topic.name.view()),
+                                      result.partition_index},
+                            offset);
       } else {
-      core_.PutOffset(request.group_id, topic.name, partition.partition_index, offset, records.size() - 1);
+        core_.PutOffset(request.group_id, topic.name, partition.partition_index, offset, records.size() - 1);
       }
     }
     DOHLE_CHECK(topic_response.partitions.size() == topic.partitions.size());
@@ -154,7 +158,8 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
   DOHLE_CHECK(error == ErrorCode::kNone || records.empty());
   if (error != ErrorCode::kNone) return core_.Respond(call.id, std::move(response));
   if (!staged.empty()) {
-    return core_.AppendTransactional(std::move(transaction), std::move(records), std::move(staged), call.id, std::move(response));
+    return core_.AppendTransactional(std::move(transaction), std::move(records), std::move(staged), call.id,
+                                     std::move(response));
   }
   if (!records.empty()) core_.AppendRecords(std::move(records));
   core_.RespondWhenCommitted(call.id, std::move(response));

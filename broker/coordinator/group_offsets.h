@@ -61,8 +61,8 @@ class GroupOffsets {
   ErrorCode ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
                            const GroupGrowth& growth, bool transactional);
   size_t CommitGrowthBytes(const kafka::OffsetCommitRequest& request, bool transactional) const;
-  size_t OffsetGrowthBytes(std::string_view group, std::string_view topic, int32_t partition, size_t metadata_size,
-                           bool transactional) const;
+  size_t OffsetGrowthBytes(std::string_view group, std::string_view topic, int32_t partition,
+                           size_t metadata_size, bool transactional) const;
   bool ExpireGroup(Group& group, Tombstones& tombstones);
   bool IsExpired(const CommittedOffset& offset, const Group& group) const;
   void FetchSome(const FetchGroupRequest& request, const OffsetStore::Topics* offsets, bool stable,

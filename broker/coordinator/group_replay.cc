@@ -112,7 +112,8 @@ Status ReplayForeign(ShardCore& core, GroupType type, std::string_view key, bool
   if (!group->non_classic_record_keys.empty() || group->type == GroupType::kClassic) return OkStatus();
   // Any remaining offsets now belong to a classic group without members.
   group->type = GroupType::kClassic;
-  if (!core.offsets.HasAny(group_id) && !core.offsets.pending().HasGroup(group_id)) core.RemoveGroup(group_id);
+  if (!core.offsets.HasAny(group_id) && !core.offsets.pending().HasGroup(group_id))
+    core.RemoveGroup(group_id);
   return OkStatus();
 }
 

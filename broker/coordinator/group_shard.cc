@@ -60,7 +60,8 @@ Effects GroupShard::Leave(const Call& call, const kafka::LeaveGroupRequest& requ
   return SettleAndTakeEffects(request.group_id);
 }
 
-Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now, std::shared_ptr<const TransactionalWrite> transaction) {
+Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now,
+                           std::shared_ptr<const TransactionalWrite> transaction) {
   core_.now = now;
   if (kafka::IsGrowthGroup(request.group_id)) {
     DOHLE_CHECK(transaction == nullptr);
@@ -118,7 +119,8 @@ Effects GroupShard::OnWritten(WritePosition position, Offset base_offset, Instan
   return core_.TakeEffects();
 }
 
-Effects GroupShard::OnTransactionalWrite(WritePosition position, PartitionLog::TransactionalResult result, Instant now) {
+Effects GroupShard::OnTransactionalWrite(WritePosition position, PartitionLog::TransactionalResult result,
+                                         Instant now) {
   core_.now = now;
   core_.OnWritten(position, result.base_offset.value(), result.rejection);
   return core_.TakeEffects();

@@ -83,8 +83,9 @@ kafka::OffsetCommitResponse RefuseOversizedCommit(const kafka::OffsetCommitReque
 }
 
 // Returns the part of a commit that can go to the shard, and adds the errors for the rest to `rejected`.
-env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitRequest& request, int16_t version, bool announcement,
-                                                  const TopicLookup& topics, const TopicFilter& may_read,
+env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitRequest& request, int16_t version,
+                                                  bool announcement, const TopicLookup& topics,
+                                                  const TopicFilter& may_read,
                                                   TopicEntries<CommitTopic>* rejected) {
   const bool by_id = version >= kFirstCommitWithTopicIds;
   kafka::OffsetCommitRequest accepted;
@@ -331,9 +332,9 @@ struct CommitTransaction {
 };
 
 env::Task<kafka::OffsetCommitResponse> CommitOffsets(const GroupShards& shards, const TopicLookup& topics,
-                                                     const kafka::OffsetCommitRequest& request, int16_t version,
-                                                     TopicFilter may_read, RequestOrigin origin,
-                                                     CommitTransaction transaction) {
+                                                     const kafka::OffsetCommitRequest& request,
+                                                     int16_t version, TopicFilter may_read,
+                                                     RequestOrigin origin, CommitTransaction transaction) {
   if (CountElements(request) > kMaxGroupRequestElements) co_return RefuseOversizedCommit(request);
   kafka::OffsetCommitResponse response;
   TopicEntries<CommitTopic> entries(&response.topics);
@@ -348,7 +349,8 @@ env::Task<kafka::OffsetCommitResponse> CommitOffsets(const GroupShards& shards, 
       outcome.error = co_await transaction.check(&transaction.write->verification);
   }
   GroupDriver::Operation operation = [&, version](GroupShard& shard, RequestId id, Instant now) {
-    return shard.Commit({id, version, origin.client_id, origin.client_host}, accepted, now, transaction.write);
+    return shard.Commit({id, version, origin.client_id, origin.client_host}, accepted, now,
+                        transaction.write);
   };
   if (outcome.error == ErrorCode::kNone)
     outcome = co_await shards.For(request.group_id).Execute(std::move(operation), /*writes=*/true);
@@ -384,16 +386,19 @@ env::Task<kafka::OffsetCommitResponse> ServeOffsetCommit(const GroupShards& shar
   return CommitOffsets(shards, topics, request, version, std::move(may_read), origin, CommitTransaction());
 }
 
-env::Task<kafka::TxnOffsetCommitResponse> ServeTxnOffsetCommit(const GroupShards& shards, const TopicLookup& topics,
-    const kafka::TxnOffsetCommitRequest& request, int16_t version, TopicFilter may_read, TransactionCheck check, RequestOrigin origin) {
+env::Task<kafka::TxnOffsetCommitResponse> ServeTxnOffsetCommit(const GroupShards& shards,
+                                                               const TopicLookup& topics,
+                                                               const kafka::TxnOffsetCommitRequest& request,
+                                                               int16_t version, TopicFilter may_read,
+                                                               TransactionCheck check, RequestOrigin origin) {
   // This version of OffsetCommit has the same fields and error codes as TxnOffsetCommit.
   constexpr int16_t kEquivalentCommitVersion = 8;
   CommitTransaction transaction{std::make_shared<TransactionalWrite>(), std::move(check)};
   transaction.write->producer_id = ProducerId(request.producer_id);
   transaction.write->producer_epoch = ProducerEpoch(request.producer_epoch);
   const kafka::OffsetCommitRequest commit = ToOffsetCommit(request);
-  kafka::OffsetCommitResponse response = co_await CommitOffsets(shards, topics, commit, kEquivalentCommitVersion,
-                                                                std::move(may_read), origin, std::move(transaction));
+  kafka::OffsetCommitResponse response = co_await CommitOffsets(
+      shards, topics, commit, kEquivalentCommitVersion, std::move(may_read), origin, std::move(transaction));
   co_return ToTxnOffsetCommit(std::move(response), version);
 }
 

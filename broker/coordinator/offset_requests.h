@@ -21,8 +21,11 @@ env::Task<kafka::OffsetCommitResponse> ServeOffsetCommit(const GroupShards& shar
                                                          const kafka::OffsetCommitRequest& request,
                                                          int16_t version, TopicFilter may_read,
                                                          RequestOrigin origin);
-env::Task<kafka::TxnOffsetCommitResponse> ServeTxnOffsetCommit(const GroupShards& shards, const TopicLookup& topics,
-    const kafka::TxnOffsetCommitRequest& request, int16_t version, TopicFilter may_read, TransactionCheck check, RequestOrigin origin);
+env::Task<kafka::TxnOffsetCommitResponse> ServeTxnOffsetCommit(const GroupShards& shards,
+                                                               const TopicLookup& topics,
+                                                               const kafka::TxnOffsetCommitRequest& request,
+                                                               int16_t version, TopicFilter may_read,
+                                                               TransactionCheck check, RequestOrigin origin);
 env::Task<kafka::OffsetFetchResponse> ServeOffsetFetch(const GroupShards& shards, const TopicLookup& topics,
                                                        const kafka::OffsetFetchRequest& request,
                                                        int16_t version, TopicFilter may_describe_group,

@@ -98,8 +98,9 @@ void ShardCore::AppendRecords(std::vector<Record> records, Continuation continua
   writes_.Append(std::move(records), std::exchange(touched_, {}), std::move(continuation), WriteDeadline());
 }
 
-void ShardCore::AppendTransactional(std::shared_ptr<const TransactionalWrite> transaction, std::vector<Record> records,
-                                    KeyedOffsets staged, RequestId request, Response response) {
+void ShardCore::AppendTransactional(std::shared_ptr<const TransactionalWrite> transaction,
+                                    std::vector<Record> records, KeyedOffsets staged, RequestId request,
+                                    Response response) {
   DOHLE_CHECK(!loading_ && touched_.offsets.empty());
   DOHLE_CHECK(records.size() == (transaction->marker ? 1 : staged.size()));
   for (const auto& [key, offset] : staged) offsets.pending().BeginWrite(key, offset);
@@ -123,7 +124,8 @@ void ShardCore::EndTransaction(ProducerId producer, bool commit) {
 
 void ShardCore::EndTransactionalWrite(const Touched& touched, std::optional<int64_t> first_offset) {
   const TransactionalWrite& transaction = *touched.transaction;
-  if (transaction.marker && first_offset) EndTransaction(transaction.marker->producer_id, transaction.marker->commit);
+  if (transaction.marker && first_offset)
+    EndTransaction(transaction.marker->producer_id, transaction.marker->commit);
   for (size_t i = 0; i < touched.staged.size(); ++i) {
     const auto& [key, offset] = touched.staged[i];
     if (first_offset) {

@@ -29,7 +29,8 @@ kafka::TxnOffsetCommitResponse ToTxnOffsetCommit(kafka::OffsetCommitResponse res
     auto& result = converted.topics.emplace_back();
     result.name = std::move(topic.name);
     for (auto& partition : topic.partitions) {
-      if (version < kFirstVersionWithLoadInProgress && partition.error_code == Code(ErrorCode::kCoordinatorLoadInProgress))
+      if (version < kFirstVersionWithLoadInProgress &&
+          partition.error_code == Code(ErrorCode::kCoordinatorLoadInProgress))
         partition.error_code = Code(ErrorCode::kCoordinatorNotAvailable);
       result.partitions.push_back({partition.partition_index, partition.error_code});
     }

@@ -76,19 +76,22 @@ env::Task<std::unique_ptr<storage::Log>> Partition::Release() {
 
 // ---- Produce and DeleteRecords
 
-env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, AppendOptions options, const kafka::TransactionMarker* marker) {
+env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, AppendOptions options,
+                                                       const kafka::TransactionMarker* marker) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   const Status allowed = role_.CheckAppend(options.acks_all);
   if (!allowed.ok()) co_return rejected_producers_.OnAppend(batches, allowed).status();
   // Another leader may have written a marker since the guard was issued.
-  const kafka::VerificationGuard* guard = options.verification == nullptr ? nullptr : options.verification->guard.get();
+  const kafka::VerificationGuard* guard =
+      options.verification == nullptr ? nullptr : options.verification->guard.get();
   if (guard != nullptr && guard->leader_epoch != role_.leadership().leader_epoch)
     co_return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
   if (options.origin == storage::AppendOrigin::kClient) DOHLE_CO_RETURN_IF_ERROR(CheckOrder(batches));
   Status created;
   if (!local_.log().has_files()) created = co_await local_.CreateFiles();
   const LeaderEpoch epoch = role_.leadership().leader_epoch;
-  auto appended = created.ok() ? AppendToLog(batches, options, marker) : StatusOr<storage::AppendResult>(created);
+  auto appended =
+      created.ok() ? AppendToLog(batches, options, marker) : StatusOr<storage::AppendResult>(created);
   LeaderState::Proposal handover;
   if (!appended.ok()) {
     // CreateFiles() reports its own failure.
@@ -122,7 +125,9 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
   storage::Log& log = local_.log();
   const ReplicationRules& rules = role_.context().rules;
   const auto origin = rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
-  const auto append = [&] { return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms); };
+  const auto append = [&] {
+    return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms);
+  };
   if (marker != nullptr) {
     // The open transaction is the producer's next one, so the marker is a late duplicate.
     if (marker->bumps_epoch() && log.HasOngoingTransaction(marker->producer_id, marker->producer_epoch))
@@ -134,13 +139,16 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
   if (options.verification == nullptr || !options.verification->required) return append();
   DOHLE_CHECK(batches.size() >= storage::kBatchHeaderBytes);
   const storage::BatchHeader batch = storage::DecodeBatchHeader(batches.data());
-  if (!batch.transactional() || log.HasOngoingTransaction(batch.producer_id, batch.producer_epoch)) return append();
-  if (auto rejected = guards_.Check(batch, origin, *options.verification, log.producers(), rules.check_verification_guard)) {
+  if (!batch.transactional() || log.HasOngoingTransaction(batch.producer_id, batch.producer_epoch))
+    return append();
+  if (auto rejected = guards_.Check(batch, origin, *options.verification, log.producers(),
+                                    rules.check_verification_guard)) {
     rejected->log_start_offset = log.log_start_offset();
     return *std::move(rejected);
   }
   StatusOr<storage::AppendResult> appended = append();
-  if (appended.ok() && appended->bytes > 0) guards_.OnTransactionOpened(batch.producer_id, batch.producer_epoch);
+  if (appended.ok() && appended->bytes > 0)
+    guards_.OnTransactionOpened(batch.producer_id, batch.producer_epoch);
   return appended;
 }
 
@@ -150,7 +158,8 @@ env::Task<StatusOr<Appended>> Partition::AppendMarker(kafka::TransactionMarker m
   producer.producer_epoch = marker.producer_epoch;
   std::string batch = kafka::EndTransactionBatch(producer, marker.commit, marker.coordinator_epoch, now_ms);
   const std::span<char> bytes(batch.data(), batch.size());
-  const AppendOptions options{.origin = storage::AppendOrigin::kCoordinator, .now_ms = now_ms, .acks_all = true};
+  const AppendOptions options{
+      .origin = storage::AppendOrigin::kCoordinator, .now_ms = now_ms, .acks_all = true};
   co_return co_await AppendBatches(bytes, options, &marker);
 }
 
@@ -168,14 +177,16 @@ env::Task<Partition::VerificationStart> Partition::BeginVerification(ProducerSeq
     start.coordinator_epoch = known->second.coordinator_epoch;
   }
   if (!start.old_epoch && !local_.log().HasOngoingTransaction(batch.producer, batch.epoch))
-    start.guard = guards_.Issue(batch.producer, batch.epoch, batch.base_sequence, role_.leadership().leader_epoch);
+    start.guard =
+        guards_.Issue(batch.producer, batch.epoch, batch.base_sequence, role_.leadership().leader_epoch);
   co_return start;
 }
 
 env::Task<void> Partition::OnVerificationPostponed(ProducerSequence batch) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   rejected_producers_.RecordRejection(
-      batch, MakeStatus(StatusCode::kUnavailable, "an earlier batch of the transaction could not be verified"));
+      batch,
+      MakeStatus(StatusCode::kUnavailable, "an earlier batch of the transaction could not be verified"));
 }
 
 Status Partition::CheckOrder(std::span<const char> batches) {

@@ -76,7 +76,7 @@ struct PartitionSummary {
   Offset last_stable_offset{0};
   uint64_t size_bytes = 0;
   size_t segment_count = 0;
-  size_t producer_ids = 0;               // The number of producers for which the log keeps state.
+  size_t producer_ids = 0;  // The number of producers for which the log keeps state.
   // The timestamp of the latest batch of the oldest open transaction, if a transaction is open.
   std::optional<int64_t> oldest_transaction_timestamp_ms;
   storage::RetentionHeadroom retention;  // It is set only on the leader.
@@ -154,7 +154,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<StatusOr<Appended>> AppendMarker(kafka::TransactionMarker marker, int64_t now_ms);
 
   struct VerificationStart {
-    Status status;  // An error if this broker is not the leader. The other fields are then not set.
+    Status status;           // An error if this broker is not the leader. The other fields are then not set.
     bool old_epoch = false;  // True if the log has seen a higher epoch of the producer.
     // The guard to pass to Append() after the coordinator has confirmed the partition. It is null if the
     // transaction is already open in this partition, so that the coordinator need not be asked.

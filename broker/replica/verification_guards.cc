@@ -8,7 +8,8 @@
 
 namespace dohle::replica {
 
-std::shared_ptr<const kafka::VerificationGuard> VerificationGuards::Issue(ProducerId producer, ProducerEpoch epoch,
+std::shared_ptr<const kafka::VerificationGuard> VerificationGuards::Issue(ProducerId producer,
+                                                                          ProducerEpoch epoch,
                                                                           int32_t base_sequence,
                                                                           LeaderEpoch leader_epoch) {
   if (entries_.size() >= prune_at_) {
@@ -31,14 +32,16 @@ std::optional<storage::AppendResult> VerificationGuards::Check(const storage::Ba
                                                                const storage::ProducerStates& producers,
                                                                bool check_guard) const {
   using kafka::ErrorCode;
-  DOHLE_CHECK(batch.transactional() && !producers.HasOngoingTransaction(batch.producer_id, batch.producer_epoch));
+  DOHLE_CHECK(batch.transactional() &&
+              !producers.HasOngoingTransaction(batch.producer_id, batch.producer_epoch));
   // A duplicate and an old epoch take precedence, because INVALID_TXN_STATE is fatal for Kafka Streams
   // (KAFKA-19690).
   const std::optional<storage::AppendResult> by_log = producers.Check(batch, std::nullopt, origin);
-  if (by_log && (by_log->duplicate || by_log->rejection == ErrorCode::kInvalidProducerEpoch)) return std::nullopt;
+  if (by_log && (by_log->duplicate || by_log->rejection == ErrorCode::kInvalidProducerEpoch))
+    return std::nullopt;
   const auto entry = entries_.find({batch.producer_id, batch.producer_epoch});
-  const bool guarded =
-      verification.guard != nullptr && entry != entries_.end() && entry->second.guard.lock() == verification.guard;
+  const bool guarded = verification.guard != nullptr && entry != entries_.end() &&
+                       entry->second.guard.lock() == verification.guard;
   if (!guarded && check_guard) {
     return storage::AppendResult{
         .rejection = ErrorCode::kInvalidTxnState,
@@ -53,8 +56,9 @@ std::optional<storage::AppendResult> VerificationGuards::Check(const storage::Ba
   if (batch.base_sequence <= expected) return std::nullopt;
   return storage::AppendResult{
       .rejection = ErrorCode::kOutOfOrderSequenceNumber,
-      .rejection_reason = fmt::format("The transaction of producer {} must begin with sequence number {}, not {}",
-                                      batch.producer_id.value(), expected, batch.base_sequence)};
+      .rejection_reason =
+          fmt::format("The transaction of producer {} must begin with sequence number {}, not {}",
+                      batch.producer_id.value(), expected, batch.base_sequence)};
 }
 
 void VerificationGuards::OnMarker(const kafka::TransactionMarker& marker) {

@@ -28,7 +28,8 @@ class VerificationGuards {
   // must not belong to an open transaction. If `check_guard` is false, a revoked guard is accepted.
   std::optional<storage::AppendResult> Check(const storage::BatchHeader& batch, storage::AppendOrigin origin,
                                              const kafka::AppendVerification& verification,
-                                             const storage::ProducerStates& producers, bool check_guard) const;
+                                             const storage::ProducerStates& producers,
+                                             bool check_guard) const;
 
   // Records that the producer's transaction is now open, so that its batches need no guard.
   void OnTransactionOpened(ProducerId producer, ProducerEpoch epoch) { entries_.erase({producer, epoch}); }

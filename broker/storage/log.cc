@@ -127,8 +127,9 @@ void Log::ApplyBatches(const ParsedBatches& batches) {
     if (const auto aborted = producers_.Apply(header, MarkerOf(header, rest))) {
       directory_->MarkChanged();
       if (const Status written = segments_.active().AddAbortedTransaction(*aborted); !written.ok())
-        log::LimitedWarning("storage", "Cannot write the transaction index of {}. The next flush tries again: {}",
-                   ToString(partition()), Message(written));
+        log::LimitedWarning("storage",
+                            "Cannot write the transaction index of {}. The next flush tries again: {}",
+                            ToString(partition()), Message(written));
     }
     rest.remove_prefix(static_cast<size_t>(header.size()));
   }
@@ -447,8 +448,9 @@ Status Log::InstallRepaired(const Segment& copy, bool has_new_transactions) {
   DOHLE_RETURN_IF_ERROR(snapshots_.RemoveAbove(copy.base_offset()));
   DOHLE_RETURN_IF_ERROR(segments_.at(i).ReplaceFilesWith(copy));
   DOHLE_ASSIGN_OR_RETURN(const TimestampOffset newest, segments_.at(i).MaxTimestamp());
-  Status replayed = ReplayProducers(segments_, offsets_, newest.timestamp_ms, config_->producer_id_expiration_ms,
-                                    snapshots_, producers_, findings_.suspects);
+  Status replayed =
+      ReplayProducers(segments_, offsets_, newest.timestamp_ms, config_->producer_id_expiration_ms,
+                      snapshots_, producers_, findings_.suspects);
   // The next write repeats the replay, as it does after a failed truncation.
   if (!replayed.ok()) truncation_unfinished_ = true;
   return replayed;

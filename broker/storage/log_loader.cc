@@ -35,8 +35,9 @@ class LogLoader {
   LeaderEpochStore epochs_{*directory_};
   LoadFindings findings_;
   uint64_t scanned_bytes_ = 0;
-  std::optional<Offset> first_unsynced_marker_;  // The first transaction marker that the recovery has scanned.
-  bool truncated_ = false;  // True if recovery has removed records.
+  std::optional<Offset>
+      first_unsynced_marker_;  // The first transaction marker that the recovery has scanned.
+  bool truncated_ = false;     // True if recovery has removed records.
 };
 
 StatusOr<LogState> LogLoader::Load() {
@@ -191,7 +192,8 @@ Status LogLoader::RecoverTail() {
     const auto on_batch = [&](const BatchHeader& header) {
       // The checkpoint already covers synced batches, whose epoch field may be damaged.
       if (!epochs_loaded || header.base_offset >= SyncedEnd(i)) epochs_.OnBatch(header);
-      if (header.control() && header.transactional() && header.base_offset >= SyncedEnd(i) && !first_unsynced_marker_)
+      if (header.control() && header.transactional() && header.base_offset >= SyncedEnd(i) &&
+          !first_unsynced_marker_)
         first_unsynced_marker_ = header.base_offset;
     };
     DOHLE_ASSIGN_OR_RETURN(const RecoveredSegment result, Recover(i, options_.recovery_point, on_batch));

@@ -79,26 +79,29 @@ StatusOr<std::optional<ReadResult>> ReadSegment(Segment& segment, uint64_t end, 
 StatusOr<Offset> EndOfSlice(Segment& segment, const env::FileSlice& records) {
   const uint64_t end = records.position + records.length;
   DOHLE_RETURN_IF_ERROR(segment.EnsureIndexesLoaded());
-  DOHLE_ASSIGN_OR_RETURN(const OffsetPosition indexed, segment.index().LookupPosition(end - 1, /*may_block=*/true));
+  DOHLE_ASSIGN_OR_RETURN(const OffsetPosition indexed,
+                         segment.index().LookupPosition(end - 1, /*may_block=*/true));
   BatchScanner scanner(*records.file, std::max<uint64_t>(indexed.position, records.position), segment.size());
   while (true) {
     DOHLE_ASSIGN_OR_RETURN(const bool found, scanner.Next());
     if (!found) return MakeStatus(StatusCode::kDataLoss, "the index does not match the batches");
-    if (scanner.position() + static_cast<uint64_t>(scanner.header().size()) >= end) return scanner.header().next_offset();
+    if (scanner.position() + static_cast<uint64_t>(scanner.header().size()) >= end)
+      return scanner.header().next_offset();
   }
 }
 
 // Adds the aborted transactions that overlap the records of `result`. The records lie in the segment `index`,
 // and end at or below `upper_bound`.
-Status CollectAborted(const SegmentList& segments, size_t index, Offset upper_bound, const ReadOptions& options,
-                      ReadResult& result) {
+Status CollectAborted(const SegmentList& segments, size_t index, Offset upper_bound,
+                      const ReadOptions& options, ReadResult& result) {
   size_t next = index;
   while (next < segments.size() && !segments.at(next).MayHaveAbortedTransactions(options.offset)) ++next;
   if (next == segments.size() || result.records.length == 0) return OkStatus();
   if (!options.may_block) return MakeStatus(StatusCode::kUnavailable, "the transaction index must be read");
   // Without this bound, a consumer that is far behind would receive all later aborts in every response. A failure
   // is ignored, because the wider bound is correct too.
-  if (result.has_more) upper_bound = std::min(upper_bound, EndOfSlice(segments.at(index), result.records).value_or(upper_bound));
+  if (result.has_more)
+    upper_bound = std::min(upper_bound, EndOfSlice(segments.at(index), result.records).value_or(upper_bound));
   bool complete = false;
   const auto collect = [&](const AbortedTransactionEntry& entry) {
     if (entry.first_offset < upper_bound) result.aborted.push_back({entry.producer_id, entry.first_offset});

@@ -22,7 +22,13 @@ TEST_F(ProducerReplayTest, ContinuesFromTheLatestSnapshotBelowTheLogEnd) {
   Append(testing::MarkerBatch(7, 0, /*abort=*/true));
   ASSERT_TRUE(replay(end_).ok() && snapshots.Take(states).ok());
   const std::vector<AbortedTransactionEntry> aborted = {{ProducerId(7), Offset(0), Offset(2), Offset(3)}};
-  EXPECT_EQ(ReadTransactionIndex(segments_.at(0).place()).value(), aborted);
+  std::vector<AbortedTransactionEntry> indexed;
+  const auto collect = [&indexed](const AbortedTransactionEntry& entry) {
+    indexed.push_back(entry);
+    return true;
+  };
+  ASSERT_TRUE(VisitTransactionIndex(segments_.at(0).place(), Offset(0), false, collect).ok());
+  EXPECT_EQ(indexed, aborted);
   EXPECT_FALSE(states.HasOngoingTransaction(ProducerId(7), ProducerEpoch(0)));
 
   ASSERT_TRUE(replay(Offset(2)).ok());

@@ -193,7 +193,8 @@ Status Segment::VisitAbortedTransactions(Offset from, AbortedVisitor visit) {
   if (!MayHaveAbortedTransactions(from)) return OkStatus();
   bool continues = true;
   const auto forward = [&](const AbortedTransactionEntry& entry) { return continues = visit(entry); };
-  DOHLE_ASSIGN_OR_RETURN(const Offset last, VisitTransactionIndex(place_, from, !unwritten_aborts_.empty(), forward));
+  DOHLE_ASSIGN_OR_RETURN(const Offset last,
+                         VisitTransactionIndex(place_, from, !unwritten_aborts_.empty(), forward));
   last_abort_offset_ = unwritten_aborts_.empty() ? last : unwritten_aborts_.back().last_offset;
   for (const AbortedTransactionEntry& entry : unwritten_aborts_) {
     if (continues && entry.last_offset >= from) forward(entry);
@@ -203,7 +204,8 @@ Status Segment::VisitAbortedTransactions(Offset from, AbortedVisitor visit) {
 
 Status Segment::TruncateAbortedTransactions(Offset offset) {
   if (!maybe_transaction_index_) return OkStatus();
-  std::erase_if(unwritten_aborts_, [offset](const AbortedTransactionEntry& entry) { return entry.last_offset >= offset; });
+  std::erase_if(unwritten_aborts_,
+                [offset](const AbortedTransactionEntry& entry) { return entry.last_offset >= offset; });
   // The truncation may remove the file, so the descriptor must not be used afterwards.
   if (const auto written = std::exchange(transaction_index_, nullptr)) DOHLE_RETURN_IF_ERROR(written->Sync());
   return TruncateTransactionIndex(place_, offset);

@@ -112,7 +112,9 @@ class Segment {
   Status AddAbortedTransaction(const AbortedTransactionEntry& entry);
   Status WriteAbortedTransactions();
   // Returns false if the segment is known to have no abort marker at or above `from`. It performs no I/O.
-  bool MayHaveAbortedTransactions(Offset from) const { return maybe_transaction_index_ && from <= last_abort_offset_; }
+  bool MayHaveAbortedTransactions(Offset from) const {
+    return maybe_transaction_index_ && from <= last_abort_offset_;
+  }
   // Visits the aborted transactions whose markers are at or above `from`, in the order of the markers. Blocks.
   Status VisitAbortedTransactions(Offset from, AbortedVisitor visit);
   // Removes the aborted transactions whose markers are at or above `offset` from the transaction index.
@@ -141,7 +143,7 @@ class Segment {
   bool has_files_ = true;
   SegmentFile file_;
   SegmentIndex index_{place_};
-  std::shared_ptr<env::File> transaction_index_;  // Null unless it has unsynced writes.
+  std::shared_ptr<env::File> transaction_index_;           // Null unless it has unsynced writes.
   std::vector<AbortedTransactionEntry> unwritten_aborts_;  // The entries that the transaction index lacks.
   Offset last_abort_offset_{INT64_MAX};  // An upper bound for the markers in the transaction index.
   uint64_t size_ = 0;

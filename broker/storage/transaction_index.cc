@@ -34,7 +34,8 @@ Status VisitEntries(const env::File& file, const std::string& path, uint64_t fir
     if (read != bytes) return MakeStatus(StatusCode::kDataLoss, "{} ends within an entry", path);
     for (const char* entry = buffer; entry < buffer + bytes; entry += kEntryBytes) {
       if (const auto version = kafka::LoadBigEndian<int16_t>(entry); version != 0)
-        return MakeStatus(StatusCode::kDataLoss, "{} has an entry with the unsupported version {}", path, version);
+        return MakeStatus(StatusCode::kDataLoss, "{} has an entry with the unsupported version {}", path,
+                          version);
       if (!visit(DecodeEntry(entry))) return OkStatus();
     }
   }

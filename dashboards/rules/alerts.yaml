@@ -78,6 +78,20 @@ groups:
           summary: Broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} damaged replicas that it has not repaired.
           description: Consumers cannot read the damaged records from this broker. Its log names the partitions and what prevents the repair.
           runbook: docs/runbooks/DohleDamagedReplicas.md
+      # The last stable offset is the high watermark minus the lag. Together with `for`, the wait is five minutes
+      # longer than the default of transaction.max.timeout.ms.
+      - alert: DohleLastStableOffsetStuck
+        expr: |-
+          max by (namespace, dohle_cluster, topic, partition) (
+            kafka_topic_partition_current_offset - (kafka_cluster_partition_laststableoffsetlag > 0))
+          == max by (namespace, dohle_cluster, topic, partition) (
+            kafka_topic_partition_current_offset offset 15m - (kafka_cluster_partition_laststableoffsetlag offset 15m > 0))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An open transaction has held partition {{ $labels.partition }} of {{ $labels.topic }} in {{ $labels.namespace }}/{{ $labels.dohle_cluster }} at the same offset for 20 minutes.
+          description: Consumers with read_committed cannot read past that offset, and compaction stops there.
+          runbook: docs/runbooks/DohleLastStableOffsetStuck.md
       - alert: DohleInvalidSettings
         expr: max by (namespace, dohle_cluster) (dohle_config_invalid_settings) > 0
         for: 5m

@@ -100,6 +100,22 @@ tests:
         eval_time: 12m
         exp_samples:
           - {labels: 'ALERTS{alertname="DohleDamagedReplicas", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", dohle_broker="0"}', value: 1}
+  # Partition 0 is stuck, partition 1 always has a new transaction, and partition 2 was idle before its transaction.
+  - name: DohleLastStableOffsetStuck
+    interval: 1m
+    input_series:
+      - {series: 'kafka_topic_partition_current_offset{namespace="n", dohle_cluster="c", dohle_broker="0", topic="t", partition="0"}', values: "10+5x30"}
+      - {series: 'kafka_cluster_partition_laststableoffsetlag{namespace="n", dohle_cluster="c", dohle_broker="0", topic="t", partition="0"}', values: "1+5x30"}
+      - {series: 'kafka_topic_partition_current_offset{namespace="n", dohle_cluster="c", dohle_broker="0", topic="t", partition="1"}', values: "10+5x30"}
+      - {series: 'kafka_cluster_partition_laststableoffsetlag{namespace="n", dohle_cluster="c", dohle_broker="0", topic="t", partition="1"}', values: "3x30"}
+      - {series: 'kafka_topic_partition_current_offset{namespace="n", dohle_cluster="c", dohle_broker="0", topic="t", partition="2"}', values: "10x14 11x15"}
+      - {series: 'kafka_cluster_partition_laststableoffsetlag{namespace="n", dohle_cluster="c", dohle_broker="0", topic="t", partition="2"}', values: "0x14 1x15"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleLastStableOffsetStuck", alertstate="firing"}', eval_time: 19m}
+      - expr: ALERTS{alertname="DohleLastStableOffsetStuck", alertstate="firing"}
+        eval_time: 23m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleLastStableOffsetStuck", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", topic="t", partition="0"}', value: 1}
   - name: DohleInvalidSettings
     interval: 1m
     input_series:

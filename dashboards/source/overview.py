@@ -114,10 +114,33 @@ def _problems():
         shared.failed_requests(CLUSTER, width=7)]
 
 
+def _transactions():
+    def coordinator(name):
+        return f"dohle_transaction_coordinator_{name}"
+    held_back = largest("kafka_cluster_partition_laststableoffsetlag", by="topic")
+    return [
+        "Are transactions completing?",
+        graph("Ended transactions", "The transactions that commit and abort each second. Aborts include timeouts, which mean that a "
+              "producer has died or is too slow for its transaction.timeout.ms.", styles.OPERATION_RATE,
+              Series(rate(coordinator("commits_total")), "Commits", color="green"),
+              Series(rate(coordinator("aborts_total")), "Aborts", color="yellow"),
+              Series(rate(coordinator("timeouts_total")), "Timeouts", color="red"), width=6),
+        graph("Open transactions", "The transactions that have begun and not ended. If many of them keep waiting for markers, a partition "
+              "has no leader or too few in-sync replicas.", styles.COUNT,
+              Series(total(coordinator("open_transactions")), "Open", color="blue"),
+              Series(total(coordinator("completing_transactions")), "Waiting for markers", color="orange"), width=6),
+        graph("Oldest open transaction", "The age of the oldest open transaction. Consumers with read_committed are delayed by this much "
+              "in the partitions that it has written to.", styles.SECONDS,
+              Series(largest(coordinator("oldest_transaction_age_seconds")), "Age", color="purple"), width=6),
+        graph("Records behind open transactions", "The records above the last stable offset in the worst partition of each topic. "
+              "Consumers with read_committed cannot read them yet. A line that only rises indicates a hanging transaction.", styles.COUNT,
+              Series(f"topk(10, {held_back})", "{{topic}}"), link="topic", width=6)]
+
+
 def build():
     return board(
         "dohle-overview", "Overview", "Shows the health, the traffic, the consumer lag and the operator's work of one cluster.", [],
         _state(), _traffic(), _groups_and_operator(), _problems(),
         ["Which broker is affected?", shared.broker_table(CLUSTER), shared.broker_bytes_in(CLUSTER), shared.broker_bytes_out(CLUSTER),
          shared.disk_use(CLUSTER)],
-        ["Which topics cause the load?", shared.topic_table(USER_TOPICS)])
+        ["Which topics cause the load?", shared.topic_table(USER_TOPICS)], _transactions())

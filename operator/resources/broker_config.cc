@@ -136,8 +136,6 @@ ConfigValues DefaultConfig(const api::ClusterSpec& spec) {
 std::string ServerProperties(const ClusterContext& subject) {
   const api::ClusterSpec& spec = subject.spec;
   ConfigValues properties = DefaultConfig(spec);
-  // The broker has no transactions, and it logs a warning for each of their settings.
-  std::erase_if(properties, [](const auto& property) { return property.first.starts_with("transaction."); });
   // Dynamic properties must not be in the file. Otherwise the file's value would take effect again when the
   // user removes the property.
   for (const auto& [key, value] : spec.config) {

@@ -254,9 +254,10 @@ TEST(BrokerConfigTest, UserValuesOverrideDefaultsButNotOperatorOwnedKeys) {
   EXPECT_THAT(text, Not(HasSubstr(std::string(kDataMountPath))));
 }
 
-TEST(ObjectsTest, DefaultPropertiesHaveNoTransactionSettings) {
+TEST(ObjectsTest, OneBrokerCanCreateTheTransactionLog) {
   const Built defaults(Cases()[0]);
-  EXPECT_EQ(ServerProperties(defaults.subject()).find("transaction."), std::string::npos);
+  EXPECT_THAT(ServerProperties(defaults.subject()),
+              HasSubstr("transaction.state.log.min.isr=1\ntransaction.state.log.replication.factor=1\n"));
 }
 
 }  // namespace

@@ -16,7 +16,7 @@ namespace dohle::strimzi {
 namespace {
 
 // The following lists hold prefixes of keys.
-constexpr std::string_view kTransactions[] = {"transaction.", "transactional.", "add.partitions.to.txn."};
+constexpr std::string_view kTwoPhaseCommit[] = {"transaction.two.phase."};
 constexpr std::string_view kGroupProtocols[] = {"group.consumer.", "group.coordinator.rebalance.protocols",
                                                 "group.share.", "group.streams.", "share."};
 constexpr std::string_view kTieredStorage[] = {"remote.", "local.retention.", "log.local.retention.",
@@ -71,8 +71,8 @@ struct Gap {
   std::string_view advice;
 };
 constexpr Gap kGaps[] = {
-    {kTransactions, Outcome::kNotConverted,
-     "Dohle does not support transactions. Check that no client uses them or exactly-once processing."},
+    {kTwoPhaseCommit, Outcome::kNotConverted,
+     "Dohle does not support two-phase commit. Check that no client uses it."},
     {kGroupProtocols, Outcome::kNotConverted,
      "Dohle supports only the classic group protocol. Set group.protocol=classic in your consumers."},
     {kTieredStorage, Outcome::kNotConverted,

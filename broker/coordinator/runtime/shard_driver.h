@@ -228,7 +228,8 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
       if (next->positions.empty()) {
         appended = co_await self->parts_.log.Append(self->partition_, std::move(next->bytes));
       } else {
-        auto all = co_await self->parts_.log.AppendTransactional(self->partition_, std::move(next->transactional));
+        auto all =
+            co_await self->parts_.log.AppendTransactional(self->partition_, std::move(next->transactional));
         if (all.ok()) results = *std::move(all);
         if (!all.ok()) appended = all.status();
       }

@@ -23,7 +23,8 @@ size_t SizeOf(const Write& write) {
 
 }  // namespace
 
-std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms, kafka::Codec codec, const TransactionalWrite* transaction) {
+std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms, kafka::Codec codec,
+                        const TransactionalWrite* transaction) {
   kafka::BatchOptions options;
   options.codec = codec;
   options.base_sequence = transaction == nullptr ? 0 : -1;
@@ -90,7 +91,8 @@ bool WriteQueue::FitsIntoABatch(const QueuedWrite& queued) const {
   return Encode(queued.write.records, queued.write.transaction.get()).size() <= max_batch_bytes;
 }
 
-std::string WriteQueue::Encode(const std::vector<Record>& records, const TransactionalWrite* transaction) const {
+std::string WriteQueue::Encode(const std::vector<Record>& records,
+                               const TransactionalWrite* transaction) const {
   std::string batch = EncodeBatch(records, parts_.clock.WallTimeMs(), parts_.codec, transaction);
   if (parts_.codec == kafka::Codec::kNone || batch.size() <= parts_.log.MaxBatchBytes(partition_))
     return batch;

@@ -16,7 +16,8 @@ namespace dohle::coordinator {
 // sequence 0 and no producer ID. If the codec fails, the batch is not compressed. With `transaction`, the
 // batch is transactional, and has that producer and no sequence number.
 std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms,
-                        kafka::Codec codec = kafka::Codec::kNone, const TransactionalWrite* transaction = nullptr);
+                        kafka::Codec codec = kafka::Codec::kNone,
+                        const TransactionalWrite* transaction = nullptr);
 
 // Returns the error that a state machine receives when PartitionLog::Append() has failed with `status`. It is
 // NOT_ENOUGH_REPLICAS for a timeout or too few replicas, NOT_LEADER_OR_FOLLOWER for a lost leadership,

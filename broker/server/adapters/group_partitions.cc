@@ -63,6 +63,45 @@ env::Task<StatusOr<Offset>> GroupPartitionLog::Append(PartitionIndex index, std:
   co_return appended->first_offset;
 }
 
+env::Task<StatusOr<std::vector<coordinator::PartitionLog::TransactionalResult>>>
+GroupPartitionLog::AppendTransactional(PartitionIndex index, std::vector<TransactionalBatch> batches) {
+  const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
+  if (partition == nullptr) co_return NotLeader();
+  std::vector<TransactionalResult> results;
+  std::optional<replica::Appended> last;
+  LeaderEpoch first_epoch = kNoLeaderEpoch;
+  for (TransactionalBatch& batch : batches) {
+    const replica::AppendOptions options{.origin = storage::AppendOrigin::kCoordinator,
+                                         .now_ms = clock_.WallTimeMs(),
+                                         .acks_all = true,
+                                         .verification = &batch.transaction->verification};
+    const std::span<char> bytes(batch.bytes.data(), batch.bytes.size());
+    const std::optional<kafka::TransactionMarker>& marker = batch.transaction->marker;
+    env::Task<StatusOr<replica::Appended>> append =
+        marker ? partition->AppendMarker(*marker, options.now_ms) : partition->Append(bytes, options);
+    StatusOr<replica::Appended> appended = co_await std::move(append);
+    TransactionalResult& result = results.emplace_back();
+    if (!appended.ok()) {
+      result.rejection = absl::IsUnavailable(appended.status()) ? kafka::ErrorCode::kNotEnoughReplicas
+                                                                : kafka::ErrorCode::kNotLeaderOrFollower;
+      continue;
+    }
+    result = {appended->rejection, appended->first_offset};
+    if (result.rejection != kafka::ErrorCode::kNone) continue;
+    const TopicMetrics& topic = metrics_.Of(*partition);
+    topic.BytesIn(appended->bytes);
+    topic.MessagesIn(static_cast<uint64_t>(appended->last_offset - appended->first_offset + 1));
+    if (!last) first_epoch = appended->leader_epoch;
+    last = *std::move(appended);
+  }
+  if (!last || (last->committed && last->leader_epoch == first_epoch)) co_return results;
+  const Status committed =
+      co_await partition->WaitUntilCommitted(last->last_offset + 1, first_epoch, absl::InfiniteDuration());
+  // kAborted means that the ISR has shrunk below min.insync.replicas. The batches are committed nevertheless.
+  if (!committed.ok() && !absl::IsAborted(committed)) co_return NotLeader();
+  co_return results;
+}
+
 size_t GroupPartitionLog::MaxBatchBytes(PartitionIndex index) const {
   const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
   if (partition == nullptr) return 0;

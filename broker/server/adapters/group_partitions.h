@@ -34,6 +34,8 @@ class GroupPartitionLog : public coordinator::PartitionLog {
       : partitions_(partitions), metrics_(metrics), clock_(clock), pool_(pool) {}
 
   env::Task<StatusOr<Offset>> Append(PartitionIndex partition, std::string batch) override;
+  env::Task<StatusOr<std::vector<TransactionalResult>>> AppendTransactional(
+      PartitionIndex partition, std::vector<TransactionalBatch> batches) override;
   size_t MaxBatchBytes(PartitionIndex partition) const override;
   env::Task<StatusOr<Chunk>> Read(PartitionIndex partition, Offset from, size_t max_bytes) override;
 

@@ -29,6 +29,8 @@ using PartitionResult = ProduceResponse::PartitionProduceResponse;
 
 constexpr int16_t kFirstVersionWithTopicIds = 13;
 constexpr int16_t kFirstVersionWithLeaderHints = 10;
+constexpr int16_t kFirstProduceWithAbortable = 11;
+constexpr int16_t kFirstProduceThatAddsPartitions = 12;
 // The client id of Apache Kafka's own tools (AdminUtils.ADMIN_CLIENT_ID). Only this client may write to
 // internal topics.
 constexpr std::string_view kAdminClientId = "__admin_client";
@@ -110,15 +112,16 @@ struct AppendedTo {
 
 // Appends the records of one partition.
 env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceComponents& components,
-                                     std::shared_ptr<replica::Partition> partition,
-                                     const RequestedPartition& requested, bool acks_all,
-                                     ProduceProgress& progress, AppendedTo* to) {
+                                     const PendingAppend& append, const RequestedPartition& requested,
+                                     bool acks_all, ProduceProgress& progress, AppendedTo* to) {
+  replica::Partition* const partition = append.partition.get();
   PartitionResult reply;
   reply.index = requested.index;
   reply.base_offset = -1;
   replica::AppendOptions options;
   options.now_ms = components.clock.WallTimeMs();
   options.acks_all = acks_all;
+  if (append.transactional) options.verification = &append.verification;
   const TopicMetrics& topic = components.topic_metrics.Of(*partition);
   topic.ProduceRequest();
   const std::string_view bytes = requested.records ? requested.records->contiguous() : std::string_view();
@@ -263,24 +266,46 @@ ProduceResponse RefuseAll(RequestContext& context, const ProduceRequest& request
   return response;
 }
 
-bool HasTransactionalRecords(const ProduceRequest& request) {
-  for (const auto& topic : request.topic_data) {
-    for (const RequestedPartition& requested : topic.partition_data) {
-      if (!requested.records) continue;
-      const auto batch = kafka::RecordBatchView::Parse(requested.records->contiguous());
-      if (batch.ok() && batch->is_transactional()) return true;
-    }
-  }
-  return false;
+// Returns the producer and the sequence number of the records if they are transactional.
+std::optional<replica::ProducerSequence> TransactionalSequence(const RequestedPartition& requested) {
+  if (!requested.records) return std::nullopt;
+  const auto batch = kafka::RecordBatchView::Parse(requested.records->contiguous());
+  if (!batch.ok() || !batch->is_transactional()) return std::nullopt;
+  return replica::ProducerSequence{batch->producer_id(), batch->producer_epoch(), batch->base_sequence()};
 }
 
-// Dohle cannot begin transactions, so a transactional batch cannot belong to an open one.
-ProduceResponse RefuseTransaction(RequestContext& context, const ProduceRequest& request) {
+// The producer of a request's transactional batches.
+struct RequestTransaction {
+  std::optional<replica::ProducerSequence> first;  // Empty if the request has no transactional batch.
+  bool has_several_producers = false;
+};
+
+RequestTransaction FindTransaction(const ProduceRequest& request) {
+  RequestTransaction found;
+  for (const auto& topic : request.topic_data) {
+    for (const RequestedPartition& requested : topic.partition_data) {
+      const auto batch = TransactionalSequence(requested);
+      if (!batch) continue;
+      if (!found.first) found.first = batch;
+      if (batch->producer != found.first->producer || batch->epoch != found.first->epoch)
+        found.has_several_producers = true;
+    }
+  }
+  return found;
+}
+
+// Returns the response if the whole request must be refused.
+std::optional<ProduceResponse> RefuseRequest(RequestContext& context, const ProduceRequest& request,
+                                             const RequestTransaction& transaction) {
+  if (request.acks < kAcksAll || request.acks > 1)
+    return RefuseAll(context, request, ErrorCode::kInvalidRequiredAcks, "");
+  if (!transaction.first) return std::nullopt;
   const std::optional<kafka::Text>& id = request.transactional_id;
   if (!id || !IsAllowed(context, AclOperation::kWrite, AclResource::TransactionalId(*id)))
     return RefuseAll(context, request, ErrorCode::kTransactionalIdAuthorizationFailed, "");
-  return RefuseAll(context, request, ErrorCode::kInvalidTxnState,
-                   "This broker does not support transactions.");
+  if (!transaction.has_several_producers) return std::nullopt;
+  return RefuseAll(context, request, ErrorCode::kInvalidProducerIdMapping,
+                   "Transactional records contained more than one producer ID");
 }
 
 // Returns kNone if the client may write to `topic`. `replica` is one of its partitions, or null.
@@ -290,6 +315,69 @@ ErrorCode AuthorizeProducer(const RequestContext& context, const LocalPartitions
   if (context.api_version >= kFirstVersionWithTopicIds)
     return partitions.AuthorizeTopicId(context, AclOperation::kWrite, topic.topic_id, replica);
   return Authorize(context, AclOperation::kWrite, AclResource::Topic(topic.name));
+}
+
+// Finds and authorizes a partition of `topic`. `refusal` caches the authorization of the topic, and must be empty
+// for its first partition.
+PendingAppend ResolvePartition(const RequestContext& context, const LocalPartitions& partitions,
+                               const ProduceRequest::TopicProduceData& topic, PartitionIndex index,
+                               std::optional<ErrorCode>& refusal) {
+  const bool by_id = context.api_version >= kFirstVersionWithTopicIds;
+  PendingAppend append{by_id ? partitions.Find(topic.topic_id, index)
+                             : partitions.Find(topic.name.view(), index)};
+  if (context.authorizer != nullptr && !refusal)
+    refusal = AuthorizeProducer(context, partitions, topic, append.partition.get());
+  append.error = refusal.value_or(ErrorCode::kNone);
+  if (append.error != ErrorCode::kNone) return append;
+  if (append.partition == nullptr) {
+    append.error = by_id ? partitions.MissingError(topic.topic_id, index)
+                         : partitions.MissingError(topic.name.view(), index);
+  } else if (IsInternalTopic(append.partition->name().topic) && context.client_id != kAdminClientId) {
+    append.error = ErrorCode::kInvalidTopicException;
+  }
+  return append;
+}
+
+// Resolves all partitions of a transactional request, and verifies them together. The result is in the order of
+// the request.
+env::Task<std::vector<PendingAppend>> VerifyPartitions(const RequestContext& context,
+                                                       const ProduceRequest& request,
+                                                       const ProduceComponents& components,
+                                                       replica::ProducerSequence first) {
+  std::vector<PendingAppend> appends;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const auto& topic : request.topic_data) {
+    std::optional<ErrorCode> refusal;
+    for (const RequestedPartition& requested : topic.partition_data) {
+      if (slice.IsOver()) co_await slice.Pause();
+      appends.push_back(
+          ResolvePartition(context, components.partitions, topic, PartitionIndex(requested.index), refusal));
+      const auto batch = TransactionalSequence(requested);
+      appends.back().transactional = batch.has_value();
+      if (batch) appends.back().base_sequence = batch->base_sequence;
+    }
+  }
+  TransactionalProducer producer{request.transactional_id->view(), first.producer, first.epoch};
+  if (context.api_version >= kFirstProduceWithAbortable) producer.protocol = TransactionProtocol::kAbortable;
+  if (context.api_version >= kFirstProduceThatAddsPartitions)
+    producer.protocol = TransactionProtocol::kVersion2;
+  co_await components.verifier.Verify(producer, appends);
+  co_return appends;
+}
+
+// Reports an error that was found before the append, with Apache Kafka's codes and messages.
+void RefuseBeforeAppend(ErrorCode error, int16_t version, bool explain, PartitionResult* reply) {
+  const bool client_retries =
+      error == ErrorCode::kConcurrentTransactions && version >= kFirstProduceThatAddsPartitions;
+  if (IsCoordinatorUnavailable(error) && !client_retries) {
+    // Producers do not expect the errors of a coordinator here, but all of them retry this one.
+    constexpr std::string_view kText =
+        "Unable to verify the partition has been added to the transaction. Underlying error: ";
+    return Refuse(ErrorCode::kNotEnoughReplicas,
+                  explain ? fmt::format("{}{}", kText, kafka::Name(error)) : "", reply);
+  }
+  const bool not_added = error == ErrorCode::kInvalidTxnState && explain;
+  Refuse(error, not_added ? "Partition was not added to the transaction" : "", reply);
 }
 
 bool AnyFailed(const ProduceResponse& response) {
@@ -310,44 +398,41 @@ env::Task<ProduceResponse> HandleProduce(RequestContext& context, const ProduceR
   using Topic = ProduceRequest::TopicProduceData;
   if (!AdmitEntries(context, CountPartitionEntries(request.topic_data, &Topic::name, &Topic::partition_data)))
     co_return response;
-  if (request.acks < kAcksAll || request.acks > 1) {
-    co_return RefuseAll(context, request, ErrorCode::kInvalidRequiredAcks, "");
-  }
-  if (HasTransactionalRecords(request)) co_return RefuseTransaction(context, request);
+  const RequestTransaction transaction = FindTransaction(request);
+  if (auto refused = RefuseRequest(context, request, transaction)) co_return *std::move(refused);
+  // AllowNext() must not be called before the appends. Otherwise the connection's next request, which needs no
+  // verification or gets a faster one, could overtake this request.
+  std::vector<PendingAppend> verified;
+  if (transaction.first)
+    verified = co_await VerifyPartitions(context, request, components, *transaction.first);
+  auto next_verified = verified.begin();
   ProduceProgress progress(context, components.workers);
   env::TimeSlice slice;
-  const bool by_id = context.api_version >= kFirstVersionWithTopicIds;
   std::vector<Pending> pending;
   for (const auto& topic : request.topic_data) {
     ProduceResponse::TopicProduceResponse topic_result;
     topic_result.name = topic.name;
     topic_result.topic_id = topic.topic_id;
     topic_result.partition_responses.reserve(topic.partition_data.size());
-    ErrorCode refusal = ErrorCode::kNone;
+    std::optional<ErrorCode> refusal;
     for (const RequestedPartition& requested : topic.partition_data) {
       if (slice.IsOver()) co_await slice.Pause();
       const PartitionIndex index(requested.index);
-      auto partition = by_id ? components.partitions.Find(topic.topic_id, index)
-                             : components.partitions.Find(topic.name.view(), index);
-      if (context.authorizer != nullptr && topic_result.partition_responses.empty())
-        refusal = AuthorizeProducer(context, components.partitions, topic, partition.get());
+      PendingAppend append = transaction.first
+                                 ? std::move(*next_verified++)
+                                 : ResolvePartition(context, components.partitions, topic, index, refusal);
       PartitionResult reply;
       reply.index = requested.index;
       AppendedTo to;
-      if (refusal != ErrorCode::kNone) {
-        Refuse(refusal, "", &reply);
-      } else if (partition == nullptr) {
-        Refuse(by_id ? components.partitions.MissingError(topic.topic_id, index)
-                     : components.partitions.MissingError(topic.name.view(), index),
-               "", &reply);
-      } else if (IsInternalTopic(partition->name().topic) && context.client_id != kAdminClientId) {
-        Refuse(ErrorCode::kInvalidTopicException, "", &reply);
+      if (append.error != ErrorCode::kNone) {
+        RefuseBeforeAppend(append.error, context.api_version,
+                           append.transactional && progress.MayExplainRejection(), &reply);
       } else {
-        reply = co_await AppendOne(context, components, partition, requested, request.acks == kAcksAll,
-                                   progress, &to);
+        reply = co_await AppendOne(context, components, append, requested, request.acks == kAcksAll, progress,
+                                   &to);
       }
       if (to.end != kNoOffset && request.acks == kAcksAll) {
-        pending.push_back({partition, to.end, to.leader_epoch, response.responses.size(),
+        pending.push_back({std::move(append.partition), to.end, to.leader_epoch, response.responses.size(),
                            topic_result.partition_responses.size()});
       }
       topic_result.partition_responses.push_back(std::move(reply));

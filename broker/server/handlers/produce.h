@@ -1,5 +1,5 @@
-// Serves Produce (key 0), which appends record batches to partitions that this broker leads. Transactional
-// batches are rejected.
+// Serves Produce (key 0), which appends record batches to partitions that this broker leads. The first
+// batch of a transaction is verified with the transaction's coordinator (KIP-890).
 #pragma once
 
 #include "broker/metadata/publisher.h"
@@ -7,6 +7,7 @@
 #include "broker/server/api/api_table.h"
 #include "broker/server/api/local_partitions.h"
 #include "broker/server/api/record_workers.h"
+#include "broker/server/participant/transaction_verifier.h"
 #include "lib/env/clock.h"
 #include "lib/kafka/messages/produce_request.h"
 #include "lib/kafka/messages/produce_response.h"
@@ -22,6 +23,7 @@ struct ProduceComponents {
   TopicMetricsTable& topic_metrics;
   WaitingRequests& waiting;
   const env::Clock& clock;
+  TransactionVerifier& verifier;
 };
 
 // Appends the batches, and with acks=all waits until they are committed or the request times out. With

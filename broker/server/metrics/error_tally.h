@@ -14,6 +14,7 @@ void TallyErrors(const Message& message, ErrorTally& errors) {
   };
   if constexpr (requires { message.error_code; }) errors.Add(message.error_code);
   if constexpr (requires { message.topics.begin(); }) each(message.topics);
+  if constexpr (requires { message.markers.begin(); }) each(message.markers);
   if constexpr (requires { message.responses.begin(); }) each(message.responses);
   if constexpr (requires { message.partitions.begin(); }) each(message.partitions);
   if constexpr (requires { message.partition_responses.begin(); }) each(message.partition_responses);

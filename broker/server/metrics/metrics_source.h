@@ -35,6 +35,8 @@ struct PartitionSample {
   bool leader_is_preferred = false;
   bool reassigning = false;
   bool offline = false;  // True if the replica's log directory has failed.
+  // True if an open transaction has been silent for five minutes longer than transaction.max.timeout.ms.
+  bool has_late_transaction = false;
   int32_t partitions_of_topic = 0;
   int32_t replicas = 0;
   int32_t replication_factor = 0;  // Excludes the replicas that a reassignment is adding.
@@ -126,6 +128,14 @@ struct DiskSample {
   int64_t available_bytes = 0;
 };
 
+// The transactions that this broker coordinates. See coordinator::TransactionStats.
+struct TransactionsSample {
+  int64_t commits = 0, aborts = 0, timeouts = 0;
+  int64_t transactional_ids = 0, open = 0, completing = 0;
+  double oldest_age_seconds = 0;  // It is 0 if no transaction is open.
+  int64_t memory_bytes = 0, memory_limit_bytes = 0, memory_refusals = 0, unreadable_records = 0;
+};
+
 struct ServerSample {
   int32_t broker_state = 0;  // Apache Kafka's BrokerState, in which 3 means running.
   int64_t cluster_brokers = 0;
@@ -144,7 +154,7 @@ struct ServerSample {
   int64_t memory_used_bytes = 0, memory_available_bytes = 0;
   int64_t fetch_sessions = 0, fetch_session_partitions = 0;
   int64_t waiting_produces = 0, waiting_fetches = 0;
-  int64_t partitions_with_late_transactions = 0;  // BrokerMetricsSource leaves this at 0.
+  TransactionsSample transactions;
   // The highest dirty ratio of any compacted log at the log cleaner's last check, between 0 and 100.
   double max_dirty_percent = 0;
   // The time since the log cleaner last looked for a log to compact, even if it found none.

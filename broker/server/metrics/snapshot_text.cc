@@ -107,7 +107,7 @@ void WriteDisks(const std::vector<DiskSample>& disks, Exposition& out) {
 
 void WriteReplicaCounts(const std::vector<PartitionSample>& partitions, Exposition& out) {
   int64_t leaders = 0, under_replicated = 0, under_min = 0, at_min = 0, reassigning = 0, offline = 0;
-  int64_t producers = 0;
+  int64_t producers = 0, late = 0;
   for (const PartitionSample& p : partitions) {
     offline += p.offline;
     producers += p.producer_ids;
@@ -117,11 +117,13 @@ void WriteReplicaCounts(const std::vector<PartitionSample>& partitions, Expositi
     under_min += UnderMinIsr(p);
     at_min += AtMinIsr(p);
     reassigning += p.reassigning;
+    late += p.has_late_transaction;
   }
   One(out, "kafka_server_replicamanager_atminisrpartitioncount", at_min);
   One(out, "kafka_server_replicamanager_leadercount", leaders);
   One(out, "kafka_server_replicamanager_offlinereplicacount", offline);
   One(out, "kafka_server_replicamanager_partitioncount", static_cast<int64_t>(partitions.size()));
+  One(out, "kafka_server_replicamanager_partitionswithlatetransactionscount", late);
   One(out, "kafka_server_replicamanager_produceridcount", producers);
   One(out, "kafka_server_replicamanager_reassigningpartitions", reassigning);
   One(out, "kafka_server_replicamanager_underminisrpartitioncount", under_min);
@@ -169,6 +171,20 @@ void WriteGroupLimits(const GroupsSample& groups, Exposition& out) {
   One(out, "dohle_group_coordinator_memory_limit_bytes", groups.memory_limit_bytes);
   One(out, "dohle_group_coordinator_memory_refusals_total", groups.memory_refusals);
   One(out, "dohle_group_coordinator_unreadable_records_total", groups.unreadable_records);
+}
+
+void WriteTransactions(const TransactionsSample& t, Exposition& out) {
+  One(out, "dohle_transaction_coordinator_aborts_total", t.aborts);
+  One(out, "dohle_transaction_coordinator_commits_total", t.commits);
+  One(out, "dohle_transaction_coordinator_completing_transactions", t.completing);
+  One(out, "dohle_transaction_coordinator_memory_bytes", t.memory_bytes);
+  One(out, "dohle_transaction_coordinator_memory_limit_bytes", t.memory_limit_bytes);
+  One(out, "dohle_transaction_coordinator_memory_refusals_total", t.memory_refusals);
+  One(out, "dohle_transaction_coordinator_oldest_transaction_age_seconds", t.oldest_age_seconds);
+  One(out, "dohle_transaction_coordinator_open_transactions", t.open);
+  One(out, "dohle_transaction_coordinator_timeouts_total", t.timeouts);
+  One(out, "dohle_transaction_coordinator_transactional_ids", t.transactional_ids);
+  One(out, "dohle_transaction_coordinator_unreadable_records_total", t.unreadable_records);
 }
 
 void WriteController(const ControllerSample& c, Exposition& out) {
@@ -282,8 +298,6 @@ void WriteServer(const ServerSample& s, Exposition& out) {
     BeginFamily(out, name);
     out.Sample({{"clientId", "Replica"}}, value);
   }
-  One(out, "kafka_server_replicamanager_partitionswithlatetransactionscount",
-      s.partitions_with_late_transactions);
   BeginFamily(out, "kafka_server_socket_server_metrics_connection_count");
   for (const ListenerSample& listener : s.listeners) {
     out.Sample({{"listener", listener.listener}, {"networkProcessor", std::to_string(listener.event_loop)}},
@@ -311,6 +325,7 @@ void WriteSnapshot(MetricsSnapshot& snapshot, metrics::Exposition& out) {
   WriteReplicaCounts(snapshot.partitions, out);
   WriteGroupCounts(snapshot.groups.counts, out);
   WriteGroupLimits(snapshot.groups, out);
+  WriteTransactions(snapshot.server.transactions, out);
   WriteLag(snapshot.groups, out);
   WriteLogs(rows, out);
   WriteLedPartitions(rows, out);

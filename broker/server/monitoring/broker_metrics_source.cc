@@ -10,6 +10,7 @@
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_shard.h"
 #include "broker/coordinator/subscribed_topics.h"
+#include "broker/coordinator/transaction/transaction_coordinator.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/replica/partition_registry.h"
 #include "broker/replica/replica_set.h"
@@ -26,7 +27,8 @@ namespace dohle::server {
 namespace {
 
 constexpr double kUnknown = std::numeric_limits<double>::quiet_NaN();
-constexpr int32_t kRunning = 3;  // BrokerState.RUNNING in Apache Kafka.
+constexpr int64_t kLateTransactionMarginMs = 5 * 60'000;  // This is the value in Apache Kafka (KIP-664).
+constexpr int32_t kRunning = 3;                           // BrokerState.RUNNING in Apache Kafka.
 
 void CountGroup(const coordinator::GroupView& view, GroupCounts* counts) {
   using coordinator::GroupState;
@@ -63,6 +65,23 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
   }
   for (const std::string_view topic : parser.TakeTopics()) group.topics.try_emplace(std::string(topic));
   return group;
+}
+
+TransactionsSample ToTransactionsSample(const coordinator::TransactionStats& stats, int64_t now_ms) {
+  const auto count = [](uint64_t n) { return static_cast<int64_t>(n); };
+  const double age_ms =
+      static_cast<double>(now_ms) - static_cast<double>(stats.oldest_start_ms.value_or(now_ms));
+  return {.commits = count(stats.commits),
+          .aborts = count(stats.aborts),
+          .timeouts = count(stats.timeouts),
+          .transactional_ids = count(stats.transactional_ids),
+          .open = count(stats.open_transactions),
+          .completing = count(stats.completing_transactions),
+          .oldest_age_seconds = std::max(age_ms, 0.0) / 1000,
+          .memory_bytes = count(stats.memory_bytes),
+          .memory_limit_bytes = count(stats.memory_limit_bytes),
+          .memory_refusals = count(stats.memory_refusals),
+          .unreadable_records = count(stats.unreadable_records)};
 }
 
 ControllerSample CountCluster(const metadata::MetadataImage& image) {
@@ -170,6 +189,10 @@ env::Task<std::vector<PartitionSample>> BrokerMetricsSource::CollectPartitions(s
     sample.is_leader = summary.leader;
     sample.offline = summary.offline;
     sample.producer_ids = static_cast<int32_t>(summary.producer_ids);
+    const int64_t late_before_ms =
+        env_.clock.WallTimeMs() - config_.transactions.max_timeout_ms - kLateTransactionMarginMs;
+    sample.has_late_transaction =
+        summary.oldest_transaction_timestamp_ms.value_or(INT64_MAX) < late_before_ms;
     CopyRetention(summary.retention, env_.clock.WallTimeMs(), &sample);
     sample.min_insync_replicas = min_insync_replicas;
     sample.partitions_of_topic = topic == nullptr ? 0 : topic->partition_count();
@@ -320,6 +343,10 @@ env::Task<ServerSample> BrokerMetricsSource::CollectServer() {
   }
   sample.waiting_fetches = components_.waiting.fetches.load();
   sample.waiting_produces = components_.waiting.produces.load();
+  if (components_.transactions != nullptr) {
+    const coordinator::TransactionStats stats = co_await components_.transactions->Stats();
+    sample.transactions = ToTransactionsSample(stats, env_.clock.WallTimeMs());
+  }
   replica::LogsHealth logs = co_await components_.check_logs();
   for (replica::FetcherView& fetcher : logs.fetchers.fetchers) {
     sample.fetchers.push_back(

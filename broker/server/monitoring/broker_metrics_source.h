@@ -28,7 +28,8 @@ class Controller;
 }
 namespace dohle::coordinator {
 class GroupCoordinator;
-}
+class TransactionCoordinator;
+}  // namespace dohle::coordinator
 namespace dohle::metadata {
 class MetadataLog;
 }
@@ -58,6 +59,7 @@ class BrokerMetricsSource : public MetricsSource {
     const WaitingRequests& waiting;
     std::vector<const KafkaServer*> servers;  // They provide the connection and memory metrics.
     CheckLogs check_logs;                     // It reports the state of the logs and the replica fetchers.
+    const coordinator::TransactionCoordinator* transactions = nullptr;  // It may be null in tests.
   };
 
   // `env` must outlive this object.

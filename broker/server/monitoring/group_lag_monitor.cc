@@ -15,6 +15,7 @@ namespace dohle::server {
 namespace {
 
 using kafka::lag::BatchRequest;
+using kafka::lag::FetchedBatches;
 using kafka::lag::LogBounds;
 
 // A scrape must not fail because another broker hangs.
@@ -42,17 +43,21 @@ std::vector<kafka::lag::TopicLeaders> ConsumedTopics(const metadata::MetadataIma
   return topics;
 }
 
-// Reads the slices with blocking I/O. A result is nullopt if its slice is nullopt or cannot be read.
-std::vector<std::optional<std::string>> ReadSlices(const std::vector<std::optional<env::FileSlice>>& slices) {
-  std::vector<std::optional<std::string>> results(slices.size());
-  for (size_t i = 0; i < slices.size(); ++i) {
-    if (!slices[i]) continue;
-    std::string bytes(slices[i]->length, '\0');
+// Reads the records with blocking I/O. A result is nullopt if its fetch has failed or its records cannot be read.
+std::vector<std::optional<FetchedBatches>> ReadFetched(
+    const std::vector<std::optional<replica::FetchedPartition>>& fetches) {
+  std::vector<std::optional<FetchedBatches>> results(fetches.size());
+  for (size_t i = 0; i < fetches.size(); ++i) {
+    if (!fetches[i]) continue;
+    const env::FileSlice& slice = fetches[i]->records;
+    std::string bytes(slice.length, '\0');
     if (!bytes.empty()) {
-      const StatusOr<size_t> read = slices[i]->file->ReadAt(slices[i]->position, bytes.data(), bytes.size());
+      const StatusOr<size_t> read = slice.file->ReadAt(slice.position, bytes.data(), bytes.size());
       if (!read.ok() || *read != bytes.size()) continue;
     }
-    results[i] = std::move(bytes);
+    results[i].emplace().bytes = std::move(bytes);
+    for (const storage::AbortedTransaction& aborted : fetches[i]->aborted)
+      results[i]->aborted.emplace_back(aborted.first_offset.value(), aborted.producer_id.value());
   }
   return results;
 }
@@ -81,19 +86,21 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(kNoLeaderEpoch);
       // The high watermark of a new leader may be lower than offsets that consumers have read (KIP-207).
       if (check.problem != replica::FetchError::kNone || check.high_watermark_lags) continue;
-      bounds[i] = LogBounds{check.log_start_offset.value(), check.high_watermark.value()};
+      bounds[i] = LogBounds{check.log_start_offset.value(), check.high_watermark.value(),
+                            check.last_stable_offset.value()};
     }
     co_return bounds;
   }
 
-  env::Task<std::vector<std::optional<std::string>>> ReadBatches(
-      NodeId leader, std::vector<BatchRequest> requests) override {
+  env::Task<std::vector<std::optional<FetchedBatches>>> ReadBatches(NodeId leader,
+                                                                    std::vector<BatchRequest> requests,
+                                                                    bool read_committed) override {
     if (leader != config_.node_id) {
       std::optional<kafka::lag::RemoteLogReader> remote = RemoteReader(leader);
-      if (!remote) co_return std::vector<std::optional<std::string>>(requests.size());
-      co_return co_await remote->ReadBatches(leader, std::move(requests));
+      if (!remote) co_return std::vector<std::optional<FetchedBatches>>(requests.size());
+      co_return co_await remote->ReadBatches(leader, std::move(requests), read_committed);
     }
-    std::vector<std::optional<env::FileSlice>> slices(requests.size());
+    std::vector<std::optional<replica::FetchedPartition>> fetches(requests.size());
     bool has_records = false;
     for (size_t i = 0; i < requests.size(); ++i) {
       const TopicPartition& name = requests[i].partition;
@@ -102,14 +109,15 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       replica::FetchOptions options;
       options.offset = Offset(requests[i].offset);
       options.max_bytes = static_cast<uint64_t>(requests[i].max_bytes);
+      options.read_committed = read_committed;
       options.min_one_batch = !has_records;
       replica::FetchedPartition fetched = co_await partition->Fetch(std::move(options), nullptr);
       if (fetched.problem != replica::FetchError::kNone) continue;
       has_records = has_records || fetched.records.length > 0;
-      slices[i] = std::move(fetched.records);
+      fetches[i] = std::move(fetched);
     }
-    auto read = [&slices] { return ReadSlices(slices); };
-    co_return co_await env::RunBlocking<std::vector<std::optional<std::string>>>(env_.blocking_pool, read);
+    auto read = [&fetches] { return ReadFetched(fetches); };
+    co_return co_await env::RunBlocking<std::vector<std::optional<FetchedBatches>>>(env_.blocking_pool, read);
   }
 
   void Stop() {

@@ -62,13 +62,18 @@ env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::LatestOffsets(
   return ListOffsets(std::move(partitions), kLatest);
 }
 
+env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::LastStableOffsets(
+    std::vector<PartitionWithLeader> partitions) {
+  return ListOffsets(std::move(partitions), kLatest, /*read_committed=*/true);
+}
+
 env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::EarliestOffsets(
     std::vector<PartitionWithLeader> partitions) {
   return ListOffsets(std::move(partitions), kEarliest);
 }
 
 env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::ListOffsets(std::vector<PartitionWithLeader> partitions,
-                                                                int64_t timestamp) {
+                                                                int64_t timestamp, bool read_committed) {
   std::vector<StatusOr<int64_t>> results(partitions.size(),
                                          MakeStatus(StatusCode::kUnavailable, "the partition has no leader"));
   std::map<NodeId, std::vector<size_t>> by_leader;
@@ -78,6 +83,7 @@ env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::ListOffsets(std::vector<Part
   for (const auto& [leader, indexes] : by_leader) {
     for (const Slice slice : SplitByCount(indexes.size(), kMaxPartitionsPerRequest)) {
       ListOffsetsRequest request = OffsetsRequest(partitions, indexes, slice, timestamp);
+      request.isolation_level = read_committed ? 1 : 0;
       auto response = co_await client_.Call<ListOffsetsResponse>(Route::Broker(leader), std::move(request),
                                                                  ListOffsetsRequest::kVersions);
       absl::flat_hash_map<Key, size_t> requested;

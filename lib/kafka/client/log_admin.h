@@ -48,6 +48,8 @@ class LogAdmin {
   // Returns the high watermark of each partition, which is the offset after the last record that consumers
   // can read.
   env::Task<std::vector<StatusOr<int64_t>>> LatestOffsets(std::vector<PartitionWithLeader> partitions);
+  // Returns the last stable offset of each partition, up to which consumers with read_committed can read.
+  env::Task<std::vector<StatusOr<int64_t>>> LastStableOffsets(std::vector<PartitionWithLeader> partitions);
   // Returns the log start offset of each partition.
   env::Task<std::vector<StatusOr<int64_t>>> EarliestOffsets(std::vector<PartitionWithLeader> partitions);
   // Refreshes the list of brokers, and returns the log directories of all of them.
@@ -55,7 +57,7 @@ class LogAdmin {
 
  private:
   env::Task<std::vector<StatusOr<int64_t>>> ListOffsets(std::vector<PartitionWithLeader> partitions,
-                                                        int64_t timestamp);
+                                                        int64_t timestamp, bool read_committed = false);
 
   ClusterClient& client_;
 };

@@ -36,13 +36,21 @@ struct PendingRead {
 };
 using PendingReads = std::list<PendingRead>;
 
-// Continues `search` in `bytes`. Returns false if `bytes` holds no complete batch that advances the search.
-bool ContinueSearch(std::string_view bytes, RecordSearch* search) {
+// Continues `search` in `fetched`. Returns false if it holds no complete batch that advances the search.
+bool ContinueSearch(const FetchedBatches& fetched, RecordSearch* search) {
   const int64_t began_at = search->next_offset;
-  BatchCursor cursor(bytes);
+  std::vector<std::pair<int64_t, int64_t>> later_aborts = fetched.aborted;
+  std::ranges::sort(later_aborts, std::greater());
+  std::set<int64_t> aborting;  // The producers whose current transaction is aborted.
+  BatchCursor cursor(fetched.bytes);
   while (const std::optional<RecordBatchView> batch = cursor.Next()) {
+    for (; !later_aborts.empty() && later_aborts.back().first <= batch->last_offset().value();
+         later_aborts.pop_back())
+      aborting.insert(later_aborts.back().second);
+    if (batch->is_control()) aborting.erase(batch->producer_id().value());
     if (batch->next_offset().value() <= search->next_offset) continue;
-    if (!batch->is_control()) {
+    const bool aborted = batch->is_transactional() && aborting.contains(batch->producer_id().value());
+    if (!batch->is_control() && !aborted) {
       StatusOr<RecordReader> reader = RecordReader::Open(*batch, kMaxDecompressedBytes);
       RecordOutline record;
       while (reader.ok() && reader->Skim(&record)) {
@@ -61,13 +69,15 @@ bool ContinueSearch(std::string_view bytes, RecordSearch* search) {
   return search->next_offset > began_at;
 }
 
-// Removes the reads for the next Fetch request from `pending`. A request can name a partition only once.
+// Removes the reads for the next Fetch request from `pending`. A request can name a partition only once, and
+// has one isolation level.
 PendingReads TakeNextFetch(PendingReads* pending) {
   PendingReads taken;
   std::set<std::pair<std::string_view, PartitionIndex>> partitions;
   int64_t bytes = 0;
   for (auto it = pending->begin(); it != pending->end() && bytes < kMaxFetchBytes;) {
     const auto read = it++;
+    if (!taken.empty() && read->search.read_committed != taken.front().search.read_committed) continue;
     if (!partitions.emplace(read->search.partition.topic, read->search.partition.partition).second) continue;
     bytes += read->max_bytes;
     taken.splice(taken.end(), *pending, read);
@@ -150,21 +160,21 @@ env::Task<void> LagMeter::Search(Round* round, NodeId leader, std::vector<Record
     for (const PendingRead& read : reads) {
       requests.push_back({read.search.partition, read.search.next_offset, read.max_bytes});
     }
-    const std::vector<std::optional<std::string>> responses =
-        co_await round->reader->ReadBatches(leader, std::move(requests));
+    const std::vector<std::optional<FetchedBatches>> responses =
+        co_await round->reader->ReadBatches(leader, std::move(requests), reads.front().search.read_committed);
     PendingReads unfinished;
     bool first = true;
     env::TimeSlice slice;
-    for (const std::optional<std::string>& bytes : responses) {
+    for (const std::optional<FetchedBatches>& fetched : responses) {
       // Even a small batch can take milliseconds to decompress.
       if (slice.IsOver()) co_await slice.Pause();
       PendingRead read = std::move(reads.front());
       reads.pop_front();
-      if (!bytes) continue;
-      budget.budget_bytes -= static_cast<double>(bytes->size());
-      const bool advanced = ContinueSearch(*bytes, &read.search);
+      if (!fetched) continue;
+      budget.budget_bytes -= static_cast<double>(fetched->bytes.size());
+      const bool advanced = ContinueSearch(*fetched, &read.search);
       // The first partition is not limited in size. If it returns nothing, compaction has emptied its tail.
-      if (std::exchange(first, false) && bytes->empty()) read.search.next_offset = read.search.end;
+      if (std::exchange(first, false) && fetched->bytes.empty()) read.search.next_offset = read.search.end;
       if (read.search.finished()) {
         state.tracker.SetResult(read.search, state.clock.WallTimeMs());
       } else {

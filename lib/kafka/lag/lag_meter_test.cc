@@ -19,6 +19,7 @@ class FakeLogs : public LogReader {
   struct Log {
     LogBounds bounds;
     std::map<int64_t, std::string> batches;  // The key is the last offset.
+    std::vector<std::pair<int64_t, int64_t>> aborted;
     absl::Duration delay;
     bool fails = false;
   };
@@ -34,15 +35,17 @@ class FakeLogs : public LogReader {
     co_return bounds;
   }
 
-  env::Task<std::vector<std::optional<std::string>>> ReadBatches(
-      NodeId, std::vector<BatchRequest> requests) override {
-    std::vector<std::optional<std::string>> results;
+  env::Task<std::vector<std::optional<FetchedBatches>>> ReadBatches(NodeId,
+                                                                    std::vector<BatchRequest> requests,
+                                                                    bool read_committed) override {
+    std::vector<std::optional<FetchedBatches>> results;
     for (const BatchRequest& request : requests) {
       const std::string& batch =
           logs[request.partition.partition.value()].batches.lower_bound(request.offset)->second;
       const size_t size = results.empty() ? batch.size() : static_cast<size_t>(request.max_bytes);
-      results.emplace_back(batch.substr(0, size));
-      bytes_read += results.back()->size();
+      results.emplace_back(FetchedBatches{batch.substr(0, size), {}});
+      if (read_committed) results.back()->aborted = logs[request.partition.partition.value()].aborted;
+      bytes_read += results.back()->bytes.size();
     }
     co_return results;
   }
@@ -121,6 +124,27 @@ TEST_F(LagMeterTest, FindsTheRecordInLargeAndCompressedBatchesAndAfterMarkers) {
   const size_t bytes_read = logs_->bytes_read;
   Measure({{0, 1}, {1, 1}});
   EXPECT_EQ(logs_->bytes_read, bytes_read) << "a position that has not changed is not read again";
+}
+
+TEST_F(LagMeterTest, CountsOnlyWhatReadCommittedCanRead) {
+  const BatchOptions records{
+      .producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0), .transactional = true};
+  BatchOptions marker = records;
+  marker.control = true;
+  // Each partition has a committed transaction at offset 0, an aborted one at 2, and an open one at 5.
+  for (int32_t partition = 0; partition < 3; ++partition) {
+    Append(partition, {90}, records);
+    Append(partition, {90}, marker);
+    Append(partition, {60, 60}, records);
+    Append(partition, {60}, marker);
+    Append(partition, {30, 30}, records);
+    logs_->logs[partition].aborted = {{2, 7}};
+    logs_->logs[partition].bounds.last_stable = 5;
+  }
+  const TopicLag lag = Measure({{0, 0}, {1, 1}, {2, 6}});
+  EXPECT_EQ(Samples(LagSeries::kLag), (std::vector<double>{5, 0, 1}));
+  EXPECT_EQ(lag.partitions[1].seconds, 0);
+  EXPECT_NEAR(lag.partitions[2].seconds.value(), 30, 0.5) << "this group reads uncommitted records";
 }
 
 TEST_F(LagMeterTest, ALeaderThatHangsKeepsItsLastLag) {

@@ -16,8 +16,16 @@ namespace dohle::kafka::lag {
 
 // The range of offsets that consumers can read from a partition.
 struct LogBounds {
-  int64_t start = 0;  // The log start offset. Retention has deleted all earlier records.
-  int64_t end = 0;    // The high watermark.
+  int64_t start = 0;                // The log start offset. Retention has deleted all earlier records.
+  int64_t end = 0;                  // The high watermark.
+  int64_t last_stable = INT64_MAX;  // The last stable offset. A value above `end` has no effect.
+
+  // Returns whether a group at `position` may use read_committed. Such a group never passes the last stable offset.
+  bool MayReadCommitted(int64_t position) const { return position <= last_stable; }
+  // Returns the offset up to which a group at `position` is expected to read.
+  int64_t EndFor(int64_t position) const {
+    return MayReadCommitted(position) ? std::min(last_stable, end) : end;
+  }
 };
 
 // The lag of one group in one partition.
@@ -27,7 +35,8 @@ struct PartitionLag {
   std::optional<int64_t> committed;
   // The first unread offset, which is the committed offset or the log start offset, whichever is larger.
   int64_t position = 0;
-  // The number of offsets from `position` to the high watermark. Empty if no leader has ever responded.
+  // The number of offsets from `position` to LogBounds::EndFor(), without the transaction markers and aborted
+  // records that directly follow `position`. Empty if no leader has ever responded.
   std::optional<int64_t> records;
   // The age of the oldest unread record, or 0 if there is none. If the record has not been read yet, this is
   // an estimate from the previous measurement. Empty if there is no estimate, or if the record has no

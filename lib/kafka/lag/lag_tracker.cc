@@ -122,7 +122,7 @@ std::vector<RecordSearch> LagTracker::PendingSearches(const std::vector<TopicPar
     std::vector<int64_t> positions;
     for (const int64_t committed : partition->committed) {
       const int64_t position = std::max(committed, bounds.start);
-      if (position < bounds.end) positions.push_back(position);
+      if (position < bounds.EndFor(position)) positions.push_back(position);
     }
     std::ranges::sort(positions);
     positions.erase(std::unique(positions.begin(), positions.end()), positions.end());
@@ -131,7 +131,8 @@ std::vector<RecordSearch> LagTracker::PendingSearches(const std::vector<TopicPar
     const size_t max_searches = by_last_search.size() + kMaxSearchesPerPartition;
     for (const int64_t position : positions) {
       if (by_last_search.size() == max_searches) break;
-      RecordSearch search{name, position, position, bounds.end, std::nullopt};
+      RecordSearch search{
+          name, position, position, bounds.EndFor(position), std::nullopt, bounds.MayReadCommitted(position)};
       const auto result = partition->results.find(position);
       if (result != partition->results.end() && now_ms - result->second.searched_ms < kSearchLifetimeMs) {
         search.next_offset = result->second.next_offset;
@@ -166,20 +167,22 @@ void LagTracker::FillLag(const Partition& partition, const PartitionLag* previou
   if (!partition.bounds_are_current) lag->stale = true;
   if (!partition.bounds) return;
   lag->position = std::max(lag->position, partition.bounds->start);
-  lag->records = std::max<int64_t>(partition.bounds->end - lag->position, 0);
+  const int64_t end = partition.bounds->EndFor(lag->position);
+  lag->records = std::max<int64_t>(end - lag->position, 0);
   if (*lag->records == 0) {
     lag->seconds = 0;
     return;
   }
   if (const auto found = partition.results.find(lag->position); found != partition.results.end()) {
     const SearchResult& result = found->second;
+    lag->records = std::max<int64_t>(end - result.next_offset, 0);
     if (result.timestamp_ms) {
       // A producer may write records without a timestamp. Their age is unknown.
       if (*result.timestamp_ms >= 0) lag->seconds = SecondsBetween(*result.timestamp_ms, now_ms);
       return;
     }
-    if (result.next_offset >= partition.bounds->end) {
-      lag->seconds = 0;  // Only transaction markers are left.
+    if (result.next_offset >= end) {
+      lag->seconds = 0;  // Only transaction markers and aborted records are left.
       return;
     }
   }

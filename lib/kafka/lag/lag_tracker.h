@@ -40,6 +40,7 @@ struct RecordSearch {
   int64_t next_offset = 0;
   int64_t end = 0;                      // The search stops at this offset.
   std::optional<int64_t> timestamp_ms;  // Set when the record has been found.
+  bool read_committed = false;          // If true, the records of aborted transactions are skipped.
 
   bool finished() const { return timestamp_ms.has_value() || next_offset >= end; }
 };

@@ -41,17 +41,21 @@ env::Task<std::vector<std::optional<LogBounds>>> RemoteLogReader::ReadBounds(
   client::LogAdmin admin(*client_);
   const std::vector<StatusOr<int64_t>> starts = co_await admin.EarliestOffsets(wanted);
   const std::vector<StatusOr<int64_t>> ends = co_await admin.LatestOffsets(wanted);
+  // This offset is read last, so that it is below the end only if a transaction is open.
+  const std::vector<StatusOr<int64_t>> stable = co_await admin.LastStableOffsets(wanted);
   std::vector<std::optional<LogBounds>> bounds(wanted.size());
   for (size_t i = 0; i < wanted.size(); ++i) {
-    if (starts[i].ok() && ends[i].ok()) bounds[i] = LogBounds{*starts[i], *ends[i]};
+    if (starts[i].ok() && ends[i].ok() && stable[i].ok())
+      bounds[i] = LogBounds{*starts[i], *ends[i], *stable[i]};
   }
   co_return bounds;
 }
 
-env::Task<std::vector<std::optional<std::string>>> RemoteLogReader::ReadBatches(
-    NodeId leader, std::vector<BatchRequest> requests) {
-  std::vector<std::optional<std::string>> batches(requests.size());
+env::Task<std::vector<std::optional<FetchedBatches>>> RemoteLogReader::ReadBatches(
+    NodeId leader, std::vector<BatchRequest> requests, bool read_committed) {
+  std::vector<std::optional<FetchedBatches>> batches(requests.size());
   FetchRequest fetch = ToFetchRequest(requests);
+  fetch.isolation_level = read_committed ? 1 : 0;
   const auto response = co_await client_->Call<FetchResponse>(client::Route::Broker(leader), std::move(fetch),
                                                               kFetchByTopicName);
   if (!response.ok() || response->message.error_code != 0) co_return batches;
@@ -63,8 +67,11 @@ env::Task<std::vector<std::optional<std::string>>> RemoteLogReader::ReadBatches(
     for (const auto& partition : topic.partitions) {
       const auto index = indexes.find({topic.topic.view(), partition.partition_index});
       if (index == indexes.end() || partition.error_code != 0) continue;
-      batches[index->second].emplace(partition.records ? partition.records->contiguous()
-                                                       : std::string_view());
+      FetchedBatches& fetched = batches[index->second].emplace();
+      if (partition.records) fetched.bytes = partition.records->contiguous();
+      if (!partition.aborted_transactions) continue;
+      for (const auto& aborted : *partition.aborted_transactions)
+        fetched.aborted.emplace_back(aborted.first_offset, aborted.producer_id);
     }
   }
   co_return batches;

@@ -22,9 +22,15 @@ struct BatchRequest {
   int32_t max_bytes = 0;
 };
 
+struct FetchedBatches {
+  std::string bytes;
+  // The first offset and the producer of each aborted transaction that may overlap the batches, in any order.
+  std::vector<std::pair<int64_t, int64_t>> aborted;
+};
+
 // Both functions return one result for each element of their argument, in the same order. A result is nullopt
-// if the read failed, for example because `leader` is unreachable or no longer leads the partition. An empty
-// string from ReadBatches() means that the read succeeded and returned no data. A partition may appear only
+// if the read failed, for example because `leader` is unreachable or no longer leads the partition. Empty
+// bytes from ReadBatches() mean that the read succeeded and returned no data. A partition may appear only
 // once in a call. All calls are made on one executor.
 class LogReader {
  public:
@@ -35,9 +41,10 @@ class LogReader {
 
   // Reads record batches without waiting for new records. As in a Fetch request (KIP-74), the first partition
   // that has records returns at least one whole batch. The other partitions return no whole batch if their
-  // first batch is larger than `max_bytes`.
-  virtual env::Task<std::vector<std::optional<std::string>>> ReadBatches(
-      NodeId leader, std::vector<BatchRequest> requests) = 0;
+  // first batch is larger than `max_bytes`. With `read_committed`, the read ends at the last stable offset and
+  // reports the aborted transactions.
+  virtual env::Task<std::vector<std::optional<FetchedBatches>>> ReadBatches(
+      NodeId leader, std::vector<BatchRequest> requests, bool read_committed) = 0;
 };
 
 // Reads over the Kafka protocol, from Dohle or from Apache Kafka. Dohle does not count these reads as
@@ -48,8 +55,9 @@ class RemoteLogReader : public LogReader {
 
   env::Task<std::vector<std::optional<LogBounds>>> ReadBounds(
       NodeId leader, std::vector<TopicPartition> partitions) override;
-  env::Task<std::vector<std::optional<std::string>>> ReadBatches(NodeId leader,
-                                                                 std::vector<BatchRequest> requests) override;
+  env::Task<std::vector<std::optional<FetchedBatches>>> ReadBatches(NodeId leader,
+                                                                    std::vector<BatchRequest> requests,
+                                                                    bool read_committed) override;
 
  private:
   const std::shared_ptr<client::ClusterClient> client_;

@@ -79,6 +79,17 @@ std::optional<PlannedStep> ChangeMinInSyncReplicas(const ReplicationDefaultsInpu
   return PlannedStep{{"AlterConfig", ObjectText(input.cluster), reason}, KafkaAction(change)};
 }
 
+std::optional<PlannedStep> ChangeTransactionLog(const ReplicationDefaultsInput& input) {
+  if (input.topology == nullptr) return std::nullopt;
+  const std::optional<int32_t> wanted = TransactionLogMinInSyncReplicas(input.cluster.spec, *input.topology);
+  if (!wanted) return std::nullopt;
+  const std::string reason = fmt::format("{} of {} changes to {}, because its replication factor has changed",
+                                         kMinInSyncReplicasKey, kTransactionLogTopic, *wanted);
+  const AlterConfigs change{{{AlterConfigs::Kind::kTopic, kTransactionLogTopic, kMinInSyncReplicasKey,
+                              fmt::format("{}", *wanted)}}};
+  return PlannedStep{{"AlterConfig", ObjectText(input.cluster), reason}, KafkaAction(change)};
+}
+
 }  // namespace
 
 ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& input,
@@ -105,6 +116,8 @@ ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& 
     wait = fmt::format("{} is changed first", kMinInSyncReplicasKey);
     steps.change.push_back(*std::move(change));
   }
+  if (std::optional<PlannedStep> change = ChangeTransactionLog(input))
+    steps.change.push_back(*std::move(change));
   for (PendingRestart& restart : restarts) {
     if (wait.empty() || !Has(outdated, restart.action.node)) {
       steps.due_restarts.push_back(std::move(restart));

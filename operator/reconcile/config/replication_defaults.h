@@ -36,7 +36,7 @@ struct ReplicationDefaultsInput {
 };
 
 struct ReplicationDefaultSteps {
-  // The step that raises or lowers min.insync.replicas for the number of brokers, if one is due.
+  // The steps that raise or lower min.insync.replicas of the cluster and of the transaction log, if any are due.
   PlannedSteps change;
   // The restarts that wait for steps 1 and 2 above. They do not count as part of a rolling restart, because
   // replicas do not move during one.

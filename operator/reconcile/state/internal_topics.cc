@@ -18,7 +18,7 @@ struct InternalTopic {
 
 constexpr InternalTopic kInternalTopics[] = {
     {"__consumer_offsets", "offsets.topic.replication.factor"},
-    {"__transaction_state", "transaction.state.log.replication.factor"},
+    {kTransactionLogTopic, "transaction.state.log.replication.factor"},
     {"__share_group_state", "share.coordinator.state.topic.replication.factor"},
     {kCanaryTopic, ""}};
 
@@ -63,6 +63,26 @@ absl::flat_hash_map<std::string, int32_t> InternalReplicationFactors(const api::
       factors[name] = std::min(std::max(wanted, range.second), brokers);
   }
   return factors;
+}
+
+std::optional<int32_t> TransactionLogMinInSyncReplicas(const api::ClusterSpec& spec,
+                                                       const Topology& topology) {
+  const auto topic = std::ranges::find(topology.topics, kTransactionLogTopic, &TopicInfo::name);
+  if (topic == topology.topics.end() || ConfiguredInteger(spec, "transaction.state.log.min.isr"))
+    return std::nullopt;
+  int32_t replicas = INT32_MAX;
+  bool all_in_sync = true;
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (&topology.topics[partition.topic] != &*topic) continue;
+    replicas =
+        std::min(replicas, static_cast<int32_t>(partition.replicas.size() - partition.removing.size()));
+    all_in_sync = all_in_sync && partition.in_sync.size() == partition.replicas.size();
+  }
+  const int32_t wanted = resources::DefaultMinInSyncReplicasFor(replicas);
+  // A higher value must wait for the new replicas, or transactions would fail until those have caught up.
+  if (wanted == 2 && topic->min_in_sync_replicas == 1 && all_in_sync) return wanted;
+  if (wanted == 1 && topic->min_in_sync_replicas == 2) return wanted;
+  return std::nullopt;
 }
 
 }  // namespace dohle::reconcile

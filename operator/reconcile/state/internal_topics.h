@@ -28,4 +28,12 @@ absl::flat_hash_map<std::string, int32_t> InternalReplicationFactors(const api::
                                                                      const Topology& topology,
                                                                      int32_t brokers);
 
+inline constexpr const char* kTransactionLogTopic = "__transaction_state";
+
+// Returns the min.insync.replicas that the transaction log must be changed to, if any. The topic keeps the value
+// with which it was created, whereas its replication factor follows the number of brokers. The value is 2 with three
+// or more replicas and 1 otherwise, unless spec.config sets transaction.state.log.min.isr.
+std::optional<int32_t> TransactionLogMinInSyncReplicas(const api::ClusterSpec& spec,
+                                                       const Topology& topology);
+
 }  // namespace dohle::reconcile

@@ -24,6 +24,27 @@ TEST(InternalReplicationFactorsTest, RiseAsBrokersArrive) {
               UnorderedElementsAre(Pair(kOffsetsTopic, 3), Pair("__transaction_state", 3)));
 }
 
+TEST(TransactionLogMinInSyncReplicasTest, FollowsTheReplicationFactor) {
+  const auto wanted = [](std::vector<std::vector<int32_t>> replicas, int32_t current,
+                         const api::ClusterSpec& spec) {
+    Topology topology;
+    topology.topics.push_back({kTransactionLogTopic, TopicId(), current});
+    for (const std::vector<int32_t>& ids : replicas) {
+      PartitionInfo& partition = topology.partitions.emplace_back();
+      for (const int32_t id : ids) partition.replicas.push_back(NodeId(id));
+      partition.in_sync = partition.replicas;
+    }
+    return TransactionLogMinInSyncReplicas(spec, topology);
+  };
+  EXPECT_EQ(wanted({{0, 1, 2}, {0}}, 1, {}), std::nullopt);
+  EXPECT_EQ(wanted({{0, 1, 2}, {0, 1, 2}}, 1, {}), 2);
+  EXPECT_EQ(wanted({{0, 1, 2}}, 2, {}), std::nullopt);
+  EXPECT_EQ(wanted({{0, 1}}, 2, {}), 1);
+  api::ClusterSpec configured;
+  configured.config = {{"transaction.state.log.min.isr", "1"}};
+  EXPECT_EQ(wanted({{0, 1, 2}}, 1, configured), std::nullopt);
+}
+
 TEST(InternalReplicationFactorsTest, FinishAnInterruptedChange) {
   TestTopology topology({0, 1, 2});
   topology.Topic(kOffsetsTopic, {{0, 1, 2}, {0}});

@@ -18,6 +18,9 @@ namespace {
 constexpr const char* kEligibleLeaders = "eligible.leader.replicas.version";
 // The metadata.version (4.1-IV0) from which new clusters enable eligible leader replicas.
 constexpr int16_t kEligibleLeadersByDefault = 26;
+constexpr const char* kTransactionVersion = "transaction.version";
+// The metadata.version (4.0-IV2) from which new clusters use version 2 of the transaction protocol (KIP-890).
+constexpr int16_t kTransactionsByDefault = 24;
 
 int16_t LevelIn(const api::StringPairs& levels, std::string_view feature) {
   int16_t level = 0;
@@ -114,6 +117,10 @@ FeatureLevels LevelsOfNewClusters(const Features& features) {
       metadata->second.max >= kEligibleLeadersByDefault) {
     levels[kEligibleLeaders] = 1;
   }
+  const auto transactions = features.find(kTransactionVersion);
+  if (transactions != features.end() && transactions->second.max >= 2 &&
+      metadata->second.max >= kTransactionsByDefault)
+    levels[kTransactionVersion] = 2;
   return levels;
 }
 

@@ -18,6 +18,7 @@
 #include "broker/server/handlers/fetch.h"
 #include "broker/server/handlers/produce.h"
 #include "broker/server/network/request_context.h"
+#include "broker/server/participant/testing/fake_coordinator_client.h"
 #include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/messages/fetch_request.h"
@@ -55,9 +56,10 @@ class ReplicationHandlersTest : public ::testing::Test {
         leader_quota_(replica::ReplicationQuota::Side::kLeader, kNode),
         workers_(env_.blocking_pool, /*io_threads=*/0),
         local_partitions_(kNode, partitions_, metadata_log_.cache()),
-        produce_{local_partitions_, metadata_log_.cache(), workers_,
-                 server_metrics_,   topic_metrics_,        waiting_,
-                 env_.clock},
+        produce_{local_partitions_, metadata_log_.cache(),
+                 workers_,          server_metrics_,
+                 topic_metrics_,    waiting_,
+                 env_.clock,        verifier_},
         fetch_{live_config_.startup_config().config,
                local_partitions_,
                metadata_log_.cache(),
@@ -217,6 +219,11 @@ class ReplicationHandlersTest : public ::testing::Test {
   RecordWorkers workers_;
   WaitingRequests waiting_;
   const LocalPartitions local_partitions_;
+  FakeCoordinatorClient coordinator_;
+  TransactionVerifier verifier_{{[] { return true; }, absl::Milliseconds(20), absl::Milliseconds(100)},
+                                coordinator_,
+                                env_.clock,
+                                registry_};
   const ProduceComponents produce_;
   const FetchComponents fetch_;
   ConnectionInfo connection_;

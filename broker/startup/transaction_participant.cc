@@ -1,0 +1,28 @@
+#include "broker/startup/transaction_participant.h"
+
+namespace dohle {
+namespace {
+
+server::TransactionVerifier::Options ToVerifierOptions(const server::LiveConfig& live_config, bool verifies) {
+  const auto& transactions = live_config.startup_config().config.transactions;
+  const auto enabled = [&live_config, verifies] {
+    return verifies && live_config.Current()->config.transactions.partition_verification_enable;
+  };
+  return {enabled, absl::Milliseconds(transactions.add_partitions_to_txn_retry_backoff_ms),
+          absl::Milliseconds(transactions.add_partitions_to_txn_retry_backoff_max_ms)};
+}
+
+}  // namespace
+
+TransactionParticipant::TransactionParticipant(env::Env& env, const server::LiveConfig& live_config,
+                                               const metadata::MetadataCache& metadata,
+                                               coordinator::TransactionCoordinator& coordinator,
+                                               metrics::Registry& registry,
+                                               const replica::ReplicationRules& rules)
+    : coordinators(live_config.startup_config().config.node_id,
+                   live_config.startup_config().config.listeners.inter_broker_listener, metadata, coordinator,
+                   env),
+      verifier(ToVerifierOptions(live_config, rules.verify_transactions), coordinators, env.clock, registry) {
+}
+
+}  // namespace dohle

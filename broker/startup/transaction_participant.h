@@ -1,0 +1,21 @@
+// Creates and owns the components with which a broker's partitions and groups take part in transactions.
+#pragma once
+
+#include "broker/replica/rules.h"
+#include "broker/server/dynamic_config/live_config.h"
+#include "broker/server/participant/transaction_verifier.h"
+
+namespace dohle {
+
+struct TransactionParticipant {
+  // `env` must be the environment for inter-broker connections. The references must outlive this object.
+  TransactionParticipant(env::Env& env, const server::LiveConfig& live_config,
+                         const metadata::MetadataCache& metadata,
+                         coordinator::TransactionCoordinator& coordinator, metrics::Registry& registry,
+                         const replica::ReplicationRules& rules);
+
+  server::RoutingCoordinatorClient coordinators;
+  server::TransactionVerifier verifier;
+};
+
+}  // namespace dohle
