@@ -137,7 +137,7 @@ void OffsetStore::DropIfVacant(const OffsetKey& key) {
 
 void OffsetStore::Commit(const OffsetKey& key, WritePosition committed, int64_t record_offset) {
   Versioned<CommittedOffset>* slot = FindSlot(key);
-  // The slot is gone if the same write has erased the key twice.
+  // The slot no longer exists if the same write has erased the key twice.
   if (slot == nullptr) return;
   slot->Commit(committed);
   if (std::optional<CommittedOffset>& offset = slot->Oldest()) {

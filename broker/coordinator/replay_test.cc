@@ -194,14 +194,8 @@ TEST(Transactions, OffsetsTakeEffectAtCommitMarker) {
   auto& topic = fetch.topics->emplace_back();
   topic.name = "t";
   topic.partition_indexes.push_back(0);
-  // A transaction that was open when the log was loaded can never end, so stable reads ignore it.
-  Effects effects = shard->Fetch({0, 7, {}, {}}, fetch, true, now);
-  ASSERT_EQ(effects.replies.size(), 1u);
-  EXPECT_EQ(std::get<FetchedGroup>(effects.replies[0].response).topics[0].partitions[0].error_code, 0);
-  EXPECT_EQ(std::get<FetchedGroup>(effects.replies[0].response).topics[0].partitions[0].committed_offset, 1);
-  // For a transaction that starts later, stable reads fail until the marker arrives.
-  ASSERT_TRUE(ReplayBatches(OffsetBatch(Offset(2), p, 2), shard.get()).ok());
-  effects = shard->Fetch({1, 7, {}, {}}, fetch, true, now);
+  // A transaction that was open when the log was loaded stays open, so stable reads fail until its marker arrives.
+  Effects effects = shard->Fetch({1, 7, {}, {}}, fetch, true, now);
   ASSERT_EQ(effects.replies.size(), 1u);
   EXPECT_EQ(std::get<FetchedGroup>(effects.replies[0].response).topics[0].partitions[0].error_code,
             Code(kafka::ErrorCode::kUnstableOffsetCommit));

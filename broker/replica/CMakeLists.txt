@@ -15,5 +15,5 @@ dohle_test(broker_replica_test
        metadata_changes_test.cc partition_lead_test.cc partition_test.cc rejected_producers_test.cc
        replica_fetchers_test.cc replica_follower_test.cc replica_repairer_test.cc replica_role_test.cc
        replica_set_test.cc replication_property_test.cc replication_quota_test.cc replication_test.cc
-       truncation_property_test.cc uncommitted_appends_test.cc unloadable_logs_test.cc
+       truncation_property_test.cc uncommitted_appends_test.cc unloadable_logs_test.cc verification_guards_test.cc
   DEPS broker_replica env_posix env_sim)

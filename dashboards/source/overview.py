@@ -125,7 +125,7 @@ def _transactions():
               Series(rate(coordinator("commits_total")), "Commits", color="green"),
               Series(rate(coordinator("aborts_total")), "Aborts", color="yellow"),
               Series(rate(coordinator("timeouts_total")), "Timeouts", color="red"), width=6),
-        graph("Open transactions", "The transactions that have begun and not ended. If many of them keep waiting for markers, a partition "
+        graph("Open transactions", "The transactions that have started and not ended. If many of them keep waiting for markers, a partition "
               "has no leader or too few in-sync replicas.", styles.COUNT,
               Series(total(coordinator("open_transactions")), "Open", color="blue"),
               Series(total(coordinator("completing_transactions")), "Waiting for markers", color="orange"), width=6),

@@ -1,4 +1,4 @@
-# What the leader of a partition does in a transaction: it verifies the first batch, and writes the marker.
+# Lets the leader of a partition verify the first batch of a transaction and write its marker.
 dohle_library(broker_participant
   SRCS coordinator_client.cc marker_writer.cc remote_coordinators.cc transaction_verifier.cc
   DEPS broker_api broker_adapters kafka_client)

@@ -56,7 +56,7 @@ env::Task<void> TransactionVerifier::Verify(const TransactionalProducer& produce
                                             std::span<PendingAppend> appends) {
   const bool adds = producer.protocol == TransactionProtocol::kVersion2;
   if (!adds && !options_.verifies_old_clients()) co_return;
-  // Version 1 of WriteTxnMarkers does not say that a marker bumps the epoch. The previous transaction's marker
+  // Version 1 of WriteTxnMarkers does not show that a marker bumps the epoch. The previous transaction's marker
   // then revokes the guard of the batch that waits for it, and a second round obtains a new guard. Older clients
   // get no second round, because it could move a late batch into their next transaction.
   for (int round = 0; round < (adds ? 2 : 1); ++round) {

@@ -17,7 +17,7 @@
 
 namespace dohle::server {
 
-// What a client knows about transactions. It follows from the version of the request.
+// The transaction protocol of a client, which follows from the version of the request.
 enum class TransactionProtocol : uint8_t {
   kOriginal,   // The client adds the partitions itself.
   kAbortable,  // It also understands TRANSACTION_ABORTABLE.

@@ -1,0 +1,89 @@
+"""Tests transactions on a Cluster with default settings that grows from one broker to three, and their metrics."""
+
+import pytest
+
+from harness import packages
+from harness.process import run
+from harness.scenario import check, equal, eventually
+from local.clients import CLIENTS, await_topic_on_all_brokers, run_admin
+from local.operations import await_scaled, replicas_of, scale
+from local.world import LONG, topic
+
+pytestmark = pytest.mark.story
+
+# Each argument after the address is one transaction of the form END:VALUE:OFFSET. It writes VALUE to every partition
+# of the topic `orders`, and commits OFFSET there for the group `billing`. END is commit, abort or leave.
+PRODUCER = """
+import os, sys
+from confluent_kafka import Consumer, Producer, TopicPartition
+producer = Producer({"bootstrap.servers": sys.argv[1], "transactional.id": "shop", "transaction.timeout.ms": 600000})
+group = Consumer({"bootstrap.servers": sys.argv[1], "group.id": "billing"}).consumer_group_metadata()
+producer.init_transactions(60)
+for end, value, offset in (argument.split(":") for argument in sys.argv[2:]):
+    producer.begin_transaction()
+    for partition in range(3):
+        producer.produce("orders", value, partition=partition)
+    producer.send_offsets_to_transaction([TopicPartition("orders", p, int(offset)) for p in range(3)], group, 60)
+    producer.flush(60)
+    if end != "leave":
+        getattr(producer, end + "_transaction")(60)
+os._exit(0)
+"""
+
+
+@pytest.fixture(scope="module")
+def world(module_world):
+    return module_world.up(topic("orders", partitions=3), brokers=1)
+
+
+def _transact(world, *transactions):
+    run([packages.python_venv(CLIENTS / "requirements.txt"), "-c", PRODUCER, world.bootstrap, *transactions], timeout_s=LONG)
+
+
+def _total(world, name, **labels):
+    """Returns the sum of a metric over all brokers, or None if no broker has it."""
+    values = [world.metric(name, pod["status"]["podIP"] + ":9404", **labels) for pod in world.objects("Pod")]
+    return sum(v for v in values if v is not None) if any(v is not None for v in values) else None
+
+
+def _await_total(world, name, expected, **labels):
+    eventually(lambda: _total(world, name, **labels) == expected, f"{name} is {expected}", LONG)
+
+
+def test_one_broker_serves_transactions(world):
+    """A caught-up group has no lag, although a marker, an aborted transaction and an open one follow its offset."""
+    await_topic_on_all_brokers(world, "orders", 3)
+    _transact(world, "commit:first:1", "abort:aborted:0", "leave:open:0")
+    world.await_records("orders", ["first"] * 3)
+    for name in ("commits_total", "aborts_total", "open_transactions"):
+        _await_total(world, f"dohle_transaction_coordinator_{name}", 1)
+    check(_total(world, "dohle_transaction_coordinator_oldest_transaction_age_seconds") > 0, "the open transaction has no age")
+    equal(3, _total(world, "kafka_cluster_partition_laststableoffsetlag", topic="orders"), "the records of the open transaction")
+    _await_total(world, "kafka_consumergroup_lag", 0, consumergroup="billing")
+
+
+def test_the_transaction_log_grows_with_the_cluster(world):
+    """The open transaction survives the scaling, and the transaction log ends with three replicas of which two must be in sync."""
+    scale(world, 3)
+    await_scaled(world, [0, 1, 2])
+    eventually(lambda: {3} == {len(r) for r in replicas_of(world, "__transaction_state")}, "the transaction log has three replicas", LONG)
+    eventually(lambda: run_admin(world, "effective", "__transaction_state", "min.insync.replicas") == "2",
+               "min.insync.replicas of the transaction log is 2", LONG)
+    _await_total(world, "dohle_transaction_coordinator_open_transactions", 1)
+    _await_total(world, "kafka_consumergroup_lag", 0, consumergroup="billing")
+    # The new producer aborts the open transaction. Its record then follows three markers and two aborted records.
+    _transact(world, "commit:second:1")
+    world.await_records("orders", ["first", "second"] * 3)
+    _await_total(world, "kafka_consumergroup_lag", 3 * 2, consumergroup="billing")
+    _transact(world, "commit:third:9")
+    _await_total(world, "kafka_consumergroup_lag", 0, consumergroup="billing")
+    check(_total(world, "kafka_server_addpartitionstotxnmanager_verificationtimems_count") > 0, "no verification was counted")
+
+
+def test_two_brokers_can_lose_one_replica(world):
+    scale(world, 2)
+    await_scaled(world, [0, 1])
+    eventually(lambda: run_admin(world, "effective", "__transaction_state", "min.insync.replicas") == "1",
+               "min.insync.replicas of the transaction log is 1", LONG)
+    _transact(world, "commit:fourth:11")
+    world.await_records("orders", ["first", "second", "third", "fourth"] * 3)
