@@ -4,7 +4,7 @@ dohle_library(broker_replica
        replica_set.cc metadata_changes.cc unloadable_logs.cc log_directories.cc closing_logs.cc log_mover.cc
        log_maintenance.cc log_compactor.cc maintenance.cc io_throttle.cc replication_quota.cc
        fetch_plan.cc log_truncation.cc followed_partitions.cc replica_fetcher.cc replica_fetchers.cc
-       damage_tracker.cc log_scrubber.cc log_verification.cc peer_reader.cc replica_repairer.cc
+       damage_tracker.cc log_scrubber.cc log_verification.cc peer_reader.cc replica_repairer.cc verification_guards.cc
   DEPS broker_metadata broker_storage kafka_client env)
 
 dohle_test(broker_replica_test
@@ -15,5 +15,5 @@ dohle_test(broker_replica_test
        metadata_changes_test.cc partition_lead_test.cc partition_test.cc rejected_producers_test.cc
        replica_fetchers_test.cc replica_follower_test.cc replica_repairer_test.cc replica_role_test.cc
        replica_set_test.cc replication_property_test.cc replication_quota_test.cc replication_test.cc
-       truncation_property_test.cc uncommitted_appends_test.cc unloadable_logs_test.cc
+       truncation_property_test.cc uncommitted_appends_test.cc unloadable_logs_test.cc verification_guards_test.cc
   DEPS broker_replica env_posix env_sim)
