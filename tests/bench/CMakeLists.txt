@@ -1,4 +1,4 @@
-dohle_library(bench_load SRCS bare.cc client.cc wire.cc workloads.cc DEPS base)
+dohle_library(bench_load SRCS bare.cc client.cc transaction_load.cc wire.cc workloads.cc DEPS base)
 dohle_program(dohle-load ON_REQUEST SRCS load_main.cc DEPS bench_load)
 
 dohle_program(dohle-image-load ON_REQUEST SRCS image_load.cc DEPS broker_metadata env_posix)

@@ -46,6 +46,24 @@ TEST(Batch, HasRequestedSizeAndValidCrc) {
   }
 }
 
+TEST(Responses, ProduceErrorOfALaterPartitionIsFound) {
+  Writer w;
+  w.I32(0);
+  w.NoTags();
+  w.UVarint(2);
+  w.CompactString("topic");
+  w.UVarint(3);
+  for (const int16_t error : {int16_t{0}, int16_t{51}}) {
+    w.I32(0);
+    w.I16(error);
+    w.Bytes(std::string(24, '\0'));
+    w.UVarint(1);
+    w.UVarint(0);
+    w.NoTags();
+  }
+  EXPECT_EQ(ProduceError(w.Take()), 51);
+}
+
 TEST(Requests, HaveSizePrefixAndPatchableFields) {
   Request fetch = FetchRequest("topic", 3, 77, 1000);
   EXPECT_EQ(static_cast<size_t>(Reader(fetch.bytes).I32()), fetch.bytes.size() - 4);

@@ -34,6 +34,24 @@ int64_t Nanoseconds(clockid_t clock) {
 
 double OwnCpuSeconds() { return static_cast<double>(Nanoseconds(CLOCK_PROCESS_CPUTIME_ID)) * 1e-9; }
 
+bool TrySend(int fd, std::string_view request) {
+  while (!request.empty()) {
+    const ssize_t n = send(fd, request.data(), request.size(), MSG_NOSIGNAL);
+    if (n <= 0) return false;
+    request.remove_prefix(static_cast<size_t>(n));
+  }
+  return true;
+}
+
+std::optional<std::string> TryReceiveFrame(int fd) {
+  std::string size(4, '\0');
+  if (recv(fd, size.data(), 4, MSG_WAITALL) != 4) return std::nullopt;
+  std::string frame(static_cast<size_t>(Reader(size).I32()), '\0');
+  if (recv(fd, frame.data(), frame.size(), MSG_WAITALL) != static_cast<ssize_t>(frame.size()))
+    return std::nullopt;
+  return frame;
+}
+
 struct Connection {
   int fd = -1;
   std::string_view unsent;
@@ -285,21 +303,20 @@ int Connect(int port) {
 }
 
 std::optional<std::string> TryCall(int fd, std::string_view request) {
-  while (!request.empty()) {
-    const ssize_t n = send(fd, request.data(), request.size(), MSG_NOSIGNAL);
-    if (n <= 0) return std::nullopt;
-    request.remove_prefix(static_cast<size_t>(n));
-  }
-  std::string size(4, '\0');
-  if (recv(fd, size.data(), 4, MSG_WAITALL) != 4) return std::nullopt;
-  std::string frame(static_cast<size_t>(Reader(size).I32()), '\0');
-  if (recv(fd, frame.data(), frame.size(), MSG_WAITALL) != static_cast<ssize_t>(frame.size()))
-    return std::nullopt;
-  return frame;
+  return TrySend(fd, request) ? TryReceiveFrame(fd) : std::nullopt;
 }
 
 std::string Call(int fd, std::string_view request) {
-  std::optional<std::string> frame = TryCall(fd, request);
+  Send(fd, request);
+  return ReceiveFrame(fd);
+}
+
+void Send(int fd, std::string_view request) {
+  if (!TrySend(fd, request)) Die("the server closed the connection");
+}
+
+std::string ReceiveFrame(int fd) {
+  std::optional<std::string> frame = TryReceiveFrame(fd);
   if (!frame) Die("the server closed the connection");
   return *std::move(frame);
 }

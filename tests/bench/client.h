@@ -37,6 +37,9 @@ int Connect(int port);
 std::string Call(int fd, std::string_view request);
 // Works like Call(), but returns nothing if the connection breaks.
 std::optional<std::string> TryCall(int fd, std::string_view request);
+// These are the two halves of Call(), for requests that go to several servers at the same time.
+void Send(int fd, std::string_view request);
+std::string ReceiveFrame(int fd);
 
 // Supplies the requests of a load and interprets the responses. Connections are numbered from 0.
 class Workload {

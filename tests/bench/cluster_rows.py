@@ -24,7 +24,7 @@ SETTLE_S = 10
 PARTITIONS_OF_A_TOPIC = 1000
 # The test harness lowers these settings, which would distort the results. None restores Kafka's default.
 DEFAULTS = dict.fromkeys(["broker.session.timeout.ms", "broker.heartbeat.interval.ms", "group.initial.rebalance.delay.ms",
-                          "log.retention.check.interval.ms", "offsets.topic.num.partitions"])
+                          "log.retention.check.interval.ms", "offsets.topic.num.partitions", "transaction.state.log.num.partitions"])
 FAILOVER = ("three-leader", "three-leader-java", "three-follower", "three-follower-java", "three-controller", "three-both")
 
 
@@ -40,7 +40,8 @@ PROGRAMS = {"apache": Apache, "dohle": brokers.Dohle}
 
 def groups(names):
     """Splits the names of rows into groups that are measured on the same cluster."""
-    together = [FAILOVER, ("three-rolling",), ("three-cpu", "three-10mb", "three-10mb-flush"), ("three-partitions", "three-led", "three-among-many"), ("three-idle",)]
+    together = [FAILOVER, ("three-rolling",), ("three-cpu", "three-10mb", "three-10mb-flush"), ("three-partitions", "three-led", "three-among-many"), ("three-idle",),
+                ("three-commit",)]
     return [chosen for group in together if (chosen := [name for name in group if name in names])]
 
 
@@ -54,6 +55,8 @@ def measure(names, kind, base, sizes, say):
             return failover(names, cluster, sizes, say)
         if names == ["three-rolling"]:
             return {"three-rolling": [rolling_restart(cluster, sizes)]}
+        if names == ["three-commit"]:
+            return {"three-commit": commit(cluster, sizes, say)}
         if names == ["three-idle"]:
             time.sleep(SETTLE_S)
             return {"three-idle": [{"mib": sum(node.resident_bytes() for node in cluster.nodes.values()) / MIB}]}
@@ -195,7 +198,7 @@ def _timed(cluster, ports, **flags):
     return result
 
 
-def _warm_up(ports, sizes, say, **flags):
+def _warm_up(ports, sizes, say, mode="produce", **flags):
     """Runs the load until the p99 latency stops falling.
 
     At this rate, the JIT compiler of Apache Kafka needs minutes, and the benchmark compares the steady
@@ -203,7 +206,7 @@ def _warm_up(ports, sizes, say, **flags):
     """
     best, no_better, spent_s = float("inf"), 0, 0
     while no_better < 2 and spent_s < sizes.max_warmup_s:
-        p99 = load("produce", ports, seconds=sizes.cluster_warmup_s, **flags)["p99_ms"]
+        p99 = load(mode, ports, seconds=sizes.cluster_warmup_s, **flags)["p99_ms"]
         say(f"warming up: p99 {p99:.3g} ms")
         no_better = no_better + 1 if p99 > 0.8 * best else 0
         best, spent_s = min(best, p99), spent_s + sizes.cluster_warmup_s
@@ -224,6 +227,14 @@ def produce(name, cluster, sizes, say):
         say(f"{name}: {results[-1]}")
         cluster.state.delete_topic(f"{name}-{number}")
     return results
+
+
+def commit(cluster, sizes, say):
+    """Measures one producer whose transactions write to a partition on each node."""
+    topic, ports = _spread_topic(cluster, "commit", 3)
+    flags = {**topic, "connections": 1}
+    _warm_up(ports, sizes, say, "transact", **flags)
+    return [load("transact", ports, seconds=sizes.rate_s, **flags) for _ in range(sizes.rounds)]
 
 
 def _led(node, prefix, topics, without=-1):

@@ -14,6 +14,7 @@
 
 #include "tests/bench/bare.h"
 #include "tests/bench/client.h"
+#include "tests/bench/transaction_load.h"
 #include "tests/bench/wire.h"
 #include "tests/bench/workloads.h"
 
@@ -25,6 +26,8 @@ constexpr const char* kUsage = R"(dohle-load MODE --port N[,N…] [--name value 
 modes
   produce   --topic T  --batch-bytes 65536 --record-bytes 100 --acks 1 [--spread 1]
   single    --topic T  --record-bytes 100 --acks 1          one record a request
+  transact  --topic T  --record-bytes 100     each of --connections producers commits one record to each of
+                                              its own --partitions partitions
   fetch     --topic T  --max-bytes 1048576                  from the start, again and again
   topics    --prefix P --bytes COUNT                        creates COUNT topics of --partitions
   create    --topic T  --partitions N                       one topic, and waits until all its partitions have leaders
@@ -100,6 +103,15 @@ int Produce(const Flags& flags, const std::string& mode) {
   ProduceLoad load(flags.Text("topic"), flags.Integer("partitions", 8), acks, batch, plan.connections);
   if (flags.Integer("spread", 0) != 0) load.Spread();
   PrintJson(mode, plan, Drive(plan, load));
+  return 0;
+}
+
+int Transact(const Flags& flags) {
+  const Plan plan = PlanOf(flags);
+  const TransactionShape shape{.topic = flags.Text("topic"),
+                               .partitions = flags.Integer("partitions", 8),
+                               .record_bytes = flags.Integer("record-bytes", 100)};
+  PrintJson("transact", plan, DriveTransactions(plan, shape));
   return 0;
 }
 
@@ -207,6 +219,7 @@ int Main(int argc, char** argv) {
   const std::string mode = argc > 1 ? argv[1] : "";
   const Flags flags(argc, argv);
   if (mode == "produce" || mode == "single") return Produce(flags, mode);
+  if (mode == "transact") return Transact(flags);
   if (mode == "fetch") return Fetch(flags);
   if (mode == "topics") return Topics(flags);
   if (mode == "create") return Create(flags);

@@ -15,6 +15,8 @@ MIB = 2**20
 SETTLE_S = 3
 IMAGE_LOAD = ROOT / "build/bin/dohle-image-load"
 BALANCE_BENCH = ROOT / "build/bin/dohle-balance-bench"
+# Maps the name of each row about transactions to its producers and to the partitions of a transaction.
+TRANSACTIONS = {"commit-1": (1, 1), "commit-10": (1, 10), "commit-50": (1, 50), "commit-32": (32, 1), "commit-32-cpu": (32, 1)}
 
 
 class Row:
@@ -46,6 +48,11 @@ ROWS = [
         also=("mb_per_s", "p99_ms")),
     Row("fetch-64k", "the same, 64 KiB a request", "cpu_s_per_gb", "CPU-s/GB", 1 / 3, 1.5,
         also=("mb_per_s", "p99_ms")),
+    Row("commit-1", "transactions, one producer, 1 partition", "ms_per_commit", "ms", 1 / 10, also=("commits_per_s", "p99_ms")),
+    Row("commit-10", "the same, 10 partitions", "ms_per_commit", "ms", 1 / 10, also=("commits_per_s", "p99_ms")),
+    Row("commit-50", "the same, 50 partitions", "ms_per_commit", "ms", 1 / 10, also=("commits_per_s", "p99_ms")),
+    Row("commit-32", "transactions, 32 producers, 1 partition each", "ms_per_commit", "ms", 1 / 4, also=("commits_per_s", "p99_ms")),
+    Row("commit-32-cpu", "the same, CPU time of a commit", "cpu_us_per_request", "CPU-µs", 1 / 2),
     Row("topics", "create a topic of 8 partitions", "p50_ms", "ms", also=("p99_ms", "cpu_us_per_request")),
     Row("idle", "resident memory, idle", "mib", "MiB", limit=16),
     Row("loaded", "resident memory after 5 GB", "mib", "MiB", limit=64),
@@ -73,6 +80,7 @@ ROWS = [
     Row("three-10mb", "three nodes: p99 of produce at 10 MB/s, acks=all", "p99_ms", "ms", 1 / 5,
         also=("p50_ms", "p999_ms", "cpu_s_per_gb")),
     Row("three-10mb-flush", "the same with flush.messages=1", "p99_ms", "ms", also=("p50_ms", "p999_ms")),
+    Row("three-commit", "three nodes: p99 of a transaction over 3 partitions", "p99_ms", "ms", 1 / 5, also=("p50_ms", "requests_per_s")),
     Row("three-partitions", "three nodes: 10,000 partitions created", "create_s", "s", 1 / 5, also=("mib",)),
     Row("three-led", "the same, a node killed, all led again", "led_s", "s", limit=1),
     Row("three-among-many", "three nodes: p99 of 200 records/s, acks=all, among 10,000 partitions at rest", "p99_ms", "ms", 1 / 5,
@@ -159,6 +167,8 @@ def measure_load(row, servers, sizes, say):
         for server in servers:
             if row.name == "topics" and server.name == "bare":
                 continue
+            if row.name in TRANSACTIONS and server.name not in ("dohle", "apache"):
+                continue
             result = one_load(row, server, sizes, round_number, fetch_topics)
             results[server.name].append(result)
             say(f"{row.name} {server.name}: {result[row.figure]:.4g} {row.unit}")
@@ -176,6 +186,8 @@ def one_load(row, server, sizes, round_number, fetch_topics):
     if row.name.startswith("fetch"):
         return load("fetch", server.port, topic=fetch_topics[server.name], bytes=sizes.window_bytes,
                     max_bytes=65536 if row.name == "fetch-64k" else MIB, **common)
+    if row.name in TRANSACTIONS:
+        return commit_load(server, *TRANSACTIONS[row.name], seconds=sizes.window_s, **common)
     connections = {"single-64": 64, "single-1": 1}.get(row.name, 8)
     topic = new_topic(server, connections)
     try:
@@ -187,6 +199,14 @@ def one_load(row, server, sizes, round_number, fetch_topics):
                     **common)
     finally:
         drop_topic(server, topic)
+
+
+def commit_load(server, producers, partitions, **flags):
+    topic = new_topic(server, producers * partitions)
+    result = load("transact", server.port, topic=topic, connections=producers, partitions=partitions, **flags)
+    drop_topic(server, topic)
+    rate = result["requests"] / result["seconds"]
+    return {**result, "commits_per_s": rate, "ms_per_commit": 1000 / rate}
 
 
 # --- Rows that need a new server

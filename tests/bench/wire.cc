@@ -13,6 +13,7 @@ constexpr size_t kCrcAt = 17;          // The position of the CRC in a batch.
 constexpr size_t kCrcCoversFrom = 21;  // The CRC covers the attributes and everything after them.
 constexpr size_t kLastOffsetDeltaAt = 23;
 constexpr size_t kBatchHeader = 61;
+constexpr int16_t kTransactionalAttribute = 0x10;
 constexpr std::string_view kClientId = "dohle-load";
 
 // Starts a request with a placeholder for its size, followed by a version 2 header.
@@ -64,20 +65,22 @@ std::string Record(int value_bytes, int offset_delta) {
   return record.Take();
 }
 
-std::string Batch(int records, std::string_view record_bytes, int64_t now_ms) {
+std::string Batch(int records, std::string_view record_bytes, int64_t now_ms,
+                  ProducerIdAndEpoch producer = {}) {
+  const bool transactional = producer.id >= 0;
   Writer w;
   w.I64(0);
   w.I32(static_cast<int32_t>(kBatchHeader - kBatchOverhead + record_bytes.size()));
   w.I32(-1);
   w.I8(2);
   w.I32(0);
-  w.I16(0);
+  w.I16(transactional ? kTransactionalAttribute : 0);
   w.I32(records - 1);
   w.I64(now_ms);
   w.I64(now_ms);
-  w.I64(-1);
-  w.I16(-1);
-  w.I32(-1);
+  w.I64(producer.id);
+  w.I16(producer.epoch);
+  w.I32(transactional ? 0 : -1);
   w.I32(records);
   w.Bytes(record_bytes);
   std::string bytes = w.Take();
@@ -175,6 +178,10 @@ std::string RecordBatchOfSize(size_t batch_bytes, int value_bytes, int64_t now_m
   return Batch(records, bytes, now_ms);
 }
 
+std::string TransactionalBatch(ProducerIdAndEpoch producer, int value_bytes, int64_t now_ms) {
+  return Batch(1, Record(value_bytes, 0), now_ms, producer);
+}
+
 Request ProduceRequest(std::string_view topic, int32_t partition, int16_t acks, std::string_view batch) {
   Request request;
   Writer w = Begin(0, 9);
@@ -267,14 +274,87 @@ Request MetadataRequest(std::string_view topic) {
   return Request{.bytes = End(w)};
 }
 
+Request FindTransactionCoordinatorRequest(std::string_view transactional_id) {
+  Writer w = Begin(10, 3);
+  w.CompactString(transactional_id);
+  w.I8(1);
+  w.NoTags();
+  return Request{.bytes = End(w)};
+}
+
+Request InitProducerIdRequest(std::string_view transactional_id) {
+  Writer w = Begin(22, 4);
+  w.CompactString(transactional_id);
+  w.I32(60'000);
+  w.I64(-1);
+  w.I16(-1);
+  w.NoTags();
+  return Request{.bytes = End(w)};
+}
+
+Request TransactionalProduceRequest(std::string_view transactional_id, std::string_view topic,
+                                    std::span<const int32_t> partitions, std::string_view batch) {
+  Writer w = Begin(0, 12);
+  w.CompactString(transactional_id);
+  w.I16(-1);
+  w.I32(30'000);
+  w.UVarint(2);
+  w.CompactString(topic);
+  w.UVarint(partitions.size() + 1);
+  for (const int32_t partition : partitions) {
+    w.I32(partition);
+    w.CompactString(batch);
+    w.NoTags();
+  }
+  w.NoTags();
+  w.NoTags();
+  return Request{.bytes = End(w)};
+}
+
+Request CommitRequest(std::string_view transactional_id, ProducerIdAndEpoch producer) {
+  Writer w = Begin(26, 5);
+  w.CompactString(transactional_id);
+  w.I64(producer.id);
+  w.I16(producer.epoch);
+  w.I8(1);
+  w.NoTags();
+  return Request{.bytes = End(w)};
+}
+
 int16_t ProduceError(std::string_view frame) {
   Reader r = Body(frame);
   r.UVarint();
   r.CompactString();
-  r.UVarint();
+  int16_t error = 0;
+  for (uint64_t remaining = r.UVarint() - 1; remaining > 0 && r.ok(); --remaining) {
+    r.I32();
+    error = r.I16();
+    if (error != 0 || remaining == 1) break;
+    // Skip two offsets, the append time, the empty list of record errors and the error message.
+    r.Bytes(24);
+    r.UVarint();
+    r.CompactString();
+    r.SkipTags();
+  }
+  return r.ok() ? error : kNoAnswer;
+}
+
+CoordinatorResponse ParseFindCoordinator(std::string_view frame) {
+  Reader r = Body(frame);
   r.I32();
   const int16_t error = r.I16();
-  return r.ok() ? error : kNoAnswer;
+  r.CompactString();
+  r.I32();
+  r.CompactString();
+  const int port = r.I32();
+  return {.error = r.ok() ? error : kNoAnswer, .port = port};
+}
+
+ProducerResponse ParseProducerResponse(std::string_view frame) {
+  Reader r = Body(frame);
+  r.I32();
+  const ProducerResponse response{.error = r.I16(), .producer = {.id = r.I64(), .epoch = r.I16()}};
+  return r.ok() ? response : ProducerResponse{};
 }
 
 int16_t CreateTopicError(std::string_view frame) {

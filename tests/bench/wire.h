@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -71,6 +72,13 @@ std::string RecordBatch(int records, int value_bytes, int64_t now_ms);
 // Returns such a batch with as many records as fit into `batch_bytes`, but with at least one.
 std::string RecordBatchOfSize(size_t batch_bytes, int value_bytes, int64_t now_ms);
 
+struct ProducerIdAndEpoch {
+  int64_t id = -1;
+  int16_t epoch = -1;
+};
+// Returns a transactional batch with one such record and the sequence number 0.
+std::string TransactionalBatch(ProducerIdAndEpoch producer, int value_bytes, int64_t now_ms);
+
 // An encoded request, with the positions of the fields that the caller can change before it is sent again.
 struct Request {
   std::string bytes;
@@ -89,13 +97,37 @@ Request DeleteTopicRequest(std::string_view topic);
 // Returns a Metadata v12 request for one topic, or for no topic if `topic` is empty.
 Request MetadataRequest(std::string_view topic);
 
+// Returns a FindCoordinator v3 request for a transactional id.
+Request FindTransactionCoordinatorRequest(std::string_view transactional_id);
+// Returns an InitProducerId v4 request of a new producer.
+Request InitProducerIdRequest(std::string_view transactional_id);
+// Returns a Produce v12 request with acks=all, which adds the partitions to the transaction and writes the same
+// batch to each of them.
+Request TransactionalProduceRequest(std::string_view transactional_id, std::string_view topic,
+                                    std::span<const int32_t> partitions, std::string_view batch);
+// Returns an EndTxn v5 request that commits.
+Request CommitRequest(std::string_view transactional_id, ProducerIdAndEpoch producer);
+
 // The error code that the parsers below report for a malformed or truncated response.
 inline constexpr int16_t kNoAnswer = 32767;
-// These functions return the Kafka error code of the first partition or topic in a response. Here and below,
+// These functions return the first Kafka error code in a response about one topic. Here and below,
 // `frame` is the response without its size prefix.
 int16_t ProduceError(std::string_view frame);
 int16_t CreateTopicError(std::string_view frame);
 int16_t DeleteTopicError(std::string_view frame);
+
+struct CoordinatorResponse {
+  int16_t error = kNoAnswer;
+  int port = 0;
+};
+CoordinatorResponse ParseFindCoordinator(std::string_view frame);
+
+struct ProducerResponse {
+  int16_t error = kNoAnswer;
+  ProducerIdAndEpoch producer;  // The next transaction uses these values.
+};
+// Parses the response to InitProducerIdRequest() or CommitRequest(), which have the same fields.
+ProducerResponse ParseProducerResponse(std::string_view frame);
 
 struct FetchAnswer {
   int16_t error = kNoAnswer;
