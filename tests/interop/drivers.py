@@ -46,7 +46,7 @@ KCAT = Client("kcat", _kcat, reports_offsets=False, makes_topics=False)
 LIBRDKAFKA = Client("librdkafka_c", lambda: [packages.c_program(CLIENTS / "c/driver.c", ["rdkafka"])])
 CONFLUENT = Client("confluent_kafka", lambda: python_command("confluent"))
 JAVA = Client("java_driver_43", lambda: jvm.command("Driver"), alone=False)
-SARAMA = Client("sarama", lambda: [packages.go_program(CLIENTS / "sarama")], makes_topics=False)  # Only the security tests use it.
+SARAMA = Client("sarama", lambda: [packages.go_program(CLIENTS / "sarama")], makes_topics=False)  # It is not part of ALL.
 ALL = [
     KCAT,
     LIBRDKAFKA,
@@ -58,6 +58,8 @@ ALL = [
     Client("java_driver_39", lambda: jvm.command("Driver", packages.OLD_CLIENTS_VERSION), alone=False),
     JAVA,
 ]
+# These are the clients whose drivers have the command `transact`.
+TRANSACTIONAL = [*(client for client in ALL if client not in (KCAT, LIBRDKAFKA)), SARAMA]
 
 
 class Work:

@@ -149,10 +149,10 @@ class Ground:
         return log_files.check_equal_below({f"node {i} ({self.nodes[i].kind})": self.nodes[i].partition_directory(topic, partition) for i in replicas},
                                            high_watermark, f"{topic}-{partition}")
 
-    def check_internal_replicas(self):
-        """Checks that the replicas of __consumer_offsets are identical below the high watermark."""
-        for partition in self.state.partitions("__consumer_offsets"):
-            self.check_replicas("__consumer_offsets", partition)
+    def check_internal_replicas(self, topic="__consumer_offsets"):
+        """Checks that the replicas of an internal topic are identical below the high watermark."""
+        for partition in self.state.partitions(topic):
+            self.check_replicas(topic, partition)
 
     def check_metadata_logs(self):
         """Checks that the metadata logs of all nodes are identical below the quorum's high watermark."""

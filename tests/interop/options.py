@@ -25,5 +25,9 @@ def pytest_addoption(parser):
                     help="the clients that put load on a cluster (default: librdkafka,java)")
     group.addoption("--chaos-seconds", type=int, default=40, metavar="N",
                     help="how long the chaos tests with random faults inject them (default: 40)")
+    group.addoption("--kills", type=int, default=20, metavar="N",
+                    help="how many brokers and application instances the exactly-once tests kill (default: 20)")
+    group.addoption("--cluster-replacements", type=int, choices=[1, 2, 3], default=3, metavar="N",
+                    help="how many of the three nodes the takeover tests replace (default: 3)")
     group.addoption("--soak-seconds", type=int, default=3600, metavar="N",
                     help="how long the soak test runs its load and faults (default: 3600)")

@@ -2,7 +2,7 @@
 
 from harness.cluster import BOTH
 from harness.scenario import equal, eventually
-from interop import tools
+from interop import drivers, tools, transactions
 from interop.ground import Ground
 
 THEIRS = "apache"
@@ -27,12 +27,20 @@ def _check_old(ground, old):
         ground.check_replicas(old, partition)
 
 
+def _replaced_nodes(ground):
+    return list(ground.nodes.values())[:ground.testbed.replacements]
+
+
+def _replace_node(ground, node, kind, kill):
+    node.kill() if kill else node.stop()
+    node.become(kind).start()
+    ground.cluster.await_brokers()
+    ground.cluster.await_whole()
+
+
 def _replace(ground, kind, kill):
-    for node in ground.nodes.values():
-        node.kill() if kill else node.stop()
-        node.become(kind).start()
-        ground.cluster.await_brokers()
-        ground.cluster.await_whole()
+    for node in _replaced_nodes(ground):
+        _replace_node(ground, node, kind, kill)
         ground.progress(f"with node {node.node_id} as {kind}", 90)
 
 
@@ -57,3 +65,30 @@ def test_one_by_one_and_back(testbed):
 
 def test_one_by_one_and_back_killed(testbed):
     _take_over(testbed, "takeover-killed", True)
+
+
+def test_transactions_one_by_one_and_back(testbed):
+    """Producers of both protocol versions keep working, and one transaction stays open during each replacement.
+
+    Nodes are stopped and killed in turn. The preferred leaders are elected after each replacement, so that the
+    coordinators move in both directions.
+    """
+    with Ground(testbed, "takeover-transactions", {i: (THEIRS, BOTH) for i in (1, 2, 3)}) as ground:
+        topic, held = ground.topic("live", 3), ground.topic("held", 3)
+        steps = [(node, kind) for kind in (testbed.kind, THEIRS) for node in _replaced_nodes(ground)]
+        with (transactions.Load(ground, [drivers.JAVA, drivers.CONFLUENT], [(topic, p) for p in range(3)]) as load,
+              transactions.Producer(ground, drivers.JAVA, "held", held) as producer):
+            for number, (node, kind) in enumerate(steps):
+                producer.write(f"held.{number}", [(held, p) for p in range(3)], offset=number + 1)
+                _replace_node(ground, node, kind, kill=number % 2 == 1)
+                ground.state.elect_preferred()
+                producer.do("abort" if number % 3 == 2 else "commit")
+                load.await_progress(f"with node {node.node_id} as {kind}")
+            load.finish()
+        committed = [number for number in range(len(steps)) if number % 3 != 2]
+        for partition in range(3):
+            equal([f"held.{number}" for number in committed], transactions.read_committed(ground, held, partition),
+                  f"the transactions in partition {partition} that were open during a replacement")
+        transactions.await_offset(ground, producer.group, held, committed[-1] + 1)
+        for name in ("__consumer_offsets", "__transaction_state"):
+            eventually(lambda n=name: ground.check_internal_replicas(n) is None, f"the replicas of {name} are identical")

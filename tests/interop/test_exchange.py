@@ -117,12 +117,7 @@ def _pass_around(testbed, first, second, ending):
 
 
 def test_transaction_left_open(testbed):
-    """Dohle does not end a transaction that Apache Kafka left open.
-
-    Apache's tool finds and aborts it, which unblocks consumers.
-    """
-    if testbed.kind == "apache":
-        pytest.skip("Apache Kafka's transaction coordinator ends the transaction itself")
+    """Dohle loads a transaction that Apache Kafka left open, and aborts it when its producer is fenced."""
     one, two = testbed.new_broker("exchange-open", kind="apache"), testbed.new_broker("exchange-open-second")
     one.start()
     apache = tools.Tools(one)
@@ -135,13 +130,9 @@ def test_transaction_left_open(testbed):
         apache.broker = two.take_over(one)
         two.start()
         eventually(lambda: apache.offsets(topic) == [5], "the partition has a leader")
-        found = apache.ask(tools.TRANSACTIONS, "find-hanging", "--topic", topic, "--max-transaction-timeout", 0)
-        row = next(line.split() for line in found.splitlines() if line.startswith(topic))
-        equal([topic, "0", "1"], [row[0], row[1], row[5]], f"the topic, the partition and the start offset in {row}")
-        apache.ask(tools.TRANSACTIONS, "abort", "--topic", topic, "--partition", 0, "--start-offset", row[5])
+        contains(apache.ask(tools.TRANSACTIONS, "describe", "--transactional-id", "left open"), "Ongoing", "the state of the transaction")
+        apache.ask(tools.TRANSACTIONS, "forceTerminateTransaction", "--transactionalId", "left open")
         equal(["k:before", "k:behind"], apache.consume(topic, 2, "--from-beginning", "--isolation-level", "read_committed"),
               "the records with read_committed")
-        check(topic not in apache.ask(tools.TRANSACTIONS, "find-hanging", "--topic", topic, "--max-transaction-timeout", 0),
-              "the transaction is still open after the abort")
     finally:
         apache.close()

@@ -11,17 +11,11 @@ import pytest
 from harness import packages
 from harness.process import Child, Failure
 from harness.scenario import check
-from harness.unserved import MODERN_GROUPS, TRANSACTIONS
+from harness.unserved import MODERN_GROUPS
 from interop import jvm
 
 # The scenarios that need a feature that Dohle does not have. They run only with `--broker apache`.
 APACHE_ONLY = {
-    "admin/describe_producers": TRANSACTIONS,  # The wire suite covers DescribeProducers without transactions.
-    "admin/transactions": TRANSACTIONS,
-    "transactions/commit_and_abort": TRANSACTIONS,
-    "transactions/offsets_are_part_of_it": TRANSACTIONS,
-    "transactions/open_one_hides_what_follows": TRANSACTIONS,
-    "transactions/zombie_is_fenced": TRANSACTIONS,
     "v4/consumer_protocol_more_members_than_partitions": MODERN_GROUPS,
     "v4/consumer_protocol_one_two_three": MODERN_GROUPS,
     "v4/consumer_protocol_partitions_added": MODERN_GROUPS,

@@ -14,6 +14,8 @@ class Testbed:
         self.voters = config.getoption("cluster_voters")
         self.streams = config.getoption("cluster_clients")
         self.seconds = config.getoption("chaos_seconds")
+        self.kills = config.getoption("kills")
+        self.replacements = config.getoption("cluster_replacements")
         self.seed = seed
         self.directory = directory
         self._brokers = []

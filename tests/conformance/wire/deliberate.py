@@ -6,7 +6,7 @@ scenarios in SKIPPED depend on features that Dohle does not have.
 
 import re
 
-from harness.unserved import MODERN_GROUPS, NOT_ANNOUNCED, SHARE, STREAMS, TRANSACTIONS
+from harness.unserved import MODERN_GROUPS, NOT_ANNOUNCED, SHARE, STREAMS
 
 # Apache Kafka's storage tool finalizes these features. Dohle leaves them at level 0, so that clients do not
 # try to use them.
@@ -14,11 +14,9 @@ NOT_FINALIZED = {
     "group.version": MODERN_GROUPS,
     "share.version": SHARE,
     "streams.version": STREAMS,
-    "transaction.version": TRANSACTIONS,
 }
 
 SKIPPED = {
-    "transactions": TRANSACTIONS,
     "consumer_group_heartbeat_refusals": MODERN_GROUPS,
 }
 

@@ -12,6 +12,7 @@ from harness import acls, wire
 
 TOPICS = ["acl.topic", "secret", "acl.missing"]  # The first two exist.
 GROUPS = ["acl.group", "secret", "acl.missing"]  # The first two have committed offsets.
+TRANSACTIONAL_IDS = ["acl.open", "secret", "acl.missing"]  # The first two have an open transaction.
 UNKNOWN_ID = "1" * 32
 _METADATA_LOG = "__cluster_metadata"
 _OTHER_CLUSTER = "AAAAAAAAAAAAAAAAAAAAAQ"  # Nodes reject quorum requests with this cluster id after authorizing them.
@@ -51,9 +52,32 @@ def _records(ids):
         Case("DeleteRecords", "topics", {"timeoutMs": 10000, "topics": [{"name": t, "partitions": [{"partitionIndex": 0}]} for t in TOPICS]}),
         Case("DescribeProducers", "topics", {"topics": [{"name": t, "partitionIndexes": [0]} for t in TOPICS]}),
         Case("InitProducerId", "idempotent", {"transactionalId": None}, hide=("producerId",)),
-        Case("InitProducerId", "transactional", {"transactionalId": "secret", "transactionTimeoutMs": 1000}),
         Case("WriteTxnMarkers", "marker", {"markers": [{"producerId": 5, "topics": [{"name": "acl.missing", "partitionIndexes": [0]}]}]}),
-        Case("ListTransactions", "all", {}),
+    ]
+
+
+def _transactions(ids):
+    """Most requests name an unknown id, which the coordinator rejects after the authorization."""
+    producer = {"transactionalId": "acl.missing", "producerId": 1 << 40, "producerEpoch": 0}
+    batch = wire.batch([wire.record(0, b"k", b"v")], RECORD_TIME, 0x10, 1 << 40, 0, 0)
+    offsets = [{"name": t, "partitions": [{"partitionIndex": 0, "committedOffset": 1}]} for t in TOPICS]
+
+    def add_partitions(names):
+        topics = [{"name": t, "partitions": [0]} for t in names]
+        return {"transactions": [{**producer, "topics": topics}], "v3AndBelowTransactionalId": "acl.missing", "v3AndBelowTopics": topics}
+
+    return [
+        Case("FindCoordinator", "transactions", {"key": "acl.open", "coordinatorKeys": TRANSACTIONAL_IDS, "keyType": 1}, first_version=1),
+        Case("InitProducerId", "transactional", {"transactionalId": "acl.missing", "transactionTimeoutMs": 0}),
+        Case("Produce", "transactional", {"transactionalId": "acl.missing", "acks": -1, "timeoutMs": 10000, "topicData": [
+            {"name": t, "topicId": ids[t], "partitionData": [{"index": 1, "records": batch}]} for t in TOPICS]}, hide=("errorMessage",)),
+        Case("AddPartitionsToTxn", "one topic", add_partitions(TOPICS[:1])),
+        Case("AddPartitionsToTxn", "topics", add_partitions([*TOPICS, "__consumer_offsets"])),
+        Case("AddOffsetsToTxn", "group", {**producer, "groupId": "acl.group"}),
+        Case("TxnOffsetCommit", "topics", {**producer, "groupId": "acl.group", "topics": offsets}),
+        Case("EndTxn", "commit", {**producer, "committed": True}),
+        Case("DescribeTransactions", "ids", {"transactionalIds": TRANSACTIONAL_IDS}, hide=("producerId",)),
+        Case("ListTransactions", "all", {}, hide=("producerId",)),
     ]
 
 
@@ -82,7 +106,6 @@ def _groups(ids):
     commit = [{"name": t, "topicId": ids[t], "partitions": [{"partitionIndex": 0, "committedOffset": 1}]} for t in TOPICS]
     return [
         Case("FindCoordinator", "groups", {"key": "acl.group", "coordinatorKeys": GROUPS, "keyType": 0}),
-        Case("FindCoordinator", "transactions", {"key": "secret", "coordinatorKeys": ["secret"], "keyType": 1}, first_version=1),
         Case("JoinGroup", "unknown member", {"groupId": "acl.missing", "memberId": "nobody", "sessionTimeoutMs": 10000, "protocolType": "c",
                                              "protocols": [{"name": "p"}]}),
         Case("SyncGroup", "unknown member", {**member, "protocolType": "c", "protocolName": "p"}),
@@ -171,4 +194,5 @@ def _between_nodes(protocol):
 
 def all_cases(protocol, ids):
     """Returns the cases. `ids` maps each of TOPICS to its topic id."""
-    return [*_records(ids), *_metadata(ids), *_groups(ids), *_topics_and_configs(ids), *_administration(), *_between_nodes(protocol)]
+    return [*_records(ids), *_transactions(ids), *_metadata(ids), *_groups(ids), *_topics_and_configs(ids), *_administration(),
+            *_between_nodes(protocol)]

@@ -15,9 +15,10 @@ import pytest
 
 from conformance.wire import permission_cases
 from conformance.wire.test_wire import EXPECTED, compare, protocol, record  # noqa: F401 (The last two are fixtures.)
+from conformance.wire.transactional_producer import TransactionalProducer
 from conformance.wire.transcript import Transcript
 from harness import acls
-from harness.acls import CLUSTER, GROUP, TOPIC, acl, acl_filter
+from harness.acls import CLUSTER, GROUP, TOPIC, TRANSACTIONAL_ID, acl, acl_filter
 from harness.broker import KINDS
 from harness.scenario import equal, eventually
 from harness.unserved import NOT_ANNOUNCED
@@ -28,6 +29,7 @@ _COMMON = ["DESCRIBE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS"]
 _PERMISSIONS = {f"{label}:{operation}": (kind, operation) for label, kind, operations in (
     ("topic", TOPIC, ["READ", "WRITE", "CREATE", "DELETE", "ALTER", *_COMMON]),
     ("group", GROUP, ["READ", "DELETE", *_COMMON]),
+    ("transaction", TRANSACTIONAL_ID, ["WRITE", "DESCRIBE"]),
     ("cluster", CLUSTER, ["CREATE", "ALTER", "CLUSTER_ACTION", "IDEMPOTENT_WRITE", *_COMMON])) for operation in operations}
 _CLIENTS = ["none", "all", *_PERMISSIONS, *(f"-{name}" for name in _PERMISSIONS)]
 _ADDRESSES = {client: f"127.0.1.{i + 1}" for i, client in enumerate(_CLIENTS)}
@@ -52,7 +54,7 @@ def _acls_of(client):
         return [one(*_PERMISSIONS[client])]
     denied = [one(*_PERMISSIONS[client[1:]], acls.DENY)] if client != "all" else []
     # With DELETE on the cluster, a client could delete the topic "secret".
-    return [*(one(kind, "ALL") for kind in (TOPIC, GROUP, CLUSTER)), one(CLUSTER, "DELETE", acls.DENY), *denied]
+    return [*(one(kind, "ALL") for kind in (TOPIC, GROUP, TRANSACTIONAL_ID, CLUSTER)), one(CLUSTER, "DELETE", acls.DENY), *denied]
 
 
 class Session:
@@ -67,7 +69,11 @@ class Session:
         offsets = [{"name": name, "partitions": [{"partitionIndex": 0, "committedOffset": 1}]} for name in permission_cases.TOPICS[:2]]
         for group in permission_cases.GROUPS[:2]:
             self.admin.ask("OffsetCommit", 8, groupId=group, topics=offsets)
-        self.admin.settle("InitProducerId", 4, lambda response: response["errorCode"] == 0, transactionalId=None)
+        self.admin.await_transaction_coordinator()
+        for transactional_id in permission_cases.TRANSACTIONAL_IDS[:2]:
+            producer = TransactionalProducer(self.admin, transactional_id, None).start()
+            for producer.topic in permission_cases.TOPICS[:2]:
+                producer.add_partitions()
         self.create([*acls.administrator(), *(entry for client in _CLIENTS for entry in _acls_of(client))])
 
     def create(self, entries):
@@ -80,7 +86,8 @@ class Session:
         """Returns a context manager for a transcript of a client with the address `source`."""
         transcript = Transcript(self.protocol, self.broker, port, source)
         transcript.name_topic_ids(self.ids.values())
-        transcript.unordered = transcript.unordered | {"resources", "acls", "matchingAcls", "coordinators", "configResources"}
+        transcript.unordered = transcript.unordered | {"resources", "acls", "matchingAcls", "coordinators", "configResources",
+                                                       "resultsByTopicV3AndBelow", "topicResults", "transactionStates"}
         return contextlib.closing(transcript)
 
     def served_apis(self, port):

@@ -9,6 +9,7 @@ from harness import wire
 from harness.process import PATIENCE
 
 _TIMEOUT_S = 60 * PATIENCE  # No scenario expects silence, so this timeout only detects a hang.
+_TRANSACTIONAL_ID_NOT_FOUND = 105
 
 # These numbers depend on the time or on the order of the scenarios.
 _HIDDEN_NUMBERS = {"port": "<port>", "throttleTimeMs": "<ms>", "finalizedFeaturesEpoch": "<epoch>", "logAppendTimeMs": "<time>",
@@ -48,17 +49,23 @@ class Transcript:
         for topic_id in ids:
             self._name("topic id", topic_id)
 
+    def restart_numbering(self, kind, first):
+        """Forgets the placeholders of one kind of id, and gives the number 1 to the id `first`."""
+        self._names.pop(kind, None)
+        self._name(kind, first)
+
     def note(self, text):
         self.lines.append(f"# {text}")
 
     def versions(self, api):
         return self.protocol.versions(api)
 
-    def ask(self, api, version, hide=(), quiet=False, body=None, client_id="wire", **fields):
+    def ask(self, api, version, hide=(), quiet=False, body=None, client_id="wire", hide_request=(), **fields):
         """Sends a request, records it with its response, and returns the decoded response.
 
         Returns None if the connection is closed or the response is malformed. `hide` names the response
-        fields that the scenario cannot compare. With `quiet`, a normal exchange is not recorded.
+        fields that the scenario cannot compare, and `hide_request` names such fields of the request. With
+        `quiet`, a normal exchange is not recorded.
         """
         body = {**(body or {}), **fields}
         self._correlation_id += 1
@@ -68,7 +75,7 @@ class Transcript:
         if client_id != "wire":
             self.lines.append(f"# as client {client_id}")
         if not quiet:
-            self.lines.append(f"> {api} {version} {self._text(body, ())}")
+            self.lines.append(f"> {api} {version} {self.text(body, hide_request)}")
         if answer is None:
             if not quiet:
                 self.lines.append("< closed")
@@ -81,7 +88,7 @@ class Transcript:
             self.lines.append(f"< malformed ({error}): {answer.hex()}")
             return None
         if not quiet:
-            self.lines.append(f"< {self._text(value, hide)}")
+            self.lines.append(f"< {self.text(value, hide)}")
         return value
 
     def exchange(self, data, frame=True):
@@ -109,7 +116,7 @@ class Transcript:
         if self._connection is None:
             self._connection = wire.Connection(self._port, _TIMEOUT_S, source=self._source)
         self._connection.send(self.protocol.request(api, version, fields, self._correlation_id))
-        self.lines.append(f"> {api} {version} {self._text(fields, ())} (no answer)")
+        self.lines.append(f"> {api} {version} {self.text(fields, ())} (no answer)")
 
     def raw(self, what, data, frame=True):
         """Sends bytes that are not a valid request. Records the description `what` and the response's bytes."""
@@ -129,7 +136,7 @@ class Transcript:
             answer = self.ask(api, version, quiet=True, **fields)
             if answer is not None and done(answer):
                 return answer
-            time.sleep(0.05)
+            time.sleep(0.01)
         self.lines.append(f"# {api} does not settle")
         return None
 
@@ -139,17 +146,29 @@ class Transcript:
             self.settle("FindCoordinator", 3, lambda a: a["errorCode"] == 0, key=group, keyType=0)
             self.settle("OffsetFetch", 7, lambda a: a["errorCode"] == 0, groupId=group, topics=None)
 
+    def await_transaction_coordinator(self):
+        """Makes the broker create __transaction_state, and waits until it has loaded it and has producer ids."""
+        for key in ("a", "b", "c"):  # Each of these names belongs to a different partition.
+            self.settle("FindCoordinator", 3, lambda a: a["errorCode"] == 0, key=key, keyType=1)
+            self.settle("DescribeTransactions", 0, lambda a: a["transactionStates"][0]["errorCode"] == _TRANSACTIONAL_ID_NOT_FOUND,
+                        transactionalIds=[key])
+        self.settle("InitProducerId", 4, lambda a: a["errorCode"] == 0, transactionalId=None)
+
+    def await_leaders(self, name, partitions):
+        self.settle("ListOffsets", 7, lambda a: all(p["errorCode"] == 0 for t in a["topics"] for p in t["partitions"]), replicaId=-1,
+                    topics=[{"name": name, "partitions": [{"partitionIndex": p, "timestamp": -1} for p in range(partitions)]}])
+
     def topic(self, name, partitions=1, configs=()):
         """Creates a topic, waits until its leaders respond, and returns its id."""
         self.ask("CreateTopics", 7, quiet=True, timeoutMs=10000, topics=[
             {"name": name, "numPartitions": partitions, "replicationFactor": 1, "configs": [{"name": k, "value": v} for k, v in configs]}])
-        self.settle("ListOffsets", 7, lambda a: all(p["errorCode"] == 0 for t in a["topics"] for p in t["partitions"]), replicaId=-1,
-                    topics=[{"name": name, "partitions": [{"partitionIndex": p, "timestamp": -1} for p in range(partitions)]}])
+        self.await_leaders(name, partitions)
         answer = self.settle("Metadata", 12, lambda a: a["topics"][0]["errorCode"] == 0, topics=[{"name": name}])
         self.lines.append(f"# topic {name}, {partitions} partitions {dict(configs) or ''}".rstrip())
         return answer["topics"][0]["topicId"]
 
-    def _text(self, value, hide):
+    def text(self, value, hide=()):
+        """Returns a decoded value as it appears in the transcript."""
         return json.dumps(self._masked(value, hide, ""), ensure_ascii=False, separators=(", ", ": "))
 
     def _masked(self, value, hide, key):

@@ -21,7 +21,7 @@ APACHE, DOHLE = "apache", "dohle"
 BOTH, BROKER, CONTROLLER = "broker,controller", "broker", "controller"
 
 # Dohle does not support these features yet. They are finalized at level 0, so that no node relies on them.
-LEVELS = {"group.version": 0, "transaction.version": 0, "share.version": 0, "streams.version": 0}
+LEVELS = {"group.version": 0, "share.version": 0, "streams.version": 0}
 
 _SETTINGS = {
     "default.replication.factor": "3",

@@ -112,10 +112,28 @@ class ClusterState:
 
     def high_watermark(self, topic, partition):
         """Returns the high watermark that the leader of the partition reports."""
+        return self._latest_offset(topic, partition, isolation_level=0)
+
+    def last_stable_offset(self, topic, partition):
+        """Returns the offset up to which read_committed consumers can read."""
+        return self._latest_offset(topic, partition, isolation_level=1)
+
+    def committed_offset(self, group, topic, partition=0):
+        """Returns a group's offset, or -1 if it has none. Raises Failure while a transaction has a pending offset."""
+        found = self.ask(self._serving(), "FindCoordinator", 3, {"key": group})
+        if found["errorCode"] != 0:
+            raise Failure(f"FindCoordinator of {group}: error {found['errorCode']}")
+        body = {"groupId": group, "requireStable": True, "topics": [{"name": topic, "partitionIndexes": [partition]}]}
+        answer = self.ask(self._cluster.nodes[found["nodeId"]], "OffsetFetch", 7, body)
+        if error := answer["errorCode"] or answer["topics"][0]["partitions"][0]["errorCode"]:
+            raise Failure(f"OffsetFetch of {group}: error {error}")
+        return answer["topics"][0]["partitions"][0]["committedOffset"]
+
+    def _latest_offset(self, topic, partition, isolation_level):
         leader = self.leader(topic, partition)
         if leader is None:
             raise Failure(f"{topic}-{partition} has no leader")
-        body = {"replicaId": -1, "isolationLevel": 0,
+        body = {"replicaId": -1, "isolationLevel": isolation_level,
                 "topics": [{"name": topic, "partitions": [{"partitionIndex": partition, "currentLeaderEpoch": -1, "timestamp": -1}]}]}
         p = self.ask(leader, "ListOffsets", 7, body)["topics"][0]["partitions"][0]
         if p["errorCode"] != 0:

@@ -2,9 +2,11 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -51,9 +53,21 @@ func security() (options []kgo.Opt) {
 	return options
 }
 
+func withConnection(options ...kgo.Opt) []kgo.Opt {
+	if os.Getenv("DRIVER_ISOLATION_LEVEL") == "read_committed" {
+		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	return append(append(options, security()...), kgo.SeedBrokers(strings.Split(os.Getenv("BOOTSTRAP"), ",")...))
+}
+
+func number(s string) int {
+	n, err := strconv.Atoi(s)
+	check(err)
+	return n
+}
+
 func client(options ...kgo.Opt) *kgo.Client {
-	options = append(options, security()...)
-	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(os.Getenv("BOOTSTRAP")))...)
+	c, err := kgo.NewClient(withConnection(options...)...)
 	check(err)
 	return c
 }
@@ -106,14 +120,49 @@ func member(topic, group string) {
 	c.Close()
 }
 
+// A session of franz-go commits the offsets of the records that it has polled, and only if the transaction commits.
+func transact(source, group, id string, timeout time.Duration) {
+	ctx := context.Background()
+	session, err := kgo.NewGroupTransactSession(withConnection(kgo.TransactionalID(id), kgo.TransactionTimeout(timeout),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumerGroup(group), kgo.ConsumeTopics(source))...)
+	check(err)
+	_, _, err = session.Client().ProducerID(ctx)
+	check(err)
+	step := func(words []string) error {
+		switch words[0] {
+		case "begin":
+			return session.Begin()
+		case "send":
+			record := &kgo.Record{Topic: words[1], Partition: int32(number(words[2])), Key: []byte("k"), Value: []byte(words[3])}
+			return session.ProduceSync(ctx, record).FirstErr()
+		case "offset":
+			for {
+				fetches := session.PollRecords(ctx, 1)
+				records := fetches.Records()
+				if fetches.Err() != nil || (len(records) > 0 && records[0].Offset+1 == int64(number(words[1]))) {
+					return fetches.Err()
+				}
+			}
+		}
+		committed, err := session.End(ctx, words[0] == "commit")
+		if err == nil && words[0] == "commit" && !committed {
+			return errors.New("the session aborted the transaction")
+		}
+		return err
+	}
+	fmt.Println("ok")
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		if err := step(strings.Fields(lines.Text())); err != nil {
+			fmt.Printf("error %q\n", err)
+		} else {
+			fmt.Println("ok")
+		}
+	}
+}
+
 func main() {
 	arguments := os.Args[1:]
 	admin := func() *kadm.Client { return kadm.NewClient(client()) }
-	number := func(s string) int {
-		n, err := strconv.Atoi(s)
-		check(err)
-		return n
-	}
 	switch arguments[0] {
 	case "create":
 		_, err := admin().CreateTopic(context.Background(), int32(number(arguments[2])), 1, nil, arguments[1])
@@ -125,6 +174,8 @@ func main() {
 		produce(arguments[1], arguments[2], number(arguments[3]), number(arguments[4]))
 	case "member":
 		member(arguments[1], arguments[2])
+	case "transact":
+		transact(arguments[1], arguments[2], arguments[3], time.Duration(number(arguments[4]))*time.Millisecond)
 	default:
 		check(fmt.Errorf("unknown command %s", arguments[0]))
 	}

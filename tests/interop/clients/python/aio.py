@@ -2,7 +2,7 @@
 
 import asyncio
 
-from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.admin import AIOKafkaAdminClient, NewTopic
 
 import common
@@ -55,7 +55,7 @@ class Listener(ConsumerRebalanceListener):
 async def join(topic, group):
     consumer = AIOKafkaConsumer(**common.python_connection(), group_id=group, auto_offset_reset="earliest",
                                 enable_auto_commit=False, session_timeout_ms=6000, heartbeat_interval_ms=200,
-                                metadata_max_age_ms=1000)
+                                metadata_max_age_ms=1000, isolation_level=common.ISOLATION_LEVEL)
     consumer.subscribe([topic], listener=Listener())
     await consumer.start()
     try:
@@ -74,4 +74,21 @@ def member(topic, group):
     asyncio.run(join(topic, group))
 
 
-common.main(create, delete, produce, member)
+async def start_transactional_producer(transactional_id, timeout_ms):
+    producer = AIOKafkaProducer(**common.python_connection(), transactional_id=transactional_id, transaction_timeout_ms=timeout_ms)
+    await producer.start()
+    return producer
+
+
+def transact(source, group, transactional_id, timeout_ms):
+    run = asyncio.new_event_loop().run_until_complete
+    producer = run(start_transactional_producer(transactional_id, timeout_ms))
+    common.serve_steps(
+        begin=lambda: run(producer.begin_transaction()),
+        send=lambda topic, partition, value: run(producer.send_and_wait(topic, value.encode(), b"k", partition)),
+        offset=lambda offset: run(producer.send_offsets_to_transaction({TopicPartition(source, 0): offset}, group)),
+        commit=lambda: run(producer.commit_transaction()),
+        abort=lambda: run(producer.abort_transaction()))
+
+
+common.main(create, delete, produce, member, transact)

@@ -8,6 +8,7 @@ import sys
 BOOTSTRAP = os.environ["BOOTSTRAP"]
 _CA, _IDENTITY, _MECHANISM, _USER, _PASSWORD = (
     os.environ.get(f"DRIVER_{name}") for name in ("CA", "KEY_AND_CERTIFICATE", "MECHANISM", "USER", "PASSWORD"))
+ISOLATION_LEVEL = os.environ.get("DRIVER_ISOLATION_LEVEL", "read_uncommitted")
 _PROTOCOL = ("SASL_" if _MECHANISM else "") + ("SSL" if _CA else "PLAINTEXT")
 
 
@@ -51,7 +52,19 @@ def input_ended():
     return bool(select.select([sys.stdin], [], [], 0)[0]) and sys.stdin.read(1) == ""
 
 
-def main(create, delete, produce, member):
+def serve_steps(**steps):
+    """Runs the steps of the command `transact` from standard input. Each keyword is the function of one step."""
+    say("ok")
+    for line in sys.stdin:
+        name, *words = line.split()
+        try:
+            steps[name](*(int(word) if word.isdigit() else word for word in words))
+            say("ok")
+        except Exception as error:  # The test decides whether it expected the error.
+            say("error", repr(error))
+
+
+def main(create, delete, produce, member, transact=None):
     command, topic, *rest = sys.argv[1:]
     if command == "create":
         create(topic, int(rest[0]))
@@ -61,5 +74,7 @@ def main(create, delete, produce, member):
         produce(topic, rest[0], int(rest[1]), int(rest[2]))
     elif command == "member":
         member(topic, rest[0])
+    elif command == "transact" and transact:
+        transact(topic, rest[0], rest[1], int(rest[2]))
     else:
         sys.exit(f"unknown command {command}")

@@ -2,7 +2,7 @@
 
 import os
 
-from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer
+from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
 from kafka.admin import KafkaAdminClient, NewTopic
 
 import common
@@ -45,7 +45,7 @@ class Listener(ConsumerRebalanceListener):
 def member(topic, group):
     consumer = KafkaConsumer(**common.python_connection(), group_id=group, auto_offset_reset="earliest",
                              enable_auto_commit=False, session_timeout_ms=6000, heartbeat_interval_ms=200,
-                             metadata_max_age_ms=1000)
+                             metadata_max_age_ms=1000, isolation_level=common.ISOLATION_LEVEL)
     # Load the metadata first. A group leader that does not know the topic assigns nothing and never recovers.
     consumer.partitions_for_topic(topic)
     consumer.subscribe([topic], listener=Listener())
@@ -57,4 +57,13 @@ def member(topic, group):
     consumer.close()
 
 
-common.main(create, delete, produce, member)
+def transact(source, group, transactional_id, timeout_ms):
+    producer = KafkaProducer(**common.python_connection(), transactional_id=transactional_id, transaction_timeout_ms=timeout_ms)
+    producer.init_transactions()
+    common.serve_steps(
+        begin=producer.begin_transaction, commit=producer.commit_transaction, abort=producer.abort_transaction,
+        send=lambda topic, partition, value: producer.send(topic, value.encode(), b"k", partition=partition).get(),
+        offset=lambda offset: producer.send_offsets_to_transaction({TopicPartition(source, 0): OffsetAndMetadata(offset, "", -1)}, group))
+
+
+common.main(create, delete, produce, member, transact)

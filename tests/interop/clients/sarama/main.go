@@ -1,7 +1,8 @@
-// The test driver for sarama, which implements the commands produce and member of ../README.md.
+// The test driver for sarama, which implements the commands produce, member and transact of ../README.md.
 package main
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/xdg-go/scram"
@@ -93,6 +95,9 @@ func (printer) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Co
 func member(brokers []string, topic, name string) {
 	config := newConfig()
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	if os.Getenv("DRIVER_ISOLATION_LEVEL") == "read_committed" {
+		config.Consumer.IsolationLevel = sarama.ReadCommitted
+	}
 	group := must(sarama.NewConsumerGroup(brokers, name, config))
 	running, stop := context.WithCancel(context.Background())
 	go func() {
@@ -105,6 +110,37 @@ func member(brokers []string, topic, name string) {
 	succeed(group.Close())
 }
 
+func transact(brokers []string, source, group, id string, timeout time.Duration) {
+	config := newConfig()
+	config.Producer.RequiredAcks, config.Producer.Idempotent, config.Net.MaxOpenRequests = sarama.WaitForAll, true, 1
+	config.Producer.Return.Successes, config.Producer.Partitioner = true, sarama.NewManualPartitioner
+	config.Producer.Transaction.ID, config.Producer.Transaction.Timeout = id, timeout
+	producer := must(sarama.NewSyncProducer(brokers, config))
+	fmt.Println("ok")
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		var err error
+		switch words := strings.Fields(lines.Text()); words[0] {
+		case "begin":
+			err = producer.BeginTxn()
+		case "send":
+			_, _, err = producer.SendMessage(&sarama.ProducerMessage{Topic: words[1], Partition: int32(must(strconv.Atoi(words[2]))),
+				Key: sarama.StringEncoder("k"), Value: sarama.StringEncoder(words[3])})
+		case "offset":
+			offsets := []*sarama.PartitionOffsetMetadata{{Offset: int64(must(strconv.Atoi(words[1]))), LeaderEpoch: -1}}
+			err = producer.AddOffsetsToTxn(map[string][]*sarama.PartitionOffsetMetadata{source: offsets}, group)
+		case "commit":
+			err = producer.CommitTxn()
+		case "abort":
+			err = producer.AbortTxn()
+		}
+		if err != nil {
+			fmt.Printf("error %q\n", err)
+		} else {
+			fmt.Println("ok")
+		}
+	}
+}
+
 func main() {
 	brokers, words := strings.Split(os.Getenv("BOOTSTRAP"), ","), os.Args[1:]
 	switch words[0] {
@@ -112,6 +148,8 @@ func main() {
 		produce(brokers, words[1], words[2], must(strconv.Atoi(words[3])), must(strconv.Atoi(words[4])))
 	case "member":
 		member(brokers, words[1], words[2])
+	case "transact":
+		transact(brokers, words[1], words[2], words[3], time.Duration(must(strconv.Atoi(words[4])))*time.Millisecond)
 	default:
 		log.Fatalf("unknown command %s", words[0])
 	}

@@ -1,3 +1,5 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -13,10 +15,13 @@ import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
 
 /** The test driver for Apache's Java client. tests/interop/clients/README.md describes its commands. */
 public final class Driver {
@@ -35,6 +40,7 @@ public final class Driver {
       }
       case "produce" -> produce(args[1], args[2], Integer.parseInt(args[3]), Integer.parseInt(args[4]));
       case "member" -> member(args[1], args[2]);
+      case "transact" -> transact(new TopicPartition(args[1], 0), args[2], args[3], args[4]);
       default -> throw new IllegalArgumentException(args[0]);
     }
   }
@@ -80,7 +86,7 @@ public final class Driver {
     String deserializer = "org.apache.kafka.common.serialization.StringDeserializer";
     Properties properties = properties("group.id", group, "auto.offset.reset", "earliest", "enable.auto.commit", "false",
         "session.timeout.ms", "6000", "heartbeat.interval.ms", "200", "metadata.max.age.ms", "1000", "key.deserializer", deserializer,
-        "value.deserializer", deserializer);
+        "value.deserializer", deserializer, "isolation.level", System.getenv().getOrDefault("DRIVER_ISOLATION_LEVEL", "read_uncommitted"));
     try (KafkaConsumer<String, String> consumer = new KafkaConsumer<>(properties)) {
       consumer.subscribe(List.of(topic), new ConsumerRebalanceListener() {
         @Override
@@ -98,6 +104,33 @@ public final class Driver {
           System.out.println("record " + r.partition() + " " + r.offset() + " " + r.key() + " " + r.value());
         }
         if (!records.isEmpty()) consumer.commitSync();
+      }
+    }
+  }
+
+  private static void transact(TopicPartition source, String group, String id, String timeoutMs) throws Exception {
+    try (var producer = new KafkaProducer<>(properties("transactional.id", id, "transaction.timeout.ms", timeoutMs),
+             new StringSerializer(), new StringSerializer());
+        var consumer = new KafkaConsumer<>(properties("group.id", group), new StringDeserializer(), new StringDeserializer())) {
+      producer.initTransactions();
+      System.out.println("ok");
+      BufferedReader steps = new BufferedReader(new InputStreamReader(System.in));
+      for (String line; (line = steps.readLine()) != null;) {
+        String[] words = line.split(" ");
+        try {
+          switch (words[0]) {
+            case "begin" -> producer.beginTransaction();
+            case "send" -> producer.send(new ProducerRecord<>(words[1], Integer.parseInt(words[2]), "k", words[3])).get();
+            case "offset" -> producer.sendOffsetsToTransaction(Map.of(source, new OffsetAndMetadata(Long.parseLong(words[1]))),
+                consumer.groupMetadata());
+            case "commit" -> producer.commitTransaction();
+            case "abort" -> producer.abortTransaction();
+            default -> throw new IllegalArgumentException(line);
+          }
+          System.out.println("ok");
+        } catch (Exception e) {
+          System.out.println("error " + e + ", caused by " + e.getCause());
+        }
       }
     }
   }

@@ -1,0 +1,172 @@
+"""Kills brokers and instances of Kafka Streams and Kafka Connect, and checks that their output is exact.
+
+The option --kills shortens the tests.
+"""
+
+import collections
+import itertools
+import json
+import random
+import urllib.request
+
+from harness import packages
+from harness.broker import free_port
+from harness.process import Child, Failure
+from harness.scenario import check, equal, eventually
+from interop import drivers, jvm, transactions
+from interop.ground import Ground
+
+_TIMEOUT_S = 300
+_LOGGER = "org.slf4j:slf4j-simple:1.7.36"
+_JAVA = ["java", *jvm.OPTIONS, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.showDateTime=true"]
+
+
+class Instances:
+    """Runs two instances of an application, as a context manager. command(i) returns the command of instance i."""
+
+    def __init__(self, ground, command):
+        self._directory, self._command = ground.directory, command
+        self._children = [self._start(i) for i in range(2)]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for child in self._children:
+            child.kill()
+
+    def _start(self, i):
+        return Child(self._command(i), self._directory / f"instance-{i}.log")
+
+    def kill_and_restart(self, i):
+        self._children[i].kill()
+        self._children[i] = self._start(i)
+
+    def wait_until(self, condition, what, interval_s=0.1):
+        """Waits like eventually(), but fails at once if an instance has exited by itself."""
+        def exited():
+            return [child.log_tail() for child in self._children if child.process.poll() is not None]
+        eventually(lambda: exited() or condition(), what, _TIMEOUT_S, interval_s)
+        check(not exited(), "An instance has exited.\n" + "\n".join(exited()))
+
+
+def _kill_in_turn(ground, instances, await_output, choose_instance):
+    """Kills brokers and instances in turn, each time while the application is producing output."""
+    choices = random.Random(ground.testbed.seed)
+    for number in range(ground.testbed.kills):
+        await_output(f"before kill {number + 1}")
+        if number % 2 == 1:
+            instances.kill_and_restart(choose_instance(choices))
+            continue
+        node = choices.choice(list(ground.nodes.values()))
+        node.kill()
+        ground.cluster.await_brokers()
+        node.start()
+        ground.cluster.await_brokers()
+        ground.cluster.await_whole()
+        ground.state.elect_preferred()
+
+
+def _await_commits(ground, instances, topic, what, feed=lambda: None):
+    """Waits until the last stable offset of the topic's first partition has advanced. Calls feed() meanwhile."""
+    goal = eventually(lambda: ground.state.high_watermark(topic, 0) + 20, f"{topic} has a leader")
+
+    def advanced():
+        feed()
+        return ground.state.last_stable_offset(topic, 0) >= goal
+
+    instances.wait_until(advanced, f"the application commits output {what}")
+
+
+def _check_output(ground, instances, topic, expected):
+    """Checks that the committed lines "KEY VALUE" of the topic are `expected`, in any order, and returns them."""
+    def read():
+        return transactions.read(ground, topic, line_format="%k %s")
+
+    instances.wait_until(lambda: set(expected) <= set(read()), f"{topic} has all expected records", interval_s=2)
+    for partition in ground.state.partitions(topic):
+        transactions.await_stable(ground, topic, partition)
+    lines = read()
+    equal([], list((collections.Counter(lines) - collections.Counter(expected)).items()), f"the surplus records in {topic}")
+    return lines
+
+
+def test_kafka_streams(testbed):
+    """The input comes from transactions too, so the application must also skip aborted records."""
+    jars = f"{packages.maven_jars('kafka-streams', [f'org.apache.kafka:kafka-streams:{packages.KAFKA_VERSION}', _LOGGER])}/*"
+    classes = packages.javac("interop-streams", jars, (jvm.SOURCES / "streams").glob("*.java"))
+    with Ground(testbed, "streams") as ground:
+        left, right, counts, joined = (ground.topic(name, 2) for name in ("left", "right", "counts", "joined"))
+
+        def command(i):
+            # RocksDB unpacks its library into the temporary directory, and a killed process leaves it there.
+            return [*_JAVA, f"-Djava.io.tmpdir={ground.directory}", "-cp", f"{classes}:{jars}", "WordCountAndJoin", ground.cluster.bootstrap,
+                    ground.directory / f"state-{i}", left, right, counts, joined]
+
+        with Instances(ground, command) as instances:
+            with transactions.Load(ground, [drivers.CONFLUENT], [(left, 0), (left, 1), (right, 1)]) as load:
+                _kill_in_turn(ground, instances, lambda what: _await_commits(ground, instances, joined, what), lambda choices: choices.randrange(2))
+                values = load.finish() * 2  # Each value is in both partitions of the left topic.
+            words = collections.Counter(word for value in values for word in value.split("."))
+            _check_output(ground, instances, counts, [f"{word} {count + 1}" for word, total in words.items() for count in range(total)])
+            _check_output(ground, instances, joined, [f"{value} {value}+{value}" for value in values])
+
+
+def _rest(port, path, body=None):
+    """Sends a GET request, or a PUT request with `body`, to a worker of Kafka Connect."""
+    request = urllib.request.Request(f"http://127.0.0.1:{port}/{path}", body and json.dumps(body).encode(), {"Content-Type": "application/json"},
+                                     method="PUT" if body else "GET")
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
+            return json.load(response)
+    except OSError as error:
+        raise Failure(f"{request.full_url}: {error}") from None
+
+
+def _worker_properties(ground, port):
+    converter = "org.apache.kafka.connect.storage.StringConverter"
+    properties = {
+        "bootstrap.servers": ground.cluster.bootstrap, "group.id": "connect", "listeners": f"http://127.0.0.1:{port}",
+        "exactly.once.source.support": "enabled", "key.converter": converter, "value.converter": converter,
+        **{f"{name}.storage.topic": f"connect-{name}" for name in ("config", "offset", "status")},
+        # These settings only shorten the start of a worker and the wait for a killed one.
+        "plugin.discovery": "service_load", "scheduled.rebalance.max.delay.ms": 0,
+    }
+    path = ground.directory / f"worker-{port}.properties"
+    path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
+    return path
+
+
+def test_kafka_connect(testbed):
+    """An exactly-once source copies a growing file. The worker that runs its task is the one that is killed."""
+    artifacts = [f"org.apache.kafka:{name}:{packages.KAFKA_VERSION}" for name in ("connect-runtime", "connect-file")]
+    jars = packages.maven_jars("connect-file", [*artifacts, _LOGGER])
+    with Ground(testbed, "connect") as ground:
+        topic, ports = ground.topic("lines", 1), [free_port(), free_port()]
+        path, numbers = ground.directory / "input.txt", itertools.count()
+        path.touch()
+
+        def feed():
+            with path.open("a") as file:
+                file.writelines(f"{number}\n" for number in itertools.islice(numbers, 20))
+
+        def command(i):
+            return [*_JAVA, "-cp", f"{jars}/*", "org.apache.kafka.connect.cli.ConnectDistributed", _worker_properties(ground, ports[i])]
+
+        def worker_of_the_task(_):
+            for port in ports:
+                try:
+                    return ports.index(int(_rest(port, "connectors/lines/tasks/0/status")["worker_id"].rpartition(":")[2]))
+                except Failure:
+                    feed()  # This worker is still starting after an earlier kill.
+            raise Failure("No worker reports the status of the task.")
+
+        connector = {"connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector", "file": str(path), "topic": topic,
+                     "exactly.once.support": "required", "batch.size": 5}
+        with Instances(ground, command) as instances:
+            instances.wait_until(lambda: _rest(ports[0], "connectors/lines/config", connector), "the connector is created", interval_s=1)
+            _kill_in_turn(ground, instances, lambda what: _await_commits(ground, instances, topic, what, feed), worker_of_the_task)
+            _await_commits(ground, instances, topic, "after the last kill", feed)
+            expected = [f" {line}" for line in path.read_text().splitlines()]
+            equal(expected, _check_output(ground, instances, topic, expected), "the lines in their order")
+        ground.cluster.check_alive()
