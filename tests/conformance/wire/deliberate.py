@@ -33,6 +33,11 @@ ANSWERS = {
     ("produce_wrong_offset_deltas", "Produce"): (
         r'"errorCode": 0, "baseOffset": [02],', '"errorCode": 87, "baseOffset": -1,',
         "such a batch would give two records one offset, or one record none: every later reader of the log would have to bear it"),
+    **{(f"transactions/{name}", request): (
+        '"errorCode": 48', '"errorCode": 90', "a commit after an abort by the coordinator must not kill Kafka Streams (KAFKA-20785)")
+       for name, request in (("timeout", 'EndTxn 5 {"committed": true'), *(
+           (f"state_{state}", "EndTxn that commits, previous epoch, versions 5")
+           for state in ("complete_abort_v1", "complete_abort_v2", "fenced_v1", "fenced_v2")))},
 }
 
 _KEYS = {str(key) for key, _ in NOT_ANNOUNCED}

@@ -163,7 +163,7 @@ def test_read_committed(t, verify):
     read(t, "isolation", version=4)
     read(t, "isolation", isolation_level=0)
     for isolation_level in (0, 1):
-        for timestamp in (-1, -2, t.now):
+        for timestamp in (-1, -2, 0):
             t.ask("ListOffsets", 7, replicaId=-1, isolationLevel=isolation_level,
                   topics=[{"name": "isolation", "partitions": [{"partitionIndex": 0, "timestamp": timestamp}]}])
     t.note("The last stable offset follows the start of the log past an open transaction.")

@@ -90,6 +90,7 @@ def record_state(t, state):
                 reach(producer)
                 before = producer.describe(quiet=True)
             t.restart_numbering("producer", producer.producer_id)
+            lines = lines or [f"# Each request finds this state: {_summary(t, before)}"]
             sender = copy.copy(producer)
             sender.producer_id += id_difference
             sender.epoch += epoch_difference
@@ -107,6 +108,8 @@ def record_state(t, state):
 
 
 def _summary(t, description):
+    if description["errorCode"] != 0:
+        return f"error {description['errorCode']}"
     # The partition of __consumer_offsets depends on the name of the id, and thus on the number of earlier cases.
     topics = {topic["topic"]: sorted(topic["partitions"]) if topic["topic"] == TOPIC else len(topic["partitions"])
               for topic in sorted(description["topics"], key=lambda topic: topic["topic"])}

@@ -1,6 +1,7 @@
 """Sends the requests of a transactional producer through a Transcript, in any version and with any ids."""
 
 import struct
+import time
 
 from harness import wire
 from harness.scenario import check
@@ -44,7 +45,8 @@ class TransactionalProducer:
         return self.t.ask("AddOffsetsToTxn", version, groupId=self.group, **self.ids(), **more)
 
     def batch(self, sequence=0, attributes=TRANSACTIONAL):
-        return wire.batch([wire.record(0, b"k", b"v")], self.t.now, attributes, self.producer_id, self.epoch, sequence)
+        # With an old timestamp, the next marker would start a new segment, and a Fetch response would end before it.
+        return wire.batch([wire.record(0, b"k", b"v")], int(time.time() * 1000), attributes, self.producer_id, self.epoch, sequence)
 
     def produce(self, version=None, partition=0, sequence=0, attributes=TRANSACTIONAL, hide=(), **more):
         """Sends one record. The error message is not recorded, because it contains producer ids and offsets."""

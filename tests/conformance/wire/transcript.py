@@ -188,7 +188,7 @@ class Transcript:
         if isinstance(value, int):
             if key in _HIDDEN_NUMBERS and value >= 0:
                 return _HIDDEN_NUMBERS[key]
-            if key == "producerId" and value >= 0:
+            if key in ("producerId", "v3AndBelowProducerId") and value >= 0:
                 return self._name("producer", value)
             if abs(value - self._clock) < 3_600_000:
                 return "<now>"
