@@ -81,7 +81,7 @@ struct Operator::Parts {
         gated(client, metrics, [this] { return IsLeader(); }),
         recorder(gated, environment, {.reporting_instance = options.identity}),
         events(recorder, metrics),
-        kafka(environment.transport, executor),
+        kafka(environment.transport, environment.blocking_pool, executor),
         control(kafka, environment.clock),
         copies(environment.clock),
         clusters({gated, control, events, executor, environment.random, options.resources, options.ns,

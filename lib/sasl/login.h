@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -18,6 +19,8 @@ struct LoginOptions {
   ClientMechanism* mechanism = nullptr;
   env::Endpoint server;   // The address with which the connection was opened.
   std::string client_id;  // The client id of the SASL requests.
+  // If it is set, it owns `mechanism`, which then lives as long as these options.
+  std::shared_ptr<ClientMechanism> owner = nullptr;
 };
 
 class Login {

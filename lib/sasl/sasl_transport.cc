@@ -29,7 +29,7 @@ env::Task<StatusOr<std::unique_ptr<env::Connection>>> SaslTransport::Connect(env
   StatusOr<std::unique_ptr<env::Connection>> connection =
       co_await inner_.Connect(executor, endpoint, timeout);
   if (!connection.ok()) co_return connection;
-  LoginOptions options{&mechanism_, endpoint, client_id_};
+  LoginOptions options{&mechanism_, endpoint, client_id_, shared_};
   const StatusOr<absl::Duration> lifetime =
       co_await LogIn(**connection, options, end - executor.clock().Now());
   if (!lifetime.ok()) {

@@ -24,6 +24,13 @@ class SaslTransport final : public env::Transport {
   // mechanism. `client_id` is used for the SASL requests.
   SaslTransport(env::Transport& inner, ClientMechanism& mechanism, std::string client_id)
       : inner_(inner), mechanism_(mechanism), client_id_(std::move(client_id)) {}
+  // Shares the ownership of `mechanism` with the connections, so the caller need not wait for a
+  // re-authentication in progress before it destroys this object.
+  SaslTransport(env::Transport& inner, std::shared_ptr<ClientMechanism> mechanism, std::string client_id)
+      : inner_(inner),
+        mechanism_(*mechanism),
+        client_id_(std::move(client_id)),
+        shared_(std::move(mechanism)) {}
 
   // Listens with the inner transport, and adds no authentication.
   StatusOr<std::unique_ptr<env::Listener>> Listen(const env::Endpoint& endpoint,
@@ -42,6 +49,7 @@ class SaslTransport final : public env::Transport {
   env::Transport& inner_;
   ClientMechanism& mechanism_;
   const std::string client_id_;
+  const std::shared_ptr<ClientMechanism> shared_;  // Null if the caller owns the mechanism.
 };
 
 }  // namespace dohle::sasl

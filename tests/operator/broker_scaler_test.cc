@@ -42,7 +42,7 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
   BrokerScalerTest()
       : ApiFixture(1),
         clusters_(*store_, node_.env().random, {k8s::kClusters, "", {}}, &reconcile::ReadCluster),
-        kafka_(node_.env().transport, executor_) {
+        kafka_(node_.env().transport, node_.env().blocking_pool, executor_) {
     for (int id = 0; id < 3; ++id) Serve(fmt::format("broker-{}", id));
     Do(clusters_.Run(stop_));
     StartScaler();

@@ -33,7 +33,7 @@ class TopicControllerTest : public testing::Test {
                      [this](const k8s::ObjectName&) { return fixture_.kafka; },
                      {},
                      {}}),
-        kafka_(fixture_.env().transport, fixture_.executor()),
+        kafka_(fixture_.env().transport, fixture_.env().blocking_pool, fixture_.executor()),
         measurements_({fixture_.env(), fixture_.executor(), kafka_, [this] { return targets_; },
                        [this] { return is_leader_; }}) {
     controller_.Watch(stop_);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "operator/reconcile/kafka/secure_transport.h"
+
 namespace dohle::reconcile {
 namespace {
 
@@ -14,22 +16,38 @@ constexpr absl::Duration kIdle = absl::Minutes(1);
 
 }  // namespace
 
-StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const std::string& bootstrap) {
+StatusOr<std::shared_ptr<KafkaClient>> MakeKafkaClient(env::Transport& transport, env::BlockingPool& pool,
+                                                       env::Executor& executor, const KafkaAddress& address,
+                                                       kafka::client::ClusterClientOptions options) {
+  DOHLE_ASSIGN_OR_RETURN(std::vector<env::Endpoint> endpoints,
+                         kafka::client::ParseBootstrapServers(address.bootstrap));
+  std::unique_ptr<env::Transport> secure;
+  if (address.security != nullptr) {
+    DOHLE_ASSIGN_OR_RETURN(
+        secure, MakeSecureTransport(transport, pool, *address.security, options.connection.client_id));
+  }
+  auto client = std::make_shared<KafkaClient>(secure != nullptr ? *secure : transport, executor,
+                                              std::move(endpoints), std::move(options));
+  client->secure_transport = std::move(secure);
+  return client;
+}
+
+StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const KafkaAddress& address) {
   DropIdle();
   const env::MonotonicTime now = executor_.clock().Now();
-  if (const auto it = clusters_.find(bootstrap); it != clusters_.end()) {
+  for (auto [it, end] = clusters_.equal_range(address.bootstrap); it != end; ++it) {
+    if (it->second.address != address) continue;
     it->second.last_used = now;
     return it->second.client;
   }
-  DOHLE_ASSIGN_OR_RETURN(std::vector<env::Endpoint> endpoints,
-                         kafka::client::ParseBootstrapServers(bootstrap));
   kafka::client::ClusterClientOptions options;
   options.connection.client_id = "dohle-operator";
   options.connection.connect_timeout = kConnectTimeout;
   options.connection.request_timeout = kRequestTimeout;
   options.max_backoff = kMaxRetryPause;
-  auto client = std::make_shared<KafkaClient>(transport_, executor_, std::move(endpoints), options);
-  clusters_.emplace(bootstrap, CacheEntry{client, now});
+  DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<KafkaClient> client,
+                         MakeKafkaClient(transport_, pool_, executor_, address, std::move(options)));
+  clusters_.emplace(address.bootstrap, CacheEntry{address, client, now});
   return client;
 }
 

@@ -1,7 +1,7 @@
-// A cache with one client for each Kafka cluster that the operator talks to. A client is created on the first
-// use of its bootstrap string, so two different strings for one cluster get two clients. Each call of Get()
-// drops the clients that have not been requested for a minute, because brokers can come back under new
-// addresses.
+// A cache with one client for each KafkaAddress that the operator talks to. Two addresses share a client only
+// if their bootstrap strings and their credentials are equal, so a caller never acts with the identity of
+// another caller. Each call of Get() drops the clients that have not been requested for a minute, because
+// brokers can come back under new addresses, and because credentials are renewed.
 //
 // These classes are not thread-safe. They must be used on one executor.
 #pragma once
@@ -10,10 +10,12 @@
 #include <memory>
 #include <string>
 
+#include "lib/env/blocking_pool.h"
 #include "lib/env/transport.h"
 #include "lib/kafka/client/admin.h"
 #include "lib/kafka/client/cluster_admin.h"
 #include "lib/kafka/client/cluster_client.h"
+#include "operator/reconcile/kafka/kafka_address.h"
 
 namespace dohle::reconcile {
 
@@ -25,35 +27,45 @@ struct KafkaClient {
       : client(transport, executor, std::move(bootstrap), std::move(options)),
         admin(client),
         cluster_admin(client) {}
+  // The TLS and SASL layers that `client` connects through. It is null for plaintext.
+  std::unique_ptr<env::Transport> secure_transport;
   kafka::client::ClusterClient client;
   kafka::client::Admin admin;
   kafka::client::ClusterAdmin cluster_admin;
 };
 
+// Creates a client that no cache shares. It connects on its first request. `transport`, `pool` and `executor`
+// must outlive it. Returns kInvalidArgument if the bootstrap string is malformed or the credentials are
+// unusable.
+StatusOr<std::shared_ptr<KafkaClient>> MakeKafkaClient(env::Transport& transport, env::BlockingPool& pool,
+                                                       env::Executor& executor, const KafkaAddress& address,
+                                                       kafka::client::ClusterClientOptions options);
+
 class KafkaClients {
  public:
-  // `transport` and `executor` must outlive this object and the clients that it returns.
-  KafkaClients(env::Transport& transport, env::Executor& executor)
-      : transport_(transport), executor_(executor) {}
+  // The arguments must outlive this object and the clients that it returns. TLS handshakes run on `pool`.
+  KafkaClients(env::Transport& transport, env::BlockingPool& pool, env::Executor& executor)
+      : transport_(transport), pool_(pool), executor_(executor) {}
   ~KafkaClients() { Close(); }
 
-  // Returns the client for `bootstrap`, which has the form "host:port,...". Returns kInvalidArgument if
-  // `bootstrap` is malformed.
-  StatusOr<std::shared_ptr<KafkaClient>> Get(const std::string& bootstrap);
+  // Returns the client for `address`, or the error of MakeKafkaClient().
+  StatusOr<std::shared_ptr<KafkaClient>> Get(const KafkaAddress& address);
   // Closes all cached clients, which aborts their requests in progress. A client that the cache has already
   // dropped is not closed, even if a caller still uses it. A later Get() creates a new client.
   void Close();
 
  private:
   env::Transport& transport_;
+  env::BlockingPool& pool_;
   env::Executor& executor_;
   struct CacheEntry {
+    KafkaAddress address;
     std::shared_ptr<KafkaClient> client;
     env::MonotonicTime last_used;
   };
   void DropIdle();
 
-  std::map<std::string, CacheEntry> clusters_;
+  std::multimap<std::string, CacheEntry> clusters_;  // The key is the bootstrap string.
 };
 
 }  // namespace dohle::reconcile

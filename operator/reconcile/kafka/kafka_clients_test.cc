@@ -17,7 +17,7 @@ class KafkaClientsTest : public testing::Test {
         trace_(__FILE__, __LINE__, testing::Message() << "DOHLE_SEED=" << seed_),
         world_(seed_),
         node_(world_.AddNode("operator")),
-        clients_(node_.env().transport, *node_.env().executors[0]) {}
+        clients_(node_.env().transport, node_.env().blocking_pool, *node_.env().executors[0]) {}
 
   const uint64_t seed_;
   const testing::ScopedTrace trace_;
@@ -27,20 +27,41 @@ class KafkaClientsTest : public testing::Test {
 };
 
 TEST_F(KafkaClientsTest, CachesOneClientPerAddress) {
-  const auto a = clients_.Get("a:9092").value();
-  EXPECT_EQ(clients_.Get("a:9092").value(), a);
-  EXPECT_NE(clients_.Get("b:9092").value(), a);
-  EXPECT_EQ(clients_.Get("nonsense").status().code(), StatusCode::kInvalidArgument);
+  const auto a = clients_.Get({"a:9092"}).value();
+  EXPECT_EQ(clients_.Get({"a:9092"}).value(), a);
+  EXPECT_NE(clients_.Get({"b:9092"}).value(), a);
+  EXPECT_EQ(clients_.Get({"nonsense"}).status().code(), StatusCode::kInvalidArgument);
+}
+
+TEST_F(KafkaClientsTest, SharesAClientOnlyBetweenEqualCredentials) {
+  const auto with_password = [&](const std::string& password) {
+    const ClientSecurity security{.sasl_mechanism = "PLAIN", .user_name = "alice", .password = password};
+    return clients_.Get({"a:9092", std::make_shared<ClientSecurity>(security)}).value();
+  };
+  const auto alice = with_password("secret");
+  EXPECT_EQ(with_password("secret"), alice);
+  EXPECT_NE(with_password("guess"), alice);
+  EXPECT_NE(clients_.Get({"a:9092"}).value(), alice);
+}
+
+TEST_F(KafkaClientsTest, RejectsUnusableCredentialsWithoutQuotingThem) {
+  for (const ClientSecurity& security :
+       {ClientSecurity{.tls = true, .trusted_certificates = "hidden"},
+        ClientSecurity{.tls = true, .private_key = "hidden"}, ClientSecurity{.sasl_mechanism = "hidden"}}) {
+    const Status status = clients_.Get({"a:9092", std::make_shared<ClientSecurity>(security)}).status();
+    EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
+    EXPECT_EQ(status.ToString().find("hidden"), std::string::npos);
+  }
 }
 
 TEST_F(KafkaClientsTest, DropsIdleClients) {
-  const std::weak_ptr<KafkaClient> old = clients_.Get("old:9092").value();
-  const std::shared_ptr<KafkaClient> held = clients_.Get("held:9092").value();
-  const std::weak_ptr<KafkaClient> used = clients_.Get("used:9092").value();
+  const std::weak_ptr<KafkaClient> old = clients_.Get({"old:9092"}).value();
+  const std::shared_ptr<KafkaClient> held = clients_.Get({"held:9092"}).value();
+  const std::weak_ptr<KafkaClient> used = clients_.Get({"used:9092"}).value();
   for (int i = 0; i < 3; ++i) {
     EXPECT_FALSE(old.expired());
     world_.RunFor(absl::Seconds(25));
-    EXPECT_EQ(clients_.Get("used:9092").value(), used.lock());
+    EXPECT_EQ(clients_.Get({"used:9092"}).value(), used.lock());
   }
   EXPECT_TRUE(old.expired());
   EXPECT_EQ(held.use_count(), 1) << "only the caller holds the client";

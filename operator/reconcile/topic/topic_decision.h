@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "lib/base/string_map.h"
 #include "lib/kafka/client/admin.h"
+#include "operator/reconcile/kafka/kafka_address.h"
 #include "operator/reconcile/topic/topic_config.h"
 #include "operator/reconcile/topic/topic_finalizer.h"
 #include "operator/reconcile/topic/topic_owners.h"
@@ -51,6 +52,8 @@ struct KafkaCluster {
   int32_t default_replicas = 0;
   // The Cluster's spec.balance.maxMovesInFlight. Unset if `external`.
   std::optional<int32_t> max_moves_in_flight;
+  // The credentials for `bootstrap`, or null for plaintext.
+  std::shared_ptr<const ClientSecurity> security;
 };
 
 struct ObservedTopic {
