@@ -16,6 +16,7 @@
 #include "operator/api/external_access.h"
 #include "operator/api/maintenance.h"
 #include "operator/api/pod_template.h"
+#include "operator/api/security.h"
 #include "operator/api/value_types.h"
 
 namespace dohle::api {
@@ -64,6 +65,10 @@ struct Listener {
   // The node port of the bootstrap Service. If unset, Kubernetes chooses one.
   std::optional<int32_t> node_port;
   ExternalAccess external;
+  std::optional<ListenerTls> tls;                        // If unset, the listener does not encrypt.
+  std::optional<ListenerAuthentication> authentication;  // If unset, every client is User:ANONYMOUS.
+  // A list of networking.k8s.io/v1 NetworkPolicyPeer that may connect. If unset, all peers may.
+  RawJson network_policy_peers;
 };
 
 // The timing of a liveness or readiness probe.
@@ -180,6 +185,11 @@ struct ClusterSpec {
   std::string image_pull_policy = "IfNotPresent";
   Storage storage;
   std::vector<Listener> listeners = {Listener{}};
+  std::optional<Authorization> authorization;  // If unset, every client may do everything.
+  // If unset, a new cluster uses internal TLS, and an existing cluster keeps what it has.
+  std::optional<InternalTls> internal_tls;
+  Certificates certificates;
+  NetworkPolicy network_policy;
   StringPairs config;  // Kafka's broker properties.
   // The core/v1 ResourceRequirements of each broker.
   RawJson resources = R"({"requests":{"cpu":"100m","memory":"128Mi"}})";
@@ -228,6 +238,7 @@ struct ListenerStatus {
   std::string name;
   std::string type;
   std::string bootstrap;  // The bootstrap address, as "host:port".
+  std::string protocol;   // The value of security.protocol for clients, such as "SASL_SSL".
 };
 
 // One step that the operator plans to take. The status shows it before it is carried out.
@@ -305,6 +316,9 @@ struct ClusterStatus {
   std::vector<BrokerStatus> brokers;
   std::vector<ControllerStatus> controllers;
   std::vector<ListenerStatus> listeners;
+  // The lowest stage that a node is in. It is unset until the operator has planned the Cluster once.
+  std::optional<InternalTlsStage> internal_tls;
+  std::vector<CertificateStatus> certificates;
   int64_t offline_partitions = 0, under_replicated_partitions = 0;
   FaultToleranceStatus fault_tolerance;
   std::vector<PlanStep> plan;  // The next steps in order. EncodeStatus() writes at most kMaxPlanSteps.

@@ -10,9 +10,9 @@ namespace dohle::api {
 inline constexpr std::string_view kGroup = "dohle.dev";
 inline constexpr std::string_view kVersion = "v1alpha1";
 
-// The limit for the combined size of both CRDs as YAML. It ensures that they fit into a client-side `kubectl
-// apply` and into a Helm release.
-inline constexpr size_t kMaxCrdBytes = 100'000;
+// The limit for the combined size of all CRDs as YAML. A client-side `kubectl apply` stores each CRD in an
+// annotation of at most 256 KiB, and a Helm release, which contains them twice, must fit into 1 MiB.
+inline constexpr size_t kMaxCrdBytes = 160'000;
 
 nlohmann::json ClusterCrd();
 nlohmann::json TopicCrd();
