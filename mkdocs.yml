@@ -64,6 +64,8 @@ nav:
           - how-to/local-mode.md
           - how-to/run-brokers.md
   - Security:
+      - security/index.md
+      - security/network-policy.md
       - security/tls.md
       - security/config-providers.md
       - security/authentication.md
@@ -71,6 +73,8 @@ nav:
       - security/authorization.md
       - security/quotas.md
       - security/kerberos.md
+      - security/threat-model.md
+      - repository/SECURITY.md
   - Runbooks:
       - runbooks/index.md
       - runbooks/DohleBelowMinInSyncReplicas.md

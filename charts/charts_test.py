@@ -63,12 +63,13 @@ class Charts(unittest.TestCase):
         schema = json.loads((ROOT / "charts/dohle-cluster/values.schema.json").read_text())["properties"]
         self.assertEqual(set(schema["spec"]["properties"]), fields_of_spec("clusters"))
         self.assertEqual(set(schema["topics"]["additionalProperties"]["properties"]),
-                         fields_of_spec("topics") - {"cluster", "bootstrapServers"})
+                         fields_of_spec("topics") - {"cluster", "bootstrapServers", "tls", "authentication"})
 
     def test_rights_are_named(self):
         for path in (ROOT / "charts/dohle/templates/rbac.yaml", ROOT / "manifests/operator/operator.yaml"):
             text = path.read_text()
-            self.assertNotRegex(text, r"secrets|[\[\"']\*[\]\"']", path.name)
+            self.assertNotRegex(text, r"[\[\"']\*[\]\"']", path.name)
+            self.assertEqual(re.findall(r"secrets.*\n.*", text), ["secrets]\n    verbs: [get, create, update, patch, delete]"], path.name)
             self.assertIn("clusters/status", text)
 
     def test_the_labels_of_the_crds_are_what_the_upgrade_scenario_changes(self):

@@ -9,9 +9,11 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "lib/base/text_list.h"
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
+#include "lib/env/posix/private_files.h"
 #include "lib/env/run_and_wait.h"
 #include "lib/env/sleep.h"
 #include "lib/env/stop_signal.h"
@@ -45,6 +47,11 @@ void SetUpLog(const OperatorCommand& command) {
   if (command.log_level == "error") log::SetLevel(log::Level::kError);
 }
 
+void AllowBootstrapServers(const OperatorCommand& command, Operator::Options& options) {
+  for (const std::string_view ns : NonEmptyParts(command.bootstrap_servers_namespaces))
+    options.bootstrap_servers_namespaces.emplace(Trimmed(ns));
+}
+
 // Running on Kubernetes.
 
 StatusOr<k8s::ServerAccess> Access(env::FileSystem& files, const OperatorCommand& command) {
@@ -67,6 +74,14 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
   options.partition_metrics = command.partition_metrics;
   options.resources.broker_image = command.broker_image;
   if (command.platform_user_ids) options.resources.user_ids = api::UserIds::kPlatform;
+  AllowBootstrapServers(command, options);
+  if (const size_t equals = command.own_pod_label.find('='); equals != std::string::npos) {
+    const std::string own_namespace = env::EnvironmentVariable("POD_NAMESPACE");
+    if (own_namespace.empty())
+      return absl::InvalidArgumentError("--own-pod-label requires the environment variable POD_NAMESPACE");
+    options.resources.operator_pods = resources::OperatorPods{
+        own_namespace, command.own_pod_label.substr(0, equals), command.own_pod_label.substr(equals + 1)};
+  }
   if (!command.leader_election) return options;
   std::string ns = command.lease_namespace;
   if (ns.empty()) ns = env::EnvironmentVariable("POD_NAMESPACE");
@@ -195,6 +210,7 @@ env::Task<Status> StartLocally(env::Env* env, const OperatorCommand* command, Lo
   options.partition_metrics = command->partition_metrics;
   if (!command->broker_image.empty()) options.resources.broker_image = command->broker_image;
   options.resources.addressing = resources::Addressing::kPodIp;
+  AllowBootstrapServers(*command, options);
   options.routes.push_back(local->ObjectsRoute());
   dohle->emplace(*env, *store, std::move(options));
   DOHLE_CO_RETURN_IF_ERROR(co_await (*dohle)->Start());
@@ -213,6 +229,11 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
   options.directory = env::AbsolutePath(*command.local_directory);
   options.data_directory = DataDirectory(command, options.directory);
   options.program_directory = env::ParentPath(env::OwnProgramPath());
+  // An earlier version created these paths with wider permissions, and they now receive credentials.
+  for (const char* path : {"objects", "objects/objects.log", "pods"}) {
+    const Status made_private = env::MakePrivate(env::JoinPath(options.data_directory, path));
+    if (!made_private.ok()) return Fail(made_private);
+  }
   const bool table = !command.plain && env::StandardOutputIsTerminal();
   if (table) log::SetLevel(log::Level::kError);
   env::PosixProcessLauncher launcher;
@@ -279,6 +300,8 @@ int Main(int argc, char** argv) {
     return 0;
   }
   SetUpLog(*command);
+  // The stored objects hold Secrets, and so may the manifests that `apply` and `delete` write.
+  if (command->local_directory) env::CreateFilesPrivately();
   // The whole operator runs on one executor, so one event loop is enough.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 2});
   if (command->action == OperatorCommand::Action::kRemoveFinalizers) return RemoveFinalizers(posix, *command);

@@ -98,7 +98,8 @@ struct Operator::Parts {
              },
              [this](const std::string& key, const std::set<std::string>& requested) {
                return copies.Request(key, requested);
-             }}),
+             },
+             options.bootstrap_servers_namespaces}),
         measurements({environment, executor, kafka, [this] { return MeasurementTargets(); },
                       [this] { return IsLeader() && Synced(); }, options.partition_metrics}),
         partition_scaler({environment, executor, [this](const std::string& key) { return MetricsPages(key); },
@@ -187,12 +188,8 @@ struct Operator::Parts {
       targets.push_back({ToString(name), clusters.BrokerAddress(name).value_or(""), /*managed=*/true,
                          cluster->status.cluster_id, MetricsPages(ToString(name))});
     }
-    for (const auto& [key, group] : topics.groups()) {
-      for (const auto& [name, topic] : topics.topics().Under(key)) {
-        if (!topic->spec.cluster) targets.push_back({key, topic->spec.bootstrap_servers.value_or("")});
-        break;  // All Topics with this key name the same servers.
-      }
-    }
+    for (const auto& [key, address] : topics.ExternalAddresses())
+      targets.push_back({.key = key, .bootstrap = address.bootstrap, .security = address.security});
     return targets;
   }
 

@@ -2,9 +2,11 @@
 // thread-safe and must be used on the first executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,6 +34,8 @@ class Operator {
     bool partition_metrics = true;        // If false, the operator publishes no kafka_* series.
     std::vector<http::HttpRoute> routes;  // Additional routes for the HTTP server.
     resources::Options resources;
+    // The namespaces whose Topics may use spec.bootstrapServers. The element "*" stands for all namespaces.
+    std::set<std::string, std::less<>> bootstrap_servers_namespaces;
   };
 
   // `env` and `client` must outlive this object.

@@ -24,6 +24,10 @@ watch:
   # The namespace to watch if `namespaced` is true. An empty value means the release's namespace.
   namespace: ""
 
+# The namespaces whose Topics may use spec.bootstrapServers, or ["*"] for all. The author of such a Topic can make
+# the operator connect to any address, so list only namespaces that you trust.
+bootstrapServersNamespaces: []
+
 crds:
   # Installs and upgrades the CRDs, unless they were installed by another release or without Helm. Uninstalling
   # the chart keeps the CRDs, and therefore all Clusters and Topics.

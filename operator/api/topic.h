@@ -35,6 +35,25 @@ struct TopicAutoscaling {
   KeyOrder key_order = KeyOrder::kStrict;
 };
 
+// Encrypts the connections to spec.bootstrapServers.
+struct TopicTls {
+  // A Secret whose key ca.crt holds the trusted authorities. If it is unset, those of the system are trusted.
+  std::optional<std::string> ca_secret_name;
+};
+
+enum class TopicAuthenticationType { kTls, kPlain, kScramSha256, kScramSha512 };
+
+// The credentials with which the operator logs in to spec.bootstrapServers.
+struct TopicAuthentication {
+  TopicAuthenticationType type = TopicAuthenticationType::kTls;
+  std::string secret_name;  // A Secret in the Topic's namespace.
+
+  // PLAIN needs TLS, because the author of a Topic must not be able to expose the password on the network.
+  bool NeedsTls() const {
+    return type == TopicAuthenticationType::kTls || type == TopicAuthenticationType::kPlain;
+  }
+};
+
 // Fields that could destroy data by falling back to a default have no default in the schema, so that the
 // operator can distinguish an omitted field from an explicit value.
 struct TopicSpec {
@@ -47,6 +66,9 @@ struct TopicSpec {
   std::optional<DeletionPolicy> deletion_policy;
   AdoptionPolicy adoption_policy = AdoptionPolicy::kAdopt;
   std::optional<TopicAutoscaling> autoscaling;
+  // These two fields apply only with `bootstrap_servers`.
+  std::optional<TopicTls> tls;
+  std::optional<TopicAuthentication> authentication;
 
   // Returns the number of partitions that the topic must have at least.
   int32_t MinPartitions() const { return partitions.value_or(1); }

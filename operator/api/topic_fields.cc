@@ -10,6 +10,8 @@ namespace dohle::api {
 namespace {
 
 constexpr std::array<std::string_view, 2> kTopicOrigins = {"Created", "Adopted"};
+constexpr std::array<std::string_view, 4> kTopicAuthenticationTypes = {"tls", "plain", "scram-sha-256",
+                                                                       "scram-sha-512"};
 
 // Returns a rule that forbids adding, changing or removing an optional text field.
 CelRule Immutable(std::string_view field, std::string message) {
@@ -30,6 +32,11 @@ std::span<const CelRule> SpecRules() {
       Immutable("topicName",
                 "topicName cannot be changed, because Kafka cannot rename topics. Restore the previous "
                 "value, or create another Topic."),
+      {"has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))",
+       "tls and authentication apply only to bootstrapServers. Remove them, because the operator has its own "
+       "credentials for a Cluster."},
+      {"has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['tls', 'plain'])",
+       "The authentication types tls and plain require encryption. Add tls: {}."},
       {"!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions",
        "autoscaling.maxPartitions is less than partitions. Raise maxPartitions."}};
   return kRules;
@@ -90,6 +97,32 @@ void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
       KeyOrderNames(), a.key_order);
 }
 
+void DescribeTopicTls(FieldVisitor& v, TopicTls& tls) {
+  v.OptionalText(
+      {.name = "caSecretName",
+       .doc = "A Secret in this namespace whose key `ca.crt` holds the authorities of the brokers' "
+              "certificates. If omitted, the authorities in the operator's image are trusted.",
+       .max_length = 253,
+       .form = &kSecretReferenceFormat},
+      tls.ca_secret_name);
+}
+
+void DescribeTopicAuthentication(FieldVisitor& v, TopicAuthentication& a) {
+  v.EnumChoice(
+      {.name = "type",
+       .doc = "A client certificate (`tls`), or a SASL mechanism. `tls` and `plain` require `spec.tls`.",
+       .required = true},
+      kTopicAuthenticationTypes, a.type);
+  v.PlainText({.name = "secretName",
+               .doc = "A Secret in this namespace with the keys `tls.crt` and `tls.key`, or `username` and "
+                      "`password`. The Secret of a User works too. Its annotation "
+                      "`dohle.dev/bootstrap-servers` must list all addresses in `bootstrapServers`.",
+               .required = true,
+               .max_length = 253,
+               .form = &kSecretReferenceFormat},
+              a.secret_name);
+}
+
 void DescribeAddress(FieldVisitor& v, TopicSpec& s) {
   v.OptionalText({.name = "cluster",
                   .doc = "The name of the Cluster in the same namespace that holds the topic. Omit it only "
@@ -99,10 +132,18 @@ void DescribeAddress(FieldVisitor& v, TopicSpec& s) {
                  s.cluster);
   v.OptionalText({.name = "bootstrapServers",
                   .doc = "The addresses of any Kafka cluster, as `host:port,host:port`. Omit it if you set "
-                         "`cluster`. It cannot be changed or removed.",
+                         "`cluster`. It cannot be changed or removed. On Kubernetes, an administrator must "
+                         "allow this field for the namespace.",
                   .max_length = 1024,
                   .form = &kBootstrapServersFormat},
                  s.bootstrap_servers);
+  v.OptionalObject({.name = "tls",
+                    .doc = "Encrypts the connections to `bootstrapServers`. If omitted, they are plaintext."},
+                   s.tls, DescribeTopicTls);
+  v.OptionalObject(
+      {.name = "authentication",
+       .doc = "The operator's credentials for `bootstrapServers`. If omitted, it presents none."},
+      s.authentication, DescribeTopicAuthentication);
   v.OptionalText({.name = "topicName",
                   .doc = "The name of the topic in Kafka. If omitted, it is the name of this resource. It "
                          "cannot be changed or removed.",

@@ -251,6 +251,12 @@ void Validate(std::string_view name, const TopicSpec& spec, std::vector<FieldErr
   if (spec.bootstrap_servers && !PortsInRange(*spec.bootstrap_servers)) {
     errors.ReportError("spec.bootstrapServers", "has a port that is not between 1 and 65535");
   }
+  if (spec.cluster && (spec.tls || spec.authentication)) {
+    errors.ReportError(spec.tls ? "spec.tls" : "spec.authentication",
+                       "applies only to bootstrapServers. Remove it");
+  } else if (spec.authentication && spec.authentication->NeedsTls() && !spec.tls) {
+    errors.ReportError("spec.authentication.type", "requires encryption. Add spec.tls");
+  }
   if (spec.autoscaling) ValidateAutoscaling(spec, errors);
   if (!spec.topic_name) {
     if (name.size() > kMaxTopicNameBytes) {

@@ -2,7 +2,7 @@
 dohle_library(operator_command_line SRCS command_line.cc DEPS base_command_line)
 dohle_library(operator_commands
   SRCS check.cc local_commands.cc local_delete.cc resource_table.cc
-  DEPS operator_local_mode kafka_client)
+  DEPS operator_local_mode reconcile_kafka)
 
 dohle_test(operator_command_line_test SRCS command_line_test.cc DEPS operator_command_line)
 dohle_test(operator_commands_test

@@ -3,12 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 #include <vector>
 
 #include "lib/base/text_list.h"
 #include "lib/env/sleep.h"
 #include "lib/http/http_client.h"
 #include "lib/kafka/client/topic_admin.h"
+#include "operator/reconcile/kafka/secure_transport.h"
 
 namespace dohle {
 namespace {
@@ -45,6 +48,23 @@ env::Task<StatusOr<std::string>> CheckTopics(kafka::client::TopicAdmin* admin, s
   co_return fmt::format("The cluster serves {} topics.\n", topics->size());
 }
 
+StatusOr<std::unique_ptr<env::Transport>> TransportForCheck(env::Env& env, const OperatorCommand& command) {
+  reconcile::ClientSecurity security{.tls = command.check_tls,
+                                     .sasl_mechanism = command.check_sasl_mechanism,
+                                     .user_name = command.check_user};
+  for (const auto& [path, text] : {std::pair(&command.check_ca_file, &security.trusted_certificates),
+                                   std::pair(&command.check_certificate_file, &security.certificate),
+                                   std::pair(&command.check_key_file, &security.private_key),
+                                   std::pair(&command.check_password_file, &security.password)}) {
+    if (path->empty()) continue;
+    DOHLE_ASSIGN_OR_RETURN(*text, env.file_system.ReadFileToString(*path));
+    // An empty file of authorities would otherwise select those of the system.
+    if (text->empty()) return MakeStatus(StatusCode::kInvalidArgument, "the file {} is empty", *path);
+  }
+  if (security.password.ends_with('\n')) security.password.pop_back();
+  return reconcile::MakeSecureTransport(env.transport, env.blocking_pool, security, "");
+}
+
 }  // namespace
 
 env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command) {
@@ -52,7 +72,9 @@ env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command
   const auto endpoints =
       kafka::client::ParseBootstrapServers(ready ? command.check_ready : command.check_bootstrap);
   if (!endpoints.ok()) co_return endpoints.status();
-  kafka::client::ClusterClient client(env->transport, *env->executors[0], *endpoints, {});
+  const auto transport = TransportForCheck(*env, command);
+  if (!transport.ok()) co_return transport.status();
+  kafka::client::ClusterClient client(**transport, *env->executors[0], *endpoints, {});
   kafka::client::TopicAdmin admin(client);
   const env::MonotonicTime deadline = env->clock.Now() + kCheckTimeout;
   StatusOr<std::string> line = MakeStatus(StatusCode::kUnavailable, "the check did not run");

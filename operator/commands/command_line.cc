@@ -49,6 +49,18 @@ Status CheckLogOptions(const OperatorCommand& command) {
   return OkStatus();
 }
 
+Status CheckSecurityOptions(const OperatorCommand& command) {
+  const std::string& label = command.own_pod_label;
+  if (!label.empty() && (label.find('=') == std::string::npos || label.front() == '='))
+    return MakeStatus(StatusCode::kInvalidArgument, "--own-pod-label must be KEY=VALUE, not \"{}\"", label);
+  if (command.check_certificate_file.empty() != command.check_key_file.empty())
+    return cli::UsageError(kProgram, "--certificate-file and --key-file must be used together");
+  const bool anonymous = command.check_sasl_mechanism.empty();
+  if (command.check_user.empty() != anonymous || command.check_password_file.empty() != anonymous)
+    return cli::UsageError(kProgram, "--sasl-mechanism, --user and --password-file must be used together");
+  return OkStatus();
+}
+
 // Stores the action that `words` name and its arguments in `command`, whose options must already be set.
 Status SetAction(const std::vector<std::string>& words, OperatorCommand& command) {
   DOHLE_ASSIGN_OR_RETURN(command.action, cli::FindCommand(kProgram, kCommands, words));
@@ -84,7 +96,7 @@ Status SetAction(const std::vector<std::string>& words, OperatorCommand& command
 
 StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> arguments) {
   OperatorCommand command;
-  std::optional<std::string> port;
+  std::optional<std::string> port, allowed_namespaces;
   std::string partition_metrics = "true";
   std::string user_ids = "Fixed";
   bool no_leader_election = false;
@@ -96,6 +108,8 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
       {"--watch-namespace", &command.watch_namespace},
       {"--lease-namespace", &command.lease_namespace},
       {"--no-leader-election", &no_leader_election},
+      {"--own-pod-label", &command.own_pod_label},
+      {"--bootstrap-servers-namespaces", &allowed_namespaces},
       {"--broker-image", &command.broker_image},
       {"--user-ids", &user_ids},
       {"--metrics-host", &command.metrics_host},
@@ -106,6 +120,13 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
       {"--ready", &command.check_ready},
       {"--bootstrap", &command.check_bootstrap},
       {"--topics", &command.check_topics},
+      {"--tls", &command.check_tls},
+      {"--ca-file", &command.check_ca_file},
+      {"--certificate-file", &command.check_certificate_file},
+      {"--key-file", &command.check_key_file},
+      {"--sasl-mechanism", &command.check_sasl_mechanism},
+      {"--user", &command.check_user},
+      {"--password-file", &command.check_password_file},
   };
   DOHLE_ASSIGN_OR_RETURN(const cli::Arguments parsed, cli::Parse(kProgram, arguments, options));
   if (parsed.help) return OperatorCommand{.action = Action::kHelp};
@@ -119,6 +140,9 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
   if (!command.platform_user_ids && user_ids != "Fixed")
     return MakeStatus(StatusCode::kInvalidArgument, "--user-ids must be Fixed or Platform, not \"{}\"",
                       user_ids);
+  command.bootstrap_servers_namespaces = allowed_namespaces.value_or(command.local_directory ? "*" : "");
+  if (!command.check_ca_file.empty() || !command.check_certificate_file.empty()) command.check_tls = true;
+  DOHLE_RETURN_IF_ERROR(CheckSecurityOptions(command));
   DOHLE_RETURN_IF_ERROR(CheckLogOptions(command));
   if (!parsed.words.empty()) DOHLE_RETURN_IF_ERROR(SetAction(parsed.words, command));
   return command;
@@ -152,6 +176,8 @@ std::string_view OperatorHelpText() {
   --watch-namespace NAME  Manages only this namespace (default: all namespaces).
   --lease-namespace NAME  Keeps the leader election Lease in this namespace (default: the operator's own).
   --no-leader-election    Disables leader election. Use it only if a single operator runs.
+  --own-pod-label KEY=VALUE  Lets NetworkPolicies select the operator's Pods (default: they admit all peers).
+  --bootstrap-servers-namespaces A,B  Lets Topics in these namespaces (* for all) use spec.bootstrapServers.
   --broker-image IMAGE    Sets the default image for Clusters without spec.image.
   --user-ids MODE         Runs brokers as user 65532 (Fixed, the default), or sets no ids (Platform).
   --metrics-host HOST     Serves metrics and health checks on this address (default: 0.0.0.0).
@@ -159,6 +185,13 @@ std::string_view OperatorHelpText() {
   --partition-metrics=false  Omits the kafka_* metrics, such as the consumer lag of external clusters.
   --log-level LEVEL       Sets the log level to debug, info, warn or error (default: info).
   --log-format FORMAT     Sets the log format to text or json (default: text).
+  --tls                   Makes check use TLS, and trust the authorities of the system.
+  --ca-file FILE          Makes check use TLS, and trust the authorities in this PEM file.
+  --certificate-file FILE  Makes check present this PEM certificate. It requires --key-file.
+  --key-file FILE         Names the PEM file with the key of that certificate.
+  --sasl-mechanism NAME   Makes check log in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.
+  --user NAME             Sets the user name for that login.
+  --password-file FILE    Names the file with the password for that login.
   --help, --version       Prints this help or the version.
 )";
 }

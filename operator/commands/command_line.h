@@ -22,13 +22,19 @@ struct OperatorCommand {
   std::optional<std::string> local_directory;
   std::string data_directory;  // If empty, it is the subdirectory .dohle of local_directory.
 
-  // The next four options apply only on Kubernetes.
+  // The next five options apply only on Kubernetes.
   //
   // If empty, the operator uses its Pod's service account, or else $KUBECONFIG, or else ~/.kube/config.
   std::string kubeconfig;
   std::string watch_namespace;  // If empty, the operator watches all namespaces.
   std::string lease_namespace;  // If empty, the Lease is in the operator's own namespace.
   bool leader_election = true;
+  // A label of the operator's own Pods as "KEY=VALUE", by which NetworkPolicies admit them. It may be empty.
+  std::string own_pod_label;
+
+  // The comma-separated namespaces whose Topics may use spec.bootstrapServers, or "*" for all. The default is
+  // none on Kubernetes, and all in local mode.
+  std::string bootstrap_servers_namespaces;
 
   std::string broker_image = "dohle-broker:latest";  // The default image for Clusters without spec.image.
   bool platform_user_ids = false;        // If true, the Pods of a Cluster have no user ids by default.
@@ -44,6 +50,10 @@ struct OperatorCommand {
   std::string check_ready;      // The "host:port" of an HTTP server whose /readyz must succeed.
   std::string check_bootstrap;  // Comma-separated "host:port" of Kafka brokers. One of them must respond.
   std::string check_topics;     // Comma-separated topics whose partitions must all have a leader.
+  // The security of the connections to `check_bootstrap`. The files are read when the check starts.
+  bool check_tls = false;  // The parser also sets it if an authority or a certificate is given.
+  std::string check_ca_file, check_certificate_file, check_key_file;
+  std::string check_sasl_mechanism, check_user, check_password_file;
 
   // The arguments of `get KIND [NAME]`, `describe KIND NAME`, `delete KIND NAME`, `delete FILE` and
   // `apply FILE`.

@@ -39,6 +39,19 @@ TEST(OperatorCommandTest, PartitionMetricsCanBeDisabled) {
   EXPECT_EQ(Message(wrong.status()), "--partition-metrics must be true or false, not \"no\"");
 }
 
+TEST(OperatorCommandTest, AllowsBootstrapServersByDefaultOnlyInLocalMode) {
+  EXPECT_EQ(Parse({})->bootstrap_servers_namespaces, "");
+  EXPECT_EQ(Parse({"--local=DIR"})->bootstrap_servers_namespaces, "*");
+  EXPECT_EQ(Parse({"--local=DIR", "--bootstrap-servers-namespaces", ""})->bootstrap_servers_namespaces, "");
+}
+
+TEST(OperatorCommandTest, RejectsIncompleteSecurityOptions) {
+  EXPECT_TRUE(Parse({"check", "--bootstrap=a:1", "--ca-file=ca.crt"})->check_tls);
+  EXPECT_FALSE(Parse({"check", "--bootstrap=a:1", "--key-file=key"}).ok());
+  EXPECT_FALSE(Parse({"check", "--bootstrap=a:1", "--user=alice"}).ok());
+  EXPECT_FALSE(Parse({"--own-pod-label=app"}).ok());
+}
+
 TEST(OperatorCommandTest, SelectsUserIds) {
   EXPECT_FALSE(Parse({})->platform_user_ids);
   EXPECT_FALSE(Parse({"--user-ids=Fixed"})->platform_user_ids);

@@ -8,6 +8,7 @@
 #include "operator/k8s/object.h"
 #include "operator/local/field_ownership.h"
 #include "operator/local/object_fields.h"
+#include "operator/local/secret_rules.h"
 #include "operator/local/selector.h"
 #include "operator/local/store_watch.h"
 
@@ -72,7 +73,9 @@ ApiStore::ApiStore(env::Env& env, env::Executor& executor, std::shared_ptr<Objec
                 [this](ObjectStore::Key key, std::string uid) {
                   collector_.CollectLater(std::move(key), std::move(uid));
                 }),
-      collector_(executor, *store_, registry_) {}
+      collector_(executor, *store_, registry_) {
+  AddRule(k8s::kSecrets, &AdmitSecret);
+}
 
 ApiStore::~ApiStore() { store_->Close(); }
 

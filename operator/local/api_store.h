@@ -5,7 +5,7 @@
 // It implements the features that the operator and its users rely on: resource versions, generations,
 // server-side apply, the status and scale subresources, optimistic concurrency, finalizers, graceful deletion
 // of Pods, garbage collection by owner references, and resumable watches. It has no authorisation and no
-// controllers, and its only admission is AddRule(). pod_runner.h runs the Pods.
+// controllers, and its only admission is AddRule() and secret_rules.h. pod_runner.h runs the Pods.
 //
 // This class only interprets the requests. ObjectRegistry applies them to single objects, GarbageCollector
 // follows up on deletions, and ObjectStore holds the objects.

@@ -1,6 +1,7 @@
 #include "operator/local/pod_plan.h"
 
 #include <algorithm>
+#include <functional>
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
@@ -77,6 +78,8 @@ class Planner {
     plan_.directories.push_back(env::JoinPath(pod_context_.data_directory, "logs"));
     for (size_t i = 0; i < containers.size(); ++i)
       DOHLE_RETURN_IF_ERROR(PlanContainer(containers[i], fmt::format("spec.containers[{}]", i)));
+    std::ranges::sort(secret_mounts_, std::greater(), [](const Mount& mount) { return mount.path.size(); });
+    for (auto& [file, content] : plan_.files) content = ReplaceMounts(content, secret_mounts_);
     return std::move(plan_);
   }
 
@@ -92,12 +95,35 @@ class Planner {
       directory = ClaimDirectory(pod_context_.data_directory, {name_.ns, claim});
     } else if (k8s::Find(volume, "configMap") != nullptr) {
       DOHLE_RETURN_IF_ERROR(PlanConfigMap(volume, directory, path + ".configMap"));
+    } else if (const Json* secret = k8s::Find(volume, "secret")) {
+      DOHLE_RETURN_IF_ERROR(PlanSecret(secret, "secretName", directory, path + ".secret"));
+    } else if (k8s::Find(volume, "projected") != nullptr) {
+      for (const Json& source : ArrayAt(volume, "projected.sources"))
+        DOHLE_RETURN_IF_ERROR(
+            PlanSecret(k8s::Find(source, "secret"), "name", directory, path + ".projected"));
     } else if (k8s::Find(volume, "emptyDir") == nullptr) {
       return InvalidFieldError(
-          path, "only persistentVolumeClaim, configMap and emptyDir are supported in local mode");
+          path, "only persistentVolumeClaim, configMap, secret and emptyDir are supported in local mode");
     }
     plan_.directories.push_back(directory);
     volumes_.emplace_back(name, directory);
+    return OkStatus();
+  }
+
+  // `source` is null for a source of a projected volume that is not a Secret.
+  Status PlanSecret(const Json* source, std::string_view name_field, const std::string& directory,
+                    const std::string& path) {
+    if (source == nullptr) return InvalidFieldError(path, "local mode can project only Secrets");
+    SecretVolume volume{
+        k8s::FindString(*source, name_field), directory, {}, k8s::FindBool(*source, "optional", false)};
+    if (volume.secret.empty()) return InvalidFieldError(path, "must name a Secret");
+    for (const Json& item : ArrayAt(*source, "items")) {
+      std::string file = k8s::FindString(item, "path");
+      if (!IsSafeName(file) || file.starts_with(".."))
+        return InvalidFieldError(path + ".items", "each path must be a plain file name in local mode");
+      volume.items.emplace_back(k8s::FindString(item, "key"), std::move(file));
+    }
+    plan_.secrets.push_back(std::move(volume));
     return OkStatus();
   }
 
@@ -209,6 +235,8 @@ class Planner {
       if (sub_path.find("..") != std::string::npos)
         return InvalidFieldError(field + ".subPath", "must not contain ..");
       if (!sub_path.empty()) directory = env::JoinPath(directory, sub_path);
+      if (std::ranges::count(plan_.secrets, volume->second, &SecretVolume::directory) > 0)
+        secret_mounts_.push_back({mount_path, directory});
       mounts.push_back({std::move(mount_path), std::move(directory)});
     }
     std::sort(mounts.begin(), mounts.end(),
@@ -306,6 +334,7 @@ class Planner {
   const std::string directory_;
   const std::string domain_;  // The suffix ".NAMESPACE.svc" of DNS names.
   Pairs volumes_;             // The name and the directory of each volume.
+  std::vector<Mount> secret_mounts_;
   PodPlan plan_;
 };
 

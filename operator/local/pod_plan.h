@@ -5,7 +5,8 @@
 // directory. It has no mount namespaces and no DNS either, so it rewrites the command, the arguments and the
 // values of the environment:
 // - A mount path is replaced with the directory of its volume. A claim is DATA/volumes/NAMESPACE/CLAIM.
-//   ConfigMap and emptyDir volumes are directories that are deleted with the Pod.
+//   ConfigMap, Secret and emptyDir volumes are directories that are deleted with the Pod. The mount path of a
+//   Secret is also replaced in the files of ConfigMaps, because server.properties refers to certificates.
 // - A name of the form POD.SERVICE.NAMESPACE.svc in the Pod's own namespace is replaced with that Pod's
 //   address.
 #pragma once
@@ -46,10 +47,20 @@ struct ContainerPlan {
   absl::Duration pre_stop_sleep;
 };
 
+// One Secret whose keys appear as files in a directory. The sources of a projected volume share a directory.
+struct SecretVolume {
+  std::string secret;  // The name of a Secret in the Pod's namespace.
+  std::string directory;
+  // The keys to write, each with its file name. If the list is empty, all keys are written under their names.
+  std::vector<std::pair<std::string, std::string>> items;
+  bool optional = false;  // If true, the Secret and the keys may be missing.
+};
+
 struct PodPlan {
   std::vector<ContainerPlan> containers;
   std::vector<std::string> directories;                    // The directories to create.
   std::vector<std::pair<std::string, std::string>> files;  // The path and the content of each file to write.
+  std::vector<SecretVolume> secrets;
 };
 
 struct PodContext {

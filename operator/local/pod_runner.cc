@@ -72,13 +72,15 @@ PodRunner::PodRunner(env::Env& env, env::Executor& executor, k8s::Client& client
       pod_follower_(client, k8s::kPods,
                     [this](const auto& name, const auto& object, const auto&) { OnPod(name, object); }),
       claims_(env, executor, client, options_.data_directory,
-              [this](const ObjectName& claim) { return ClaimInUse(claim); }) {}
+              [this](const ObjectName& claim) { return ClaimInUse(claim); }),
+      secrets_(env, executor, client, options_.data_directory) {}
 
 PodRunner::~PodRunner() = default;
 
 env::Task<void> PodRunner::Run() {
   co_await RegisterNode();
   env::Spawn(executor_, claims_.Run());
+  env::Spawn(executor_, secrets_.Run());
   co_await pod_follower_.Run();
 }
 
@@ -86,6 +88,7 @@ env::Task<void> PodRunner::Stop() {
   stop_.Stop();
   pod_follower_.Stop();
   claims_.Stop();
+  secrets_.Stop();
   const std::map<ObjectName, std::shared_ptr<Pod>> pods = pods_;
   for (const auto& [name, pod] : pods) StopPod(*pod, GraceOf(*pod->object));
   for (const auto& [name, pod] : pods) co_await pod->ended.SleepFor(absl::InfiniteDuration());
@@ -203,6 +206,7 @@ env::Task<void> PodRunner::Remove(std::shared_ptr<Pod> pod) {
     const bool stopped = co_await stop_.SleepFor(kRetryDelay);
     if (stopped) co_return;
   }
+  secrets_.Unmount(pod->name);
   const std::string directory = PodDirectory(options_.data_directory, pod->name);
   env::FileSystem& files = env_.file_system;
   absl::AnyInvocable<Status()> remove = [&files, directory] { return files.RemoveRecursively(directory); };
@@ -279,6 +283,7 @@ env::Task<bool> PodRunner::Prepare(std::shared_ptr<Pod> pod) {
     const StatusOr<PodPlan> plan = co_await Plan(pod);
     pod->planning = false;
     Status status = plan.ok() ? CheckCapacity() : plan.status();
+    if (status.ok()) status = secrets_.Mount(pod->name, plan->secrets);
     if (status.ok()) status = WriteFiles(*plan);
     if (pod->stop.stopped()) break;
     if (status.ok()) {

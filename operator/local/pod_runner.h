@@ -3,8 +3,8 @@
 // and runs the volume controller (claim_directories.h). The class is not thread-safe and must be used on one
 // executor.
 //
-// A Pod's files are written once, when the Pod starts. A change to a ConfigMap takes effect only when the Pod
-// is recreated.
+// A ConfigMap's files are written once, when the Pod starts, so a change takes effect only when the Pod is
+// recreated. The files of a Secret follow its changes (secret_files.h).
 #pragma once
 
 #include <map>
@@ -18,6 +18,7 @@
 #include "operator/local/claim_directories.h"
 #include "operator/local/container_runner.h"
 #include "operator/local/object_follower.h"
+#include "operator/local/secret_files.h"
 
 namespace dohle::local {
 
@@ -50,7 +51,7 @@ class PodRunner {
   void OnPod(const k8s::ObjectName& name, const std::shared_ptr<const k8s::Json>& object);
   void Begin(const k8s::ObjectName& name, const std::shared_ptr<const k8s::Json>& object);
   env::Task<void> RunPod(std::shared_ptr<Pod> pod);
-  // Waits for the Pod's claims and ConfigMaps, and starts its containers. Returns false if the Pod was
+  // Waits for the Pod's claims, ConfigMaps and Secrets, and starts its containers. Returns false if the Pod was
   // stopped first.
   env::Task<bool> Prepare(std::shared_ptr<Pod> pod);
   env::Task<StatusOr<PodPlan>> Plan(std::shared_ptr<Pod> pod);
@@ -83,6 +84,7 @@ class PodRunner {
   std::map<k8s::ObjectName, std::string> addresses_;
   ObjectFollower pod_follower_;
   ClaimDirectories claims_;
+  SecretFiles secrets_;
   env::StopSignal stop_;
 };
 

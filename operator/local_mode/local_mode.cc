@@ -15,7 +15,9 @@
 #include "operator/local/manifest_directory.h"
 #include "operator/local/pod_runner.h"
 #include "operator/local/schema_validator.h"
+#include "operator/local/secret_rules.h"
 #include "operator/local/service_proxy.h"
+#include "operator/local_mode/client_configs.h"
 
 namespace dohle {
 namespace {
@@ -28,7 +30,10 @@ env::Task<http::HttpResponse> AllObjects(k8s::Client* store) {
     options.limit = 0;
     StatusOr<k8s::ListPage> page = co_await store->List(kind.resource, options);
     if (!page.ok()) continue;
-    for (k8s::Json& item : page->items) all.push_back(std::move(item));
+    for (k8s::Json& item : page->items) {
+      if (kind.resource == k8s::kSecrets) local::RedactSecret(item);
+      all.push_back(std::move(item));
+    }
   }
   http::HttpResponse response;
   response.content_type = "application/json";
@@ -80,6 +85,7 @@ struct LocalMode::Parts {
   std::unique_ptr<local::PodRunner> pods;
   std::unique_ptr<local::ServiceProxy> proxy;
   std::unique_ptr<local::ManifestDirectory> manifests;
+  std::unique_ptr<ClientConfigWriter> client_configs;
   std::vector<std::string> errors;  // The current errors in the manifests.
 };
 
@@ -108,6 +114,9 @@ Status LocalMode::Start(const env::Endpoint& http) {
   env::Spawn(p.executor, p.pods->Run());
   p.proxy = std::make_unique<local::ServiceProxy>(p.env, p.executor, *p.store);
   env::Spawn(p.executor, p.proxy->Run());
+  p.client_configs =
+      std::make_unique<ClientConfigWriter>(p.env, p.executor, *p.store, p.options.data_directory);
+  env::Spawn(p.executor, p.client_configs->Run());
   p.manifests = std::make_unique<local::ManifestDirectory>(p.env, *p.store, p.options.directory,
                                                            [&p](const auto& errors) { p.SetErrors(errors); });
   env::Spawn(p.executor, p.manifests->Run());
@@ -121,6 +130,7 @@ void LocalMode::StopApplyingManifests() {
 env::Task<void> LocalMode::Stop() {
   Parts& p = *parts_;
   if (p.proxy != nullptr) p.proxy->Stop();
+  if (p.client_configs != nullptr) p.client_configs->Stop();
   if (p.pods != nullptr) co_await p.pods->Stop();
   static_cast<void>(p.env.file_system.Remove(HttpAddressFile(p.options.data_directory)));
 }
@@ -130,6 +140,10 @@ std::vector<std::string> LocalMode::errors() const {
   if (parts_->proxy != nullptr) {
     const std::vector<std::string>& proxy_errors = parts_->proxy->errors();
     all.insert(all.end(), proxy_errors.begin(), proxy_errors.end());
+  }
+  if (parts_->client_configs != nullptr) {
+    const std::vector<std::string>& hints = parts_->client_configs->hints();
+    all.insert(all.end(), hints.begin(), hints.end());
   }
   return all;
 }

@@ -39,6 +39,7 @@ class LocalMode {
   // succeeded.
   StatusOr<k8s::Client*> OpenStore();
   // Returns the HTTP route from which the commands `get`, `describe` and `delete` read the stored objects.
+  // Every user of the machine can reach it, so it omits the values of Secrets.
   http::HttpRoute ObjectsRoute();
 
   // Starts the other components. `http` is the address that serves ObjectsRoute(). Fails if that address
@@ -50,7 +51,8 @@ class LocalMode {
   // may still refer to this object, so the caller must stop the executor before destroying it.
   env::Task<void> Stop();
 
-  // Returns the current errors in the manifests, followed by those of the proxy.
+  // Returns the current errors in the manifests, followed by those of the proxy, and by a line for each secured
+  // listener that tells the user how to connect.
   std::vector<std::string> errors() const;
 
  private:

@@ -8,11 +8,13 @@
 
 namespace dohle {
 
-// `key` is "NAMESPACE/CLUSTER", or "NAMESPACE/=" followed by the bootstrap servers.
+// `key` is "NAMESPACE/CLUSTER", or "NAMESPACE/=" followed by the bootstrap servers. A space and a description
+// of the credentials may follow, which are not part of the labels.
 inline runtime::MetricLabels ClusterLabels(std::string_view key) {
   const size_t slash = key.find('/');
   std::string_view cluster = key.substr(slash + 1);
   if (cluster.starts_with('=')) cluster.remove_prefix(1);
+  cluster = cluster.substr(0, cluster.find(' '));
   return {{"namespace", key.substr(0, slash)}, {"dohle_cluster", cluster}};
 }
 

@@ -23,9 +23,11 @@ using k8s::Json;
 // The number of times that a command is tried if it conflicts with other updates of the Cluster.
 constexpr int kMaxAttempts = 10;
 
-constexpr std::array<const k8s::Resource*, 6> kReported = {
-    &k8s::kPods,       &k8s::kPersistentVolumeClaims, &k8s::kServices,
-    &k8s::kConfigMaps, &k8s::kServiceAccounts,        &k8s::kPodDisruptionBudgets};
+// A report never contains Secrets.
+constexpr std::array<const k8s::Resource*, 7> kReported = {
+    &k8s::kPods,           &k8s::kPersistentVolumeClaims, &k8s::kServices,
+    &k8s::kConfigMaps,     &k8s::kServiceAccounts,        &k8s::kPodDisruptionBudgets,
+    &k8s::kNetworkPolicies};
 
 // The same events as k8s::kEvents, in the core API group.
 constexpr k8s::Resource kCoreEvents{"", "v1", "Event", "events"};

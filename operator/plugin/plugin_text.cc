@@ -208,7 +208,16 @@ std::string StatusText(const Json& cluster, int64_t now_ms) {
                    FindInt(cluster, "status.underReplicatedPartitions", 0)));
   AddVersion(cluster, fact);
   for (const Json& listener : ListAt(cluster, "status.listeners")) {
-    fact("Listener " + FindString(listener, "name"), FindString(listener, "bootstrap"));
+    const std::string protocol = FindString(listener, "protocol", "PLAINTEXT");
+    fact("Listener " + FindString(listener, "name"),
+         FindString(listener, "bootstrap") + (protocol == "PLAINTEXT" ? "" : " (" + protocol + ")"));
+  }
+  if (const std::string stage = FindString(cluster, "status.internalTls"); !stage.empty())
+    fact("Internal TLS", stage);
+  for (const Json& certificate : ListAt(cluster, "status.certificates")) {
+    fact("Certificate " + FindString(certificate, "name"),
+         fmt::format("{}, expires {}", FindString(certificate, "phase"),
+                     OrDash(FindString(certificate, "notAfter"))));
   }
   for (const Json& condition : ListAt(cluster, "status.conditions")) {
     fact(FindString(condition, "type"),

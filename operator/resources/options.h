@@ -1,6 +1,7 @@
 // The operator's settings that affect the objects that it builds.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "operator/api/pod_template.h"
@@ -15,10 +16,17 @@ enum class Addressing {
   kPodIp,
 };
 
+// Identifies the operator's own Pods by their namespace and one of their labels.
+struct OperatorPods {
+  std::string ns, label, value;
+};
+
 struct Options {
   std::string broker_image = "dohle-broker:latest";  // The image for Clusters that name none.
   Addressing addressing = Addressing::kDns;
   api::UserIds user_ids = api::UserIds::kFixed;  // Applies to Clusters without podTemplate.userIds.
+  // If it is unset, NetworkPolicies open the ports that the operator needs to all peers.
+  std::optional<OperatorPods> operator_pods = std::nullopt;
 };
 
 }  // namespace dohle::resources

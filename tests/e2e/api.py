@@ -14,7 +14,7 @@ GROUPS = {
     "customresourcedefinitions": "apis/apiextensions.k8s.io/v1", "roles": "apis/rbac.authorization.k8s.io/v1",
     "rolebindings": "apis/rbac.authorization.k8s.io/v1", "clusterroles": "apis/rbac.authorization.k8s.io/v1",
     "clusterrolebindings": "apis/rbac.authorization.k8s.io/v1", "endpointslices": "apis/discovery.k8s.io/v1",
-    "horizontalpodautoscalers": "apis/autoscaling/v2",
+    "horizontalpodautoscalers": "apis/autoscaling/v2", "networkpolicies": "apis/networking.k8s.io/v1",
     **{kind: "api/v1" for kind in CORE},
 }
 

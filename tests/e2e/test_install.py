@@ -21,16 +21,16 @@ def test_install_by_helm(world):
 
 
 def test_install_least_rights(world):
-    """The operator has the permissions that it needs, but no access to Secrets, RBAC or unrelated resources."""
+    """The operator has the permissions that it needs, but cannot list Secrets or touch unrelated resources."""
     account = f"system:serviceaccount:{OPERATOR_NAMESPACE}:{OPERATOR}"
 
     def can(*what):
         return world.kubectl("auth", "can-i", *what, "--as", account, "-q", "-A", check=False)[0] == 0
-    for words in ("get secrets", "list secrets", "create pods --subresource=exec", "get pods --subresource=log", "delete namespaces",
+    for words in ("watch secrets", "list secrets", "create pods --subresource=exec", "get pods --subresource=log", "delete namespaces",
                   "create roles", "create clusters.dohle.dev", "delete topics.dohle.dev", "list leases.coordination.k8s.io", "delete nodes", "list nodes",
                   "watch nodes", "update customresourcedefinitions"):
         check(not can(*words.split()), f"the operator has the unnecessary permission to {words}")
-    for words in ("patch pods", "watch topics.dohle.dev", "patch clusters.dohle.dev --subresource=status", "get nodes"):
+    for words in ("get secrets", "patch pods", "watch topics.dohle.dev", "patch clusters.dohle.dev --subresource=status", "get nodes"):
         check(can(*words.split()), f"the operator lacks the permission to {words}")
 
 

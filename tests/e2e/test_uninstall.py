@@ -1,5 +1,6 @@
 """Tests upgrading and uninstalling the chart. Only retained claims and the CRDs may remain afterwards."""
 
+import json
 import re
 import shutil
 
@@ -68,6 +69,9 @@ def _finalized_topics(world):
 def _create_tenant(world, name):
     """Creates a namespace with a Topic of the same name, whose records are in the quickstart's cluster."""
     world.namespace(name)
+    world.kubectl("patch", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--type=json", "-p", json.dumps(
+        [{"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": f"--bootstrap-servers-namespaces={name}"}]))
+    world.kubectl("rollout", "status", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", timeout_s=deadlines.POD_BACK)
     world.apply([{"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic", "metadata": {"name": name},
                   "spec": {"bootstrapServers": f"quickstart-bootstrap.{NAMESPACE}.svc:9092"}}], name)
     world.ready("topics", name, deadlines.TOPIC_READY, name)

@@ -3,6 +3,7 @@
 Tests observe a World as a user does, through files, output, commands and clients.
 """
 
+import base64
 import contextlib
 import json
 import os
@@ -33,6 +34,12 @@ def executable():
 def topic(name, cluster="main", **spec):
     where = {} if "bootstrapServers" in spec else {"cluster": cluster}
     return {"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic", "metadata": {"name": name}, "spec": {**where, **spec}}
+
+
+def secret(name, data, type="Opaque", annotations=None):
+    """Returns the manifest of a Secret. The values of `data` are texts or bytes."""
+    encoded = {key: base64.b64encode(value.encode() if isinstance(value, str) else value).decode() for key, value in data.items()}
+    return {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "annotations": annotations or {}}, "type": type, "data": encoded}
 
 
 def condition(thing, kind="Ready"):
@@ -154,6 +161,19 @@ class World:
         def found():
             return next((e["note"] for e in self.objects("Event") if e["regarding"]["name"] == name and e["reason"] == reason), None)
         return eventually(found, f"an event {reason} is recorded for {name}", timeout_s)
+
+    def secret(self, name):
+        """Returns the bytes of each key of a Secret, or None if it does not exist. get() omits the values."""
+        try:
+            return {path.name: path.read_bytes() for path in (self.state / "secrets/default" / name).iterdir() if not path.name.startswith("..")}
+        except FileNotFoundError:
+            return None
+
+    def secret_file(self, name, key):
+        """Waits for the file that holds one key of a Secret, and returns its path."""
+        path = self.state / "secrets/default" / name / key
+        eventually(path.exists, f"the Secret {name} has the key {key}", SOON)
+        return path
 
     def broker_pid(self, cluster="main", broker=0):
         return self.node_pid(f"{cluster}-broker-{broker}")

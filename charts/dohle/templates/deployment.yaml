@@ -42,6 +42,10 @@ spec:
             {{- end }}
             - --broker-image={{ .Values.brokerImage.repository }}:{{ .Values.brokerImage.tag | default .Chart.AppVersion }}
             - --metrics-port=9404
+            - --own-pod-label=app.kubernetes.io/name=dohle-operator
+            {{- with .Values.bootstrapServersNamespaces }}
+            - {{ printf "--bootstrap-servers-namespaces=%s" (join "," .) | quote }}
+            {{- end }}
             {{- if eq (include "dohle.brokerUserIds" .) "Platform" }}
             - --user-ids=Platform
             {{- end }}

@@ -25,6 +25,13 @@ rules:
   - apiGroups: [""]
     resources: [pods, persistentvolumeclaims, services, configmaps, serviceaccounts]
     verbs: [get, list, watch, create, update, patch, delete]
+  {{- /* The operator reads Secrets by name. It must never get the verbs list and watch for them. */}}
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, create, update, patch, delete]
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
@@ -95,7 +102,13 @@ metadata:
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    verbs: [get, create, update]
+    verbs: [create]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    {{- if $watched }}
+    resourceNames: [{{ include "dohle.lease" . }}]
+    {{- end }}
+    verbs: [get, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

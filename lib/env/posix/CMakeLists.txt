@@ -1,6 +1,7 @@
 dohle_library(env_posix
   SRCS environment_variable.cc errno_status.cc event_loop.cc name_lookups.cc posix_connection.cc posix_env.cc posix_file.cc posix_file_system.cc
-       posix_listener.cc posix_process_launcher.cc posix_transport.cc socket.cc standard_streams.cc thread_pool.cc
+       posix_listener.cc posix_process_launcher.cc posix_transport.cc private_files.cc socket.cc standard_streams.cc
+       thread_pool.cc
   DEPS env Threads::Threads)
 
 if(DOHLE_FUZZ OR "undefined" IN_LIST DOHLE_SANITIZE)

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/reconcile/membership/desired_objects.h"
+#include "operator/reconcile/membership/network_policies.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -50,6 +51,23 @@ ClusterController::ClusterController(Dependencies dependencies)
     controller_.queue().Add(after != nullptr ? after->meta.name : before->meta.name);
   });
   for (const k8s::Resource* resource : kOwnedKinds) AddKind(dependencies, *resource);
+  WatchNetworkPolicies(dependencies);
+}
+
+// A Cluster's policies depend on all other policies in its namespace, so this informer has no selector.
+void ClusterController::WatchNetworkPolicies(const Dependencies& dependencies) {
+  auto informer = std::make_unique<OwnedInformer>(
+      dependencies.client, dependencies.random,
+      runtime::Reflector::Scope{k8s::kNetworkPolicies, dependencies.ns, {}}, &ReadNetworkPolicy);
+  informer->SetIndex([](const OwnedObject& policy) { return policy.meta.name.ns; });
+  informer->AddHandler([this](const auto& before, const auto& after) {
+    const k8s::ObjectName& name = (after != nullptr ? after : before)->meta.name;
+    reconciler_.OnObjectChanged(k8s::kNetworkPolicies, name, after != nullptr ? &after->meta : nullptr);
+    const auto& all = clusters_.all();
+    for (auto it = all.lower_bound({name.ns, ""}); it != all.end() && it->first.ns == name.ns; ++it)
+      controller_.queue().Add(it->first);
+  });
+  kinds_.push_back({k8s::kNetworkPolicies, std::move(informer)});
 }
 
 void ClusterController::AddKind(const Dependencies& dependencies, const k8s::Resource& resource) {
@@ -70,7 +88,10 @@ void ClusterController::AddKind(const Dependencies& dependencies, const k8s::Res
 
 LiveObjects ClusterController::LiveOf(const k8s::ObjectName& cluster) const {
   LiveObjects live;
-  for (const Kind& kind : kinds_) live[kind.resource.plural] = kind.informer->Under(ToString(cluster));
+  for (const Kind& kind : kinds_) {
+    const bool by_namespace = kind.resource == k8s::kNetworkPolicies;
+    live[kind.resource.plural] = kind.informer->Under(by_namespace ? cluster.ns : ToString(cluster));
+  }
   return live;
 }
 

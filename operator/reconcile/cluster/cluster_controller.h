@@ -78,6 +78,7 @@ class ClusterController {
     std::unique_ptr<OwnedInformer> informer;
   };
   void AddKind(const Dependencies& dependencies, const k8s::Resource& resource);
+  void WatchNetworkPolicies(const Dependencies& dependencies);
   std::vector<PodState> ReadyBrokers(const k8s::ObjectName& cluster) const;
 
   env::Executor& executor_;

@@ -16,6 +16,7 @@
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/membership_steps.h"
+#include "operator/reconcile/membership/network_policies.h"
 #include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/membership/volume_replacement_steps.h"
 #include "operator/reconcile/plan/object_steps.h"
@@ -48,6 +49,7 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
               &desired.objects);
   }
   SizeClaims(cluster, volumes, &desired.objects);
+  AddNetworkPolicies(cluster, observed.live, options, &desired.objects);
   if (observation.observe_status.ok()) HoldEvictions(cluster, observation.topology, &desired.objects);
   desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,
                                      ThrottleConfigs(throttle), &desired.objects);

@@ -58,7 +58,7 @@ bool CanContinueAfter(const PlannedStep& step, const Status& failure) {
   if (step.apply() == nullptr) return false;
   const k8s::Resource& resource = step.apply()->key.resource;
   if (resource == k8s::kPods) return IsRejection(failure);
-  if (resource.group == k8s::kTcpRoutes.group) return true;
+  if (resource.group == k8s::kTcpRoutes.group || resource == k8s::kNetworkPolicies) return true;
   return resource == k8s::kPodDisruptionBudgets || (refused && resource == k8s::kServices);
 }
 

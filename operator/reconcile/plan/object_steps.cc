@@ -19,9 +19,10 @@ using k8s::Json;
 
 // The kinds that are deleted when they are no longer desired. Claims hold data and follow the deletion policy
 // instead.
-constexpr std::array<const k8s::Resource*, 6> kPruned = {&k8s::kPods,           &k8s::kTcpRoutes,
+constexpr std::array<const k8s::Resource*, 7> kPruned = {&k8s::kPods,           &k8s::kTcpRoutes,
                                                          &k8s::kAlphaTcpRoutes, &k8s::kServices,
-                                                         &k8s::kConfigMaps,     &k8s::kPodDisruptionBudgets};
+                                                         &k8s::kConfigMaps,     &k8s::kPodDisruptionBudgets,
+                                                         &k8s::kNetworkPolicies};
 
 std::string AnnotationOf(const Json& object, std::string_view name) {
   const Json* annotations = k8s::Find(object, "metadata.annotations");

@@ -34,7 +34,7 @@ StatusOr<OwnedObject> ReadOwnedObject(const k8s::Json& object);
 using OwnedObjects = std::map<k8s::ObjectName, std::shared_ptr<const OwnedObject>>;
 
 // The existing objects that carry the Cluster's label, keyed by Resource::plural. The Cluster does not
-// necessarily own all of them.
+// necessarily own all of them. The NetworkPolicies are all those of the Cluster's namespace.
 using LiveObjects = std::map<std::string_view, OwnedObjects>;
 
 // The results of the next four functions point into `live`. An object that is being deleted is found too.

@@ -14,10 +14,14 @@ constexpr char kBootstrapServersPrefix = '=';
 
 std::string KafkaKey(const TopicResource& topic) {
   if (topic.spec.cluster) return fmt::format("{}/{}", topic.meta.name.ns, *topic.spec.cluster);
-  if (topic.spec.bootstrap_servers) {
-    return fmt::format("{}/{}{}", topic.meta.name.ns, kBootstrapServersPrefix, *topic.spec.bootstrap_servers);
-  }
-  return "";
+  const api::TopicSpec& spec = topic.spec;
+  if (!spec.bootstrap_servers) return "";
+  std::string key =
+      fmt::format("{}/{}{}", topic.meta.name.ns, kBootstrapServersPrefix, *spec.bootstrap_servers);
+  if (spec.tls) key += " tls:" + spec.tls->ca_secret_name.value_or("");
+  if (const auto& authentication = spec.authentication)
+    key += fmt::format(" {}:{}", static_cast<int>(authentication->type), authentication->secret_name);
+  return key;
 }
 
 TopicController::TopicController(Dependencies dependencies)
@@ -26,7 +30,7 @@ TopicController::TopicController(Dependencies dependencies)
               &ReadTopicResource) {
   topics_.SetIndex(&KafkaKey);
   topics_.AddHandler([this](const auto& before, const auto& after) {
-    owners_.Update(before, after);
+    owners_.Update(before, IfCompeting(after));
     if (after != nullptr) Wake(KafkaKey(*after));
     if (before != nullptr && (after == nullptr || KafkaKey(*before) != KafkaKey(*after))) {
       Wake(KafkaKey(*before));
@@ -47,6 +51,8 @@ void TopicController::ClusterChanged(const k8s::ObjectName& cluster) {
 
 void TopicController::Wake(const std::string& key) {
   if (key.empty() || stopped_ || !reconciling_) return;
+  const auto& topics = topics_.Under(key);
+  if (topics.empty() && !groups_.contains(key)) return;
   ClusterWorker& worker = groups_[key];
   worker.changed = true;
   if (worker.wake != nullptr) worker.wake->Set(true);
@@ -54,6 +60,10 @@ void TopicController::Wake(const std::string& key) {
   worker.reconciler =
       std::make_unique<TopicReconciler>(dependencies_.env, dependencies_.executor, dependencies_.client,
                                         dependencies_.events, owners_, dependencies_.is_leader);
+  if (const TopicResource& topic = *topics.begin()->second; !topic.spec.cluster) {
+    worker.external = std::make_unique<ExternalCluster>(dependencies_.client, dependencies_.executor.clock(),
+                                                        topic, dependencies_.bootstrap_servers_namespaces);
+  }
   ++running_;
   env::Spawn(dependencies_.executor, Loop(key, &worker));
 }
@@ -68,7 +78,9 @@ env::Task<void> TopicController::Loop(std::string key, ClusterWorker* worker) {
     worker->changed = false;
     if (stopped_) break;
     const env::MonotonicTime began = dependencies_.executor.clock().Now();
-    TopicInputs inputs = InputsOf(key);
+    if (worker->external != nullptr) co_await worker->external->Refresh();
+    if (stopped_) break;
+    TopicInputs inputs = InputsOf(key, *worker);
     const absl::Duration requeue_after = co_await worker->reconciler->RunOnce(std::move(inputs));
     if (dependencies_.observer)
       dependencies_.observer("topic", OkStatus(), dependencies_.executor.clock().Now() - began);
@@ -82,24 +94,41 @@ env::Task<void> TopicController::Loop(std::string key, ClusterWorker* worker) {
   if (--running_ == 0 && all_ended_ != nullptr) all_ended_->Set(true);
 }
 
-TopicInputs TopicController::InputsOf(const std::string& key) const {
+TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorker& worker) const {
   TopicInputs inputs;
   for (const auto& [name, topic] : topics_.Under(key)) inputs.topics.push_back(topic);
   inputs.total_topics = topics_.all().size();
-  const size_t slash = key.find('/');
-  const std::string ns = key.substr(0, slash);
-  const std::string rest = key.substr(slash + 1);
-  if (rest.front() == kBootstrapServersPrefix) {
-    inputs.cluster.name = rest.substr(1);
-    inputs.cluster.bootstrap = rest.substr(1);
-    inputs.cluster.external = true;
+  inputs.exists = [this](const k8s::ObjectName& name, const std::string& uid) {
+    const TopicRef topic = topics_.Get(name);
+    return topic != nullptr && topic->meta.uid == uid;
+  };
+  if (worker.external != nullptr) {
+    inputs.cluster = worker.external->cluster();
   } else {
-    inputs.cluster = dependencies_.locate({ns, rest});
+    const size_t slash = key.find('/');
+    inputs.cluster = dependencies_.locate({key.substr(0, slash), key.substr(slash + 1)});
     if (dependencies_.may_copy) inputs.may_copy = std::bind_front(dependencies_.may_copy, key);
   }
   if (dependencies_.metrics) inputs.metrics = std::bind_front(dependencies_.metrics, key);
   if (dependencies_.scaling) inputs.scaling = std::bind_front(dependencies_.scaling, key);
   return inputs;
+}
+
+// A Topic that may not use its servers must not affect other Topics. If it already manages a topic, it keeps
+// its claim, so that no other Topic changes or deletes that topic before an administrator has decided.
+TopicRef TopicController::IfCompeting(const TopicRef& topic) const {
+  if (topic == nullptr || topic->spec.cluster || !topic->status.topic_id.empty()) return topic;
+  return Allows(dependencies_.bootstrap_servers_namespaces, topic->meta.name.ns) ? topic : nullptr;
+}
+
+std::map<std::string, KafkaAddress> TopicController::ExternalAddresses() const {
+  std::map<std::string, KafkaAddress> addresses;
+  for (const auto& [key, worker] : groups_) {
+    if (worker.external == nullptr || topics_.Under(key).empty()) continue;
+    const KafkaCluster& cluster = worker.external->cluster();
+    if (cluster.state == KafkaCluster::State::kReady) addresses[key] = {cluster.bootstrap, cluster.security};
+  }
+  return addresses;
 }
 
 env::Task<void> TopicController::Stop() {

@@ -14,6 +14,7 @@
 #include "lib/env/env.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/stop_signal.h"
+#include "operator/reconcile/topic/external_cluster.h"
 #include "operator/reconcile/topic/topic_reconciler.h"
 #include "operator/runtime/controller.h"
 #include "operator/runtime/informer.h"
@@ -43,6 +44,8 @@ class TopicController {
     // Returns true if the replicas of these topics may be copied now (see copy_permits.h). If this callback
     // is not set, copying is always allowed.
     std::function<bool(const std::string& key, const std::set<std::string>& topics)> may_copy;
+    // The namespaces whose Topics may use spec.bootstrapServers.
+    NamespaceAllowList bootstrap_servers_namespaces = {};
   };
   // The objects that `dependencies` refers to must outlive the controller.
   explicit TopicController(Dependencies dependencies);
@@ -68,16 +71,22 @@ class TopicController {
   // The state of the reconcile loop of one Kafka cluster.
   struct ClusterWorker {
     std::unique_ptr<TopicReconciler> reconciler;
+    std::unique_ptr<ExternalCluster> external;  // Null for a Cluster resource.
     std::shared_ptr<env::OneShot<bool>> wake;
     bool changed = true;
   };
   // Returns the workers by KafkaKey(). A worker is removed some time after its last Topic has been deleted.
   const std::map<std::string, ClusterWorker>& groups() const { return groups_; }
+  // Returns the addresses of the external clusters that have Topics and that the operator may connect to,
+  // by KafkaKey().
+  std::map<std::string, KafkaAddress> ExternalAddresses() const;
 
  private:
   void Wake(const std::string& key);
   env::Task<void> Loop(std::string key, ClusterWorker* worker);
-  TopicInputs InputsOf(const std::string& key) const;
+  TopicInputs InputsOf(const std::string& key, const ClusterWorker& worker) const;
+  // Returns `topic` if it may own a Kafka topic or become its next owner, and null otherwise.
+  TopicRef IfCompeting(const TopicRef& topic) const;
 
   Dependencies dependencies_;
   runtime::Informer<TopicResource> topics_;
@@ -90,7 +99,8 @@ class TopicController {
 };
 
 // Returns the key of the Kafka cluster that `topic` refers to. The key is "NAMESPACE/CLUSTER" for a Cluster
-// resource, "NAMESPACE/=SERVERS" for explicit bootstrap servers, and "" if the spec names neither.
+// resource, "NAMESPACE/=SERVERS" for explicit bootstrap servers, and "" if the spec names neither. If the Topic
+// uses TLS or credentials, a space and their description follow, so that Topics never share an identity.
 std::string KafkaKey(const TopicResource& topic);
 
 }  // namespace dohle::reconcile

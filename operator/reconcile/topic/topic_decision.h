@@ -33,6 +33,8 @@ inline constexpr std::string_view kInvalidSpec = "InvalidSpec";
 inline constexpr std::string_view kClusterNotFound = "ClusterNotFound";
 inline constexpr std::string_view kClusterNotReady = "ClusterNotReady";
 inline constexpr std::string_view kBrokerUnreachable = "BrokerUnreachable";
+inline constexpr std::string_view kNotAllowed = "BootstrapServersNotAllowed";
+inline constexpr std::string_view kNoCredentials = "CredentialsUnavailable";
 inline constexpr std::string_view kResourceConflict = "ResourceConflict";
 inline constexpr std::string_view kAdoptionRefused = "AdoptionRefused";
 inline constexpr std::string_view kKafkaError = "KafkaError";
@@ -40,11 +42,12 @@ inline constexpr std::string_view kKafkaError = "KafkaError";
 
 // The Kafka cluster that a group of Topics refers to.
 struct KafkaCluster {
-  enum class State { kNotFound, kDeleting, kNotReady, kReady };
+  // The states kNotAllowed and kNoCredentials apply only if `external` is true (see external_cluster.h).
+  enum class State { kNotFound, kDeleting, kNotReady, kReady, kNotAllowed, kNoCredentials };
   State state = State::kReady;
   std::string name;       // The name in messages: "Cluster demo", or the bootstrap servers.
   std::string bootstrap;  // "host:port,host:port". Set in the state kReady.
-  std::string message;    // In the state kNotReady, explains why the Cluster is not ready.
+  std::string message;    // Explains the states kNotReady, kNotAllowed and kNoCredentials.
   bool external = false;  // True for spec.bootstrapServers. The reconciler then throttles copies itself.
   // The Cluster's desired and ready brokers and its default replication factor. All are 0 if `external`.
   int32_t brokers = 0;

@@ -34,6 +34,10 @@ TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& obs
   const int64_t seen_for_ms = observed.now_ms - input.deletion_seen_ms;
   if (policy == api::DeletionPolicy::kRetain || cluster_gone) {
     DropFinalizer(decision, input);
+  } else if (observed.cluster.state == State::kNotAllowed) {
+    LeaveTopic(decision, input, "TopicLeftBehind", "this namespace may not use spec.bootstrapServers.");
+  } else if (observed.cluster.state == State::kNoCredentials) {
+    FailDeletion(decision, input, observed, absl::FailedPreconditionError(observed.cluster.message));
   } else if (observed.cluster.state == State::kNotReady) {
     FailDeletion(decision, input, observed,
                  MakeStatus(StatusCode::kUnavailable, "{} is not ready", observed.cluster.name));

@@ -32,6 +32,9 @@ struct TopicInputs {
   // Returns true if the replicas of all these topics may be copied now. It is called in each pass until it
   // agrees. If it is not set, copying is always allowed.
   std::function<bool(const std::set<std::string>& topics)> may_copy;
+  // Returns true if this Topic still exists. It is asked about Topics that are no longer in `topics`, which
+  // happens when a change of their credentials moves them to another reconciler.
+  std::function<bool(const k8s::ObjectName& name, const std::string& uid)> exists;
 };
 
 // A Topic that this pass examines.

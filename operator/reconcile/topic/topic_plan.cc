@@ -329,6 +329,10 @@ void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, cons
                       cluster.message.empty()
                           ? fmt::format("{} is not ready yet.", cluster.name)
                           : fmt::format("{} is not ready yet: {}", cluster.name, cluster.message));
+    case KafkaCluster::State::kNotAllowed:
+      return ReportNotReady(decision, input, observed, reason::kNotAllowed, cluster.message);
+    case KafkaCluster::State::kNoCredentials:
+      return ReportNotReady(decision, input, observed, reason::kNoCredentials, cluster.message);
     case KafkaCluster::State::kReady:
       if (observed.unreachable_for_ms < (WasSettled(input) ? kReadyUnreachableGraceMs : kUnreachableGraceMs))
         return;

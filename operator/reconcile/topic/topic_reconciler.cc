@@ -17,10 +17,12 @@ constexpr absl::Duration kMinTopicResyncInterval = absl::Seconds(10);
 constexpr double kTopicsPerSlice = 500;
 constexpr absl::Duration kThrottlePollInterval = absl::Seconds(1);
 
+KafkaAddress AddressOfCluster(const KafkaCluster& cluster) { return {cluster.bootstrap, cluster.security}; }
+
 // Returns the fields of `cluster` whose change can affect Topics that are settled.
 auto FieldsThatAffectTopics(const KafkaCluster& cluster) {
-  return std::tie(cluster.state, cluster.bootstrap, cluster.brokers, cluster.ready_brokers,
-                  cluster.default_replicas);
+  return std::tuple(cluster.state, AddressOfCluster(cluster), cluster.brokers, cluster.ready_brokers,
+                    cluster.default_replicas);
 }
 
 bool HasNoWork(const TopicChange& change) {
@@ -35,6 +37,7 @@ bool HasNoWork(const TopicChange& change) {
 TopicReconciler::TopicReconciler(env::Env& env, env::Executor& executor, k8s::Client& api, EventSink& events,
                                  TopicOwners& owners, std::function<bool()> is_leader)
     : transport_(env.transport),
+      pool_(env.blocking_pool),
       executor_(executor),
       owners_(owners),
       is_leader_(std::move(is_leader)),
@@ -77,19 +80,23 @@ env::Task<absl::Duration> TopicReconciler::RunOnce(TopicInputs inputs) {
 
 void TopicReconciler::UseCluster(const KafkaCluster& cluster) {
   cluster_ = cluster;
-  if (cluster.state != KafkaCluster::State::kReady || cluster.bootstrap == bootstrap_) return;
-  bootstrap_ = cluster.bootstrap;
+  const bool ready = cluster.state == KafkaCluster::State::kReady;
+  // The connections to an external cluster must not outlive their credentials.
+  const KafkaAddress address = ready ? AddressOfCluster(cluster) : KafkaAddress();
+  if ((!ready && !cluster.external) || address == address_) return;
+  address_ = address;
   if (kafka_ != nullptr) kafka_->client.Close();
   kafka_.reset();
   unreachable_since_.reset();
   // A previous operator process may have left a throttle behind.
-  reassigner_.set_may_be_throttled(cluster.external);
-  StatusOr<std::vector<env::Endpoint>> servers = kafka::client::ParseBootstrapServers(bootstrap_);
-  if (!servers.ok()) return;
+  reassigner_.set_may_be_throttled(ready && cluster.external);
+  if (!ready) return;
   kafka::client::ClusterClientOptions options;
   options.connection.client_id = "dohle-operator";
   options.connection.request_timeout = absl::Seconds(30);
-  kafka_ = std::make_shared<KafkaClient>(transport_, executor_, std::move(*servers), std::move(options));
+  const auto client = MakeKafkaClient(transport_, pool_, executor_, address_, std::move(options));
+  unusable_ = client.status();
+  if (client.ok()) kafka_ = *client;
 }
 
 env::Task<bool> TopicReconciler::Reconcile(const TopicInputs* inputs, bool full_resync,
@@ -122,10 +129,7 @@ env::Task<bool> TopicReconciler::Reconcile(const TopicInputs* inputs, bool full_
 
 env::Task<Status> TopicReconciler::Observe(bool full_resync, std::vector<TopicCandidate>* candidates,
                                            TopicSnapshot* snapshot) {
-  if (kafka_ == nullptr) {
-    co_return MakeStatus(StatusCode::kInvalidArgument, "'{}' is not a list of host:port addresses",
-                         bootstrap_);
-  }
+  if (kafka_ == nullptr) co_return unusable_;
   DOHLE_CO_RETURN_IF_ERROR(co_await observer_.Observe(kafka_.get(), full_resync, candidates, snapshot));
   co_return co_await reassigner_.ObserveReplicas(kafka_.get(), candidates, snapshot);
 }

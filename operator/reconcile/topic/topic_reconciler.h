@@ -46,8 +46,8 @@ class TopicReconciler {
   // Makes a pass in progress end soon. The caller must not start another pass afterwards.
   void Close();
 
-  // Returns the admin client of the cluster, or null if the cluster has not been ready yet. If the address of
-  // the cluster changes, a client that was returned earlier stays valid, but it is closed and its requests
+  // Returns the admin client of the cluster, or null if the cluster has not been ready yet. If the address or
+  // the credentials change, a client that was returned earlier stays valid, but it is closed and its requests
   // fail.
   std::shared_ptr<kafka::client::Admin> admin() const {
     return kafka_ == nullptr ? nullptr : std::shared_ptr<kafka::client::Admin>(kafka_, &kafka_->admin);
@@ -72,6 +72,7 @@ class TopicReconciler {
   env::MonotonicTime Now() const { return executor_.clock().Now(); }
 
   env::Transport& transport_;
+  env::BlockingPool& pool_;
   env::Executor& executor_;
   TopicOwners& owners_;
   const std::function<bool()> is_leader_;
@@ -81,8 +82,10 @@ class TopicReconciler {
   TopicWriter writer_;
 
   KafkaCluster cluster_;
-  std::string bootstrap_;  // The address that kafka_ is connected to.
+  KafkaAddress address_;  // The address and the credentials of kafka_.
   std::shared_ptr<KafkaClient> kafka_;
+  // The reason why kafka_ is null although the cluster is ready.
+  Status unusable_ = absl::InvalidArgumentError("the cluster has no address");
   std::optional<env::MonotonicTime> unreachable_since_;
   env::MonotonicTime next_resync_;
   StringMap<ObservedTopic> topics_;

@@ -32,6 +32,10 @@ std::vector<TopicCandidate> TopicTracker::SelectCandidates(TopicInputs& inputs, 
     const size_t position = (i + n - slice_begin_ % n) % n;
     candidates.push_back({&resource, &entry.record, position < slice.value_or(0), std::nullopt});
   }
+  absl::erase_if(entries_, [&](const auto& pair) {
+    return pair.second.seen_in_pass != pass_number_ && inputs.exists &&
+           inputs.exists(pair.first, pair.second.uid);
+  });
   ForgetVanished(inputs.cluster.state == KafkaCluster::State::kReady);
   return candidates;
 }
