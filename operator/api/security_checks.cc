@@ -1,0 +1,144 @@
+// Implements the checks that security_fields.h declares.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+
+#include "absl/strings/ascii.h"
+#include "operator/api/config_keys.h"
+#include "operator/api/config_value.h"
+#include "operator/api/regular_expression.h"
+#include "operator/api/security_fields.h"
+#include "operator/api/string_formats.h"
+
+namespace dohle::api {
+namespace {
+
+constexpr size_t kMaxSecurityNameBytes = 253;
+
+bool HasProperty(const StringPairs& config, std::string_view key) {
+  return std::ranges::any_of(config, [&](const auto& property) { return property.first == key; });
+}
+
+// The properties of a listener become arguments of the container, which every reader of Pods can see.
+bool RevealsSecret(std::string_view key, std::string_view value) {
+  static const RegularExpression kJaasSecret =
+      RegularExpression::Constant(R"((?i)(password|secret|\buser_[^\s=]*)\s*=\s*("[^$]|[^\s"$]))");
+  if (key.ends_with("sasl.jaas.config")) return kJaasSecret.MatchesPartOf(value);
+  const bool secret = IsSecretConfigKey(key) || key == "ssl.keystore.key" || key.ends_with("client.secret");
+  return secret && !value.starts_with("${");
+}
+
+void CheckCustomListener(const std::string& path, const std::string& name, const CustomAuthentication& custom,
+                         std::vector<FieldError>& errors) {
+  if (custom.sasl && !HasProperty(custom.config, "sasl.enabled.mechanisms"))
+    errors.push_back({path + ".config", "must set sasl.enabled.mechanisms, because sasl is true"});
+  for (const auto& [key, value] : custom.config) {
+    const std::string at = fmt::format("{}.config[\"{}\"]", path, key);
+    if (!IsKnownBrokerKey(fmt::format("listener.name.{}.{}", name, key), {&name, 1})) {
+      errors.push_back({at, "is not a property of a listener. Write it without the prefix listener.name.NAME"});
+    } else if (RevealsSecret(key, value)) {
+      errors.push_back({at,
+                        "must not contain a secret. List a Secret in secretNames, and refer to it with "
+                        "${dir:/etc/dohle-secrets/NAME:KEY}"});
+    }
+  }
+  for (size_t i = 0; i < custom.secret_names.size(); ++i) {
+    const std::string& secret = custom.secret_names[i];
+    if (secret.size() <= kMaxSecurityNameBytes && kSecretReferenceFormat.matches(secret)) continue;
+    errors.push_back({fmt::format("{}.secretNames[{}]", path, i), std::string(kSecretReferenceFormat.message)});
+  }
+}
+
+void CheckListenerAuthentication(const std::string& path, const Listener& listener,
+                                 std::vector<FieldError>& errors) {
+  const ListenerAuthentication& authentication = *listener.authentication;
+  const auto check_settings = [&](AuthenticationType type, bool present) {
+    if (present == (authentication.type == type)) return;
+    errors.push_back({fmt::format("{}.{}", path, Name(type)),
+                      present ? fmt::format("applies only to the type {}. Remove it", Name(type))
+                              : fmt::format("is required for the type {}", Name(type))});
+  };
+  check_settings(AuthenticationType::kOAuth, authentication.oauth.has_value());
+  check_settings(AuthenticationType::kCustom, authentication.custom.has_value());
+  if (authentication.type == AuthenticationType::kTls && !listener.tls)
+    errors.push_back({path + ".type", "is tls, which needs an encrypted listener. Add `tls: {}` to the listener"});
+  if (!authentication.custom) return;
+  if (!authentication.custom->sasl && !listener.tls) {
+    errors.push_back(
+        {path + ".custom", "cannot authenticate clients without SASL or TLS. Set sasl to true, or add `tls: {}`"});
+  }
+  CheckCustomListener(path + ".custom", listener.name, *authentication.custom, errors);
+}
+
+void CheckSuperUsers(const ClusterSpec& spec, std::vector<FieldError>& errors) {
+  const std::vector<std::string>& users = spec.authorization->super_users;
+  for (size_t i = 0; i < users.size(); ++i) {
+    const std::string path = fmt::format("spec.authorization.superUsers[{}]", i);
+    const bool unusable = std::ranges::any_of(users[i], [](char c) { return c == ';' || absl::ascii_iscntrl(c); });
+    if (users[i].empty() || users[i].size() > kMaxSecurityNameBytes || unusable) {
+      errors.push_back({path, fmt::format("must be a user name of 1 to {} characters without a semicolon",
+                                          kMaxSecurityNameBytes)});
+    } else if (users[i].starts_with("User:")) {
+      errors.push_back({path, "must be a user name without the prefix User:"});
+    }
+  }
+  if (HasProperty(spec.config, "super.users"))
+    errors.push_back({"spec.config[\"super.users\"]", "must not be set. Use spec.authorization.superUsers instead"});
+}
+
+}  // namespace
+
+const Listener* FirstPlaintextListener(const ClusterSpec& spec) {
+  const auto found = std::ranges::find_if(spec.listeners, [](const Listener& listener) {
+    return listener.type == ListenerType::kInternal && IsPlaintext(listener);
+  });
+  return found == spec.listeners.end() ? nullptr : &*found;
+}
+
+std::vector<FieldError> CheckSecurity(const ClusterSpec& spec) {
+  std::vector<FieldError> errors;
+  if (spec.internal_tls)
+    errors = spec.internal_tls == InternalTls::kEnabled ? CheckWithInternalTls(spec) : CheckWithoutInternalTls(spec);
+  for (size_t i = 0; i < spec.listeners.size(); ++i) {
+    if (!spec.listeners[i].authentication) continue;
+    CheckListenerAuthentication(fmt::format("spec.listeners[{}].authentication", i), spec.listeners[i], errors);
+  }
+  if (spec.authorization) CheckSuperUsers(spec, errors);
+  return errors;
+}
+
+std::vector<FieldError> CheckWithInternalTls(const ClusterSpec& spec) {
+  std::vector<FieldError> errors;
+  for (size_t i = 0; i < spec.listeners.size(); ++i) {
+    if (spec.listeners[i].port != kReplicationPort) continue;
+    errors.push_back({fmt::format("spec.listeners[{}].port", i),
+                      fmt::format("must not be {}, which internal TLS uses. Choose another port", kReplicationPort)});
+  }
+  const auto check_template = [&](const std::string& path, const std::optional<PodTemplate>& pod_template) {
+    if (!pod_template) return;
+    for (FieldError& error : CheckPodTemplate(path, *pod_template, {{"inter-broker", kReplicationPort}}))
+      errors.push_back(std::move(error));
+  };
+  check_template("spec.podTemplate", spec.pod_template);
+  return errors;
+}
+
+std::vector<FieldError> CheckWithoutInternalTls(const ClusterSpec& spec) {
+  std::vector<FieldError> errors;
+  if (spec.authorization) {
+    errors.push_back({"spec.authorization",
+                      "requires internal TLS, because the nodes must prove who they are. Set spec.internalTls to "
+                      "Enabled"});
+  }
+  // The absence of any internal listener is a separate error.
+  const bool any_internal = std::ranges::count(spec.listeners, ListenerType::kInternal, &Listener::type) > 0;
+  if (any_internal && FirstPlaintextListener(spec) == nullptr) {
+    errors.push_back({"spec.listeners",
+                      "must include a listener of type internal without tls and authentication, because the "
+                      "brokers connect through it. To secure all listeners, set spec.internalTls to Enabled"});
+  }
+  return errors;
+}
+
+}  // namespace dohle::api

@@ -1,0 +1,215 @@
+#include "operator/api/security_fields.h"
+
+#include <array>
+#include <nlohmann/json.hpp>
+
+#include "operator/api/string_formats.h"
+
+namespace dohle::api {
+namespace {
+
+constexpr std::array<std::string_view, 4> kListenerAuthenticationTypes = {"tls", "scram", "oauth", "custom"};
+constexpr std::array<std::string_view, 2> kInternalTlsValues = {"Enabled", kDisabled};
+constexpr std::array<std::string_view, 4> kInternalTlsStages = {kDisabled, "Allowed", "Preferred", "Required"};
+constexpr int64_t kMinCertificateSeconds = 60;
+constexpr int64_t kMaxCertificateSeconds = int64_t{30} * 365 * 86'400;
+
+// An item that is not a string becomes an empty string, which CheckSecurity() reports.
+void DescribeNameList(FieldVisitor& v, Field field, std::vector<std::string>& names) {
+  field.raw_list = true;
+  field.raw_item_type = "string";
+  RawJson raw = names.empty() ? "" : nlohmann::json(names).dump();
+  v.Raw(field, raw);
+  if (raw.empty()) return;
+  names.clear();
+  for (const nlohmann::json& item : nlohmann::json::parse(raw, nullptr, false))
+    names.push_back(item.is_string() ? item.get<std::string>() : "");
+}
+
+void DescribeSecretReference(FieldVisitor& v, std::string_view name, std::string_view doc,
+                             std::optional<std::string>& secret) {
+  v.OptionalText({.name = name, .doc = doc, .max_length = 253, .form = &kSecretReferenceFormat}, secret);
+}
+
+void DescribeListenerTls(FieldVisitor& v, ListenerTls& tls) {
+  DescribeSecretReference(v, "secretName",
+                          "A Secret of type `kubernetes.io/tls` with the certificate and the key of the "
+                          "listener. If omitted, the cluster CA issues the certificate.",
+                          tls.secret_name);
+}
+
+void DescribeListenerOAuth(FieldVisitor& v, OAuthAuthentication& oauth) {
+  v.PlainText({.name = "issuer",
+               .doc = "The value that the claim `iss` of a token must have.",
+               .required = true,
+               .min_length = 1,
+               .max_length = 1024},
+              oauth.issuer);
+  v.PlainText({.name = "audience",
+               .doc = "A comma-separated list of audiences. The claim `aud` must contain one of them.",
+               .required = true,
+               .min_length = 1,
+               .max_length = 1024},
+              oauth.audience);
+  v.PlainText({.name = "jwksUrl",
+               .doc = "The URL of the identity provider's public keys.",
+               .required = true,
+               .max_length = 1024,
+               .form = &kHttpUrlFormat},
+              oauth.jwks_url);
+  v.PlainText({.name = "userNameClaim",
+               .doc = "The claim that holds the name of the user. Users must not be able to edit it.",
+               .min_length = 1,
+               .max_length = 253},
+              oauth.user_name_claim);
+  DescribeSecretReference(v, "caSecretName",
+                          "A Secret whose key `ca.crt` holds the authorities of `jwksUrl`. If omitted, the "
+                          "brokers trust the public authorities.",
+                          oauth.ca_secret_name);
+}
+
+void DescribeListenerCustom(FieldVisitor& v, CustomAuthentication& custom) {
+  v.Boolean({.name = "sasl", .doc = "If true, clients log in with SASL."}, custom.sasl);
+  v.Pairs({.name = "config",
+           .doc = "Kafka's properties for this listener, without the prefix `listener.name.NAME.`. If omitted, "
+                  "there are none.",
+           .max_items = 64,
+           .accepts_any_scalar = true},
+          custom.config);
+  DescribeNameList(v,
+                   {.name = "secretNames",
+                    .doc = "The Secrets that the brokers mount at `/etc/dohle-secrets/NAME`. A value in `config` "
+                           "can read one with `${dir:/etc/dohle-secrets/NAME:KEY}`. If omitted, there are none.",
+                    .max_items = 8},
+                   custom.secret_names);
+}
+
+void DescribeListenerAuthentication(FieldVisitor& v, ListenerAuthentication& authentication) {
+  v.EnumChoice({.name = "type",
+                .doc = "`tls` requires a certificate from the clients CA, `scram` a password (SCRAM-SHA-512), "
+                       "and `oauth` a token. With `custom`, you supply Kafka's properties.",
+                .required = true},
+               kListenerAuthenticationTypes, authentication.type);
+  v.OptionalObject({.name = "oauth", .doc = "The settings that the type `oauth` requires."},
+                   authentication.oauth, DescribeListenerOAuth);
+  v.OptionalObject({.name = "custom", .doc = "The settings that the type `custom` requires."},
+                   authentication.custom, DescribeListenerCustom);
+}
+
+std::span<const CelRule> ListenerAuthenticationRules() {
+  static const CelRule kRules[] = {
+      {"has(self.oauth) == (self.type == 'oauth')",
+       "The type oauth requires the field oauth, and no other type accepts it."},
+      {"has(self.custom) == (self.type == 'custom')",
+       "The type custom requires the field custom, and no other type accepts it."}};
+  return kRules;
+}
+
+void DescribeClusterAuthorization(FieldVisitor& v, Authorization& authorization) {
+  DescribeNameList(v,
+                   {.name = "superUsers",
+                    .doc = "The user names that may do everything, such as `CN=admin` for a certificate or "
+                           "`admin` for a password. If omitted, only the nodes and the operator may.",
+                    .max_items = 64},
+                   authorization.super_users);
+}
+
+void DescribeCertificateAuthority(FieldVisitor& v, CertificateAuthority& authority) {
+  DescribeSecretReference(v, "secretName",
+                          "A Secret with the certificate (`tls.crt`) and the key (`tls.key`) of your own "
+                          "authority. If omitted, the operator creates and replaces the authority.",
+                          authority.secret_name);
+  v.Integer32({.name = "validitySeconds",
+               .doc = "The lifetime of an authority that the operator creates.",
+               .minimum = kMinCertificateSeconds,
+               .maximum = kMaxCertificateSeconds},
+              authority.validity_seconds);
+}
+
+void DescribeCertificateSettings(FieldVisitor& v, Certificates& certificates) {
+  v.Integer32({.name = "validitySeconds",
+               .doc = "The lifetime of the certificates of the nodes, the listeners, the operator and Users.",
+               .minimum = kMinCertificateSeconds,
+               .maximum = kMaxCertificateSeconds},
+              certificates.validity_seconds);
+  v.Integer32({.name = "renewAtPercent",
+               .doc = "The operator renews a certificate or replaces an authority when this percentage of its "
+                      "lifetime has passed.",
+               .minimum = 10,
+               .maximum = 90},
+              certificates.renew_at_percent);
+  v.Group({.name = "clusterCa", .doc = "The authority of the nodes, the listeners and the operator."},
+          [&](FieldVisitor& w) { DescribeCertificateAuthority(w, certificates.cluster_ca); });
+  v.Group({.name = "clientsCa", .doc = "The authority that signs the certificates of Users."},
+          [&](FieldVisitor& w) { DescribeCertificateAuthority(w, certificates.clients_ca); });
+}
+
+void DescribeNetworkPolicySettings(FieldVisitor& v, NetworkPolicy& policy) {
+  v.Boolean({.name = "enabled", .doc = "If false, the operator maintains no NetworkPolicy for the Cluster."},
+            policy.enabled);
+  v.Raw({.name = "metricsPeers",
+         .doc = "The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all "
+                "peers may.",
+         .max_items = 32,
+         .raw_list = true},
+        policy.metrics_peers);
+}
+
+void DescribeCertificateStatus(FieldVisitor& v, CertificateStatus& status) {
+  v.PlainText({.name = "name", .doc = "The name of the authority or the certificate.", .required = true},
+              status.name);
+  v.PlainText({.name = "secretName", .doc = "The Secret that holds the certificate."}, status.secret_name);
+  v.PlainText({.name = "phase", .doc = "The state of the certificate, or the step of its replacement."},
+              status.phase);
+  v.Time({.name = "notAfter", .doc = "The time at which the certificate expires."}, status.not_after_ms);
+  v.Time({.name = "renewalTime", .doc = "The time at which the operator renews the certificate."},
+         status.renewal_ms);
+}
+
+}  // namespace
+
+void DescribeListenerSecurity(FieldVisitor& v, Listener& listener) {
+  v.OptionalObject({.name = "tls",
+                    .doc = "Encrypts the listener. `tls: {}` is sufficient. If omitted, it does not encrypt."},
+                   listener.tls, DescribeListenerTls);
+  v.OptionalObject({.name = "authentication",
+                    .doc = "Requires clients to prove who they are. If omitted, every client is `ANONYMOUS`.",
+                    .rules = ListenerAuthenticationRules()},
+                   listener.authentication, DescribeListenerAuthentication);
+  v.Raw({.name = "networkPolicyPeers",
+         .doc = "The peers that may connect to the listener (networking.k8s.io/v1 NetworkPolicyPeer). If "
+                "omitted, all peers may.",
+         .max_items = 32,
+         .raw_list = true},
+        listener.network_policy_peers);
+}
+
+void DescribeSecurity(FieldVisitor& v, ClusterSpec& spec) {
+  v.OptionalObject({.name = "authorization",
+                    .doc = "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It requires "
+                           "internal TLS. If omitted, every client may do everything."},
+                   spec.authorization, DescribeClusterAuthorization);
+  v.OptionalEnumChoice({.name = "internalTls",
+                        .doc = "Selects whether the nodes and the operator connect to each other with mutual TLS. "
+                               "A change takes up to three rolling restarts. If omitted, a new cluster gets "
+                               "`Enabled`, and an existing cluster keeps what it has."},
+                       kInternalTlsValues, spec.internal_tls);
+  v.Group({.name = "certificates", .doc = "Configures the certificates that the operator issues."},
+          [&](FieldVisitor& w) { DescribeCertificateSettings(w, spec.certificates); });
+  v.Group({.name = "networkPolicy", .doc = "Configures the NetworkPolicy that protects the nodes."},
+          [&](FieldVisitor& w) { DescribeNetworkPolicySettings(w, spec.network_policy); });
+}
+
+void DescribeSecurityStatus(FieldVisitor& v, ClusterStatus& status) {
+  v.OptionalEnumChoice({.name = "internalTls",
+                        .doc = "The lowest stage of internal TLS that a node is in: `Disabled`, `Allowed`, "
+                               "`Preferred` or `Required`. Only with `Required` do all nodes refuse plaintext."},
+                       kInternalTlsStages, status.internal_tls);
+  v.ListOf({.name = "certificates", .doc = "The authorities and the certificates.", .list_key = "name"},
+           status.certificates, DescribeCertificateStatus);
+}
+
+std::string_view Name(AuthenticationType type) { return kListenerAuthenticationTypes[static_cast<size_t>(type)]; }
+std::string_view Name(InternalTlsStage stage) { return kInternalTlsStages[static_cast<size_t>(stage)]; }
+
+}  // namespace dohle::api

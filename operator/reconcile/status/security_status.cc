@@ -1,0 +1,68 @@
+#include "operator/reconcile/status/security_status.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "operator/api/security_fields.h"
+#include "operator/reconcile/state/internal_tls.h"
+
+namespace dohle::reconcile {
+namespace {
+
+std::string WaitingSettingsText(const api::ClusterSpec& spec, const InternalTlsPlan& plan) {
+  std::string text = spec.authorization ? " Until then, spec.authorization is not in effect." : "";
+  const api::ClusterSpec in_force = SpecInForce(spec, plan.state, plan.settings.stage);
+  for (size_t i = 0; i < spec.listeners.size(); ++i) {
+    if (api::IsPlaintext(spec.listeners[i]) || !api::IsPlaintext(in_force.listeners[i])) continue;
+    text += fmt::format(" Listener {} still serves plaintext without authentication.", spec.listeners[i].name);
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string PendingSecurityMessage(const ClusterObservation& observation) {
+  const InternalTlsPlan& plan = observation.membership.internal_tls;
+  const InternalTlsState& state = plan.state;
+  const api::InternalTlsStage stage = plan.settings.stage;
+  std::string message;
+  if (plan.unsupported) {
+    message =
+        "Internal TLS cannot be enabled, because the brokers' image is too old to switch while it runs. Set "
+        "spec.image to a newer image, and the switch will follow the upgrade.";
+  } else if (plan.held) {
+    message = "Internal TLS will be enabled when all nodes run the desired image and a broker responds.";
+  } else if (state.lowest && (state.lowest != stage || state.highest != stage)) {
+    message = fmt::format("Internal TLS is being {}. The nodes restart into the stage {}, and the last stage is {}.",
+                          state.wanted ? "enabled" : "disabled", api::Name(stage),
+                          state.wanted ? "Required" : "Disabled");
+  } else {
+    return "";
+  }
+  return message + WaitingSettingsText(observation.cluster->spec, plan);
+}
+
+void SetSecurityStatus(const ClusterObservation& observation, int64_t now_ms, api::ClusterStatus* status) {
+  const ClusterResource& cluster = *observation.cluster;
+  const InternalTlsPlan& plan = observation.membership.internal_tls;
+  status->internal_tls = plan.state.lowest ? plan.state.lowest : cluster.status.internal_tls;
+  // An invalid spec is decoded only in part, so the condition keeps its previous value.
+  if (!cluster.errors.empty()) return;
+  if (!plan.state.lowest) status->internal_tls = plan.settings.stage;
+  std::string message = PendingSecurityMessage(observation);
+  if (message.empty()) {
+    std::erase_if(status->conditions,
+                  [](const api::Condition& condition) { return condition.type == kSecurityPendingCondition; });
+    return;
+  }
+  const std::string_view reason = plan.unsupported ? kReasonBrokerTooOld
+                                  : plan.held      ? std::string_view("WaitingForBrokers")
+                                                   : std::string_view("SwitchInProgress");
+  api::SetCondition(status->conditions,
+                    {std::string(kSecurityPendingCondition), "True", std::string(reason), std::move(message),
+                     cluster.meta.generation},
+                    now_ms);
+}
+
+}  // namespace dohle::reconcile
