@@ -2,6 +2,7 @@ set(DOHLE_PROFILE operator)
 
 add_subdirectory(k8s)
 add_subdirectory(api)
+add_subdirectory(pki)
 add_subdirectory(resources)
 add_subdirectory(runtime)
 add_subdirectory(local)

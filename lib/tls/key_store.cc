@@ -1,10 +1,12 @@
 #include "lib/tls/key_store.h"
 
 #include <openssl/err.h>
+#include <openssl/sha.h>
 #include <openssl/x509v3.h>
 
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "lib/tls/distinguished_name.h"
 #include "lib/tls/openssl.h"
 #include "lib/tls/store_formats.h"
@@ -82,6 +84,12 @@ StatusOr<CertificateInfo> DescribeCertificate(std::string_view der) {
   info.not_before_ms = EpochMsOf(X509_get0_notBefore(certificate.get()));
   info.not_after_ms = EpochMsOf(X509_get0_notAfter(certificate.get()));
   return info;
+}
+
+std::string Fingerprint(std::string_view der) {
+  std::string digest(SHA256_DIGEST_LENGTH, '\0');
+  SHA256(Unsigned(der), der.size(), WritableBytes(digest));
+  return absl::BytesToHexString(digest);
 }
 
 }  // namespace dohle::tls

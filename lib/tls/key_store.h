@@ -59,4 +59,7 @@ struct CertificateInfo {
 // Describes a DER-encoded certificate.
 StatusOr<CertificateInfo> DescribeCertificate(std::string_view der);
 
+// Returns the SHA-256 digest of `der` in lower-case hexadecimal.
+std::string Fingerprint(std::string_view der);
+
 }  // namespace dohle::tls

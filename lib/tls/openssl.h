@@ -1,4 +1,4 @@
-// Owning pointers and conversions for OpenSSL's types. Only the code in lib/tls may include this header.
+// Owning pointers and conversions for OpenSSL's types. Only lib/tls and operator/pki may include this header.
 #pragma once
 
 #include <openssl/ssl.h>

@@ -83,6 +83,8 @@ struct Certificates {
   int32_t validity_seconds = 90 * 86'400;
   // The operator renews a certificate or replaces an authority when this part of its lifetime has passed.
   int32_t renew_at_percent = 67;
+  // The time that clients get to load a new authority or certificate while an authority is being replaced.
+  int32_t client_grace_seconds = 14 * 86'400;
   CertificateAuthority cluster_ca;  // It signs the certificates of the nodes and the operator.
   CertificateAuthority clients_ca;  // It signs the certificates of Users.
 };

@@ -22,6 +22,9 @@ struct ClientSecurity {
   std::string sasl_mechanism;
   std::string user_name;
   std::string password;
+  // If false, a broker's certificate need not name the host. That is safe only if the trusted authorities sign
+  // server certificates for nothing but the brokers of this one cluster.
+  bool verify_host_name = true;
 
   bool operator==(const ClientSecurity&) const = default;
 };

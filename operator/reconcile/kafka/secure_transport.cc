@@ -17,6 +17,7 @@ Status UnusableCredential(std::string_view what, const Status& cause) {
 
 StatusOr<std::shared_ptr<const tls::Context>> MakeClientContext(const ClientSecurity& security) {
   tls::ContextOptions options;
+  options.verify_host_name = security.verify_host_name;
   options.trust_system = security.trusted_certificates.empty();
   if (!options.trust_system) {
     auto trusted = tls::ParseTrustStore(security.trusted_certificates, std::nullopt);
