@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
+#include "lib/env/address_bytes.h"
 #include "lib/tls/distinguished_name.h"
 #include "lib/tls/key_store.h"
 #include "lib/tls/openssl.h"
@@ -23,36 +24,17 @@ namespace {
 constexpr size_t kMaxHostBytes = 253;
 constexpr size_t kMaxHostLabelBytes = 63;
 
-// Formats the 4 or 16 bytes of an IP address (RFC 5952).
-std::string AddressText(std::string_view bytes) {
-  const unsigned char* b = tls::Unsigned(bytes);
-  if (bytes.size() == 4) return fmt::format("{}.{}.{}.{}", b[0], b[1], b[2], b[3]);
-  if (bytes.size() != 16) return "";
-  std::string text = ":";
-  for (size_t i = 0; i < 16; i += 2) text += fmt::format("{:x}:", b[i] * 256 + b[i + 1]);
-  for (std::string zeros = ":0:0:0:0:0:0:0:0:"; zeros.size() > 3; zeros.resize(zeros.size() - 2)) {
-    const size_t at = text.find(zeros);
-    if (at == std::string::npos) continue;
-    text.replace(at, zeros.size(), "::");
-    break;
-  }
-  if (!text.starts_with("::")) text.erase(0, 1);
-  if (!text.ends_with("::")) text.pop_back();
-  return text;
-}
-
-std::vector<std::string> HostsOf(const X509* certificate) {
+void ReadAlternativeNames(const X509* native, Certificate* certificate) {
   const tls::Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(
-      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
-  std::vector<std::string> hosts;
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(native, NID_subject_alt_name, nullptr, nullptr)));
   for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
     const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
     std::string host;
     if (name->type == GEN_DNS) host = CanonicalHost(tls::ViewOf(name->d.dNSName));
-    if (name->type == GEN_IPADD) host = AddressText(tls::ViewOf(name->d.iPAddress));
-    if (!host.empty()) hosts.push_back(std::move(host));
+    if (name->type == GEN_IPADD) host = env::HostOfAddressBytes(tls::ViewOf(name->d.iPAddress));
+    if (!host.empty()) certificate->hosts.push_back(std::move(host));
+    if (name->type == GEN_URI) certificate->uris.emplace_back(tls::ViewOf(name->d.uniformResourceIdentifier));
   }
-  return hosts;
 }
 
 StatusOr<std::vector<Certificate>> DecodeCertificates(const std::vector<std::string>& ders) {
@@ -89,10 +71,10 @@ StatusOr<Certificate> DecodeCertificate(const std::string& der) {
                           .fingerprint = tls::Fingerprint(der),
                           .subject = info.subject,
                           .issuer = std::move(issuer),
-                          .hosts = HostsOf(native.get()),
                           .not_before_ms = info.not_before_ms,
                           .not_after_ms = info.not_after_ms,
                           .is_authority = X509_check_ca(native.get()) == 1};
+  ReadAlternativeNames(native.get(), &certificate);
   ERR_clear_error();
   return certificate;
 }
@@ -107,14 +89,6 @@ tls::OwnedKey DecodeKey(const Identity& identity) {
   tls::OwnedKey key(parsed.ok() ? tls::FromDer(d2i_AutoPrivateKey, parsed->private_key) : nullptr);
   ERR_clear_error();
   return key;
-}
-
-std::string AddressBytes(const std::string& host) {
-  // OpenSSL's parser tolerates trailing text, which would turn some DNS names into addresses.
-  const char* allowed = host.find(':') == std::string::npos ? "0123456789." : "0123456789abcdef.:";
-  if (host.find_first_not_of(allowed) != std::string::npos) return "";
-  const tls::Owned<ASN1_OCTET_STRING, ASN1_OCTET_STRING_free> bytes(a2i_IPADDRESS(host.c_str()));
-  return bytes == nullptr ? "" : std::string(tls::ViewOf(bytes.get()));
 }
 
 StatusOr<std::vector<Certificate>> ParseCertificates(std::string_view pem) {
@@ -179,7 +153,7 @@ std::string CanonicalHost(std::string_view host) {
   if (host.ends_with('.')) host.remove_suffix(1);
   if (host.empty() || host.size() > kMaxHostBytes) return "";
   const std::string lower = absl::AsciiStrToLower(std::string(host));
-  if (const std::string bytes = AddressBytes(lower); !bytes.empty()) return AddressText(bytes);
+  if (env::IsPlainAddress(lower)) return env::HostOfAddressBytes(env::AddressBytes(lower));
   const std::vector<std::string> labels = absl::StrSplit(lower.substr(lower.starts_with("*.") ? 2 : 0), '.');
   // Java rejects a whole certificate if one of its names has other characters.
   const bool valid = std::ranges::all_of(labels, [](const std::string& label) {

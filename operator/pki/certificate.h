@@ -20,6 +20,7 @@ struct Certificate {
   // Both names have the form that Kafka uses for principals, such as "CN=alice".
   std::string subject, issuer;
   std::vector<std::string> hosts;  // The DNS names and IP addresses in canonical form (see CanonicalHost()).
+  std::vector<std::string> uris;   // The URIs among the alternative names.
   int64_t not_before_ms = 0;       // Both times are milliseconds since the Unix epoch.
   int64_t not_after_ms = 0;
   bool is_authority = false;  // True if the certificate may sign other certificates.
@@ -53,7 +54,7 @@ StatusOr<std::string> ToPkcs12(const Identity& identity, const std::string& alia
 bool IsIssuedBy(const Certificate& certificate, const Certificate& authority);
 
 // Returns `host` as a certificate names it: a DNS name in lower case, which may start with "*.", or an IP
-// address in its shortest form and without brackets. Returns "" if `host` is neither.
+// address as Java prints it, without brackets. Returns "" if `host` is neither.
 std::string CanonicalHost(std::string_view host);
 // Returns true if a client that dials the canonical `host` accepts the names in `certificate` (RFC 6125).
 bool NamesHost(const Certificate& certificate, std::string_view host);

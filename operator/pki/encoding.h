@@ -18,7 +18,4 @@ std::string EncodeKey(const EVP_PKEY* key);
 // Returns the private key of `identity`, or null if it is damaged.
 tls::OwnedKey DecodeKey(const Identity& identity);
 
-// Returns the 4 or 16 bytes of an IP address in lower case, or "" if `host` is not an address.
-std::string AddressBytes(const std::string& host);
-
 }  // namespace dohle::pki

@@ -7,7 +7,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/env/address_bytes.h"
+#include "lib/tls/context.h"
 #include "lib/tls/openssl.h"
+#include "lib/tls/session.h"
 #include "operator/pki/encoding.h"
 
 namespace dohle::pki {
@@ -69,18 +72,22 @@ bool AddExtension(X509* certificate, X509* issuer, int nid, const char* value) {
   return extension != nullptr && X509_add_ext(certificate, extension.get(), -1) == 1;
 }
 
-bool AddHosts(X509* certificate, const std::vector<std::string>& hosts) {
-  if (hosts.empty()) return true;
+void AddName(GENERAL_NAMES* names, int type, const std::string& bytes) {
+  ASN1_STRING* value = ASN1_STRING_type_new(type == GEN_IPADD ? V_ASN1_OCTET_STRING : V_ASN1_IA5STRING);
+  ASN1_STRING_set(value, bytes.data(), static_cast<int>(bytes.size()));
+  GENERAL_NAME* name = GENERAL_NAME_new();
+  GENERAL_NAME_set0_value(name, type, value);
+  sk_GENERAL_NAME_push(names, name);
+}
+
+bool AddAlternativeNames(X509* certificate, const CertificateRequest& request) {
+  if (request.hosts.empty() && request.uris.empty()) return true;
   const tls::Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(GENERAL_NAMES_new());
-  for (const std::string& host : hosts) {
-    const std::string address = AddressBytes(host);
-    const std::string& bytes = address.empty() ? host : address;
-    ASN1_STRING* value = ASN1_STRING_type_new(address.empty() ? V_ASN1_IA5STRING : V_ASN1_OCTET_STRING);
-    ASN1_STRING_set(value, bytes.data(), static_cast<int>(bytes.size()));
-    GENERAL_NAME* name = GENERAL_NAME_new();
-    GENERAL_NAME_set0_value(name, address.empty() ? GEN_DNS : GEN_IPADD, value);
-    sk_GENERAL_NAME_push(names.get(), name);
+  for (const std::string& host : request.hosts) {
+    const bool address = env::IsPlainAddress(host);
+    AddName(names.get(), address ? GEN_IPADD : GEN_DNS, address ? env::AddressBytes(host) : host);
   }
+  for (const std::string& uri : request.uris) AddName(names.get(), GEN_URI, uri);
   return X509_add1_ext_i2d(certificate, NID_subject_alt_name, names.get(), 0, X509V3_ADD_DEFAULT) == 1;
 }
 
@@ -131,7 +138,7 @@ StatusOr<Identity> Issue(const Identity& authority, const CertificateRequest& re
   if (!AddExtension(it, issuer.get(), NID_basic_constraints, "critical,CA:FALSE") ||
       !AddExtension(it, issuer.get(), NID_key_usage, "critical,digitalSignature") ||
       !AddExtension(it, issuer.get(), NID_ext_key_usage, ExtendedKeyUsage(request.usage)) ||
-      !AddHosts(it, request.hosts)) {
+      !AddAlternativeNames(it, request)) {
     return IssueFailed();
   }
   DOHLE_ASSIGN_OR_RETURN(Identity identity, Sign(draft, issuer.get(), issuer_key.get()));
@@ -140,6 +147,23 @@ StatusOr<Identity> Issue(const Identity& authority, const CertificateRequest& re
     identity.chain.push_back(link);
   }
   return identity;
+}
+
+Status CheckAuthority(const Identity& authority, int64_t now_ms) {
+  if (!authority.certificate().is_authority)
+    return absl::InvalidArgumentError("the certificate is not that of an authority (CA:TRUE)");
+  const CertificateRequest request{
+      .subject = {"probe"}, .usage = Usage::kClientAndServer, .now_ms = now_ms, .validity_ms = kBackdateMs};
+  DOHLE_ASSIGN_OR_RETURN(const Identity probe, Issue(authority, request));
+  tls::ContextOptions options{.trusted = {authority.certificate().der},
+                              .client_auth = tls::ClientAuth::kRequired,
+                              .verify_host_name = false};
+  DOHLE_ASSIGN_OR_RETURN(options.identity, tls::ParseKeyStore(probe.key_pem + ToPem(probe.chain), {}));
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<const tls::Context> context, tls::Context::Create(options));
+  const Status accepted = tls::Session::TryHandshake(*context, *context, now_ms);
+  if (accepted.ok()) return accepted;
+  return MakeStatus(StatusCode::kInvalidArgument, "TLS would reject the certificates that it signs: {}",
+                    Message(accepted));
 }
 
 int64_t RenewalTimeMs(const Certificate& certificate, int32_t percent) {

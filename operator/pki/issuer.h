@@ -35,6 +35,7 @@ struct CertificateRequest {
   std::vector<std::string> hosts = {};  // Results of CanonicalHost(), none of which may be empty.
   int64_t now_ms = 0;                   // The time since the Unix epoch.
   int64_t validity_ms = 0;              // The lifetime from `now_ms`. It is rounded down to whole seconds.
+  std::vector<std::string> uris = {};   // Further alternative names, such as "urn:example:1".
 };
 
 // Returns a new key with a self-signed certificate that can sign certificates, but no further authorities.
@@ -43,6 +44,10 @@ StatusOr<Identity> CreateAuthority(const Subject& subject, int64_t now_ms, int64
 // Returns a new key with a certificate that `authority` has signed. The certificate expires no later than the
 // authority, and the chain includes the authority's chain without its root. Fails if the authority has expired.
 StatusOr<Identity> Issue(const Identity& authority, const CertificateRequest& request);
+
+// Returns an error unless TLS peers would accept the certificates that `authority` issues at `now_ms`. It
+// performs a handshake, which takes several milliseconds.
+Status CheckAuthority(const Identity& authority, int64_t now_ms);
 
 // Returns the time at which `percent` of the lifetime of a certificate from this file has passed. The
 // backdated part does not count.
