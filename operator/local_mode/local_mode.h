@@ -52,7 +52,7 @@ class LocalMode {
   env::Task<void> Stop();
 
   // Returns the current errors in the manifests, followed by those of the proxy, and by a line for each secured
-  // listener that tells the user how to connect.
+  // listener with a command that connects to it.
   std::vector<std::string> errors() const;
 
  private:

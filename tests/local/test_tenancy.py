@@ -49,7 +49,9 @@ def test_printed_configurations_work(secured):
         kcat, bootstrap, properties = _printed_command(secured, listener)
         _kcat(kcat, "-P", "-t", "orders", stdin=f"through {listener}\n")
         eventually(lambda: f"through {listener}" in _kcat(kcat, "-C", "-t", "orders", "-e", "-q"), "the record is read", SOON)
-        contains(JAVA_TOPICS, "orders", f"the topics that Java lists through {listener}")
+        listed = run(["java", "-XX:TieredStopAtLevel=1", "-cp", f"{packages.kafka_jars()}/*", "org.apache.kafka.tools.TopicCommand",
+                      "--bootstrap-server", bootstrap, "--command-config", properties, "--list"], timeout_s=LONG)[1]
+        contains(listed, "orders", f"the topics that Java lists through {listener}")
     contains(_kcat(_printed_command(secured, "encrypted")[0], "-L"), "3 brokers", "the metadata for an anonymous client")
 
 
@@ -134,7 +136,7 @@ def test_namespace_that_is_not_allowed(secured, world):
     world.event("leaves", "TopicLeftBehind")
     listing = _kcat(kcat, "-L")
     check('"stays" with 1 partitions' in listing and '"leaves"' in listing and '"never"' not in listing, f"the topics have changed:\n{listing}")
-    # A Cluster's measurement shows that the operator has had a turn to measure the forbidden servers.
+    # A Cluster's measurement shows that the operator has completed a round of measurements.
     world.write("cluster.yaml", world.cluster())
     eventually(lambda: world.metric("dohle_cluster_measurement_complete", dohle_cluster="main"), "the Cluster is measured", LONG)
     equal(None, world.metric("dohle_cluster_measurement_complete", dohle_cluster=servers), "the measurement of the forbidden servers")

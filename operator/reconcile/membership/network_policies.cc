@@ -87,7 +87,7 @@ class PolicyBuilder {
     // The nodes may use every port, which covers each stage of a change of their listeners.
     Json rules = Json::array({{{"from", Json::array({{{"podSelector", PodSelector()}}})}}});
     for (const auto& [port, peers] : peers_) {
-      // To Kubernetes, an empty list of peers would mean everybody.
+      // To Kubernetes, an empty list of peers would mean all peers.
       if (!peers.empty()) rules.push_back({{"from", peers}, {"ports", Json::array({TcpPort(port)})}});
     }
     if (!unrestricted_.empty()) rules.push_back({{"ports", unrestricted_}});

@@ -4,7 +4,7 @@
 // A policy isolates all ports of the Pods that it selects, and several policies add up. A new policy could
 // therefore both cut off clients and undo the restrictions of an administrator's policy. To avoid both, a port
 // for which the spec names no peers stays exactly as reachable as it would be without the operator's policy.
-// It is opened to everybody only if no other policy isolates the Pods.
+// It is opened to all peers only if no other policy isolates the Pods.
 #pragma once
 
 #include <vector>
