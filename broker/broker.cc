@@ -373,7 +373,7 @@ env::Task<Status> Broker::Parts::Start() {
     authorization.MarkLoaded();
     co_await security.tls().ApplyStoredSettings();
     if (stopping) co_return OkStatus();
-    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas));
+    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas, &metadata_log->cache()));
     status = co_await Register();
     if (!status.ok()) co_return status;
     data->maintenance().Start(*env.executors.front());

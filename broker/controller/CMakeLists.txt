@@ -3,7 +3,7 @@ dohle_library(broker_controller
        alter_partition.cc api_error.cc broker_sessions.cc client_quotas.cc client_request_queue.cc configs.cc create_topics.cc
        decision.cc decision_runner.cc delete_topics.cc describe_quorum.cc directories.cc elections.cc features.cc heartbeats.cc
        partition_change.cc periodic_tasks.cc placement.cc producer_ids.cc reassignments.cc registrations.cc request_limits.cc
-       restart_permits.cc scram_credentials.cc delegation_tokens.cc
+       restart_permits.cc user_registry_rules.cc scram_credentials.cc delegation_tokens.cc
   LARGE_SRCS controller.cc
   DEPS broker_metadata kafka_scram)
 

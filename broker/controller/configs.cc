@@ -8,6 +8,7 @@
 
 #include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
+#include "broker/controller/user_registry_rules.h"
 #include "lib/base/text_list.h"
 
 namespace dohle::controller {
@@ -61,6 +62,8 @@ bool RequestsPermit(const RecordList& records) {
 // Validates the configuration that `resource` will have after `changes`.
 ApiError Validate(const DecisionContext& context, const ConfigResource& resource, const RecordList& changes,
                   bool newly_created) {
+  if (resource.type == ConfigResourceType::kUserRegistry)
+    return ValidateUserRegistryChanges(context.image, resource, changes);
   const ConfigMap& existing = context.image.configs.Find(resource.type, resource.name);
   ConfigMap all = existing;
   const bool elr = context.image.features.elr_enabled();
@@ -131,6 +134,7 @@ ApiError CheckResourceName(const Resource& resource, const std::map<ConfigResour
     case ConfigResourceType::kClientMetrics:
     case ConfigResourceType::kGroup:
     case ConfigResourceType::kBrokerLogger:
+    case ConfigResourceType::kUserRegistry:
       break;
     default:
       return MakeApiError(ErrorCode::kInvalidRequest, "Unknown resource type {}", resource.resource_type);

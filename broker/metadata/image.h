@@ -173,6 +173,7 @@ enum class ConfigResourceType : int8_t {
   kBrokerLogger = 8,
   kClientMetrics = 16,
   kGroup = 32,
+  kUserRegistry = 100,  // Only Dohle has this type (see lib/kafka/user_registry.h).
 };
 
 struct ConfigResource {

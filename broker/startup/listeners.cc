@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/format/auto_format.h"
+#include "broker/server/authentication/user_revocation.h"
 #include "broker/server/config/authorizer_config.h"
 #include "broker/startup/component_options.h"
 #include "broker/startup/descriptor_shares.h"
@@ -18,7 +19,7 @@ Listeners::Listeners(server::ListenerRole role, env::Env& env, const server::Liv
       host_name_(std::move(host_name)) {}
 
 Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& security,
-                       server::ClientQuotas& quotas) {
+                       server::ClientQuotas& quotas, const metadata::MetadataCache* users) {
   const std::vector<server::ListenerConfig>& listeners =
       for_controller() ? config_.config.listeners.controller : config_.config.listeners.broker;
   if (listeners.empty()) return OkStatus();
@@ -26,6 +27,11 @@ Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& secur
   for (server::ListenerOptions& listener : options.listeners) {
     listener.authentication = security.authentication().FindListener(listener.name);
     listener.secure = security.tls().AcceptorFor(listener.name);
+    // No record may lock the nodes or the operator out, because they could not repair it.
+    if (users != nullptr && listener.protocol != kafka::SecurityProtocol::kPlaintext &&
+        listener.name != options.inter_broker_listener) {
+      listener.new_revocation_check = server::CheckUserRegistry(*users);
+    }
   }
   options.metrics = &metrics;
   options.role = role_;

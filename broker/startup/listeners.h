@@ -25,8 +25,10 @@ class Listeners {
             std::string host_name);
 
   // Binds the sockets. Clients that connect have to wait until Serve() is called. Does nothing if the node
-  // has no listeners of this role. The arguments must outlive this object.
-  Status Bind(const server::ServerMetrics& metrics, NodeSecurity& security, server::ClientQuotas& quotas);
+  // has no listeners of this role. The arguments must outlive this object. If `users` is set, the listeners on
+  // which clients authenticate apply the user registry in that metadata.
+  Status Bind(const server::ServerMetrics& metrics, NodeSecurity& security, server::ClientQuotas& quotas,
+              const metadata::MetadataCache* users = nullptr);
   // Starts serving the APIs of this role, or does nothing if no socket is bound. Must be called at most once.
   // `apis` is only read during the call. `request_metrics` must outlive this object.
   void Serve(const server::ApiTable& apis, server::RequestMetricsTable& request_metrics);

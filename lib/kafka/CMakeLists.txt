@@ -62,7 +62,7 @@ add_dependencies(kafka_encoding kafka_protocol)
 # The library that other targets link. It contains the messages, record batches and compression.
 dohle_library(kafka
   SRCS compression.cc compression_streams.cc control_record.cc error_code.cc record.cc record_batch.cc record_batch_builder.cc
-    compressor.cc group_partition.cc acl.cc
+    compressor.cc group_partition.cc acl.cc user_registry.cc
   DEPS kafka_messages PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB ${SNAPPY_LIBRARY})
 
 dohle_library(kafka_scram PROFILE plain
@@ -76,6 +76,7 @@ dohle_library(kafka_inspection PROFILE tool
 
 dohle_test(kafka_test
   SRCS codec_test.cc compression_test.cc compressor_test.cc decode_limit_test.cc error_code_test.cc malformed_test.cc messages_test.cc record_batch_test.cc text_test.cc
+    user_registry_test.cc
   DEPS kafka_inspection)
 
 dohle_fuzz(kafka_messages_fuzz SRCS messages_fuzz.cc DEPS kafka_inspection)

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/time/time.h"
 #include "lib/base/check.h"
 #include "lib/tls/distinguished_name.h"
 #include "lib/tls/openssl.h"
@@ -197,6 +198,22 @@ StatusOr<std::optional<std::string>> Session::PeerName() const {
   DOHLE_ASSIGN_OR_RETURN(std::string name,
                          JavaDistinguishedName(ToDer(i2d_X509_NAME, X509_get_subject_name(certificate))));
   return std::optional(std::move(name));
+}
+
+PeerDetails Session::DescribePeer() const {
+  PeerDetails details;
+  const X509* certificate = SSL_get0_peer_certificate(ssl_);
+  if (certificate == nullptr) return details;
+  struct tm start = {};
+  if (ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &start) == 1)
+    details.not_before_ms = absl::ToUnixMillis(absl::FromTM(start, absl::UTCTimeZone()));
+  const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  for (int i = 0; names != nullptr && i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
+    if (name->type == GEN_URI) details.uris.emplace_back(ViewOf(name->d.uniformResourceIdentifier));
+  }
+  return details;
 }
 
 env::IoResult Session::Read(env::Connection& source, char* buffer, size_t n, std::string& output) {

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/base/status.h"
 #include "lib/env/kernel_tls.h"
@@ -21,6 +22,12 @@ namespace dohle::tls {
 
 // The maximum number of plaintext bytes in one record.
 inline constexpr size_t kMaxRecordBytes = 16 * 1024;
+
+// The parts of a peer's certificate, besides its subject, by which it can be revoked.
+struct PeerDetails {
+  std::vector<std::string> uris;  // The URIs among the subject's alternative names.
+  int64_t not_before_ms = 0;      // The start of the validity as a Unix time, or 0 if it is unreadable.
+};
 
 class Session {
  public:
@@ -47,6 +54,8 @@ class Session {
   void KeepForRead(std::string_view received) { input_ += received; }
   // Returns the subject of the peer's verified certificate in Java's form, or nullopt if it has sent none.
   StatusOr<std::optional<std::string>> PeerName() const;
+  // Returns empty details if the peer has sent no certificate.
+  PeerDetails DescribePeer() const;
   // Decrypts up to `n` (> 0) bytes, and takes the records from `source`. After kFailed, failure() has the
   // reason.
   env::IoResult Read(env::Connection& source, char* buffer, size_t n, std::string& output);

@@ -56,6 +56,8 @@ class TlsConnection final : public env::Connection {
   env::Task<Status> Handshake(HandshakeRunner& runner);
   // Returns the subject of the peer's certificate in Java's form, or nullopt if the peer has sent none.
   const std::optional<std::string>& peer_name() const { return peer_name_; }
+  // Returns further parts of that certificate. The handshake must have succeeded.
+  PeerDetails peer_details() const { return session_ ? session_->DescribePeer() : PeerDetails(); }
 
   // Sets a function that is called when the memory allocated for encrypted bytes that wait for a slow peer
   // grows or shrinks. Its argument is the difference in bytes. Close() releases all of that memory. The

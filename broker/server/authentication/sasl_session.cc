@@ -253,6 +253,10 @@ SaslSession::Reply SaslSession::Complete(RequestContext& context, sasl::ServerSt
                     principal.name, proven.type, proven.name);
     return Reject(context, message, message);
   }
+  if (context.connection.is_revoked && context.connection.is_revoked(proven)) {
+    const std::string message = "Authentication failed, because the User of this principal was deleted.";
+    return Reject(context, message, message);
+  }
   // Requests in progress may be reading the name, which has not changed. A session that has once relied on a
   // token keeps the restrictions of a token.
   if (!has_authenticated_) {

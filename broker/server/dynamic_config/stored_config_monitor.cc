@@ -62,6 +62,7 @@ void StoredConfigMonitor::Update(const metadata::MetadataUpdate& update) {
 
 void StoredConfigMonitor::Examine(const metadata::ConfigResource& resource,
                                   const metadata::MetadataUpdate& update, ReportCounts* reports) {
+  if (resource.type == metadata::ConfigResourceType::kUserRegistry) return;  // Its keys are not settings.
   const auto type = static_cast<ConfigResource>(resource.type);
   if (type == ConfigResource::kBroker && !resource.name.empty() &&
       resource.name != std::to_string(node_id_.value()))

@@ -20,6 +20,7 @@
 #include "lib/kafka/messages/alter_configs_response.h"
 #include "lib/kafka/messages/incremental_alter_configs_request.h"
 #include "lib/kafka/messages/incremental_alter_configs_response.h"
+#include "lib/kafka/user_registry.h"
 
 namespace dohle::server {
 namespace {
@@ -126,6 +127,7 @@ std::optional<ConfigError> PreprocessLocally(const RequestContext& context,
   const NodeId node_id = components.live_config.startup_config().config.node_id;
   ConfigError error = CheckAlterRequest(type, resource.name, node_id.value(), resource.changes);
   if (!error.ok()) return error;
+  if (resource.type == kafka::kUserRegistryResourceType && !resource.replaces_all) return std::nullopt;
   switch (type) {
     case ConfigResource::kBroker:
       error = CheckBroker(components, resource);

@@ -83,6 +83,13 @@ std::vector<ConfigEntry> DescribeBroker(NodeId node_id, const ConfigView& view, 
   return view.DescribeBroker(/*with_unset_dohle_keys=*/names_keys);
 }
 
+std::vector<ConfigEntry> DescribeUserRegistry(const metadata::ConfigMap& records) {
+  std::vector<ConfigEntry> entries;
+  entries.reserve(records.size());
+  for (const auto& [user, record] : records) entries.push_back({user, record, ConfigSource::kUnknown});
+  return entries;
+}
+
 std::vector<ConfigEntry> Describe(NodeId node_id, const MetadataImage& image, const ConfigView& view,
                                   const DescribeConfigsRequest::DescribeConfigsResource& requested,
                                   ResourceResult* result) {
@@ -120,6 +127,8 @@ std::vector<ConfigEntry> Describe(NodeId node_id, const MetadataImage& image, co
         return {};
       }
       return view.DescribeGroup(image.configs.Find(ConfigResourceType::kGroup, name));
+    case ConfigResourceType::kUserRegistry:
+      return DescribeUserRegistry(image.configs.Find(ConfigResourceType::kUserRegistry, name));
     default:
       RefuseResource(ErrorCode::kInvalidRequest, std::string(kInvalidRequestMessage), result);
       return {};

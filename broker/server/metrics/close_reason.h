@@ -24,7 +24,7 @@ enum class CloseReason : uint8_t {
   kAuthenticationFailed,   // SASL authentication failed, or the client sent other requests instead.
   kAuthenticationTimeout,  // SASL authentication took too long.
   kSessionExpired,         // The client sent a request after the end of its SASL session.
-  kCredentialRevoked,      // The client's SCRAM credential or delegation token was deleted.
+  kCredentialRevoked,      // The client's User, SCRAM credential or delegation token was deleted.
 };
 
 // The label values, in the order of the enumerators.

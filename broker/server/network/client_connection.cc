@@ -145,7 +145,16 @@ void ClientConnection::CloseForMemory() {
   Close(CloseReason::kMemory);
 }
 
+void ClientConnection::CloseIfRevoked() {
+  if (info_.closed || !info_.is_revoked || !info_.is_revoked(info_.principal)) return;
+  log::LimitedInfo("server",
+                   "Closing the connection from {}, because the credential of {} belongs to no current User.",
+                   info_.client_host, log::Shorten(info_.principal.ToString()));
+  Close(CloseReason::kCredentialRevoked);
+}
+
 void ClientConnection::CheckProgress(env::MonotonicTime now) {
+  CloseIfRevoked();
   if (info_.closed) return;
   if (authenticator_ != nullptr) {
     if (const std::optional<CloseReason> reason = authenticator_->CheckSession(info_)) return Close(*reason);

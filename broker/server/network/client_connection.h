@@ -75,6 +75,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   // Closes the connection if it has been idle or stalled for too long, or if its SASL session has ended. The owner calls this function at
   // least once per kProgressCheckInterval.
   void CheckProgress(env::MonotonicTime now);
+  // Closes the connection if its principal has been revoked. CheckProgress() calls this function too.
+  void CloseIfRevoked();
 
   const ConnectionInfo& info() const { return info_; }
   // Lets the owner record the security of the connection before it calls Start().

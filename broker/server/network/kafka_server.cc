@@ -59,12 +59,14 @@ CloseReason CloseReasonOfHandshake(const Status& error) {
 // Starts `connection`, which owns `stream`, when the handshake has ended. After a failure, the connection is
 // closed and therefore calls `on_end` at once.
 env::Task<void> StartAfterHandshake(std::shared_ptr<ClientConnection> connection, SecureStream* stream,
-                                    std::function<void()> on_end) {
+                                    RevocationCheckFactory new_check, std::function<void()> on_end) {
   StatusOr<kafka::Principal> principal = co_await stream->AwaitHandshake();
   if (principal.ok()) {
     ConnectionInfo& info = connection->mutable_info();
     info.principal = std::move(*principal);
     stream->OnUnsentBytes([&info](int64_t bytes) { info.charge_memory(bytes); });
+    if (new_check) info.is_revoked = new_check(stream->client_certificate());
+    connection->CloseIfRevoked();
   } else {
     connection->Close(CloseReasonOfHandshake(principal.status()));
   }
@@ -352,8 +354,12 @@ void KafkaServer::Begin(Shard& shard, PendingConnection& incoming) {
   ++by_listener.connections;
   connection->mutable_info().security_protocol = options_.listeners[listener].protocol;
   const auto on_end = [this, &shard, number] { End(shard, number); };
-  if (incoming.secure == nullptr) return connection->Start(on_end);
-  env::Spawn(*shard.executor, StartAfterHandshake(std::move(connection), incoming.secure, on_end));
+  const RevocationCheckFactory& new_check = options_.listeners[listener].new_revocation_check;
+  if (incoming.secure == nullptr) {
+    if (new_check) connection->mutable_info().is_revoked = new_check(std::nullopt);
+    return connection->Start(on_end);
+  }
+  env::Spawn(*shard.executor, StartAfterHandshake(std::move(connection), incoming.secure, new_check, on_end));
 }
 
 void KafkaServer::End(Shard& shard, uint64_t number) {
@@ -410,7 +416,11 @@ void KafkaServer::RunMaintenance(Shard& shard) {
   absl::Duration interval = kProgressCheckInterval;
   if (options_.max_idle_time >= absl::ZeroDuration())
     interval = std::clamp(options_.max_idle_time / 10, kMinMaintenanceInterval, kProgressCheckInterval);
-  if (unauthenticated_budget_ != nullptr) interval = std::min(interval, kSessionCheckInterval);
+  const auto revokes = [](const ListenerOptions& listener) {
+    return listener.new_revocation_check != nullptr;
+  };
+  if (unauthenticated_budget_ != nullptr || std::ranges::any_of(options_.listeners, revokes))
+    interval = std::min(interval, kSessionCheckInterval);
   const env::MonotonicTime now = shard.executor->clock().Now();
   // A connection that is closed here leaves the map in a later turn of the event loop.
   for (const auto& [number, client] : shard.clients) client.connection->CheckProgress(now);

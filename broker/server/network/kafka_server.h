@@ -29,6 +29,7 @@
 #include "broker/server/network/dispatcher.h"
 #include "broker/server/network/limits.h"
 #include "broker/server/network/memory_budget.h"
+#include "broker/server/network/revocation_check.h"
 #include "broker/server/network/secure_stream.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
@@ -42,6 +43,8 @@ struct ListenerOptions {
   SecureStreamFactory secure = nullptr;  // It must be set if `protocol` uses TLS.
   // Null unless the listener uses SASL. It must outlive the server.
   ListenerAuthentication* authentication = nullptr;
+  // If it is set, the connections of revoked principals are refused and closed.
+  RevocationCheckFactory new_revocation_check = nullptr;
 };
 
 struct KafkaServerOptions {

@@ -53,6 +53,8 @@ struct ConnectionInfo {
   kafka::SecurityProtocol security_protocol = kafka::SecurityProtocol::kPlaintext;
   // The identity that TLS or SASL has established. Its name does not change once ordinary requests are served.
   kafka::Principal principal;
+  // A RevocationCheck (see revocation_check.h). It is empty if the listener has none.
+  std::function<bool(const kafka::Principal&)> is_revoked;
   // No further request starts before this time, because the client has exceeded a quota (KIP-219).
   env::MonotonicTime muted_until;
 };

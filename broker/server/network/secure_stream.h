@@ -4,9 +4,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "lib/env/transport.h"
 #include "lib/kafka/principal.h"
+#include "lib/kafka/user_registry.h"
 
 namespace dohle::server {
 
@@ -24,6 +26,8 @@ class SecureStream : public env::Connection {
   //   kResourceExhausted  There are too many unfinished handshakes.
   //   kUnavailable        The connection was closed or lost.
   virtual env::Task<StatusOr<kafka::Principal>> AwaitHandshake() = 0;
+  // Returns the certificate from which the principal comes, if there is one. The handshake must have succeeded.
+  virtual std::optional<kafka::ClientCertificate> client_certificate() const { return std::nullopt; }
   // Sets a function that receives each change in the memory that the stream holds for a slow reader. The
   // destructor does not call it.
   virtual void OnUnsentBytes(std::function<void(int64_t bytes)> observer) = 0;

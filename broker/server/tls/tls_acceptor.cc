@@ -35,6 +35,16 @@ void LogFailedHandshake(const Status& status, const env::Endpoint& peer, const s
   }
 }
 
+kafka::ClientCertificate DescribeClientCertificate(const tls::TlsConnection& connection) {
+  const tls::PeerDetails details = connection.peer_details();
+  kafka::ClientCertificate certificate{*connection.peer_name(), std::nullopt, details.not_before_ms};
+  for (const std::string& uri : details.uris) {
+    if (uri.starts_with(kafka::kUserCertificateUriPrefix))
+      certificate.credential_id = uri.substr(kafka::kUserCertificateUriPrefix.size());
+  }
+  return certificate;
+}
+
 }  // namespace
 
 // The state of the listener on one event loop.
@@ -59,6 +69,10 @@ class TlsAcceptor::Handshake final : public tls::HandshakeRunner {
   tls::TlsConnection& connection() { return connection_; }
   env::OneShot<StatusOr<kafka::Principal>>& outcome() { return *outcome_; }
   bool succeeded() const { return succeeded_; }
+  // On a SASL_SSL listener, the principal comes from SASL.
+  bool principal_is_certified() const {
+    return connection_.peer_name() && !kafka::UsesSasl(shard_->use.protocol);
+  }
 
   static env::Task<void> Perform(std::shared_ptr<Handshake> self) {
     Handshake* const it = self.get();
@@ -99,8 +113,7 @@ class TlsAcceptor::Handshake final : public tls::HandshakeRunner {
   void Finish(const Status& status) {
     if (!status.ok()) return Fail(status);
     kafka::Principal principal;
-    // On a SASL_SSL listener, the principal comes from SASL.
-    if (connection_.peer_name() && !kafka::UsesSasl(shard_->use.protocol)) {
+    if (principal_is_certified()) {
       StatusOr<std::string> name = credentials_->principal_mapper.Map(*connection_.peer_name());
       if (!name.ok()) return Fail(name.status());
       principal.name = std::move(*name);
@@ -143,6 +156,10 @@ class TlsAcceptor::Stream final : public SecureStream {
     BeginHandshake();
     std::optional<StatusOr<kafka::Principal>> outcome = co_await handshake_->outcome().WaitForever();
     co_return std::move(*outcome);
+  }
+  std::optional<kafka::ClientCertificate> client_certificate() const override {
+    if (!handshake_->principal_is_certified()) return std::nullopt;
+    return DescribeClientCertificate(connection_);
   }
   void OnUnsentBytes(std::function<void(int64_t)> observer) override {
     connection_.OnUnsentBytes(std::move(observer));
