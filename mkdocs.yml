@@ -70,6 +70,7 @@ nav:
       - security/oauth.md
       - security/authorization.md
       - security/quotas.md
+      - security/users.md
       - security/kerberos.md
   - Runbooks:
       - runbooks/index.md

@@ -5,4 +5,5 @@ kind: Kustomization
 resources:
   - crds/clusters.dohle.dev.yaml
   - crds/topics.dohle.dev.yaml
+  - crds/users.dohle.dev.yaml
   - operator

@@ -31,6 +31,7 @@ std::vector<Generated> Generate() {
   constexpr std::string_view kNotice = "# Written by dohle-crd from operator/api; don't edit.\n";
   return {{"manifests/crds/clusters.dohle.dev.yaml", std::string(kNotice) + api::ToYaml(api::ClusterCrd())},
           {"manifests/crds/topics.dohle.dev.yaml", std::string(kNotice) + api::ToYaml(api::TopicCrd())},
+          {"manifests/crds/users.dohle.dev.yaml", std::string(kNotice) + api::ToYaml(api::UserCrd())},
           {"docs/crd-reference.md", api::CrdReference()}};
 }
 

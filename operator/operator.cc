@@ -18,6 +18,7 @@
 #include "operator/reconcile/scalers/broker_scaler.h"
 #include "operator/reconcile/scalers/partition_scaler.h"
 #include "operator/reconcile/topic/topic_controller.h"
+#include "operator/reconcile/user/user_controller.h"
 #include "operator/resources/broker_config.h"
 #include "operator/runtime/gated_client.h"
 #include "operator/runtime/leader_election.h"
@@ -107,7 +108,10 @@ struct Operator::Parts {
                        [this](const k8s::ObjectName& name) { return MetricsPages(ToString(name)); },
                        [this](const k8s::ObjectName& name) { return clusters.BrokerAddress(name); },
                        [this] { return IsLeader(); },
-                       [this](const k8s::ObjectName& name) { return clusters.LiveOf(name); }}) {
+                       [this](const k8s::ObjectName& name) { return clusters.LiveOf(name); }}),
+        users({environment, executor, gated, kafka, events, options.ns, [this] { return IsLeader(); },
+               [this](const k8s::ObjectName& name) { return LocateForUsers(name); }, Observer()}) {
+    ConnectUsers();
     if (options.lease) {
       election.emplace(client, environment.clock, environment.random, *options.lease, options.identity,
                        runtime::ElectionTimeouts(), [this](bool leads) {
@@ -130,6 +134,8 @@ struct Operator::Parts {
     if (!Synced()) return;  // LeadWhenSynced() calls this function again.
     clusters.StartReconciling();
     topics.StartReconciling();
+    users.StartReconciling();
+    for (const auto& [name, cluster] : clusters.clusters().all()) users.ClusterChanged(name);
   }
   runtime::ReconcileObserver Observer() {
     return [this](const std::string& controller, const Status& result, absl::Duration took) {
@@ -169,6 +175,27 @@ struct Operator::Parts {
       located.message = ready == nullptr ? "" : ready->message;
     }
     return located;
+  }
+
+  void ConnectUsers() {
+    clusters.clusters().AddHandler([this](const auto& before, const auto& after) {
+      users.ClusterChanged((after != nullptr ? after : before)->meta.name);
+    });
+    clusters.credentials().AddHandler(std::bind_front(&reconcile::UserController::ClusterChanged, &users));
+    clusters.credentials().SetOutdatedUsers(
+        std::bind_front(&reconcile::UserController::CountOutdated, &users));
+    metrics.AddSource([this](runtime::MetricSink& sink) { users.Collect(sink); });
+  }
+
+  reconcile::UserCluster LocateForUsers(const k8s::ObjectName& name) {
+    const auto cluster = clusters.clusters().Get(name);
+    if (cluster == nullptr || cluster->meta.deleting()) return {};
+    auto credentials = clusters.credentials().Get(name);
+    if (credentials != nullptr && credentials->cluster_uid != cluster->meta.uid) credentials = nullptr;
+    const api::Certificates& settings = cluster->spec.certificates;
+    return {cluster->meta,
+            clusters.BrokerAddress(name),
+            {std::move(credentials), int64_t{settings.validity_seconds} * 1000, settings.renew_at_percent}};
   }
 
   std::vector<env::Endpoint> MetricsPages(const std::string& key) {
@@ -296,6 +323,7 @@ struct Operator::Parts {
   Measurements measurements;
   reconcile::autoscaling::PartitionScaler partition_scaler;
   reconcile::autoscaling::BrokerScaler broker_scaler;
+  reconcile::UserController users;
   env::StopSignal stop;
   std::unique_ptr<http::HttpServer> http;
 };
@@ -316,6 +344,7 @@ env::Task<Status> Operator::Start() {
   p.http = std::move(*http);
   p.clusters.Watch(p.stop);
   p.topics.Watch(p.stop);
+  p.users.Watch(p.stop);
   if (p.election) env::Spawn(p.executor, p.Elect(p.electing.Take()));
   env::Spawn(p.executor, p.recorder.Run());
   env::Spawn(p.executor, p.LeadWhenSynced());
@@ -344,6 +373,7 @@ env::Task<void> Operator::Stop() {
   p.kafka.Close();
   co_await p.clusters.Stop();
   co_await p.topics.Stop();
+  co_await p.users.Stop();
   // Wait until the Lease is released or the requests for that have timed out. Either takes seconds at most.
   co_await p.electing.WaitUntilIdle();
 }

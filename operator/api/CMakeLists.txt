@@ -3,6 +3,7 @@ dohle_library(operator_api
        decode.cc encode.cc fields.cc healing_fields.cc nearest_name.cc owned_config.cc quantity.cc reader.cc reference.cc
        regular_expression.cc schema_writer.cc storage_fields.cc string_formats.cc time_text.cc topic_fields.cc validate.cc
        external_access.cc maintenance_fields.cc pod_template.cc progress_fields.cc writer.cc yaml.cc
+       user_fields.cc
   DEPS env nlohmann_json::nlohmann_json absl::int128 absl::function_ref yaml-cpp PkgConfig::RE2)
 
 dohle_test(operator_api_test

@@ -46,6 +46,13 @@ constexpr Column kTopicColumns[] = {{"Cluster", "string", ".spec.cluster"},
                                     {"Lag-Group", "string", ".status.largestLag.group", true},
                                     {"Topic", "string", ".status.topicName", true},
                                     kMessage};
+constexpr Column kUserColumns[] = {{"Cluster", "string", ".spec.cluster"},
+                                   {"Authentication", "string", ".spec.authentication.type"},
+                                   {"Username", "string", ".status.username"},
+                                   {"Secret", "string", ".status.secret"},
+                                   kReady,
+                                   kAge,
+                                   kMessage};
 
 Json Columns(std::span<const Column> columns) {
   Json list = Json::array();
@@ -123,6 +130,13 @@ Json TopicCrd() {
                      kTopicColumns};
   return Definition(kind, RootSchema<TopicSpec, TopicStatus>(kind, TopicRules()),
                     {{"status", Json::object()}});
+}
+
+Json UserCrd() {
+  const Kind kind = {
+      "User",      "users", "user", "du", "A client of a Cluster, with its credentials, ACLs and quotas.",
+      kUserColumns};
+  return Definition(kind, RootSchema<UserSpec, UserStatus>(kind, UserRules()), {{"status", Json::object()}});
 }
 
 }  // namespace dohle::api

@@ -1,4 +1,4 @@
-// Builds the CustomResourceDefinitions (apiextensions.k8s.io/v1) of Cluster and Topic. The functions are pure
+// Builds the CustomResourceDefinitions (apiextensions.k8s.io/v1) of Cluster, Topic and User. The functions are pure
 // and may be called on any thread.
 #pragma once
 
@@ -16,5 +16,6 @@ inline constexpr size_t kMaxCrdBytes = 160'000;
 
 nlohmann::json ClusterCrd();
 nlohmann::json TopicCrd();
+nlohmann::json UserCrd();
 
 }  // namespace dohle::api

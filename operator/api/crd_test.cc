@@ -91,10 +91,11 @@ void CheckStructural(const Json& schema, const std::string& path) {
 TEST(CrdTest, TheSchemasAreStructural) {
   CheckStructural(Schema(ClusterCrd()), "");
   CheckStructural(Schema(TopicCrd()), "");
+  CheckStructural(Schema(UserCrd()), "");
 }
 
 TEST(CrdTest, CrdsStayWithinSizeLimit) {
-  const size_t bytes = ToYaml(ClusterCrd()).size() + ToYaml(TopicCrd()).size();
+  const size_t bytes = ToYaml(ClusterCrd()).size() + ToYaml(TopicCrd()).size() + ToYaml(UserCrd()).size();
   RecordProperty("bytes", static_cast<int>(bytes));
   EXPECT_LE(bytes, kMaxCrdBytes);
   EXPECT_GE(bytes, 10'000u);

@@ -68,6 +68,13 @@ Decoded<ClusterSpec> DecodeClusterSpec(const Json& object, UnknownFields unknown
 Decoded<TopicSpec> DecodeTopicSpec(const Json& object, UnknownFields unknown) {
   return DecodeSpec<TopicSpec>(object, unknown);
 }
+Decoded<UserSpec> DecodeUserSpec(const Json& object, UnknownFields unknown) {
+  Decoded<UserSpec> decoded;
+  decoded.errors = Read(object, unknown, decoded.value);
+  Validate(MetadataName(object), decoded.value, decoded.errors);
+  return decoded;
+}
+UserStatus DecodeUserStatus(const Json& object) { return DecodeStatus<UserStatus>(object); }
 ClusterStatus DecodeClusterStatus(const Json& object) { return DecodeStatus<ClusterStatus>(object); }
 TopicStatus DecodeTopicStatus(const Json& object) { return DecodeStatus<TopicStatus>(object); }
 

@@ -1,4 +1,4 @@
-// Decodes Cluster and Topic objects from untrusted JSON. Decoding fills in defaults and reports each invalid
+// Decodes Clusters, Topics and Users from untrusted JSON. Decoding fills in defaults and reports each invalid
 // field with its path. The functions are pure and may be called on any thread.
 //
 // No input makes these functions throw or recurse without bound. Lists and maps that exceed the maximum size
@@ -12,6 +12,7 @@
 #include "operator/api/cluster.h"
 #include "operator/api/field_error.h"
 #include "operator/api/topic.h"
+#include "operator/api/user.h"
 
 namespace dohle::api {
 
@@ -37,10 +38,13 @@ Decoded<ClusterSpec> DecodeClusterSpec(const nlohmann::json& object,
                                        UnknownFields unknown = UnknownFields::kIgnored);
 Decoded<TopicSpec> DecodeTopicSpec(const nlohmann::json& object,
                                    UnknownFields unknown = UnknownFields::kIgnored);
+Decoded<UserSpec> DecodeUserSpec(const nlohmann::json& object,
+                                 UnknownFields unknown = UnknownFields::kIgnored);
 
 // Decode the status of `object`. The operator wrote the status itself, so invalid fields are treated as
 // absent and are not reported.
 ClusterStatus DecodeClusterStatus(const nlohmann::json& object);
 TopicStatus DecodeTopicStatus(const nlohmann::json& object);
+UserStatus DecodeUserStatus(const nlohmann::json& object);
 
 }  // namespace dohle::api

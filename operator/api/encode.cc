@@ -24,6 +24,7 @@ Json EncodeStatus(ClusterStatus status) {
   return Encode("status", status);
 }
 Json EncodeStatus(TopicStatus status) { return Encode("status", status); }
+Json EncodeStatus(UserStatus status) { return Encode("status", status); }
 Json EncodeSpec(ClusterSpec spec) { return Encode("spec", spec); }
 Json EncodeSpec(TopicSpec spec) { return Encode("spec", spec); }
 

@@ -1,10 +1,11 @@
-// Encodes the spec and the status of Clusters and Topics as JSON. The functions are pure and may be called on
+// Encodes the spec and the status of the custom resources as JSON. The functions are pure and may be called on
 // any thread.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
 #include "operator/api/cluster.h"
 #include "operator/api/topic.h"
+#include "operator/api/user.h"
 
 namespace dohle::api {
 
@@ -13,6 +14,7 @@ namespace dohle::api {
 // kMaxPlanSteps.
 nlohmann::json EncodeStatus(ClusterStatus status);
 nlohmann::json EncodeStatus(TopicStatus status);
+nlohmann::json EncodeStatus(UserStatus status);
 
 // Return the value of the object's `spec` field, including all defaults.
 nlohmann::json EncodeSpec(ClusterSpec spec);

@@ -1,4 +1,4 @@
-// Describes the fields of Cluster and Topic once (cluster_fields.cc, topic_fields.cc) for all code that walks
+// Describes the fields of Cluster, Topic and User once (in the files *_fields.cc) for all code that walks
 // them: decoding and encoding (decode.h, encode.h), the CRD (crd.h) and the reference (reference.h).
 // Everything here is pure and may be used on any thread.
 //
@@ -17,6 +17,7 @@
 #include "absl/functional/function_ref.h"
 #include "operator/api/cluster.h"
 #include "operator/api/topic.h"
+#include "operator/api/user.h"
 
 namespace dohle::api {
 
@@ -162,7 +163,9 @@ void Describe(FieldVisitor& visitor, ClusterSpec& spec);
 void Describe(FieldVisitor& visitor, ClusterStatus& status);
 void Describe(FieldVisitor& visitor, TopicSpec& spec);
 void Describe(FieldVisitor& visitor, TopicStatus& status);
-// Describes status.conditions, which is the same for Cluster and Topic.
+void Describe(FieldVisitor& visitor, UserSpec& spec);
+void Describe(FieldVisitor& visitor, UserStatus& status);
+// Describes status.conditions, which is the same for all kinds.
 void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& conditions);
 // Describes status.autoscaling, which is the same for Cluster and Topic.
 void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>& status);
@@ -170,6 +173,7 @@ void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>
 // Return the rules that apply to the whole object. Only these rules can refer to metadata.name.
 std::span<const CelRule> ClusterRules();
 std::span<const CelRule> TopicRules();
+std::span<const CelRule> UserRules();
 
 // Return the names that the enumerators have in a manifest, in the order of their declaration.
 std::span<const std::string_view> DeletionPolicyNames();

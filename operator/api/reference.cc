@@ -121,7 +121,7 @@ std::string Section(std::string_view intro, std::span<const CelRule> rules) {
 
 std::string CrdReference() {
   std::string text =
-      "# Cluster and Topic: every field\n\n"
+      "# Cluster, Topic and User: every field\n\n"
       "`dohle-crd` generates this file from operator/api, so do not edit it. The definitions are in\n"
       "manifests/crds/*.yaml, with the group `dohle.dev` and the version `v1alpha1`.\n"
       "`kubectl explain cluster.spec` shows the same descriptions.\n\n";
@@ -129,6 +129,8 @@ std::string CrdReference() {
       "## Cluster\n\nShort name `dohle`. It has the subresources `status` and `scale`.", ClusterRules());
   text += Section<TopicSpec, TopicStatus>("## Topic\n\nShort name `dt`. It has the subresource `status`.",
                                           TopicRules());
+  text += Section<UserSpec, UserStatus>("## User\n\nShort name `du`. It has the subresource `status`.",
+                                        UserRules());
   text.pop_back();
   return text;
 }

@@ -36,7 +36,8 @@ StatusOr<const local::Kind*> FindKindByName(const std::string& word) {
     if (lower == absl::AsciiStrToLower(singular) || lower == kind.resource.plural) return &kind;
   }
   return MakeStatus(StatusCode::kInvalidArgument,
-                    "unknown kind {}. Use a kind such as clusters, topics, pods, services or events", word);
+                    "unknown kind {}. Use a kind such as clusters, topics, users, pods, services or events",
+                    word);
 }
 
 env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory) {
@@ -77,6 +78,7 @@ std::string ListText(const Json& objects, const std::string& kind, const std::st
   }
   if (kind == "Cluster") return ResourceTable(api::ClusterCrd(), selected, now_ms);
   if (kind == "Topic") return ResourceTable(api::TopicCrd(), selected, now_ms);
+  if (kind == "User") return ResourceTable(api::UserCrd(), selected, now_ms);
   std::string text = fmt::format("{:<40} {:<8} {}\n", "NAME", "READY", "DETAILS");
   for (const Json* item : selected) {
     const Json& object = *item;
@@ -143,11 +145,12 @@ Status CheckNothingIsLost(env::FileSystem& files, const std::string& destination
                     destination, fmt::join(lost, ", "), file);
 }
 
-// Validates the Clusters and Topics in `documents`, and returns the errors that the operator would report.
+// Validates the custom resources in `documents`, and returns the errors that the operator would report.
 Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument>& documents) {
   std::string wrong;
   for (const auto& [resource, definition] :
-       {std::pair(k8s::kClusters, api::ClusterCrd()), std::pair(k8s::kTopics, api::TopicCrd())}) {
+       {std::pair(k8s::kClusters, api::ClusterCrd()), std::pair(k8s::kTopics, api::TopicCrd()),
+        std::pair(k8s::kUsers, api::UserCrd())}) {
     DOHLE_ASSIGN_OR_RETURN(const local::SchemaValidator validator,
                            local::SchemaValidator::FromDefinition(definition, api::kVersion));
     for (const local::YamlDocument& document : documents) {

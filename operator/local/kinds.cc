@@ -19,9 +19,10 @@ constexpr size_t kMaxSubdomain = 253;
 constexpr size_t kMaxLabel = 63;
 constexpr size_t kMaxAnnotationBytes = size_t{256} << 10;
 
-constexpr std::array<Kind, 14> kKinds{{
+constexpr auto kKinds = std::to_array<Kind>({
     {.resource = k8s::kClusters, .has_status = true, .scale_field = "brokers"},
     {.resource = k8s::kTopics, .has_status = true},
+    {.resource = k8s::kUsers, .has_status = true},
     {.resource = k8s::kPods, .has_status = true, .graceful_deletion = true},
     {.resource = k8s::kPersistentVolumeClaims, .has_status = true},
     {.resource = k8s::kPersistentVolumes, .has_status = true},
@@ -34,7 +35,7 @@ constexpr std::array<Kind, 14> kKinds{{
     {.resource = k8s::kLeases},
     {.resource = k8s::kEvents},
     {.resource = k8s::kCustomResourceDefinitions, .has_status = true},
-}};
+});
 
 // The following patterns are those of k8s.io/apimachinery/pkg/util/validation.
 

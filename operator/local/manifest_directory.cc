@@ -171,8 +171,8 @@ void ManifestDirectory::AddItem(const std::string& name, YamlDocument document, 
   if (kind_name.empty()) return error("kind", "Required value");
   const Kind* kind = FindKind(api_version, kind_name);
   if (kind == nullptr) {
-    return error("kind", fmt::format("Local mode does not support the kind {} in {}. It supports Cluster and "
-                                     "Topic in dohle.dev/v1alpha1, and core kinds in v1.",
+    return error("kind", fmt::format("Local mode does not support the kind {} in {}. It supports Cluster, "
+                                     "Topic and User in dohle.dev/v1alpha1, and core kinds in v1.",
                                      kind_name, api_version));
   }
   if (k8s::FindString(value, "metadata.name").empty()) return error("metadata.name", "Required value");

@@ -58,7 +58,8 @@ struct LocalMode::Parts {
     DOHLE_ASSIGN_OR_RETURN(
         store, local::ApiStore::Open(env, executor, env::JoinPath(options.data_directory, "objects")));
     for (const auto& [resource, definition] :
-         {std::pair(k8s::kClusters, api::ClusterCrd()), std::pair(k8s::kTopics, api::TopicCrd())}) {
+         {std::pair(k8s::kClusters, api::ClusterCrd()), std::pair(k8s::kTopics, api::TopicCrd()),
+          std::pair(k8s::kUsers, api::UserCrd())}) {
       DOHLE_ASSIGN_OR_RETURN(const local::SchemaValidator validator,
                              local::SchemaValidator::FromDefinition(definition, api::kVersion));
       store->AddRule(resource, validator.Rule());

@@ -67,16 +67,17 @@ ImportOutput RunImport(const std::vector<Json>& objects, const PluginCommand& co
                                                                .new_name = command.new_name,
                                                                .allow_plaintext = command.allow_plaintext});
   ImportOutput output{.report = strimzi::FindingsText(imported.findings)};
-  size_t clusters = 0;
-  for (const Json& manifest : imported.manifests) {
-    output.manifests += "---\n" + api::ToYaml(manifest);
-    clusters += k8s::FindString(manifest, "kind") == k8s::kClusters.kind ? 1 : 0;
-  }
-  const size_t topics = imported.manifests.size() - clusters;
+  for (const Json& manifest : imported.manifests) output.manifests += "---\n" + api::ToYaml(manifest);
+  const auto count = [&](const k8s::Resource& resource) {
+    const auto n = std::ranges::count_if(imported.manifests, [&](const Json& manifest) {
+      return k8s::FindString(manifest, "kind") == resource.kind;
+    });
+    return fmt::format("{} {}{}", n, resource.kind, n == 1 ? "" : "s");
+  };
   output.report += imported.manifests.empty()
                        ? "Nothing was converted because of these errors.\n"
-                       : fmt::format("Converted {} Cluster{} and {} Topic{}. No records were copied.\n",
-                                     clusters, clusters == 1 ? "" : "s", topics, topics == 1 ? "" : "s");
+                       : fmt::format("Converted {}, {} and {}. No records were copied.\n",
+                                     count(k8s::kClusters), count(k8s::kTopics), count(k8s::kUsers));
   return output;
 }
 

@@ -114,6 +114,9 @@ bool RegardsOneOf(const Json& event, const std::vector<Json>& objects) {
   });
 }
 
+// The kinds that name their Cluster in spec.cluster instead of having its label.
+constexpr std::array<const k8s::Resource*, 2> kReportedByReference = {&k8s::kTopics, &k8s::kUsers};
+
 env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::ObjectName name) {
   std::vector<Json> objects = {std::move(cluster)};
   k8s::ListOptions ours;
@@ -126,10 +129,12 @@ env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::
   }
   k8s::ListOptions everything;
   everything.ns = name.ns;
-  StatusOr<std::vector<Json>> topics = co_await ListAll(client, k8s::kTopics, everything);
-  if (!topics.ok()) co_return topics.status();
-  for (Json& topic : *topics) {
-    if (k8s::FindString(topic, "spec.cluster") == name.name) objects.push_back(std::move(topic));
+  for (const k8s::Resource* resource : kReportedByReference) {
+    StatusOr<std::vector<Json>> listed = co_await ListAll(client, *resource, everything);
+    if (!listed.ok()) co_return listed.status();
+    for (Json& object : *listed) {
+      if (k8s::FindString(object, "spec.cluster") == name.name) objects.push_back(std::move(object));
+    }
   }
   StatusOr<std::vector<Json>> events = co_await ListAll(client, k8s::kEvents, everything);
   if (absl::IsPermissionDenied(events.status())) {

@@ -126,7 +126,7 @@ std::string_view PluginHelpText() {
   kubectl dohle import [KAFKA]               Converts Strimzi's resources and prints them. It changes nothing.
         -f, --filename FILE   Reads a file instead of the namespace. Repeat it for more. "-" is standard input.
         --name NAME           Gives the Cluster another name than the Kafka resource has.
-        --allow-plaintext     Converts secured listeners to listeners without encryption or access control.
+        --allow-plaintext     Drops the protections that cannot be converted, instead of refusing to lose them.
 
 Flags: -n, --namespace NAMESPACE; --context CONTEXT; --kubeconfig FILE; --version; --help
 )";

@@ -15,6 +15,7 @@
 #include "operator/strimzi/metadata.h"
 #include "operator/strimzi/security.h"
 #include "operator/strimzi/source.h"
+#include "operator/strimzi/user.h"
 
 namespace dohle::strimzi {
 namespace {
@@ -39,8 +40,8 @@ void AddToFamily(Source& source, std::map<k8s::ObjectName, Family>& families) {
   const Field root = source.root();
   if (kind != "Kafka" && kind != "KafkaNodePool" && kind != "KafkaTopic" && kind != "KafkaUser") {
     return root.Report(Outcome::kNotConverted,
-                       "The import converts only Kafka, KafkaNodePool and KafkaTopic of kafka.strimzi.io/v1 "
-                       "and v1beta2. Keep this resource if you still need it.");
+                       "The import converts only Kafka, KafkaNodePool, KafkaTopic and KafkaUser of "
+                       "kafka.strimzi.io/v1 and v1beta2. Keep this resource if you still need it.");
   }
   if (source.name().empty()) return root.Report(Outcome::kError, "Set metadata.name.");
   if (KafkaOf(source).empty()) {
@@ -98,7 +99,7 @@ void ConvertTopic(Source& source, Source* kafka, const std::string& cluster, std
 }
 
 void ConvertFamily(const Family& family, const std::string& name, const ImportOptions& options,
-                   std::vector<Json>& clusters, std::vector<Json>& topics) {
+                   std::vector<Json>& clusters, std::vector<Json>& dependents) {
   if (family.kafka != nullptr) {
     Json cluster = ConvertMetadata(*family.kafka, k8s::kClusters, name);
     cluster["spec"] = ConvertKafka(*family.kafka, family.pools, name, options);
@@ -113,8 +114,12 @@ void ConvertFamily(const Family& family, const std::string& name, const ImportOp
     }
   }
   std::set<std::string> topic_names;
-  for (Source* topic : family.topics) ConvertTopic(*topic, family.kafka, name, topic_names, topics);
-  for (Source* user : family.users) ConvertUser(*user);
+  for (Source* topic : family.topics) ConvertTopic(*topic, family.kafka, name, topic_names, dependents);
+  for (Source* source : family.users) {
+    Json user = ConvertUser(*source, name);
+    ReportInvalid(*source, api::DecodeUserSpec(user, api::UnknownFields::kRejected).errors);
+    dependents.push_back(std::move(user));
+  }
 }
 
 }  // namespace
@@ -141,12 +146,12 @@ Imported Import(const std::vector<Json>& objects, const ImportOptions& options) 
     fail(
         "--name needs a single cluster, but the resources belong to several. Name the Kafka resource to "
         "convert.");
-  std::vector<Json> topics;
+  std::vector<Json> dependents;
   for (const auto& [kafka, family] : families) {
     ConvertFamily(family, options.new_name.empty() ? kafka.name : options.new_name, options,
-                  imported.manifests, topics);
+                  imported.manifests, dependents);
   }
-  std::ranges::move(topics, std::back_inserter(imported.manifests));
+  std::ranges::move(dependents, std::back_inserter(imported.manifests));
   for (Source& source : sources) {
     std::vector<Finding> findings = source.Finish();
     std::ranges::move(findings, std::back_inserter(imported.findings));
@@ -154,8 +159,9 @@ Imported Import(const std::vector<Json>& objects, const ImportOptions& options) 
   if (std::ranges::count(imported.findings, Outcome::kError, &Finding::outcome) > 0) {
     imported.manifests.clear();
   } else if (imported.manifests.empty()) {
-    fail(fmt::format("There is no Kafka or KafkaTopic to convert{}. Check the files, or the namespace (-n).",
-                     options.kafka.empty() ? "" : " for the cluster " + options.kafka));
+    fail(fmt::format(
+        "There is no Kafka, KafkaTopic or KafkaUser to convert{}. Check the files, or the namespace (-n).",
+        options.kafka.empty() ? "" : " for the cluster " + options.kafka));
   }
   return imported;
 }

@@ -17,14 +17,15 @@ struct ImportOptions {
   std::string kafka;
   // If not empty, the Cluster gets this name. The resources must then belong to a single Kafka resource.
   std::string new_name;
-  // If true, secured listeners become open ones, and authorization and load balancer classes are dropped. The
-  // import may also add an open internal listener to a protected cluster. If false, a listener that would
-  // lose its protection or its class is left out, and the import fails in the other cases.
+  // If true, protections that have no equivalent are dropped, such as a custom authentication, another
+  // authorizer or a load balancer class. The import may also add an open internal listener to a protected
+  // cluster. If false, a listener that would lose a protection is left out, and the import fails in the other
+  // cases.
   bool allow_plaintext = false;
 };
 
 struct Imported {
-  // The Clusters, followed by the Topics. All of them have passed the operator's validation. The list is empty
+  // The Clusters, followed by the Topics and the Users. All of them have passed the operator's validation. The list is empty
   // if any finding is an error, so that a pipe into `kubectl apply` cannot create half of a result.
   std::vector<k8s::Json> manifests;
   // Covers every field of the selected resources that has no equivalent in `manifests`.

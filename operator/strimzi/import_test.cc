@@ -77,13 +77,12 @@ void Walk(Json& value, const std::string& path, const std::function<void(Json&, 
   }
 }
 
-// Returns true if a finding names the field at `path` in `object`, or a field that contains it. The remark
-// about the traffic between nodes is on `spec.kafka`, and would otherwise cover almost everything.
+// Returns true if a finding names the field at `path` in `object`, or a field that contains it.
 bool IsReported(const Imported& imported, const Json& object, const std::string& path) {
   return std::ranges::any_of(imported.findings, [&](const Finding& finding) {
     return finding.object.starts_with(object["kind"].get<std::string>() + " ") &&
            finding.object.ends_with(object["metadata"]["name"].get<std::string>()) &&
-           finding.path != "spec.kafka" && path.starts_with(finding.path);
+           path.starts_with(finding.path);
   });
 }
 
@@ -148,9 +147,45 @@ TEST(ImportTest, SurvivesAnyTypeInAnyField) {
   }
 }
 
+TEST(ImportTest, ConvertsTheProtectionsOfListeners) {
+  const Json kafka = OldKafka(
+      "{authorization: {type: simple, superUsers: [CN=admin]}, listeners: ["
+      "{name: a, port: 9092, type: internal, tls: true, authentication: {type: scram-sha-512}, "
+      "networkPolicyPeers: [{podSelector: {}}], configuration: {brokerCertChainAndKey: "
+      "{secretName: own, certificate: tls.crt, key: tls.key}}}, "
+      "{name: b, port: 9094, type: internal, authentication: {type: oauth, validIssuerUri: i, "
+      "jwksEndpointUri: 'https://idp/keys', clientId: kafka, checkAudience: true}}]}");
+  const Imported imported = Import({kafka}, {});
+  EXPECT_EQ(SpecOf(imported)["authorization"], Value("{superUsers: [CN=admin]}"));
+  EXPECT_EQ(
+      SpecOf(imported)["listeners"],
+      Value("[{name: a, port: 9092, type: internal, tls: {secretName: own}, authentication: {type: scram}, "
+            "networkPolicyPeers: [{podSelector: {}}]}, {name: b, port: 9094, type: internal, authentication: "
+            "{type: oauth, oauth: {issuer: i, jwksUrl: 'https://idp/keys', audience: kafka}}}]"));
+  EXPECT_THAT(Paths(imported, Outcome::kNotConverted), IsEmpty());
+}
+
+TEST(ImportTest, ConvertsUsersAndNeverDropsADenial) {
+  const Json user =
+      Child("KafkaUser", "u",
+            "{authorization: {type: simple, acls: [{type: deny, operation: Read, resource: "
+            "{type: topic, name: a, patternType: prefix}}]}, quotas: {producerByteRate: 1024}}");
+  EXPECT_EQ(
+      SpecOf(Import({user}, {})),
+      Value("{cluster: old, authentication: {type: oauth}, quotas: {producerByteRate: 1024}, authorization: "
+            "{acls: [{type: deny, operations: [Read], resource: {type: topic, name: a, patternType: "
+            "prefix}}]}}"));
+  Json unknown = user;
+  unknown["spec"]["authorization"]["acls"][0]["operation"] = "Peek";
+  EXPECT_THAT(Import({unknown}, {}).manifests, IsEmpty());
+}
+
 TEST(ImportTest, NeverOpensASecuredListenerWithoutPermission) {
-  for (const std::string protection : {"tls: true", "tls: 'yes'", "authentication: {type: scram-sha-512}",
-                                       "authentication: {}", "networkPolicyPeers: [{podSelector: {}}]"}) {
+  for (const std::string protection :
+       {"tls: 'yes'", "authentication: {type: tls}", "authentication: {type: custom}", "authentication: {}",
+        "networkPolicyPeers: all",
+        "authentication: {type: oauth, validIssuerUri: i, jwksEndpointUri: 'https://idp', clientId: k, "
+        "checkAudience: true, customClaimCheck: x}"}) {
     SCOPED_TRACE(protection);
     const std::string secured = "{name: safe, port: 9093, type: internal, " + protection + "}";
     const Json mixed = OldKafka("{listeners: [{name: plain, port: 9092, type: internal}, " + secured + "]}");
@@ -164,8 +199,8 @@ TEST(ImportTest, NeverOpensASecuredListenerWithoutPermission) {
   }
 }
 
-TEST(ImportTest, AuthorizationStopsTheImport) {
-  const std::vector<Json> objects = {OldKafka("{authorization: {type: simple}}"),
+TEST(ImportTest, AnotherAuthorizerStopsTheImport) {
+  const std::vector<Json> objects = {OldKafka("{authorization: {type: custom}}"),
                                      Child("KafkaTopic", "a", "{}")};
   const Imported refused = Import(objects, {});
   EXPECT_THAT(refused.manifests, IsEmpty());
@@ -293,7 +328,7 @@ TEST(ImportTest, ExplainsIncompleteInput) {
 
 TEST(ImportTest, ConvertsTopicsWithoutTheirCluster) {
   const Imported imported =
-      Import({Child("KafkaTopic", "a", "{partitions: 4}"), Child("KafkaUser", "u", "{}"),
+      Import({Child("KafkaTopic", "a", "{partitions: 4}"), Child("KafkaBridge", "u", "{}"),
               Child("KafkaTopic", "b", "{topicName: __consumer_offsets}")},
              {.ns = "shop"});
   EXPECT_THAT(

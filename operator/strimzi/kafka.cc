@@ -83,7 +83,7 @@ Json ConvertKafka(Source& source, const std::vector<Source*>& pools, const std::
   std::optional<Templates> controllers;
   if (of_pools.controllers) controllers = Templates{kafka["template"], *of_pools.controllers};
   ConvertListeners(kafka["listeners"], templates, options, out);
-  ConvertClusterSecurity(spec, options);
+  ConvertClusterSecurity(spec, options, out);
   ConvertBrokerConfig(kafka["config"], out);
   ConvertTemplates(templates, controllers, {source.name(), name}, out);
   ConvertProbes(kafka, out);

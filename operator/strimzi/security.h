@@ -1,9 +1,7 @@
-// Converts everything that protects a Strimzi cluster: TLS, authentication, network policies, authorization
-// and users. A Cluster has none of these yet, so the functions only decide what may happen without them.
+// Converts everything that protects a Strimzi cluster: TLS, authentication, network policies and authorization.
 //
 // The rule is that no client may get access that it did not have before, unless the user has allowed that with
-// ImportOptions::allow_plaintext. All such decisions are in this file. When a Cluster gains one of the features,
-// give its entry in security.cc a converter. The other converters need no change.
+// ImportOptions::allow_plaintext. All such decisions are in this file.
 #pragma once
 
 #include <string_view>
@@ -21,11 +19,9 @@ namespace dohle::strimzi {
 // `listeners` has become one. Reports the decision, which is an error if it would bypass a protection.
 void ReviewAddedListener(const Field& listeners, const ImportOptions& options);
 
-// Converts the authorization and the certificate authorities in the `spec` of a Kafka resource.
-void ConvertClusterSecurity(const Field& spec, const ImportOptions& options);
-
-// Converts a KafkaUser.
-void ConvertUser(Source& user);
+// Converts the authorization and the certificate authorities in the `spec` of a Kafka resource into `out`, which
+// is the spec of the Cluster.
+void ConvertClusterSecurity(const Field& spec, const ImportOptions& options, Json& out);
 
 // Returns true if the broker property `key` concerns security, in which case ConvertSecurityProperty() applies.
 bool IsSecurityProperty(std::string_view key);

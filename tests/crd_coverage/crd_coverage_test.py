@@ -7,7 +7,7 @@ import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-CRD_FILES = {"Cluster": "clusters.dohle.dev.yaml", "Topic": "topics.dohle.dev.yaml"}
+CRD_FILES = {"Cluster": "clusters.dohle.dev.yaml", "Topic": "topics.dohle.dev.yaml", "User": "users.dohle.dev.yaml"}
 
 
 def crd_fields(kind):

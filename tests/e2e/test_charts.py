@@ -88,7 +88,7 @@ def test_install_manifests_are_accepted(world):
 
 def test_install_crds_are_the_manifests(world):
     """The CRDs that Helm renders are identical to those in manifests/crds."""
-    for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
+    for crd in ("clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"):
         ours, = world.objects((ROOT / f"manifests/crds/{crd}.yaml").read_text())
         text_by_helm = world.helm("template", RELEASE, CHART, "--show-only", "templates/crds.yaml")
         by_helm = next(d for d in world.objects(text_by_helm) if d["metadata"]["name"] == crd)

@@ -15,7 +15,7 @@ def test_install_by_helm(world):
     equal(1, len(pods), "the number of operator Pods")
     security = pods[0]["spec"]["securityContext"]
     equal((True, None), (security["runAsNonRoot"], security.get("runAsUser")), "runAsNonRoot and runAsUser of the operator")
-    for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
+    for crd in ("clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"):
         made = world.api.get("customresourcedefinitions", crd)
         equal("keep", made["metadata"]["annotations"]["helm.sh/resource-policy"], f"the Helm resource policy of {crd}")
 

@@ -43,7 +43,7 @@ def test_roles_are_aggregated(world):
     # The Cluster is paused, because the test needs no brokers.
     eventually(lambda: create("alice", cluster(NAME, paused=True)), "the editor may create a Cluster", deadlines.CHANGE_SEEN)
     for role, user in USERS.items():
-        check(allowed(user, "get", "clusters.dohle.dev,topics.dohle.dev"), f"{role} may not read")
+        check(allowed(user, "get", "clusters.dohle.dev,topics.dohle.dev,users.dohle.dev"), f"{role} may not read")
         writes = [create(user, topic(f"of-{role}", NAME)), allowed(user, "scale", f"clusters.dohle.dev/{NAME}", "--replicas=2"),
                   allowed(user, "annotate", f"clusters.dohle.dev/{NAME}", f"by-{role}=yes"),
                   allowed(user, "delete", f"clusters.dohle.dev/{NAME}", "--dry-run=server")]

@@ -85,19 +85,19 @@ def test_import_reads_files_lists_and_the_cluster(world, viewer):
 
     _, manifests, report = world.kubectl("dohle", "import", "legacy", "-n", PLACE, "--name", CLUSTER)
     world.note(manifests + report)
-    for path in ("spec.kafka.listeners[1].tls", 'spec.kafka.config["client.quota.callback.class"]', 'spec.config["message.format.version"]'):
+    for path in ("spec.kafka.listeners[1].port", 'spec.kafka.config["client.quota.callback.class"]', 'spec.config["message.format.version"]'):
         contains(report, path, "the report")
     equal(manifests, world.dohle("import", "-f", SOURCE, "--name", CLUSTER, namespace=PLACE), "the import of a file")
     listed = world.kubectl("get", "-n", PLACE, "kafkas,kafkanodepools,kafkatopics", "-o", "yaml")[1]
     equal(manifests, world.kubectl("dohle", "import", "-f", "-", "--name", CLUSTER, stdin=listed)[1], "the import of a List")
-    secured = SOURCE.read_text().replace("    config:\n", "    authorization: {type: simple}\n    config:\n")
-    equal((1, ""), world.kubectl("dohle", "import", "-f", "-", stdin=secured, check=False)[:2], "the result for a cluster with ACLs")
+    secured = SOURCE.read_text().replace("    config:\n", "    authorization: {type: custom}\n    config:\n")
+    equal((1, ""), world.kubectl("dohle", "import", "-f", "-", stdin=secured, check=False)[:2], "the result for a cluster with another authorizer")
     world.apply(manifests, PLACE)
 
 
 def test_import_gives_a_working_cluster(world, viewer):
     status = world.ready("clusters", CLUSTER, deadlines.CLUSTER_READY, PLACE)["status"]
-    equal(["plain", "outside"], [listener["name"] for listener in status["listeners"]], "the listeners")
+    equal(["plain", "secure", "outside"], [listener["name"] for listener in status["listeners"]], "the listeners")
     equal(True, status["maintenance"]["restarts"]["open"], "the state of the maintenance window")
     topic = world.ready("topics", "orders", deadlines.TOPIC_READY, PLACE)["status"]
     equal((4, 2), (topic["partitions"], topic["replicas"]), "the partitions and replicas")

@@ -52,7 +52,7 @@ def test_chart_upgraded(world):
     broker, operators = world.broker_pod(), world.operator_pods()
     world.helm("upgrade", RELEASE, later, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--set", "podAnnotations.later=yes", "--wait",
                "--timeout", f"{deadlines.HELM}s")
-    for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
+    for crd in ("clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"):
         equal("true", world.api.get("customresourcedefinitions", crd)["metadata"]["labels"].get("later"),
               f"the label that the upgrade adds to {crd}")
     eventually(lambda: not {p["metadata"]["uid"] for p in operators} & {p["metadata"]["uid"] for p in world.operator_pods()},
@@ -132,7 +132,7 @@ def test_chart_installed_again(world):
     for kind in ("topics", "clusters"):
         world.kubectl("delete", f"{kind}.dohle.dev", "--all", "-A", f"--timeout={deadlines.GONE}s", timeout_s=deadlines.GONE + 10)
     world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
-    world.kubectl("delete", "customresourcedefinition", "clusters.dohle.dev", "topics.dohle.dev", timeout_s=deadlines.GONE)
+    world.kubectl("delete", "customresourcedefinition", "clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev", timeout_s=deadlines.GONE)
 
     def left():
         return [f"{kind}/{o['metadata']['name']}" for kind in EVERYTHING for o in world.api.list(kind)

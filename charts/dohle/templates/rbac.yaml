@@ -14,10 +14,10 @@ metadata:
   labels: {{- include "dohle.labels" . | nindent 4 }}
 rules:
   - apiGroups: [dohle.dev]
-    resources: [clusters, topics]
+    resources: [clusters, topics, users]
     verbs: [get, list, watch, update, patch]
   - apiGroups: [dohle.dev]
-    resources: [clusters/status, topics/status, clusters/scale]
+    resources: [clusters/status, topics/status, users/status, clusters/scale]
     verbs: [get, update, patch]
   - apiGroups: [dohle.dev]
     resources: [clusters/finalizers, topics/finalizers]

@@ -94,3 +94,18 @@ spec:
   topicName: Orders_v2
   replicas: 3
   config: {cleanup.policy: [compact, delete], retention.ms: 604800000, remote.storage.enable: true}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaUser
+metadata: {name: billing, namespace: sales, labels: {strimzi.io/cluster: shop}}
+spec:
+  authentication:
+    type: scram-sha-512
+    password: {valueFrom: {secretKeyRef: {name: vault, key: billing}}}
+  authorization:
+    type: simple
+    acls:
+      - {resource: {type: topic, name: Orders, patternType: prefix}, operations: [Read, Describe]}
+      - {type: deny, host: 192.0.2.1, resource: {type: cluster}, operations: [All]}
+  quotas: {consumerByteRate: 1048576}
+  template: {secret: {metadata: {labels: {team: billing}}}}

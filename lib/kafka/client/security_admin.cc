@@ -1,0 +1,250 @@
+#include "lib/kafka/client/security_admin.h"
+
+#include <span>
+#include <utility>
+
+#include "lib/kafka/client/admin_requests.h"
+#include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/messages/alter_client_quotas_request.h"
+#include "lib/kafka/messages/alter_client_quotas_response.h"
+#include "lib/kafka/messages/alter_user_scram_credentials_request.h"
+#include "lib/kafka/messages/alter_user_scram_credentials_response.h"
+#include "lib/kafka/messages/create_acls_request.h"
+#include "lib/kafka/messages/create_acls_response.h"
+#include "lib/kafka/messages/delete_acls_request.h"
+#include "lib/kafka/messages/delete_acls_response.h"
+#include "lib/kafka/messages/describe_acls_request.h"
+#include "lib/kafka/messages/describe_acls_response.h"
+#include "lib/kafka/messages/describe_client_quotas_request.h"
+#include "lib/kafka/messages/describe_client_quotas_response.h"
+#include "lib/kafka/messages/describe_configs_request.h"
+#include "lib/kafka/messages/describe_configs_response.h"
+#include "lib/kafka/messages/describe_user_scram_credentials_request.h"
+#include "lib/kafka/messages/describe_user_scram_credentials_response.h"
+#include "lib/kafka/messages/incremental_alter_configs_request.h"
+#include "lib/kafka/messages/incremental_alter_configs_response.h"
+
+namespace dohle::kafka::client {
+namespace {
+
+constexpr std::string_view kUserEntityType = "user";
+
+template <typename Result>
+Status StatusOfEntry(const Result& result) {
+  return StatusFromKafka(result.error_code, View(result.error_message));
+}
+
+Status MissingSecurityResult() { return absl::UnavailableError("the response lacks the result of a change"); }
+
+// Each of the following structs describes one API for AlterInSlices(). Add() appends an item to a request,
+// which borrows from the item. StatusOf() finds the result of the request's item number `index`.
+
+struct AclCreationApi {
+  using Request = CreateAclsRequest;
+  using Response = CreateAclsResponse;
+
+  static void Add(const Acl& acl, Request& request) {
+    request.creations.push_back({static_cast<int8_t>(acl.resource_type), acl.resource_name,
+                                 static_cast<int8_t>(acl.pattern_type), acl.principal, acl.host,
+                                 static_cast<int8_t>(acl.operation), static_cast<int8_t>(acl.permission)});
+  }
+  static Status StatusOf(const Response& response, const Acl&, size_t index) {
+    return index < response.results.size() ? StatusOfEntry(response.results[index]) : MissingSecurityResult();
+  }
+};
+
+struct AclDeletionApi {
+  using Request = DeleteAclsRequest;
+  using Response = DeleteAclsResponse;
+
+  static void Add(const Acl& acl, Request& request) {
+    request.filters.push_back({static_cast<int8_t>(acl.resource_type), Text(acl.resource_name),
+                               static_cast<int8_t>(acl.pattern_type), Text(acl.principal), Text(acl.host),
+                               static_cast<int8_t>(acl.operation), static_cast<int8_t>(acl.permission)});
+  }
+  static Status StatusOf(const Response& response, const Acl&, size_t index) {
+    if (index >= response.filter_results.size()) return MissingSecurityResult();
+    Status status = StatusOfEntry(response.filter_results[index]);
+    for (const auto& match : response.filter_results[index].matching_acls)
+      status.Update(StatusOfEntry(match));
+    return status;
+  }
+};
+
+struct UserQuotaApi {
+  using Request = AlterClientQuotasRequest;
+  using Response = AlterClientQuotasResponse;
+
+  static void Add(const UserQuotaChange& change, Request& request) {
+    auto& entry = request.entries.emplace_back();
+    entry.entity.push_back({kUserEntityType, Text(change.user)});
+    for (const auto& [key, value] : change.values) entry.ops.push_back({key, value.value_or(0), !value});
+  }
+  static Status StatusOf(const Response& response, const UserQuotaChange& change, size_t) {
+    for (const auto& entry : response.entries) {
+      if (entry.entity.size() == 1 && View(entry.entity[0].entity_name) == change.user)
+        return StatusOfEntry(entry);
+    }
+    return MissingSecurityResult();
+  }
+};
+
+struct ScramApi {
+  using Request = AlterUserScramCredentialsRequest;
+  using Response = AlterUserScramCredentialsResponse;
+
+  static void Add(const ScramChange& change, Request& request) {
+    const auto mechanism = static_cast<int8_t>(change.mechanism);
+    if (change.iterations == 0) return request.deletions.push_back({change.user, mechanism});
+    request.upsertions.push_back(
+        {change.user, mechanism, change.iterations, change.salt, change.salted_password});
+  }
+  static Status StatusOf(const Response& response, const ScramChange& change, size_t) {
+    for (const auto& result : response.results) {
+      if (result.user.view() != change.user) continue;
+      const Status status = StatusOfEntry(result);
+      return change.iterations == 0 && KafkaError(status) == ErrorCode::kResourceNotFound ? OkStatus()
+                                                                                          : status;
+    }
+    return MissingSecurityResult();
+  }
+};
+
+struct UserRegistryApi {
+  using Request = IncrementalAlterConfigsRequest;
+  using Response = IncrementalAlterConfigsResponse;
+
+  static void Add(const UserRecordChange& change, Request& request) {
+    constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
+    if (request.resources.empty())
+      request.resources.push_back({kUserRegistryResourceType, kUserRegistryResourceName, {}});
+    auto& config = request.resources[0].configs.emplace_back();
+    config.name = change.user;
+    config.config_operation = change.record ? kSet : kDelete;
+    config.value.reset();
+    if (change.record) config.value = Text(FormatUserRecord(*change.record));
+  }
+  static Status StatusOf(const Response& response, const UserRecordChange&, size_t) {
+    return response.responses.size() == 1 ? StatusOfEntry(response.responses[0]) : MissingSecurityResult();
+  }
+};
+
+template <typename Api, typename Item>
+env::Task<std::vector<Status>> AlterInSlices(ClusterClient* client, std::vector<Item> items) {
+  std::vector<Status> statuses;
+  statuses.reserve(items.size());
+  for (const Slice slice : SplitByCount(items.size())) {
+    typename Api::Request request;
+    for (size_t i = slice.begin; i < slice.end; ++i) Api::Add(items[i], request);
+    auto response = co_await client->Call<typename Api::Response>(Route::Controller(), std::move(request),
+                                                                  Api::Request::kVersions);
+    for (size_t i = slice.begin; i < slice.end; ++i) {
+      statuses.push_back(response.ok() ? Api::StatusOf(response->message, items[i], i - slice.begin)
+                                       : response.status());
+    }
+  }
+  co_return statuses;
+}
+
+}  // namespace
+
+env::Task<StatusOr<std::vector<Acl>>> SecurityAdmin::DescribeAcls() {
+  DescribeAclsRequest request;
+  request.resource_type_filter = static_cast<int8_t>(AclResourceType::kAny);
+  request.pattern_type_filter = static_cast<int8_t>(AclPatternType::kAny);
+  request.operation = static_cast<int8_t>(AclOperation::kAny);
+  request.permission_type = static_cast<int8_t>(AclPermission::kAny);
+  request.resource_name_filter.reset();
+  request.principal_filter.reset();
+  request.host_filter.reset();
+  auto response = co_await client_.Call<DescribeAclsResponse>(Route::Any(), std::move(request),
+                                                              DescribeAclsRequest::kVersions);
+  if (!response.ok()) co_return response.status();
+  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
+  std::vector<Acl> acls;
+  for (const auto& resource : response->message.resources) {
+    for (const auto& acl : resource.acls) {
+      acls.push_back({static_cast<AclResourceType>(resource.resource_type),
+                      std::string(resource.resource_name.view()),
+                      static_cast<AclPatternType>(resource.pattern_type), std::string(acl.principal.view()),
+                      std::string(acl.host.view()), static_cast<AclOperation>(acl.operation),
+                      static_cast<AclPermission>(acl.permission_type)});
+    }
+  }
+  co_return acls;
+}
+
+env::Task<std::vector<Status>> SecurityAdmin::CreateAcls(std::vector<Acl> acls) {
+  return AlterInSlices<AclCreationApi>(&client_, std::move(acls));
+}
+
+env::Task<std::vector<Status>> SecurityAdmin::DeleteAcls(std::vector<Acl> acls) {
+  return AlterInSlices<AclDeletionApi>(&client_, std::move(acls));
+}
+
+env::Task<StatusOr<std::map<std::string, UserQuotas>>> SecurityAdmin::DescribeUserQuotas() {
+  constexpr int8_t kMatchAnyName = 2;
+  DescribeClientQuotasRequest request;
+  request.components.push_back({kUserEntityType, kMatchAnyName, std::nullopt});
+  request.strict = true;
+  auto response = co_await client_.Call<DescribeClientQuotasResponse>(Route::Any(), std::move(request),
+                                                                      DescribeClientQuotasRequest::kVersions);
+  if (!response.ok()) co_return response.status();
+  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
+  std::map<std::string, UserQuotas> quotas;
+  if (!response->message.entries) co_return quotas;
+  for (const auto& entry : *response->message.entries) {
+    if (entry.entity.size() != 1 || !entry.entity[0].entity_name) continue;
+    UserQuotas& values = quotas[std::string(View(entry.entity[0].entity_name))];
+    for (const auto& value : entry.values) values[std::string(value.key.view())] = value.value;
+  }
+  co_return quotas;
+}
+
+env::Task<std::vector<Status>> SecurityAdmin::AlterUserQuotas(std::vector<UserQuotaChange> changes) {
+  return AlterInSlices<UserQuotaApi>(&client_, std::move(changes));
+}
+
+env::Task<StatusOr<std::map<std::string, ScramIterations>>> SecurityAdmin::DescribeScramUsers() {
+  DescribeUserScramCredentialsRequest request;
+  request.users.reset();
+  auto response = co_await client_.Call<DescribeUserScramCredentialsResponse>(
+      Route::Any(), std::move(request), DescribeUserScramCredentialsRequest::kVersions);
+  if (!response.ok()) co_return response.status();
+  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
+  std::map<std::string, ScramIterations> users;
+  for (const auto& result : response->message.results) {
+    for (const auto& info : result.credential_infos)
+      users[std::string(result.user.view())][static_cast<ScramMechanism>(info.mechanism)] = info.iterations;
+  }
+  co_return users;
+}
+
+env::Task<std::vector<Status>> SecurityAdmin::AlterScramUsers(std::vector<ScramChange> changes) {
+  return AlterInSlices<ScramApi>(&client_, std::move(changes));
+}
+
+env::Task<StatusOr<std::map<std::string, UserRecord>>> SecurityAdmin::DescribeUserRecords() {
+  DescribeConfigsRequest request;
+  request.resources.push_back({kUserRegistryResourceType, kUserRegistryResourceName, std::nullopt});
+  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
+                                                                 DescribeConfigsRequest::kVersions);
+  if (!response.ok()) co_return response.status();
+  if (response->message.results.size() != 1) co_return MissingSecurityResult();
+  const Status status = StatusOfEntry(response->message.results[0]);
+  if (KafkaError(status) == ErrorCode::kInvalidRequest)
+    co_return absl::UnimplementedError("the brokers are too old to support Users");
+  if (!status.ok()) co_return status;
+  std::map<std::string, UserRecord> records;
+  for (const auto& config : response->message.results[0].configs) {
+    if (std::optional<UserRecord> record = ParseUserRecord(View(config.value)))
+      records.emplace(config.name.view(), *std::move(record));
+  }
+  co_return records;
+}
+
+env::Task<std::vector<Status>> SecurityAdmin::AlterUserRecords(std::vector<UserRecordChange> changes) {
+  return AlterInSlices<UserRegistryApi>(&client_, std::move(changes));
+}
+
+}  // namespace dohle::kafka::client

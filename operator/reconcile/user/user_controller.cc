@@ -1,0 +1,125 @@
+#include "operator/reconcile/user/user_controller.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace dohle::reconcile {
+namespace {
+
+// The number of Clusters whose Users are reconciled at once. An unreachable Cluster occupies one worker.
+constexpr int kUserWorkers = 16;
+// Changes that arrive during these delays are handled in the same pass.
+constexpr absl::Duration kUserBatchDelay = absl::Milliseconds(100);
+constexpr absl::Duration kClusterChangeDelay = absl::Milliseconds(500);
+
+k8s::ObjectName ClusterOfUser(const UserResource& user) { return {user.meta.name.ns, user.spec.cluster}; }
+
+// Returns false for an update that has changed only the status or the labels.
+bool NeedsUserPass(const UserResource& before, const UserResource& after) {
+  return before.meta.uid != after.meta.uid || before.meta.generation != after.meta.generation ||
+         before.annotations_hash != after.annotations_hash || before.meta.deleting() != after.meta.deleting();
+}
+
+}  // namespace
+
+UserController::UserController(Dependencies dependencies)
+    : dependencies_(std::move(dependencies)),
+      users_(dependencies_.client, dependencies_.env.random, {k8s::kUsers, dependencies_.ns, {}},
+             &ReadUserResource),
+      controller_("user", dependencies_.executor, dependencies_.env.random,
+                  std::bind_front(&UserController::Reconcile, this), dependencies_.observer) {
+  users_.SetIndex([](const UserResource& user) { return ToString(ClusterOfUser(user)); });
+  users_.AddHandler([this](const UserRef& before, const UserRef& after) {
+    if (before != nullptr && after != nullptr && !NeedsUserPass(*before, *after)) return;
+    if (before != nullptr) Wake(ClusterOfUser(*before), kUserBatchDelay);
+    if (after != nullptr) Wake(ClusterOfUser(*after), kUserBatchDelay);
+  });
+}
+
+void UserController::Watch(env::StopSignal& stop) { env::Spawn(dependencies_.executor, users_.Run(stop)); }
+
+void UserController::StartReconciling() {
+  if (stopped_) return;
+  // Another operator may have changed Secrets and statuses since this one was last the leader.
+  reconcilers_.clear();
+  if (!std::exchange(reconciling_, true)) controller_.Start(kUserWorkers);
+  for (const auto& [name, user] : users_.all()) Wake(ClusterOfUser(*user), kUserBatchDelay);
+}
+
+env::Task<void> UserController::Stop() {
+  stopped_ = true;
+  users_.Interrupt();
+  co_await controller_.Stop();
+}
+
+void UserController::ClusterChanged(const k8s::ObjectName& cluster) {
+  const auto found = reconcilers_.find(cluster);
+  if (found == reconcilers_.end() || !found->second->idle()) return Wake(cluster, kClusterChangeDelay);
+  if (!dependencies_.locate(cluster).meta) reconcilers_.erase(found);
+}
+
+void UserController::Wake(const k8s::ObjectName& cluster, absl::Duration delay) {
+  if (reconciling_) controller_.queue().AddAfter(cluster, delay);
+}
+
+env::Task<runtime::Reconciled> UserController::Reconcile(k8s::ObjectName cluster) {
+  const auto can_act = [this] { return !stopped_ && dependencies_.is_leader(); };
+  if (!can_act()) co_return std::nullopt;
+  // An incomplete list would make the missing Users look deleted.
+  if (!users_.synced()) co_return kClusterChangeDelay;
+  std::shared_ptr<UserReconciler>& stored = reconcilers_[cluster];
+  if (stored == nullptr) {
+    stored = std::make_shared<UserReconciler>(dependencies_.env, dependencies_.client, dependencies_.kafka,
+                                              dependencies_.events, can_act);
+  }
+  const std::shared_ptr<UserReconciler> reconciler = stored;
+  std::vector<UserRef> users;
+  for (const auto& [name, user] : users_.Under(ToString(cluster))) users.push_back(user);
+  UserCluster located = dependencies_.locate(cluster);
+  const bool exists = located.meta.has_value();
+  runtime::Reconciled result = co_await reconciler->RunOnce(std::move(located), std::move(users));
+  if (!exists && reconciler->idle()) reconcilers_.erase(cluster);
+  // The back-off after errors grows to half a minute, which is too long for a revocation.
+  if (!result.ok() && reconciler->pending_revocations() > 0) Wake(cluster, absl::Seconds(1));
+  co_return result;
+}
+
+std::optional<int64_t> UserController::CountOutdated(const k8s::ObjectName& cluster,
+                                                     const std::string& revision) const {
+  if (!users_.synced()) return std::nullopt;
+  const UserTracker untouched;
+  const auto found = reconcilers_.find(cluster);
+  const UserTracker& tracker = found == reconcilers_.end() ? untouched : found->second->tracker();
+  return std::ranges::count_if(users_.Under(ToString(cluster)), [&](const auto& entry) {
+    return tracker.IsOutdated(*entry.second, revision);
+  });
+}
+
+void UserController::Collect(runtime::MetricSink& sink) const {
+  const auto labels = [](const UserResource& user) {
+    return runtime::MetricLabels{{"namespace", user.meta.name.ns},
+                                 {"dohle_cluster", user.spec.cluster},
+                                 {"user", user.meta.name.name}};
+  };
+  sink.Gauge("dohle_user_ready", "1 if a User's condition Ready is True, and 0 otherwise.");
+  for (const auto& [name, user] : users_.all()) {
+    const api::Condition* ready = api::FindCondition(user->status.conditions, "Ready");
+    sink.Sample(labels(*user), ready != nullptr && ready->status == "True" ? 1 : 0);
+  }
+  sink.Gauge("dohle_user_certificate_expiry_timestamp_seconds",
+             "The Unix time at which the certificate in a User's Secret expires.");
+  for (const auto& [name, user] : users_.all()) {
+    if (user->status.certificate_expiry_ms != 0)
+      sink.Sample(labels(*user), static_cast<double>(user->status.certificate_expiry_ms) / 1000);
+  }
+  sink.Gauge("dohle_cluster_pending_revocations",
+             "The number of deleted Users whose revocation is incomplete.");
+  if (!dependencies_.is_leader()) return;
+  for (const auto& [name, reconciler] : reconcilers_) {
+    sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}},
+                static_cast<double>(reconciler->pending_revocations()));
+  }
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,108 @@
+#include "operator/reconcile/user/user_plan.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/reconcile/user/testing/test_users.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using kafka::AclOperation;
+using kafka::AclPermission;
+using kafka::UserRecord;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+kafka::Acl OrdersAcl(const std::string& user, AclOperation operation,
+                     AclPermission permission = AclPermission::kAllow) {
+  return {kafka::AclResourceType::kTopic,
+          "orders",
+          kafka::AclPatternType::kLiteral,
+          "User:" + user,
+          "*",
+          operation,
+          permission};
+}
+
+// Returns a snapshot in which `user` has an ACL, a quota and a password, but no record.
+UserSnapshot SnapshotWith(const std::string& user) {
+  UserSnapshot snapshot{.has_authorizer = true};
+  snapshot.acls[user] = {OrdersAcl(user, AclOperation::kRead)};
+  snapshot.quotas[user] = {{"consumer_byte_rate", 5}};
+  snapshot.scram[user] = {{kafka::ScramMechanism::kSha512, 4096}};
+  return snapshot;
+}
+
+TEST(UserPlanTest, LeavesUndeclaredPrincipalsAlone) {
+  UserSnapshot snapshot = SnapshotWith("other");
+  for (int round = 0; round < 2; ++round) {
+    const UserPlan plan = PlanUsers({TestUser("alice", "scram")}, snapshot, 0);
+    EXPECT_THAT(plan.revocations, IsEmpty());
+    ASSERT_EQ(plan.owners.size(), 1u);
+    EXPECT_THAT(plan.owners[0].delete_acls, IsEmpty());
+    snapshot.records["other"] = {.state = UserRecord::State::kRevoked, .owner = "gone"};
+  }
+}
+
+TEST(UserPlanTest, ReplacesTheAclsAndQuotasOfADeclaredPrincipal) {
+  const UserRef alice = TestUser("alice", "scram", R"({"quotas": {"producerByteRate": "1Ki"}, "authorization":
+      {"acls": [{"resource": {"type": "topic", "name": "orders"}, "operations": ["Write", "Write"]}]}})");
+  const UserPlan plan = PlanUsers({alice}, SnapshotWith("alice"), 0);
+  const PrincipalChange& change = plan.owners.at(0);
+  EXPECT_TRUE(change.write_record);
+  EXPECT_THAT(change.create_acls, ElementsAre(OrdersAcl("alice", AclOperation::kWrite)));
+  EXPECT_THAT(change.delete_acls, ElementsAre(OrdersAcl("alice", AclOperation::kRead)));
+  EXPECT_EQ(change.quotas.values.at("producer_byte_rate"), 1024);
+  EXPECT_EQ(change.quotas.values.at("consumer_byte_rate"), std::nullopt);
+}
+
+TEST(UserPlanTest, RevokesBeforeASuccessorGetsThePrincipalAndRemovesDenialsLast) {
+  UserSnapshot snapshot = SnapshotWith("alice");
+  snapshot.acls["alice"].push_back(OrdersAcl("alice", AclOperation::kWrite, AclPermission::kDeny));
+  snapshot.records["alice"] = {.owner = "previous"};
+  UserPlan plan = PlanUsers({TestUser("alice", "scram")}, snapshot, 1000);
+  EXPECT_THAT(plan.owners, IsEmpty());
+  EXPECT_EQ(plan.revocations.at(0).record.state, UserRecord::State::kRevoking);
+  EXPECT_THAT(plan.revocations[0].delete_scram, ElementsAre(kafka::ScramMechanism::kSha512));
+  EXPECT_EQ(plan.revocations[0].delete_acls.size(), 1u);
+  EXPECT_FALSE(plan.revocations[0].last_record.has_value());
+
+  snapshot.records["alice"] = plan.revocations[0].record;
+  plan = PlanUsers({}, snapshot, 1000 + kDenialGraceMs);
+  EXPECT_EQ(plan.revocations.at(0).delete_acls.size(), 2u);
+  EXPECT_EQ(plan.revocations[0].last_record.value().record, std::nullopt);
+}
+
+TEST(UserPlanTest, RemembersWhenExternalCertificatesWereRevoked) {
+  UserSnapshot snapshot;
+  snapshot.records["CN=a"] = {
+      UserRecord::State::kRevoking, UserRecord::Login::kExternalCertificate, "old", 1, "", 77};
+  snapshot.records["CN=a"] = PlanUsers({}, snapshot, 99).revocations.at(0).last_record.value().record.value();
+  EXPECT_EQ(
+      PlanUsers({TestUser("a", "tls-external")}, snapshot, 99).owners.at(0).record.certificates_after_ms, 77);
+}
+
+TEST(UserPlanTest, AnInvalidUserKeepsItsPrincipalAgainstARival) {
+  UserSnapshot snapshot = SnapshotWith("z");
+  snapshot.records["z"] = {.owner = "z"};
+  const UserPlan plan = PlanUsers(
+      {TestUser("z", "unknown"), TestUser("a", "oauth", R"({"authentication": {"username": "z"}})")},
+      snapshot, 0);
+  EXPECT_THAT(plan.revocations, IsEmpty());
+  EXPECT_THAT(plan.owners, IsEmpty());
+  EXPECT_EQ(plan.refused.at(0).second.reason, user_reason::kUsernameConflict);
+  EXPECT_EQ(plan.refused.at(1).second.reason, user_reason::kInvalidSpec);
+}
+
+TEST(UserPlanTest, NoUserCanNameWhatBelongsToTheOperatorOrToEveryone) {
+  for (const std::string name : {"*", "ANONYMOUS", "CN=operator,OU=main,OU=ns,O=dohle.dev"}) {
+    EXPECT_THAT(TestUser("a", "oauth", R"({"authentication": {"username": ")" + name + "\"}}")->errors,
+                HasSubstr("spec.authentication.username"));
+  }
+  EXPECT_THAT(TestUser("main-authorities", "scram")->errors, HasSubstr("reserved"));
+}
+
+}  // namespace
+}  // namespace dohle::reconcile

@@ -1,0 +1,217 @@
+#include "operator/reconcile/user/user_reconciler.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "lib/base/log.h"
+#include "lib/env/for_each_bounded.h"
+#include "lib/env/limited_log.h"
+#include "operator/api/encode.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using kafka::client::SecurityAdmin;
+
+constexpr size_t kUserRequestsInFlight = 16;
+// A pass that has changed Kafka is repeated after this time, because it may have read outdated state.
+constexpr absl::Duration kUserConfirmationDelay = absl::Milliseconds(500);
+constexpr absl::Duration kUserRetryDelay = absl::Seconds(2);
+constexpr size_t kMaxUsernamesInEvent = 10;
+// The limit for the status writes of one pass. Like kMaxUserSecretsPerPass, it keeps passes short.
+constexpr size_t kMaxUserStatusesPerPass = 200;
+
+// Returns true for an error that a retry will probably resolve, and that therefore belongs in no status.
+bool IsTransientKafkaFailure(const Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsCancelled(status);
+}
+
+}  // namespace
+
+UserReconciler::UserReconciler(env::Env& env, k8s::Client& api, KafkaClients& kafka, EventSink& events,
+                               std::function<bool()> can_act)
+    : env_(env),
+      api_(api),
+      kafka_(kafka),
+      events_(events),
+      can_act_(std::move(can_act)),
+      secrets_(env, api) {}
+
+env::Task<runtime::Reconciled> UserReconciler::RunOnce(UserCluster cluster, std::vector<UserRef> users) {
+  tracker_.Retain(users);
+  idle_ = !cluster.meta && users.empty();
+  if (!cluster.meta || !cluster.address) {
+    UserProblem problem = {user_reason::kClusterNotReady, "The Cluster has no ready broker."};
+    if (!cluster.meta) {
+      problem = {user_reason::kClusterNotFound,
+                 "The Cluster in spec.cluster does not exist in this namespace."};
+      owner_uids_.clear();
+      pending_revocations_ = 0;
+    }
+    DOHLE_CO_RETURN_IF_ERROR(co_await ReportOutage(&cluster, &users, std::move(problem)));
+    if (users.empty() && pending_revocations_ == 0) co_return std::nullopt;
+    co_return kUserRetryDelay;
+  }
+  const StatusOr<std::shared_ptr<KafkaClient>> client = kafka_.Get(*cluster.address);
+  if (!client.ok()) co_return client.status();
+  SecurityAdmin admin((*client)->client);
+  UserSnapshot snapshot;
+  auto records = co_await admin.DescribeUserRecords();
+  Status observed = records.status();
+  if (observed.ok()) snapshot.records = *std::move(records);
+  const auto is_revoked = [](const auto& entry) {
+    return entry.second.state == kafka::UserRecord::State::kRevoked;
+  };
+  idle_ = users.empty() && (observed.ok() || absl::IsUnimplemented(observed)) &&
+          std::ranges::all_of(snapshot.records, is_revoked);
+  if (idle_) {
+    owner_uids_.clear();
+    pending_revocations_ = 0;
+    co_return std::nullopt;
+  }
+  if (observed.ok()) observed = co_await ObserveAccess(&admin, &snapshot);
+  if (observed.ok()) co_return co_await Converge(&admin, &cluster, &users, &snapshot);
+  UserProblem problem = {
+      IsTransientKafkaFailure(observed) ? user_reason::kClusterNotReady : user_reason::kKafkaError,
+      fmt::format("Cannot read the users of the Cluster: {}", Message(observed))};
+  DOHLE_CO_RETURN_IF_ERROR(co_await ReportOutage(&cluster, &users, std::move(problem)));
+  co_return observed;
+}
+
+env::Task<runtime::Reconciled> UserReconciler::Converge(SecurityAdmin* admin, const UserCluster* cluster,
+                                                        const std::vector<UserRef>* users,
+                                                        const UserSnapshot* snapshot) {
+  UserPlan plan = PlanUsers(*users, *snapshot, env_.clock.WallTimeMs());
+  Status failure = co_await Revoke(admin, cluster, &plan.revocations);
+  co_await ApplyPrincipalChanges(admin, &plan.owners, can_act_);
+
+  const std::vector<PrincipalChange*> selected =
+      tracker_.SelectSecrets(plan.owners, *snapshot, cluster->issuer, env_.clock.WallTimeMs());
+  std::vector<NewPassword> passwords;
+  const auto sync = [&](size_t i) { return SyncSecret(selected[i], cluster, snapshot, &passwords); };
+  co_await env::ForEachBounded(selected.size(), kUserRequestsInFlight, sync);
+  bool changed = !plan.revocations.empty() || !passwords.empty();
+  co_await StorePasswords(admin, &env_.blocking_pool, std::move(passwords), can_act_);
+
+  const int64_t now_ms = env_.clock.WallTimeMs();
+  StatusWrites writes;
+  owner_uids_.clear();
+  for (const PrincipalChange& owner : plan.owners) {
+    owner_uids_.push_back(owner.user->meta.uid);
+    changed = changed || (owner.changes_kafka() && owner.failure.ok());
+    if (IsTransientKafkaFailure(owner.failure)) {
+      failure.Update(owner.failure);
+    } else if (auto status = tracker_.OwnerStatus(owner, *snapshot, now_ms)) {
+      writes.emplace_back(owner.user, *std::move(status));
+    }
+  }
+  for (const auto& [user, problem] : plan.refused) {
+    tracker_.OnRefused(*user);
+    if (auto status = tracker_.ProblemStatus(*user, problem, now_ms))
+      writes.emplace_back(user, *std::move(status));
+  }
+  const bool has_backlog = writes.size() > kMaxUserStatusesPerPass;
+  failure.Update(co_await WriteStatuses(std::move(writes)));
+  const absl::Duration due =
+      absl::Milliseconds(std::max<int64_t>(tracker_.next_due_ms() - env_.clock.WallTimeMs(), 0));
+  if (!failure.ok()) co_return failure;
+  if (has_backlog) co_return absl::ZeroDuration();
+  co_return std::min(due, changed ? kUserConfirmationDelay : absl::Milliseconds(kUserPollIntervalMs));
+}
+
+env::Task<Status> UserReconciler::Revoke(SecurityAdmin* admin, const UserCluster* cluster,
+                                         std::vector<PrincipalChange>* revocations) {
+  pending_revocations_ = revocations->size();
+  co_await ApplyPrincipalChanges(admin, revocations, can_act_);
+  Status failure;
+  std::vector<std::string_view> revoked;
+  for (const PrincipalChange& change : *revocations) {
+    failure.Update(change.failure);
+    if (change.failure.ok() && change.write_record) revoked.push_back(change.username);
+    if (change.failure.ok() && change.last_record) --pending_revocations_;
+  }
+  if (!revoked.empty()) {
+    const size_t named = std::min(revoked.size(), kMaxUsernamesInEvent);
+    events_.Normal(
+        k8s::kClusters, *cluster->meta, "UsersRevoked", "Revoke",
+        fmt::format("Revoked the access of {}{}.", fmt::join(revoked.begin(), revoked.begin() + named, "; "),
+                    named == revoked.size() ? "" : fmt::format(" and {} more", revoked.size() - named)));
+  }
+  if (!failure.ok()) {
+    events_.Warning(k8s::kClusters, *cluster->meta, "RevocationFailed", "Revoke",
+                    fmt::format("Cannot revoke the access of a deleted User yet: {}", Message(failure)));
+  }
+  co_return failure;
+}
+
+env::Task<void> UserReconciler::SyncSecret(PrincipalChange* owner, const UserCluster* cluster,
+                                           const UserSnapshot* snapshot,
+                                           std::vector<NewPassword>* passwords) {
+  const StatusOr<UserSecretState> state =
+      co_await secrets_.Sync(owner->user, owner->record.CredentialId(), cluster->issuer);
+  tracker_.OnSynced(*owner, cluster->issuer, state, env_.clock.WallTimeMs());
+  if (!state.ok()) {
+    log::LimitedWarning("operator", "Cannot synchronise the Secret of the User {}: {}. Retrying.",
+                        ToString(owner->user->meta.name), Message(state.status()));
+  } else if (!state->password.empty() && !HasPassword(*owner, *snapshot, state->password_version)) {
+    passwords->push_back({owner, state->password, state->password_version});
+  }
+}
+
+env::Task<Status> UserReconciler::ReportOutage(const UserCluster* cluster, const std::vector<UserRef>* users,
+                                               UserProblem problem) {
+  StatusWrites writes;
+  std::set<std::string_view> vanished(owner_uids_.begin(), owner_uids_.end());
+  for (const UserRef& user : *users) {
+    if (user->meta.deleting()) continue;
+    vanished.erase(user->meta.uid);
+    // An outage invalidates no credentials, so it must not cause two writes for every User.
+    const api::UserStatus& present = tracker_.StatusOf(*user);
+    const api::Condition* ready = api::FindCondition(present.conditions, "Ready");
+    const bool is_current = ready != nullptr && present.observed_generation == user->meta.generation &&
+                            ready->reason != user_reason::kClusterNotFound;
+    if (problem.reason == user_reason::kClusterNotReady && is_current) continue;
+    const UserProblem own =
+        user->errors.empty() ? problem : UserProblem{user_reason::kInvalidSpec, user->errors};
+    if (auto status = tracker_.ProblemStatus(*user, own, env_.clock.WallTimeMs()))
+      writes.emplace_back(user, *std::move(status));
+  }
+  if (vanished.size() > pending_revocations_) {
+    pending_revocations_ = vanished.size();
+    events_.Warning(k8s::kClusters, *cluster->meta, "RevocationFailed", "Revoke",
+                    "Cannot revoke the access of a deleted User until a broker is reachable.");
+  }
+  co_return co_await WriteStatuses(std::move(writes));
+}
+
+env::Task<Status> UserReconciler::WriteStatuses(StatusWrites writes) {
+  Status error;
+  const auto write = [&](size_t i) {
+    return WriteStatus(writes[i].first, std::move(writes[i].second), &error);
+  };
+  co_await env::ForEachBounded(std::min(writes.size(), kMaxUserStatusesPerPass), kUserRequestsInFlight,
+                               write);
+  co_return error;
+}
+
+env::Task<void> UserReconciler::WriteStatus(UserRef user, api::UserStatus status, Status* error) {
+  k8s::Json object = k8s::NewObject(k8s::kUsers, user->meta.name);
+  object["status"] = api::EncodeStatus(status);
+  object["metadata"]["uid"] = user->meta.uid;
+  k8s::ApplyOptions options{.field_manager = "dohle-operator", .subresource = k8s::Subresource::kStatus};
+  const StatusOr<k8s::Json> applied = co_await api_.Apply(k8s::kUsers, std::move(object), std::move(options));
+  if (!applied.ok()) {
+    if (!absl::IsNotFound(applied.status())) error->Update(applied.status());
+    co_return;
+  }
+  const api::Condition& ready = *api::FindCondition(status.conditions, "Ready");
+  // Users are usually applied together with their Cluster, and their events would displace the Cluster's.
+  if (ready.status != "True" && ready.reason != user_reason::kClusterNotReady)
+    events_.Warning(k8s::kUsers, user->meta, ready.reason, "Reconcile", ready.message);
+  tracker_.OnStatusWritten(*user, std::move(status));
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,50 @@
+#include "operator/reconcile/user/user_resource.h"
+
+#include <functional>
+#include <utility>
+
+#include "operator/api/decode.h"
+#include "operator/resources/secrets.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// The Cluster need not exist yet, so a User that took such a name first would keep it from starting.
+bool IsReservedForClusters(std::string_view secret) {
+  return secret.ends_with(resources::AuthoritiesSecretName("")) ||
+         secret.ends_with(resources::NodeSecretName("")) ||
+         secret.ends_with(resources::CaBundleSecretName(""));
+}
+
+}  // namespace
+
+std::string UserResource::Username() const {
+  using enum api::UserAuthenticationType;
+  if (spec.authentication.username) return *spec.authentication.username;
+  return type() == kTls || type() == kTlsExternal ? "CN=" + meta.name.name : meta.name.name;
+}
+
+StatusOr<UserResource> ReadUserResource(const k8s::Json& object) {
+  UserResource user;
+  DOHLE_ASSIGN_OR_RETURN(user.meta, k8s::ReadMeta(object));
+  std::string annotations;
+  for (const auto& [key, value] : user.meta.annotations) annotations += key + "=" + value + "\n";
+  user.annotations_hash = std::hash<std::string>()(annotations);
+  user.meta.labels = {};
+  user.meta.annotations = {};
+  user.meta.owners = {};
+  api::Decoded<api::UserSpec> spec = api::DecodeUserSpec(object);
+  user.spec = std::move(spec.value);
+  if (resources::IsInternalPrincipal(user.Username()))
+    spec.errors.push_back({"spec.authentication.username", "is reserved for the nodes and the operator"});
+  if (user.needs_secret() && IsReservedForClusters(user.SecretName().name)) {
+    spec.errors.push_back({"spec.secretName", "must be set to another name, because " +
+                                                  user.SecretName().name +
+                                                  " is reserved for the certificates of a Cluster"});
+  }
+  user.errors = api::ToString(spec.errors);
+  user.status = api::DecodeUserStatus(object);
+  return user;
+}
+
+}  // namespace dohle::reconcile

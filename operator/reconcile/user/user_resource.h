@@ -1,0 +1,58 @@
+// The cached form of a User resource, and the reasons of its condition Ready. The functions are pure.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "lib/base/status.h"
+#include "operator/api/user.h"
+#include "operator/k8s/json.h"
+#include "operator/k8s/object.h"
+
+namespace dohle::reconcile {
+
+struct UserResource {
+  k8s::ObjectMeta meta;  // Labels, annotations and owner references are omitted.
+  // A hash of the annotations. Changing any annotation makes the operator read the User's Secrets at once.
+  size_t annotations_hash = 0;
+  api::UserSpec spec;
+  api::UserStatus status;
+  std::string errors;  // The validation errors of the spec, or "" if it is valid.
+
+  api::UserAuthenticationType type() const { return spec.authentication.type; }
+  // Returns true if the operator writes a Secret for this type of authentication.
+  bool needs_secret() const {
+    return type() == api::UserAuthenticationType::kTls || type() == api::UserAuthenticationType::kScram;
+  }
+  // Returns the name in Kafka, without the prefix "User:".
+  std::string Username() const;
+  k8s::ObjectName SecretName() const { return {meta.name.ns, spec.secret_name.value_or(meta.name.name)}; }
+};
+using UserRef = std::shared_ptr<const UserResource>;
+
+// Parses a User. Returns kInvalidArgument if `object` is not a Kubernetes object at all. An invalid spec is
+// reported in `errors` instead, and so is one that names a principal or a Secret of the operator.
+StatusOr<UserResource> ReadUserResource(const k8s::Json& object);
+
+// Explains why a User is not ready.
+struct UserProblem {
+  std::string_view reason;  // One of the constants below.
+  std::string message;
+};
+
+namespace user_reason {
+inline constexpr std::string_view kReady = "Ready";
+inline constexpr std::string_view kInvalidSpec = "InvalidSpec";
+inline constexpr std::string_view kClusterNotFound = "ClusterNotFound";
+inline constexpr std::string_view kClusterNotReady = "ClusterNotReady";
+inline constexpr std::string_view kUsernameConflict = "UsernameConflict";
+inline constexpr std::string_view kAuthorizationDisabled = "AuthorizationDisabled";
+inline constexpr std::string_view kKafkaError = "KafkaError";
+inline constexpr std::string_view kNoCertificateAuthority = "NoCertificateAuthority";
+inline constexpr std::string_view kInvalidPasswordSecret = "InvalidPasswordSecret";
+inline constexpr std::string_view kSecretConflict = "SecretConflict";
+inline constexpr std::string_view kSecretRejected = "SecretRejected";
+}  // namespace user_reason
+
+}  // namespace dohle::reconcile
