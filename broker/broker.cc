@@ -357,6 +357,7 @@ env::Task<Status> Broker::Parts::Start() {
   DOHLE_CO_RETURN_IF_ERROR(ListenForAdmin());
   const Status secured = co_await security.Start(registry);
   if (!secured.ok()) co_return secured;
+  if (admin != nullptr) admin->ServeCertificates([this] { return security.tls().CertificatesPage(); });
   DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics, security, quotas));
   auto open = [this] { return OpenStorage(); };
   Status status = co_await env::RunBlocking<Status>(env.blocking_pool, open);

@@ -61,6 +61,7 @@
 "dohle.release.version",
 "dohle.restart.permit.until.ms",
 "dohle.sasl.jaas.file",
+"dohle.ssl.allow.authority.changes",
 "dohle.ssl.kernel.offload",
 "early.start.listeners",
 "fetch.max.bytes",

@@ -3,3 +3,6 @@ dohle_library(operator_pki
   SRCS certificate.cc issuer.cc
   DEPS tls OpenSSL::Crypto)
 
+dohle_test(operator_pki_test
+  SRCS issuer_test.cc
+  DEPS operator_pki)

@@ -28,6 +28,9 @@
 {"dohle.sasl.jaas.file", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The JAAS file for SASL listeners that have no sasl.jaas.config. By default, it is the file that "
  "-Djava.security.auth.login.config names in the environment variable KAFKA_OPTS."},
+{"dohle.ssl.allow.authority.changes", kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPublic,
+ "Whether a listener between nodes accepts new stores that its current stores would reject. Enable it if an "
+ "operator coordinates the replacement of authorities, so that a node can catch up after it has missed a step."},
 {"dohle.ssl.kernel.offload", kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "Whether the kernel encrypts the responses on TLS 1.3 connections, if its module tls is loaded."},
 {"dohle.event.loops", kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPublic,

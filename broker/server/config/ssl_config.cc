@@ -128,6 +128,7 @@ StatusOr<SslConfig> ReadSslConfig(const EffectiveValues& values, std::string_vie
   config.verify_host_name = !algorithm.empty();
   config.allow_dn_changes = own.Text("ssl.allow.dn.changes") == "true";
   config.allow_san_changes = own.Text("ssl.allow.san.changes") == "true";
+  config.allow_authority_changes = values.Bool("dohle.ssl.allow.authority.changes");
   return config;
 }
 

@@ -37,6 +37,7 @@ struct SslConfig {
   bool verify_host_name = true;  // False if ssl.endpoint.identification.algorithm is empty.
   bool allow_dn_changes = false;
   bool allow_san_changes = false;
+  bool allow_authority_changes = false;
   // Sentences about the settings that are ignored, for the caller to log.
   std::vector<std::string> warnings;
 

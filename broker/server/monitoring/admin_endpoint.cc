@@ -28,6 +28,7 @@ StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, co
   routes.push_back({"/healthz", [] { return RespondWith("alive\n"); }});
   routes.push_back({"/readyz", [self] { return self->Readiness(); }});
   routes.push_back({"/version", [line = std::move(version) + "\n"] { return RespondWith(line); }});
+  routes.push_back({"/certificates", [self] { return self->Certificates(); }});
   auto http = http::HttpServer::Listen(env, endpoint, std::move(routes), limits);
   if (!http.ok()) {
     return MakeStatus(http.status().code(),
@@ -37,6 +38,11 @@ StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, co
   }
   made->http_ = std::move(*http);
   return made;
+}
+
+void AdminEndpoint::ServeCertificates(std::function<std::string()> page) {
+  certificates_page_ = std::move(page);
+  has_certificates_ = true;
 }
 
 void AdminEndpoint::Ready(MetricsScraper* scraper) {
@@ -58,6 +64,11 @@ std::string AdminEndpoint::metrics_url() const {
 env::Task<http::HttpResponse> AdminEndpoint::Readiness() {
   co_return ready_ ? Text(200, "ready\n")
                    : Text(503, "The broker is not ready, because it is starting or stopping.\n");
+}
+
+env::Task<http::HttpResponse> AdminEndpoint::Certificates() {
+  if (!has_certificates_) co_return Text(503, "The broker has not loaded its certificates yet.\n");
+  co_return Text(200, certificates_page_());
 }
 
 env::Task<http::HttpResponse> AdminEndpoint::Metrics() {

@@ -1,4 +1,4 @@
-// The broker's HTTP endpoint, which serves /metrics, /healthz, /readyz and /version. It starts listening
+// The broker's HTTP endpoint, which serves /metrics, /healthz, /readyz, /version and /certificates. It starts listening
 // before log recovery and stops last, so that liveness probes succeed for the whole life of the process.
 //
 // The broker creates the endpoint at startup and notifies it of state changes with Ready() and NotReady().
@@ -6,6 +6,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -25,6 +26,9 @@ class AdminEndpoint {
   static StatusOr<std::unique_ptr<AdminEndpoint>> Listen(env::Env& env, const env::Endpoint& endpoint,
                                                          std::string version, http::HttpLimits limits = {});
 
+  // Makes /certificates return the result of `page` instead of 503. Must be called at most once. `page` is called
+  // on any executor until the environment has stopped.
+  void ServeCertificates(std::function<std::string()> page);
   // Marks the broker as ready, so that /readyz and /metrics return 200. Must be called at most once.
   // `scraper` must stay alive until the environment has stopped.
   void Ready(MetricsScraper* scraper);
@@ -41,7 +45,10 @@ class AdminEndpoint {
   AdminEndpoint() = default;
   env::Task<http::HttpResponse> Metrics();
   env::Task<http::HttpResponse> Readiness();
+  env::Task<http::HttpResponse> Certificates();
 
+  std::function<std::string()> certificates_page_;  // It may be read once `has_certificates_` is true.
+  std::atomic<bool> has_certificates_{false};
   std::atomic<bool> ready_{false};
   std::atomic<MetricsScraper*> scraper_{nullptr};
   std::unique_ptr<http::HttpServer> http_;

@@ -99,6 +99,12 @@ TEST_F(AdminEndpointTest, ServesVersionBeforeBrokerIsReady) {
   EXPECT_THAT(Ask("/version").get(), AllOf(StartsWith("HTTP/1.1 200"), EndsWith("\r\n\r\n1.2.3\n")));
 }
 
+TEST_F(AdminEndpointTest, ServesCertificatesOnceTheyAreLoaded) {
+  EXPECT_THAT(Ask("/certificates").get(), StartsWith("HTTP/1.1 503"));
+  admin_->ServeCertificates([] { return "page\n"; });
+  EXPECT_THAT(Ask("/certificates").get(), AllOf(StartsWith("HTTP/1.1 200"), EndsWith("\r\n\r\npage\n")));
+}
+
 TEST_F(AdminEndpointTest, ScrapesDoNotOverlap) {
   admin_->Ready(&scraper_);
   std::vector<std::future<std::string>> answers;

@@ -1,5 +1,7 @@
 #include "broker/server/tls/credentials.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -15,6 +17,29 @@ constexpr uint64_t kMaxStoreBytes = uint64_t{16} << 20;
 StatusOr<std::string> ReadStore(env::FileSystem& file_system, const StoreConfig& store) {
   if (store.location.empty()) return store.pem;
   return file_system.ReadFileToString(store.location, kMaxStoreBytes);
+}
+
+// A key store may also be a directory with the files of a Kubernetes Secret of type kubernetes.io/tls.
+StatusOr<std::string> ReadKeyStore(env::FileSystem& file_system, const StoreConfig& store) {
+  const std::string chain_path = store.location + "/tls.crt";
+  if (store.location.empty() || !file_system.Exists(chain_path)) return ReadStore(file_system, store);
+  // The kubelet may replace both files between the two reads, so the first one is read again.
+  StatusOr<std::string> chain = file_system.ReadFileToString(chain_path, kMaxStoreBytes);
+  StatusOr<std::string> key;
+  for (int attempt = 0; attempt < 3 && chain.ok(); ++attempt) {
+    key = file_system.ReadFileToString(store.location + "/tls.key", kMaxStoreBytes);
+    const StatusOr<std::string> before = std::exchange(chain, file_system.ReadFileToString(chain_path, kMaxStoreBytes));
+    if (before == chain) break;
+  }
+  DOHLE_RETURN_IF_ERROR(chain.status());
+  DOHLE_RETURN_IF_ERROR(key.status());
+  return *key + "\n" + *chain;
+}
+
+std::vector<std::string> FingerprintsOf(const std::vector<std::string>& certificates) {
+  std::vector<std::string> fingerprints;
+  for (const std::string& der : certificates) fingerprints.push_back(tls::Fingerprint(der));
+  return fingerprints;
 }
 
 Status StoreError(std::string_view kind, const StoreConfig& store, const Status& cause) {
@@ -38,6 +63,7 @@ Status LoadKeyStore(const CredentialSource& source, tls::ContextOptions& options
   DOHLE_ASSIGN_OR_RETURN(options.identity, tls::ParseKeyStore(*source.key_store, passwords));
   DOHLE_ASSIGN_OR_RETURN(credentials.certificate, tls::DescribeCertificate(options.identity->chain.front()));
   DOHLE_ASSIGN_OR_RETURN(credentials.key_store_expiry_ms, EarliestExpiryMs(options.identity->chain));
+  credentials.key_store_fingerprints = FingerprintsOf(options.identity->chain);
   return OkStatus();
 }
 
@@ -47,6 +73,7 @@ Status LoadTrustStore(const CredentialSource& source, tls::ContextOptions& optio
   DOHLE_ASSIGN_OR_RETURN(options.trusted,
                          tls::ParseTrustStore(*source.trust_store, source.config.trust_store.password));
   DOHLE_ASSIGN_OR_RETURN(credentials.trust_store_expiry_ms, EarliestExpiryMs(options.trusted));
+  credentials.trust_store_fingerprints = FingerprintsOf(options.trusted);
   return OkStatus();
 }
 
@@ -81,9 +108,10 @@ Status CheckNames(const tls::CertificateInfo& current, const tls::CertificateInf
 }
 
 // The other nodes are assumed to have the same authorities, and to be updated a little earlier or later.
-Status CheckBetweenNodes(const tls::Context& current, const tls::Context& next, int64_t now_ms) {
+Status CheckBetweenNodes(const tls::Context& current, const tls::Context& next, const SslConfig& config, int64_t now_ms) {
   if (!tls::Session::TryHandshake(current, current, now_ms).ok()) return OkStatus();
   Status status = tls::Session::TryHandshake(next, next, now_ms);
+  if (status.ok() && config.allow_authority_changes) return status;
   if (status.ok()) status = tls::Session::TryHandshake(current, next, now_ms);
   if (status.ok()) status = tls::Session::TryHandshake(next, current, now_ms);
   if (status.ok()) return status;
@@ -97,7 +125,7 @@ Status CheckBetweenNodes(const tls::Context& current, const tls::Context& next, 
 
 CredentialSource ReadCredentialSource(env::FileSystem& file_system, SslConfig config) {
   CredentialSource source{std::move(config), std::string(), std::string()};
-  source.key_store = ReadStore(file_system, source.config.key_store);
+  source.key_store = ReadKeyStore(file_system, source.config.key_store);
   source.trust_store = ReadStore(file_system, source.config.trust_store);
   return source;
 }
@@ -148,7 +176,19 @@ Status CheckReplacement(const Credentials& current, const Credentials& next, con
     DOHLE_RETURN_IF_ERROR(CheckValidityPeriod(next, now_ms));
     DOHLE_RETURN_IF_ERROR(CheckNames(*current.certificate, *next.certificate, after));
   }
-  return use.connects ? CheckBetweenNodes(*current.context, *next.context, now_ms) : OkStatus();
+  return use.connects ? CheckBetweenNodes(*current.context, *next.context, after, now_ms) : OkStatus();
+}
+
+std::string ListCertificates(const Credentials& credentials, const TlsUse& use) {
+  std::string lines;
+  const auto add = [&](std::string_view kind, const StoreConfig& store, const std::vector<std::string>& fingerprints) {
+    if (fingerprints.empty()) return;
+    const std::string name = store.location.substr(store.location.rfind('/') + 1);
+    lines += fmt::format("{} {} {} {}\n", use.listener, kind, fmt::join(fingerprints, ","), name.empty() ? "-" : name);
+  };
+  add("keystore", credentials.source.config.key_store, credentials.key_store_fingerprints);
+  add("truststore", credentials.source.config.trust_store, credentials.trust_store_fingerprints);
+  return lines;
 }
 
 std::string FormatCertificateTime(int64_t time_ms) {

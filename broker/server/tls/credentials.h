@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "broker/server/config/ssl_config.h"
 #include "lib/env/file_system.h"
@@ -45,6 +46,8 @@ struct Credentials {
   // if the store is not configured.
   int64_t key_store_expiry_ms = 0;
   int64_t trust_store_expiry_ms = 0;
+  // The results of tls::Fingerprint() for the certificates of each store, in their order.
+  std::vector<std::string> key_store_fingerprints, trust_store_fingerprints;
 };
 
 // Reads the stores that `config` names. An error is kept in the result, and MakeCredentials() reports it.
@@ -61,9 +64,14 @@ Status CheckValidityPeriod(const Credentials& credentials, int64_t now_ms);
 //  - A new certificate must be valid, and must keep the subject and the alternative names unless the settings
 //    allow changes.
 //  - If nodes connect to each other with these credentials, the old and the new ones must accept each other.
-//    This is not required if the old ones no longer work, for example because they have expired.
+//    This is not required if the old ones no longer work, for example because they have expired, or if
+//    the settings allow changes of the authority.
 Status CheckReplacement(const Credentials& current, const Credentials& next, const TlsUse& use,
                         int64_t now_ms);
+
+// Returns the lines of the page /certificates for one listener. Each store has a line with the listener, the
+// word "keystore" or "truststore", the comma-separated fingerprints, and the name of the file or "-".
+std::string ListCertificates(const Credentials& credentials, const TlsUse& use);
 
 // Formats a time in milliseconds since the Unix epoch for messages.
 std::string FormatCertificateTime(int64_t time_ms);

@@ -93,6 +93,33 @@ TEST_F(ListenerTlsTest, AnAuthorityMustBeTrustedWhileItIsUsed) {
   EXPECT_TRUE(Reload());
 }
 
+TEST_F(ListenerTlsTest, CanSkipTheStepsOfAReplacementIfThatIsAllowed) {
+  settings_["dohle.ssl.allow.authority.changes"] = "true";
+  Write("/trust", tls::CertificatePem(new_authority_));
+  EXPECT_THAT(Rejection(), HasSubstr("could no longer connect"));
+  const tls::Identity identity = tls::Issue({"node"}, &new_authority_);
+  WriteKey(identity);
+  EXPECT_TRUE(Reload());
+  EXPECT_EQ(ListCertificates(*listener_->Current(), listener_->use()),
+            "SSL keystore " + tls::Fingerprint(identity.chain.front()) + " key\nSSL truststore " +
+                tls::Fingerprint(new_authority_.chain.front()) + " trust\n");
+}
+
+TEST_F(ListenerTlsTest, ReadsAKeyAndAChainFromADirectory) {
+  const tls::Identity first = tls::Issue({"node"}, &old_authority_), second = tls::Issue({"node"}, &old_authority_);
+  ASSERT_TRUE(env_.file_system.CreateDirectories("/secret").ok());
+  settings_["ssl.keystore.location"] = "/secret";
+  Write("/secret/tls.crt", tls::CertificatePem(first));
+  EXPECT_THAT(Rejection(), HasSubstr("tls.key"));
+  Write("/secret/tls.key", tls::KeyPem(first));
+  EXPECT_TRUE(Reload());
+  Write("/secret/tls.crt", tls::CertificatePem(second));
+  EXPECT_FALSE(Reload());
+  Write("/secret/tls.key", tls::KeyPem(second));
+  EXPECT_TRUE(Reload());
+  EXPECT_EQ(listener_->Current()->key_store_fingerprints.front(), tls::Fingerprint(second.chain.front()));
+}
+
 TEST_F(ListenerTlsTest, ADamagedKeyStoreDoesNotDelayTheTrustStore) {
   Write("/key", "");
   TrustBoth();

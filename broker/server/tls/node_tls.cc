@@ -138,4 +138,10 @@ env::Task<Status> NodeTls::CheckChange(EffectiveValues values, std::vector<std::
   co_return status;
 }
 
+std::string NodeTls::CertificatesPage() const {
+  std::string page;
+  for (const auto& [name, listener] : listeners_) page += ListCertificates(*listener->Current(), listener->use());
+  return page;
+}
+
 }  // namespace dohle::server

@@ -52,6 +52,9 @@ class NodeTls {
   // its settings change, or if `keys` names one of them. Setting a location again therefore checks its file.
   env::Task<Status> CheckChange(EffectiveValues values, std::vector<std::string> keys) const;
 
+  // Returns the page /certificates, which lists the certificates that all listeners use for new connections.
+  std::string CertificatesPage() const;
+
  private:
   std::unique_ptr<env::Transport> MakeTransport(const std::string& listener);
   Status OpenListeners(metrics::Registry& registry);

@@ -1,0 +1,131 @@
+#include "operator/reconcile/certificates/certificate_keeper.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/log.h"
+#include "operator/resources/secrets.h"
+
+namespace dohle::reconcile {
+namespace {
+
+bool IsReplacingAuthority(const Inventory& inventory) {
+  return inventory.authorities && std::ranges::any_of(*inventory.authorities, &Authority::replacing);
+}
+
+// Returns true if the verdict on a named authority may have changed, although its Secret has not.
+bool DependsOnTime(const Inventory& inventory, int64_t now_ms) {
+  return std::ranges::any_of(inventory.provided, [&](const auto& provided) {
+    return provided && (!provided->ok() || !(*provided)->certificate().ValidAt(now_ms));
+  });
+}
+
+}  // namespace
+
+CertificateKeeper::CertificateKeeper(const Dependencies& dependencies)
+    : dependencies_(dependencies),
+      secrets_(dependencies.client),
+      monitor_(dependencies.client, dependencies.clock, dependencies.fetch),
+      publisher_(dependencies.credentials) {}
+
+env::Task<void> CertificateKeeper::Load(std::shared_ptr<const ClusterResource> cluster, bool used) {
+  used_ = used;
+  if (!used) {
+    inventory_.reset();
+    dependencies_.credentials.Set(cluster->meta.name, nullptr);
+    co_return;
+  }
+  const bool new_spec = !inventory_ || read_generation_ != cluster->meta.generation;
+  if (new_spec || dependencies_.clock.Now() >= next_read_) {
+    std::set<std::string> names = CertificateSecretNames(*cluster);
+    const StatusOr<bool> changed = co_await secrets_.Read(cluster->meta.name.ns, std::move(names));
+    read_failure_ = changed.status();
+    const int64_t now_ms = dependencies_.clock.WallTimeMs();
+    if (changed.ok() && (new_spec || *changed || DependsOnTime(*inventory_, now_ms))) {
+      inventory_ = TakeInventory(*cluster, secrets_.stored(), inventory_.value_or(Inventory()), now_ms);
+      read_generation_ = cluster->meta.generation;
+    }
+    next_read_ = dependencies_.clock.Now() + (changed.ok() ? kSecretPollInterval : absl::ZeroDuration());
+  }
+  if (inventory_) Publish(*cluster);
+}
+
+env::Task<CertificateReport> CertificateKeeper::Reconcile(std::shared_ptr<const ClusterResource> cluster,
+                                                          ListenerHosts hosts, std::vector<PodState> pods) {
+  if (!used_) co_return CertificateReport();
+  CertificatePass pass;
+  pass.now_ms = dependencies_.clock.WallTimeMs();
+  pass.hosts = std::move(hosts);
+  pass.failure = read_failure_;
+  // The invalid fields of a spec have their default values, which could start the replacement of an authority.
+  const bool may_write = pass.failure.ok() && inventory_->frozen.ok() && cluster->errors.empty() && !cluster->spec.paused;
+  if (may_write) {
+    const std::string unobserved = kNotObservedYet;
+    pass.failure = co_await UpdateSecrets(cluster, unobserved, &pass);
+  }
+  if (may_write && pass.failure.ok()) {
+    const bool replacing = IsReplacingAuthority(*inventory_);
+    const FileFingerprints files = FingerprintsOf(inventory_->nodes);
+    pass.nodes = co_await monitor_.Observe(cluster->meta.name.ns, std::move(pods), files, replacing);
+    if (replacing) {
+      const std::string obstacle = FindObstacle(*cluster, &pass);
+      pass.failure = co_await UpdateSecrets(cluster, obstacle, &pass);
+      if (FingerprintsOf(inventory_->nodes) != files) pass.nodes.expects_progress = true;
+    }
+  }
+  CertificateReport report = ReportCertificates(*cluster, inventory_ ? &*inventory_ : nullptr, pass);
+  // A failed write may have taken effect, and Pods may be waiting for a Secret.
+  if (!pass.failure.ok() || !report.unusable_secrets.empty()) next_read_ = dependencies_.clock.Now();
+  co_return report;
+}
+
+env::Task<Status> CertificateKeeper::UpdateSecrets(std::shared_ptr<const ClusterResource> cluster,
+                                                   std::string obstacle, CertificatePass* pass) {
+  const std::string& name = cluster->meta.name.name;
+  Inventory& inventory = *inventory_;
+  DOHLE_CO_ASSIGN_OR_RETURN(AuthorityUpdate update, UpdateAuthorities(*cluster, inventory, obstacle, pass->now_ms));
+  Status written =
+      co_await secrets_.Write(cluster, resources::AuthoritiesSecretName(name), EncodeAuthorities(update.authorities));
+  DOHLE_CO_RETURN_IF_ERROR(written);
+  const bool first = inventory.source == Inventory::Source::kNone;
+  inventory.source = Inventory::Source::kSecret;
+  inventory.authorities = std::move(update.authorities);
+  pass->waits = std::move(update.waits);
+  for (const CertificateEvent& event : update.events) Record(*cluster, event);
+  Publish(*cluster);
+
+  DOHLE_CO_ASSIGN_OR_RETURN(NodeFilesUpdate nodes, UpdateNodeFiles(*cluster, inventory.nodes, *inventory.authorities,
+                                                                   pass->hosts.issued, pass->now_ms));
+  written = co_await secrets_.Write(cluster, resources::NodeSecretName(name), EncodeNodeFiles(nodes.files));
+  DOHLE_CO_RETURN_IF_ERROR(written);
+  inventory.nodes = std::move(nodes.files);
+  if (!first && !nodes.reason.empty()) {
+    Record(*cluster, {false, "CertificatesRenewed",
+                      fmt::format("Issued new certificates for the nodes, because {}.", nodes.reason)});
+  }
+  SecretFiles bundle = BuildCaBundle(*cluster, inventory, secrets_.stored());
+  co_return co_await secrets_.Write(cluster, resources::CaBundleSecretName(name), std::move(bundle));
+}
+
+std::string CertificateKeeper::FindObstacle(const ClusterResource& cluster, CertificatePass* pass) const {
+  if (!pass->nodes.obstacle.empty()) return pass->nodes.obstacle;
+  const CredentialStore& store = dependencies_.credentials;
+  const std::optional<int64_t> users = store.CountOutdatedUsers(cluster.meta.name, store.Get(cluster.meta.name)->revision);
+  pass->awaits_users = users != 0;
+  return pass->awaits_users ? "the Secrets of the Users are being updated" : "";
+}
+
+void CertificateKeeper::Publish(const ClusterResource& cluster) {
+  publisher_.Publish(cluster, *inventory_, secrets_.stored(), dependencies_.clock.WallTimeMs());
+}
+
+void CertificateKeeper::Record(const ClusterResource& cluster, const CertificateEvent& event) {
+  constexpr std::string_view kAction = "UpdateCertificates";
+  log::Info("operator", "Cluster {}: {}: {}", ToString(cluster.meta.name), event.reason, event.note);
+  if (event.warning) return dependencies_.events.Warning(k8s::kClusters, cluster.meta, event.reason, kAction, event.note);
+  dependencies_.events.Normal(k8s::kClusters, cluster.meta, event.reason, kAction, event.note);
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,67 @@
+// Creates, renews and replaces the authorities and the certificates of one Cluster. This is the driver: it reads
+// and writes the Secrets (resources/secrets.h) and asks the nodes, while the other files here decide.
+//
+// The Secret of the authorities is always written first, and the other two are derived from it. A replacement
+// advances only in a pass that has found both of them up to date, and has then observed the nodes.
+//
+// CertificateKeeper is not thread-safe. It must be used on one executor, and its tasks must not overlap.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/certificates/authority_update.h"
+#include "operator/reconcile/certificates/certificate_status.h"
+#include "operator/reconcile/certificates/credential_publisher.h"
+#include "operator/reconcile/common/event_sink.h"
+
+namespace dohle::reconcile {
+
+// A pass reads the Secrets again if their copies are older than this.
+inline constexpr absl::Duration kSecretPollInterval = absl::Seconds(5);
+
+class CertificateKeeper {
+ public:
+  // The referenced objects must outlive the keeper.
+  struct Dependencies {
+    k8s::Client& client;
+    EventSink& events;
+    const env::Clock& clock;
+    CredentialStore& credentials;
+    CertificatesFetcher fetch = nullptr;  // If it is not set, all nodes count as up to date.
+  };
+  explicit CertificateKeeper(const Dependencies& dependencies);
+
+  // Reads the Secrets and publishes the Cluster's credentials. It writes nothing. Call it at the start of each
+  // pass, before the operator connects to the brokers. If `used` is false, it only withdraws the credentials.
+  env::Task<void> Load(std::shared_ptr<const ClusterResource> cluster, bool used);
+
+  // Updates the Secrets, unless the Cluster is paused or invalid. Call it after Load() with the same `cluster`,
+  // and before any Pod is created. `pods` are the Pods of all nodes. Errors are part of the report, so that they
+  // do not keep the operator from repairing other things.
+  env::Task<CertificateReport> Reconcile(std::shared_ptr<const ClusterResource> cluster, ListenerHosts hosts,
+                                         std::vector<PodState> pods);
+
+ private:
+  // Takes the steps that `obstacle` allows, and writes the three Secrets. It stops at the first error.
+  env::Task<Status> UpdateSecrets(std::shared_ptr<const ClusterResource> cluster, std::string obstacle,
+                                  CertificatePass* pass);
+  // Returns AuthorityFacts::obstacle.
+  std::string FindObstacle(const ClusterResource& cluster, CertificatePass* pass) const;
+  void Publish(const ClusterResource& cluster);
+  void Record(const ClusterResource& cluster, const CertificateEvent& event);
+
+  const Dependencies dependencies_;
+  ClusterSecrets secrets_;
+  LoadMonitor monitor_;
+  CredentialPublisher publisher_;
+  bool used_ = false;
+  std::optional<Inventory> inventory_;  // It is unset until the Secrets have been read.
+  Status read_failure_;
+  env::MonotonicTime next_read_;
+  int64_t read_generation_ = -1;  // The generation of the Cluster for which `inventory_` was made.
+};
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,28 @@
+// Describes the state of a Cluster's certificates for its status. The function is pure.
+#pragma once
+
+#include <cstdint>
+
+#include "operator/reconcile/certificates/authority_plan.h"
+#include "operator/reconcile/certificates/certificate_report.h"
+#include "operator/reconcile/certificates/inventory.h"
+#include "operator/reconcile/certificates/listener_hosts.h"
+#include "operator/reconcile/certificates/load_monitor.h"
+
+namespace dohle::reconcile {
+
+// What one reconcile pass has found out, apart from the content of the Secrets.
+struct CertificatePass {
+  int64_t now_ms = 0;
+  ListenerHosts hosts;
+  Status failure;  // The error that has kept the operator from reading or updating the Secrets.
+  PerAuthority<AuthorityStep> waits;
+  LoadState nodes;
+  bool awaits_users = false;  // True if a replacement waits for the Secrets of Users.
+};
+
+// `inventory` is null if the Secrets have never been read.
+CertificateReport ReportCertificates(const ClusterResource& cluster, const Inventory* inventory,
+                                     const CertificatePass& pass);
+
+}  // namespace dohle::reconcile
