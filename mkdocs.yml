@@ -37,6 +37,7 @@ nav:
           - how-to/manage-topics.md
       - Prepare for production:
           - how-to/configure-cluster.md
+          - how-to/secure-cluster.md
           - how-to/high-availability.md
           - how-to/dedicated-controllers.md
           - how-to/customize-pods.md

@@ -158,7 +158,8 @@ struct Operator::Parts {
       located.state = State::kDeleting;
     } else if (const auto address = clusters.BrokerAddress(name)) {
       located.state = State::kReady;
-      located.bootstrap = *address;
+      located.bootstrap = address->bootstrap;
+      located.security = address->security;
       located.brokers = cluster->spec.brokers;
       located.ready_brokers = cluster->status.ready_replicas;
       located.max_moves_in_flight = cluster->spec.balance.max_moves_in_flight;
@@ -184,8 +185,10 @@ struct Operator::Parts {
   std::vector<Measurements::Target> MeasurementTargets() {
     std::vector<Measurements::Target> targets;
     for (const auto& [name, cluster] : clusters.clusters().all()) {
-      targets.push_back({ToString(name), clusters.BrokerAddress(name).value_or(""), /*managed=*/true,
-                         cluster->status.cluster_id, MetricsPages(ToString(name))});
+      const reconcile::KafkaAddress address =
+          clusters.BrokerAddress(name).value_or(reconcile::KafkaAddress{});
+      targets.push_back({ToString(name), address.bootstrap, /*managed=*/true, cluster->status.cluster_id,
+                         MetricsPages(ToString(name)), address.security});
     }
     for (const auto& [key, group] : topics.groups()) {
       for (const auto& [name, topic] : topics.topics().Under(key)) {

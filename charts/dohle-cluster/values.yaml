@@ -16,6 +16,9 @@ spec:
     deletionPolicy: Retain
   listeners:
     - {name: internal, port: 9092, type: internal}
+    # docs/how-to/secure-cluster.md explains the security settings. For example:
+    # - {name: secure, port: 9094, type: internal, tls: {}, authentication: {type: scram}}
+  # authorization: {superUsers: [admin]}
 
 # The Topics of the Cluster. Each key is the name of a Topic, and its value is the spec without `cluster`. If a
 # topic's name has capital letters or underscores, use another key and set topicName. For example:
@@ -31,5 +34,13 @@ test:
     tag: ""
     pullPolicy: IfNotPresent
   imagePullSecrets: []
+  # The internal listener that the test connects to. An empty value means the first one without tls and authentication.
+  listener: ""
+  # Further arguments of `dohle-operator check`, and the Secrets that the Pod mounts at /etc/dohle-test/NAME. Without
+  # them, the chart has no test for a Cluster that requires credentials. For example:
+  #   args: [--tls, --ca-file=/etc/dohle-test/main-ca-bundle/ca.crt]
+  #   secretNames: [main-ca-bundle]
+  args: []
+  secretNames: []
   # Additions to the security context of the test Pod, such as runAsUser.
   podSecurityContext: {}

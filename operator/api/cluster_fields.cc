@@ -7,6 +7,7 @@
 #include "operator/api/healing_fields.h"
 #include "operator/api/maintenance_fields.h"
 #include "operator/api/owned_config.h"
+#include "operator/api/security_fields.h"
 #include "operator/api/storage_fields.h"
 #include "operator/api/string_formats.h"
 
@@ -19,13 +20,12 @@ constexpr std::array<std::string_view, 2> kFeatureModes = {"Auto", "Manual"};
 constexpr std::array<std::string_view, 2> kDefaultImages = {"Keep", "Follow"};
 
 std::span<const CelRule> ListenersRules() {
-  static const CelRule kRules[] = {
-      {"self.all(l, self.exists_one(m, m.name == l.name))",
-       "Two listeners have the same name. Give each listener a unique name."},
-      {"self.all(l, self.exists_one(m, m.port == l.port))",
-       "Two listeners have the same port. Give each listener a unique port."},
-      {"self.exists(l, l.type == 'internal')",
-       "Add a listener of type internal, because the brokers and the operator connect through it."}};
+  static const CelRule kRules[] = {{"self.all(l, self.exists_one(m, m.name == l.name))",
+                                    "Two listeners have the same name. Give each listener a unique name."},
+                                   {"self.all(l, self.exists_one(m, m.port == l.port))",
+                                    "Two listeners have the same port. Give each listener a unique port."},
+                                   {"self.exists(l, l.type == 'internal')",
+                                    "Add a listener of type internal, because every Cluster needs one."}};
   return kRules;
 }
 
@@ -47,7 +47,9 @@ std::span<const CelRule> ListenerNameRules() {
 std::span<const CelRule> ListenerRules() {
   static const CelRule kRules[] = {
       {"!has(self.nodePort) || self.type == 'nodePort'",
-       "nodePort applies only to listeners of type nodePort. Remove it, or set type to nodePort."}};
+       "nodePort applies only to listeners of type nodePort. Remove it, or set type to nodePort."},
+      {"has(self.tls) || !has(self.authentication) || self.authentication.type != 'tls'",
+       "Authentication of type tls needs an encrypted listener. Add `tls: {}` to the listener."}};
   return kRules;
 }
 
@@ -80,12 +82,13 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
                .form = &kListenerNameFormat,
                .rules = ListenerNameRules()},
               listener.name);
-  v.Integer32({.name = "port",
-               .doc = "The port on each broker and on the bootstrap Service.",
-               .minimum = 1,
-               .maximum = 65535,
-               .rules = PortRules()},
-              listener.port);
+  v.Integer32(
+      {.name = "port",
+       .doc = "The port on each broker and on the bootstrap Service. Internal TLS reserves port 9091.",
+       .minimum = 1,
+       .maximum = 65535,
+       .rules = PortRules()},
+      listener.port);
   v.EnumChoice(
       {.name = "type",
        .doc = "Selects which clients can connect. `internal` serves clients in the Kubernetes "
@@ -115,6 +118,7 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
                        .maximum = 65535},
                       listener.node_port);
   DescribeExternalAccess(v, listener.external);
+  DescribeListenerSecurity(v, listener);
 }
 
 void DescribeProbe(FieldVisitor& v, Probe& probe) {
@@ -412,6 +416,7 @@ void DescribeSpec(FieldVisitor& v, ClusterSpec& s) {
             .rules = ListenersRules(),
             .item_rules = ListenerRules()},
            s.listeners, DescribeListener);
+  DescribeSecurity(v, s);
   v.Pairs({.name = "config",
            .doc = "Kafka's broker properties, as in `server.properties`. An unknown key causes the condition "
                   "`UnknownConfig` and no restart. A key that you remove returns to its default, unless the "

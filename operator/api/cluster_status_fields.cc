@@ -5,6 +5,7 @@
 #include "operator/api/fields.h"
 #include "operator/api/maintenance_fields.h"
 #include "operator/api/progress_fields.h"
+#include "operator/api/security_fields.h"
 
 namespace dohle::api {
 namespace {
@@ -28,6 +29,7 @@ void DescribeListenerStatus(FieldVisitor& v, ListenerStatus& l) {
   v.PlainText({.name = "type", .doc = "The type of the listener."}, l.type);
   v.PlainText({.name = "bootstrap", .doc = "The address that clients use as `bootstrap.servers`."},
               l.bootstrap);
+  v.PlainText({.name = "protocol", .doc = "The value that clients use as `security.protocol`."}, l.protocol);
 }
 
 void DescribePlanStep(FieldVisitor& v, PlanStep& step) {
@@ -99,6 +101,7 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   DescribeControllerStatuses(v, s.controllers);
   v.ListOf({.name = "listeners", .doc = "The addresses to which clients connect.", .list_key = "name"},
            s.listeners, DescribeListenerStatus);
+  DescribeSecurityStatus(v, s);
   v.Integer64({.name = "offlinePartitions", .doc = "The number of partitions that have no leader."},
               s.offline_partitions);
   v.Integer64({.name = "underReplicatedPartitions",

@@ -20,7 +20,6 @@ constexpr std::array<std::string_view, 4> kStorage = {"log.dirs", "log.dir", "me
                                                       "cordoned.log.dirs"};
 constexpr std::array<std::string_view, 1> kRack = {"broker.rack"};
 constexpr std::array<std::string_view, 2> kMetrics = {"metrics.port", "metrics.host"};
-// The nodes and the operator do not authenticate, so an authorizer would refuse their requests.
 constexpr std::array<std::string_view, 1> kAuthorizer = {"authorizer.class.name"};
 // The operator compares and validates the values of spec.config, which a placeholder would hide from it.
 constexpr std::array<std::string_view, 1> kProviders = {"config.providers"};
@@ -32,8 +31,8 @@ constexpr std::array<OwnedConfig, 8> kOwned = {{
     {kStorage, "Use spec.storage.volumes instead."},
     {kRack, "Use spec.rack.topologyKey instead."},
     {kMetrics, "Every broker serves its metrics and probes on port 9404."},
-    {kAuthorizer, "The operator cannot set up authorisation yet."},
-    {kProviders, "The operator cannot set up config providers yet."},
+    {kAuthorizer, "Use spec.authorization instead."},
+    {kProviders, "Use authentication.custom.secretNames of a listener instead."},
 }};
 
 }  // namespace

@@ -36,7 +36,8 @@ void CheckCustomListener(const std::string& path, const std::string& name, const
   for (const auto& [key, value] : custom.config) {
     const std::string at = fmt::format("{}.config[\"{}\"]", path, key);
     if (!IsKnownBrokerKey(fmt::format("listener.name.{}.{}", name, key), {&name, 1})) {
-      errors.push_back({at, "is not a property of a listener. Write it without the prefix listener.name.NAME"});
+      errors.push_back(
+          {at, "is not a property of a listener. Write it without the prefix listener.name.NAME"});
     } else if (RevealsSecret(key, value)) {
       errors.push_back({at,
                         "must not contain a secret. List a Secret in secretNames, and refer to it with "
@@ -46,7 +47,8 @@ void CheckCustomListener(const std::string& path, const std::string& name, const
   for (size_t i = 0; i < custom.secret_names.size(); ++i) {
     const std::string& secret = custom.secret_names[i];
     if (secret.size() <= kMaxSecurityNameBytes && kSecretReferenceFormat.matches(secret)) continue;
-    errors.push_back({fmt::format("{}.secretNames[{}]", path, i), std::string(kSecretReferenceFormat.message)});
+    errors.push_back(
+        {fmt::format("{}.secretNames[{}]", path, i), std::string(kSecretReferenceFormat.message)});
   }
 }
 
@@ -62,11 +64,12 @@ void CheckListenerAuthentication(const std::string& path, const Listener& listen
   check_settings(AuthenticationType::kOAuth, authentication.oauth.has_value());
   check_settings(AuthenticationType::kCustom, authentication.custom.has_value());
   if (authentication.type == AuthenticationType::kTls && !listener.tls)
-    errors.push_back({path + ".type", "is tls, which needs an encrypted listener. Add `tls: {}` to the listener"});
+    errors.push_back(
+        {path + ".type", "is tls, which needs an encrypted listener. Add `tls: {}` to the listener"});
   if (!authentication.custom) return;
   if (!authentication.custom->sasl && !listener.tls) {
-    errors.push_back(
-        {path + ".custom", "cannot authenticate clients without SASL or TLS. Set sasl to true, or add `tls: {}`"});
+    errors.push_back({path + ".custom",
+                      "cannot authenticate clients without SASL or TLS. Set sasl to true, or add `tls: {}`"});
   }
   CheckCustomListener(path + ".custom", listener.name, *authentication.custom, errors);
 }
@@ -75,7 +78,8 @@ void CheckSuperUsers(const ClusterSpec& spec, std::vector<FieldError>& errors) {
   const std::vector<std::string>& users = spec.authorization->super_users;
   for (size_t i = 0; i < users.size(); ++i) {
     const std::string path = fmt::format("spec.authorization.superUsers[{}]", i);
-    const bool unusable = std::ranges::any_of(users[i], [](char c) { return c == ';' || absl::ascii_iscntrl(c); });
+    const bool unusable =
+        std::ranges::any_of(users[i], [](char c) { return c == ';' || absl::ascii_iscntrl(c); });
     if (users[i].empty() || users[i].size() > kMaxSecurityNameBytes || unusable) {
       errors.push_back({path, fmt::format("must be a user name of 1 to {} characters without a semicolon",
                                           kMaxSecurityNameBytes)});
@@ -84,7 +88,8 @@ void CheckSuperUsers(const ClusterSpec& spec, std::vector<FieldError>& errors) {
     }
   }
   if (HasProperty(spec.config, "super.users"))
-    errors.push_back({"spec.config[\"super.users\"]", "must not be set. Use spec.authorization.superUsers instead"});
+    errors.push_back(
+        {"spec.config[\"super.users\"]", "must not be set. Use spec.authorization.superUsers instead"});
 }
 
 }  // namespace
@@ -99,10 +104,12 @@ const Listener* FirstPlaintextListener(const ClusterSpec& spec) {
 std::vector<FieldError> CheckSecurity(const ClusterSpec& spec) {
   std::vector<FieldError> errors;
   if (spec.internal_tls)
-    errors = spec.internal_tls == InternalTls::kEnabled ? CheckWithInternalTls(spec) : CheckWithoutInternalTls(spec);
+    errors = spec.internal_tls == InternalTls::kEnabled ? CheckWithInternalTls(spec)
+                                                        : CheckWithoutInternalTls(spec);
   for (size_t i = 0; i < spec.listeners.size(); ++i) {
     if (!spec.listeners[i].authentication) continue;
-    CheckListenerAuthentication(fmt::format("spec.listeners[{}].authentication", i), spec.listeners[i], errors);
+    CheckListenerAuthentication(fmt::format("spec.listeners[{}].authentication", i), spec.listeners[i],
+                                errors);
   }
   if (spec.authorization) CheckSuperUsers(spec, errors);
   return errors;
@@ -112,31 +119,32 @@ std::vector<FieldError> CheckWithInternalTls(const ClusterSpec& spec) {
   std::vector<FieldError> errors;
   for (size_t i = 0; i < spec.listeners.size(); ++i) {
     if (spec.listeners[i].port != kReplicationPort) continue;
-    errors.push_back({fmt::format("spec.listeners[{}].port", i),
-                      fmt::format("must not be {}, which internal TLS uses. Choose another port", kReplicationPort)});
+    errors.push_back(
+        {fmt::format("spec.listeners[{}].port", i),
+         fmt::format("must not be {}, which internal TLS uses. Choose another port", kReplicationPort)});
   }
-  const auto check_template = [&](const std::string& path, const std::optional<PodTemplate>& pod_template) {
-    if (!pod_template) return;
-    for (FieldError& error : CheckPodTemplate(path, *pod_template, {{"inter-broker", kReplicationPort}}))
-      errors.push_back(std::move(error));
-  };
-  check_template("spec.podTemplate", spec.pod_template);
+  if (!spec.pod_template) return errors;
+  for (FieldError& error :
+       CheckPodTemplate("spec.podTemplate", *spec.pod_template, {{"inter-broker", kReplicationPort}}))
+    errors.push_back(std::move(error));
   return errors;
 }
 
 std::vector<FieldError> CheckWithoutInternalTls(const ClusterSpec& spec) {
   std::vector<FieldError> errors;
   if (spec.authorization) {
-    errors.push_back({"spec.authorization",
-                      "requires internal TLS, because the nodes must prove who they are. Set spec.internalTls to "
-                      "Enabled"});
+    errors.push_back(
+        {"spec.authorization",
+         "requires internal TLS, because the nodes must prove who they are. Set spec.internalTls to "
+         "Enabled"});
   }
   // The absence of any internal listener is a separate error.
   const bool any_internal = std::ranges::count(spec.listeners, ListenerType::kInternal, &Listener::type) > 0;
   if (any_internal && FirstPlaintextListener(spec) == nullptr) {
-    errors.push_back({"spec.listeners",
-                      "must include a listener of type internal without tls and authentication, because the "
-                      "brokers connect through it. To secure all listeners, set spec.internalTls to Enabled"});
+    errors.push_back(
+        {"spec.listeners",
+         "must include a listener of type internal without tls and authentication, because the "
+         "brokers connect through it. To secure all listeners, set spec.internalTls to Enabled"});
   }
   return errors;
 }

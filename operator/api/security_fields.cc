@@ -10,8 +10,9 @@ namespace {
 
 constexpr std::array<std::string_view, 4> kListenerAuthenticationTypes = {"tls", "scram", "oauth", "custom"};
 constexpr std::array<std::string_view, 2> kInternalTlsValues = {"Enabled", kDisabled};
-constexpr std::array<std::string_view, 4> kInternalTlsStages = {kDisabled, "Allowed", "Preferred", "Required"};
-constexpr int64_t kMinCertificateSeconds = 60;
+constexpr std::array<std::string_view, 4> kInternalTlsStages = {kDisabled, "Allowed", "Preferred",
+                                                                "Required"};
+constexpr int64_t kMinCertificateSeconds = 10;
 constexpr int64_t kMaxCertificateSeconds = int64_t{30} * 365 * 86'400;
 
 // An item that is not a string becomes an empty string, which CheckSecurity() reports.
@@ -70,26 +71,29 @@ void DescribeListenerOAuth(FieldVisitor& v, OAuthAuthentication& oauth) {
 
 void DescribeListenerCustom(FieldVisitor& v, CustomAuthentication& custom) {
   v.Boolean({.name = "sasl", .doc = "If true, clients log in with SASL."}, custom.sasl);
-  v.Pairs({.name = "config",
-           .doc = "Kafka's properties for this listener, without the prefix `listener.name.NAME.`. If omitted, "
-                  "there are none.",
-           .max_items = 64,
-           .accepts_any_scalar = true},
-          custom.config);
-  DescribeNameList(v,
-                   {.name = "secretNames",
-                    .doc = "The Secrets that the brokers mount at `/etc/dohle-secrets/NAME`. A value in `config` "
-                           "can read one with `${dir:/etc/dohle-secrets/NAME:KEY}`. If omitted, there are none.",
-                    .max_items = 8},
-                   custom.secret_names);
+  v.Pairs(
+      {.name = "config",
+       .doc = "Kafka's properties for this listener, without the prefix `listener.name.NAME.`. If omitted, "
+              "there are none.",
+       .max_items = 64,
+       .accepts_any_scalar = true},
+      custom.config);
+  DescribeNameList(
+      v,
+      {.name = "secretNames",
+       .doc = "The Secrets that the brokers mount at `/etc/dohle-secrets/NAME`. A value in `config` "
+              "can read one with `${dir:/etc/dohle-secrets/NAME:KEY}`. If omitted, there are none.",
+       .max_items = 8},
+      custom.secret_names);
 }
 
 void DescribeListenerAuthentication(FieldVisitor& v, ListenerAuthentication& authentication) {
-  v.EnumChoice({.name = "type",
-                .doc = "`tls` requires a certificate from the clients CA, `scram` a password (SCRAM-SHA-512), "
-                       "and `oauth` a token. With `custom`, you supply Kafka's properties.",
-                .required = true},
-               kListenerAuthenticationTypes, authentication.type);
+  v.EnumChoice(
+      {.name = "type",
+       .doc = "`tls` requires a certificate from the clients CA, `scram` a password (SCRAM-SHA-512), "
+              "and `oauth` a token. With `custom`, you supply Kafka's properties.",
+       .required = true},
+      kListenerAuthenticationTypes, authentication.type);
   v.OptionalObject({.name = "oauth", .doc = "The settings that the type `oauth` requires."},
                    authentication.oauth, DescribeListenerOAuth);
   v.OptionalObject({.name = "custom", .doc = "The settings that the type `custom` requires."},
@@ -132,12 +136,20 @@ void DescribeCertificateSettings(FieldVisitor& v, Certificates& certificates) {
                .minimum = kMinCertificateSeconds,
                .maximum = kMaxCertificateSeconds},
               certificates.validity_seconds);
-  v.Integer32({.name = "renewAtPercent",
-               .doc = "The operator renews a certificate or replaces an authority when this percentage of its "
-                      "lifetime has passed.",
-               .minimum = 10,
-               .maximum = 90},
-              certificates.renew_at_percent);
+  v.Integer32(
+      {.name = "renewAtPercent",
+       .doc = "The operator renews a certificate or replaces an authority when this percentage of its "
+              "lifetime has passed.",
+       .minimum = 10,
+       .maximum = 90},
+      certificates.renew_at_percent);
+  v.Integer32(
+      {.name = "clientGraceSeconds",
+       .doc = "The time that clients get to load a new cluster CA before the brokers use it, and to load "
+              "their new certificates before the brokers stop trusting the old clients CA.",
+       .minimum = 0,
+       .maximum = kMaxCertificateSeconds},
+      certificates.client_grace_seconds);
   v.Group({.name = "clusterCa", .doc = "The authority of the nodes, the listeners and the operator."},
           [&](FieldVisitor& w) { DescribeCertificateAuthority(w, certificates.cluster_ca); });
   v.Group({.name = "clientsCa", .doc = "The authority that signs the certificates of Users."},
@@ -147,12 +159,13 @@ void DescribeCertificateSettings(FieldVisitor& v, Certificates& certificates) {
 void DescribeNetworkPolicySettings(FieldVisitor& v, NetworkPolicy& policy) {
   v.Boolean({.name = "enabled", .doc = "If false, the operator maintains no NetworkPolicy for the Cluster."},
             policy.enabled);
-  v.Raw({.name = "metricsPeers",
-         .doc = "The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all "
-                "peers may.",
-         .max_items = 32,
-         .raw_list = true},
-        policy.metrics_peers);
+  v.Raw(
+      {.name = "metricsPeers",
+       .doc = "The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all "
+              "peers may.",
+       .max_items = 32,
+       .raw_list = true},
+      policy.metrics_peers);
 }
 
 void DescribeCertificateStatus(FieldVisitor& v, CertificateStatus& status) {
@@ -169,9 +182,10 @@ void DescribeCertificateStatus(FieldVisitor& v, CertificateStatus& status) {
 }  // namespace
 
 void DescribeListenerSecurity(FieldVisitor& v, Listener& listener) {
-  v.OptionalObject({.name = "tls",
-                    .doc = "Encrypts the listener. `tls: {}` is sufficient. If omitted, it does not encrypt."},
-                   listener.tls, DescribeListenerTls);
+  v.OptionalObject(
+      {.name = "tls",
+       .doc = "Encrypts the listener. `tls: {}` is sufficient. If omitted, it does not encrypt."},
+      listener.tls, DescribeListenerTls);
   v.OptionalObject({.name = "authentication",
                     .doc = "Requires clients to prove who they are. If omitted, every client is `ANONYMOUS`.",
                     .rules = ListenerAuthenticationRules()},
@@ -185,15 +199,17 @@ void DescribeListenerSecurity(FieldVisitor& v, Listener& listener) {
 }
 
 void DescribeSecurity(FieldVisitor& v, ClusterSpec& spec) {
-  v.OptionalObject({.name = "authorization",
-                    .doc = "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It requires "
-                           "internal TLS. If omitted, every client may do everything."},
-                   spec.authorization, DescribeClusterAuthorization);
-  v.OptionalEnumChoice({.name = "internalTls",
-                        .doc = "Selects whether the nodes and the operator connect to each other with mutual TLS. "
-                               "A change takes up to three rolling restarts. If omitted, a new cluster gets "
-                               "`Enabled`, and an existing cluster keeps what it has."},
-                       kInternalTlsValues, spec.internal_tls);
+  v.OptionalObject(
+      {.name = "authorization",
+       .doc = "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It requires "
+              "internal TLS. If omitted, every client may do everything."},
+      spec.authorization, DescribeClusterAuthorization);
+  v.OptionalEnumChoice(
+      {.name = "internalTls",
+       .doc = "Selects whether the nodes and the operator connect to each other with mutual TLS. "
+              "A change takes up to three rolling restarts. If omitted, a new cluster gets "
+              "`Enabled`, and an existing cluster keeps what it has."},
+      kInternalTlsValues, spec.internal_tls);
   v.Group({.name = "certificates", .doc = "Configures the certificates that the operator issues."},
           [&](FieldVisitor& w) { DescribeCertificateSettings(w, spec.certificates); });
   v.Group({.name = "networkPolicy", .doc = "Configures the NetworkPolicy that protects the nodes."},
@@ -201,15 +217,18 @@ void DescribeSecurity(FieldVisitor& v, ClusterSpec& spec) {
 }
 
 void DescribeSecurityStatus(FieldVisitor& v, ClusterStatus& status) {
-  v.OptionalEnumChoice({.name = "internalTls",
-                        .doc = "The lowest stage of internal TLS that a node is in: `Disabled`, `Allowed`, "
-                               "`Preferred` or `Required`. Only with `Required` do all nodes refuse plaintext."},
-                       kInternalTlsStages, status.internal_tls);
+  v.OptionalEnumChoice(
+      {.name = "internalTls",
+       .doc = "The lowest stage of internal TLS that a node is in: `Disabled`, `Allowed`, "
+              "`Preferred` or `Required`. Only with `Required` do all nodes refuse plaintext."},
+      kInternalTlsStages, status.internal_tls);
   v.ListOf({.name = "certificates", .doc = "The authorities and the certificates.", .list_key = "name"},
            status.certificates, DescribeCertificateStatus);
 }
 
-std::string_view Name(AuthenticationType type) { return kListenerAuthenticationTypes[static_cast<size_t>(type)]; }
+std::string_view Name(AuthenticationType type) {
+  return kListenerAuthenticationTypes[static_cast<size_t>(type)];
+}
 std::string_view Name(InternalTlsStage stage) { return kInternalTlsStages[static_cast<size_t>(stage)]; }
 
 }  // namespace dohle::api

@@ -54,5 +54,11 @@ const StringFormat kTimeOfDayFormat = {
     "^([01][0-9]|2[0-3]):[0-5][0-9]$",
     "must be a time of day from 00:00 to 23:59 in the form HH:MM with a leading zero",
     MatchesFormat<kTimeOfDayFormat>};
+const StringFormat kSecretReferenceFormat = {
+    "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$",
+    "must be the name of a Secret, which consists of lower case letters, digits, dashes and dots",
+    MatchesFormat<kSecretReferenceFormat>};
+const StringFormat kHttpUrlFormat = {
+    "^https?://[!-~]+$", "must be a URL that begins with https:// or http://", MatchesFormat<kHttpUrlFormat>};
 
 }  // namespace dohle::api

@@ -20,5 +20,7 @@ extern const StringFormat kTopicNameFormat;
 extern const StringFormat kDaysFormat;
 // A time from "00:00" to "23:59".
 extern const StringFormat kTimeOfDayFormat;
+extern const StringFormat kSecretReferenceFormat;  // The name of a Secret, which is a DNS subdomain.
+extern const StringFormat kHttpUrlFormat;          // A URL with the scheme http or https.
 
 }  // namespace dohle::api

@@ -11,6 +11,7 @@
 #include "operator/api/maintenance_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/quantity.h"
+#include "operator/api/security_fields.h"
 #include "operator/api/string_formats.h"
 
 namespace dohle::api {
@@ -126,9 +127,8 @@ void ValidateListeners(const std::vector<Listener>& listeners, FieldErrors& erro
   }
   if (std::none_of(listeners.begin(), listeners.end(),
                    [](const Listener& listener) { return listener.type == ListenerType::kInternal; })) {
-    errors.ReportError(
-        "spec.listeners",
-        "must include a listener of type internal, because the brokers and the operator connect through it");
+    errors.ReportError("spec.listeners",
+                       "must include a listener of type internal, because every Cluster needs one");
   }
 }
 
@@ -222,6 +222,7 @@ void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldE
   }
   ValidateControllers(spec, errors);
   ValidateListeners(spec.listeners, errors);
+  errors.ReportErrors(CheckSecurity(spec));
   for (const auto& [key, value] : spec.config) {
     if (const OwnedConfig* owned = FindOwnedBrokerConfig(key)) {
       errors.ReportError(fmt::format("spec.config[\"{}\"]", key),

@@ -107,7 +107,8 @@ void Measurements::AssignClusters() {
 env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known, env::StopSignal* stop) {
   if (stop->stopped()) co_return;
   std::shared_ptr<kafka::client::ClusterClient> client;
-  if (const auto kafka = options_.kafka.Get(known->target.bootstrap); kafka.ok()) {
+  const reconcile::KafkaAddress address{known->target.bootstrap, known->target.security};
+  if (const auto kafka = options_.kafka.Get(address); kafka.ok()) {
     client = std::shared_ptr<kafka::client::ClusterClient>(*kafka, &(*kafka)->client);
     const StatusOr<kafka::client::ClusterView> view = co_await client->RefreshView();
     if (!view.ok()) {

@@ -17,6 +17,7 @@
 #include "lib/env/env.h"
 #include "lib/env/stop_signal.h"
 #include "lib/kafka/lag/lag_snapshot.h"
+#include "operator/reconcile/kafka/kafka_address.h"
 #include "operator/reconcile/topic/topic_plan.h"
 #include "operator/runtime/metrics.h"
 
@@ -39,6 +40,8 @@ class Measurements {
     std::string cluster_id = {};  // Empty until the Cluster has started for the first time.
     // The addresses at which the brokers serve /metrics. The rates in bytes are read from there.
     std::vector<env::Endpoint> metrics_pages = {};
+    // The credentials for `bootstrap`, or null for plaintext. This field applies to both kinds of target.
+    std::shared_ptr<const reconcile::ClientSecurity> security = nullptr;
   };
   // The referenced objects must outlive this object.
   struct Options {

@@ -6,9 +6,11 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
+#include "operator/api/security_fields.h"
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
 #include "operator/resources/quorum.h"
+#include "operator/resources/security_config.h"
 
 namespace dohle::resources {
 namespace {
@@ -53,6 +55,7 @@ std::string KafkaListenerName(const api::Listener& listener) {
 }
 
 const api::Listener& InterBrokerListener(const api::ClusterSpec& spec) {
+  if (const api::Listener* plaintext = api::FirstPlaintextListener(spec)) return *plaintext;
   const auto internal = std::find_if(spec.listeners.begin(), spec.listeners.end(), [](const auto& listener) {
     return listener.type == api::ListenerType::kInternal;
   });
@@ -146,18 +149,22 @@ std::string ServerProperties(const ClusterContext& subject) {
 
   std::vector<std::string> protocols;
   for (const api::Listener& listener : spec.listeners) {
-    protocols.push_back(KafkaListenerName(listener) + ":PLAINTEXT");
+    protocols.push_back(fmt::format("{}:{}", KafkaListenerName(listener), SecurityProtocolOf(listener)));
   }
+  if (subject.has_inter_broker_port()) protocols.push_back(fmt::format("{}:SSL", kInterBrokerListenerName));
   if (subject.quorum.standalone()) {
     properties["process.roles"] = "broker,controller";
   } else {
     if (subject.quorum.dynamic()) properties["process.roles"] = "broker,controller";
-    protocols.push_back(fmt::format("{}:PLAINTEXT", kControllerListenerName));
+    protocols.push_back(
+        fmt::format("{}:{}", kControllerListenerName, subject.has_inter_broker_port() ? "SSL" : "PLAINTEXT"));
     properties["controller.listener.names"] = kControllerListenerName;
     properties["dohle.cluster.id"] = subject.quorum.cluster_id;
   }
   properties["listener.security.protocol.map"] = fmt::format("{}", fmt::join(protocols, ","));
-  properties["inter.broker.listener.name"] = KafkaListenerName(InterBrokerListener(spec));
+  properties["inter.broker.listener.name"] = subject.connects_with_tls()
+                                                 ? std::string(kInterBrokerListenerName)
+                                                 : KafkaListenerName(InterBrokerListener(spec));
 
   std::string text = "# Written by dohle-operator from the Cluster's spec: change it there.\n";
   for (const auto& [key, value] : properties) text += PropertiesLine(key, value);

@@ -15,7 +15,8 @@ namespace dohle::resources {
 
 // Returns the name by which Kafka knows the listener, such as "INTERNAL".
 std::string KafkaListenerName(const api::Listener& listener);
-// Returns the first listener of type internal. The brokers and the operator connect through it.
+// Returns the listener through which the brokers and the operator connect without internal TLS. That is the
+// first plaintext listener of type internal. If there is none, the result is the first internal listener.
 const api::Listener& InterBrokerListener(const api::ClusterSpec& spec);
 
 // The name of the controller listener.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,12 @@
 
 namespace dohle::resources {
 
+// The result of reconcile/state/internal_tls.h. It takes the place of spec.internalTls.
+struct InternalTlsSettings {
+  api::InternalTlsStage stage = api::InternalTlsStage::kDisabled;  // The stage of new Pods.
+  std::optional<bool> recorded;  // The value of kInternalTlsAnnotation on the claims, if they have one.
+};
+
 // The Cluster for which objects are built. The referenced objects must outlive this struct.
 struct ClusterContext {
   const k8s::ObjectMeta& meta;
@@ -26,7 +33,11 @@ struct ClusterContext {
   // The brokers and the dedicated controllers, sorted by id. If empty, MembersOf() derives them from the
   // spec.
   std::vector<Member> members = {};
+  // Below the last stage, `spec` must have a plaintext internal listener and no authorisation.
+  InternalTlsSettings internal_tls = {};
 
+  bool has_inter_broker_port() const { return internal_tls.stage != api::InternalTlsStage::kDisabled; }
+  bool connects_with_tls() const { return internal_tls.stage >= api::InternalTlsStage::kPreferred; }
   // Returns true if brokers get a rack. Racks come from node labels, so local mode has none.
   bool has_racks() const {
     return spec.rack_topology_key.has_value() && options.addressing == Addressing::kDns;

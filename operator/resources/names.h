@@ -41,6 +41,8 @@ inline constexpr std::string_view kFormedAnnotation = "dohle.dev/formed";
 inline constexpr std::string_view kDedicatedAnnotation = "dohle.dev/dedicated-controllers";
 // On claims: "true" if the claim's node formats its storage as an initial voter.
 inline constexpr std::string_view kIsInitialVoterAnnotation = "dohle.dev/founder";
+// On claims: "true" if the nodes have or are getting internal TLS. It is absent if they never had it.
+inline constexpr std::string_view kInternalTlsAnnotation = "dohle.dev/internal-tls";
 // On claims: the progress of the node's removal (see member.h).
 inline constexpr std::string_view kRemovalAnnotation = "dohle.dev/removal";
 

@@ -73,6 +73,8 @@ std::string_view TextOf(Removal removal) {
 Json ClaimAnnotations(const ClusterContext& subject, const Member& member) {
   Json annotations = subject.quorum.standalone() ? Json::object() : QuorumAnnotations(subject.quorum);
   if (member.initial_voter) annotations[std::string(kIsInitialVoterAnnotation)] = "true";
+  if (const auto& recorded = subject.internal_tls.recorded)
+    annotations[std::string(kInternalTlsAnnotation)] = *recorded ? "true" : "false";
   if (member.removal != Removal::kNone || member.marked)
     annotations[std::string(kRemovalAnnotation)] = TextOf(member.removal);
   if (subject.spec.storage.deletion_policy == api::DeletionPolicy::kRetain) {

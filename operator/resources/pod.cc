@@ -6,12 +6,14 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
 #include "operator/resources/pod_overrides.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/pod_settings.h"
+#include "operator/resources/security_config.h"
 
 namespace dohle::resources {
 namespace {
@@ -37,6 +39,10 @@ std::span<const api::Listener> ClientListeners(const ClusterContext& subject, co
   return subject.spec.listeners;
 }
 
+bool HasInterBrokerPort(const ClusterContext& subject, const Member& member) {
+  return member.role() == Role::kBroker && subject.has_inter_broker_port();
+}
+
 const char* IdVariable(const Member& member) {
   return member.role() == Role::kBroker ? "BROKER_ID" : "NODE_ID";
 }
@@ -60,13 +66,14 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
     listeners.push_back(fmt::format("{}://{}:{}", KafkaListenerName(listener), own_address ? "$(POD_IP)" : "",
                                     listener.port));
   }
+  const auto add_node_listener = [&](std::string_view name, int32_t port) {
+    listeners.push_back(fmt::format("{}://{}:{}", name, own_address ? "$(POD_IP)" : "", port));
+    advertised += fmt::format("{}{}://{}:{}", advertised.empty() ? "" : ",", name,
+                              PodHost(subject.name(), subject.ns(), member.id), port);
+  };
+  if (HasInterBrokerPort(subject, member)) add_node_listener(kInterBrokerListenerName, api::kReplicationPort);
   const bool controller = HasControllerRole(subject, member);
-  if (controller) {
-    listeners.push_back(fmt::format("{}://{}:{}", kControllerListenerName, own_address ? "$(POD_IP)" : "",
-                                    api::kControllerPort));
-    advertised += fmt::format("{}{}://{}:{}", advertised.empty() ? "" : ",", kControllerListenerName,
-                              PodHost(subject.name(), subject.ns(), member.id), api::kControllerPort);
-  }
+  if (controller) add_node_listener(kControllerListenerName, api::kControllerPort);
   Json arguments = Json::array({fmt::format("{}/{}", kConfigMountPath, kPropertiesFile)});
   const auto add = [&](std::string_view key, std::string_view value) {
     arguments.push_back("--override");
@@ -88,6 +95,9 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
   if (HasRack(subject, member)) add("broker.rack", "$(BROKER_RACK)");
   add("metrics.port", fmt::format("{}", api::kMetricsPort));
   if (own_address) add("metrics.host", "$(POD_IP)");
+  // The kubelet must not expand anything in the user's values.
+  for (const auto& [key, value] : SecurityProperties(subject, member.role()))
+    add(key, absl::StrReplaceAll(value, {{"$(", "$$("}}));
   return arguments;
 }
 
@@ -96,6 +106,9 @@ Json Ports(const ClusterContext& subject, const Member& member) {
   for (const api::Listener& listener : ClientListeners(subject, member)) {
     ports.push_back({{"name", listener.name}, {"containerPort", listener.port}, {"protocol", "TCP"}});
   }
+  if (HasInterBrokerPort(subject, member))
+    ports.push_back(
+        {{"name", kInterBrokerPortName}, {"containerPort", api::kReplicationPort}, {"protocol", "TCP"}});
   if (HasControllerRole(subject, member)) {
     ports.push_back({{"name", "controller"}, {"containerPort", api::kControllerPort}, {"protocol", "TCP"}});
   }
@@ -106,12 +119,15 @@ Json Ports(const ClusterContext& subject, const Member& member) {
 // Returns the volume's name in the Pod. The prefix prevents collisions with the operator's own volumes.
 std::string PodVolumeName(const api::StorageVolume& volume) { return "volume-" + volume.name; }
 
-Json Mounts(const api::ClusterSpec& spec, Role role) {
+Json Mounts(const ClusterContext& subject, Role role) {
   Json mounts = Json::array({{{"name", "config"}, {"mountPath", kConfigMountPath}, {"readOnly", true}}});
-  for (const api::StorageVolume& volume : VolumesOf(spec, role)) {
+  for (const api::StorageVolume& volume : VolumesOf(subject.spec, role)) {
     mounts.push_back(
         {{"name", PodVolumeName(volume)}, {"mountPath", fmt::format("{}/{}", kDataMountPath, volume.name)}});
   }
+  // A mount with subPath would not follow renewed certificates.
+  for (const SecretMount& mount : SecretMounts(subject, role))
+    mounts.push_back({{"name", mount.volume}, {"mountPath", mount.path}, {"readOnly", true}});
   return mounts;
 }
 
@@ -121,6 +137,8 @@ Json Volumes(const ClusterContext& subject, const Member& member) {
     const std::string claim = ClaimName(volume.name, subject.name(), member.id);
     volumes.push_back({{"name", PodVolumeName(volume)}, {"persistentVolumeClaim", {{"claimName", claim}}}});
   }
+  for (const SecretMount& mount : SecretMounts(subject, member.role()))
+    volumes.push_back({{"name", mount.volume}, {"secret", {{"secretName", mount.secret}}}});
   if (HasRack(subject, member)) {
     Json item = {{"path", kRackNodeFile}, {"fieldRef", {{"fieldPath", AnnotationPath(kRackNodeAnnotation)}}}};
     volumes.push_back({{"name", "pod"}, {"downwardAPI", {{"items", Json::array({std::move(item)})}}}});
@@ -153,7 +171,7 @@ Json Container(const ClusterContext& subject, const Member& member, const std::s
                     {"env", Environment(subject, member)},
                     {"ports", Ports(subject, member)},
                     {"resources", ParsedOr(ResourcesOf(spec, member.role()), Json::object())},
-                    {"volumeMounts", Mounts(spec, member.role())},
+                    {"volumeMounts", Mounts(subject, member.role())},
                     {"securityContext", ContainerSecurity()}};
   AddProbes(spec, container);
   return container;

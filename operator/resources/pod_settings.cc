@@ -11,6 +11,7 @@
 #include "operator/api/config_keys.h"
 #include "operator/api/config_value.h"
 #include "operator/api/fields.h"
+#include "operator/api/security_fields.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/canonical_spec.h"
 #include "operator/resources/live_config.h"
@@ -19,6 +20,7 @@
 #include "operator/resources/pod_overrides.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/quorum.h"
+#include "operator/resources/security_config.h"
 
 namespace dohle::resources {
 namespace {
@@ -28,7 +30,11 @@ using k8s::Json;
 constexpr const char* kConfig = "config";
 // The digests of the canonical spellings of those values in kConfig that are spelled in another way.
 constexpr const char* kCanonicalConfig = "canonicalConfig";
-constexpr const char* kPodTemplate = "podTemplate";  // A record has this key only if there is a template.
+// A record has the next three keys only if their feature is in use.
+constexpr const char* kPodTemplate = "podTemplate";
+constexpr const char* kInternalTls = "internalTls";
+constexpr const char* kAuthorization = "authorization";
+constexpr const char* kListenerSecurity = "security";  // Only the record of a secured listener has this key.
 constexpr std::string_view kNodePort = "{nodePort}";
 
 Json ConfigPart(const api::ClusterSpec& spec) {
@@ -60,6 +66,7 @@ Json ProbePart(const api::Probe& probe) {
 Json ListenerPart(const ClusterContext& subject, const api::Listener& listener, int32_t id,
                   const ServiceAddressesByName& services) {
   Json part = {{"name", listener.name}, {"port", listener.port}, {"type", Name(listener.type)}};
+  if (!api::IsPlaintext(listener)) part[kListenerSecurity] = ListenerSecurityDigest(listener);
   if (listener.advertised_host) part["host"] = *listener.advertised_host;
   if (listener.advertised_port) part["advertisedPort"] = *listener.advertised_port;
   if (const auto& gateway = listener.external.gateway;
@@ -136,13 +143,26 @@ std::vector<std::string> ListenerNamesIn(const Json& record) {
   return names;
 }
 
-// Returns the name of the first internal listener in a broker's list of listeners.
-std::string InterBrokerListenerIn(const Json& listeners) {
-  for (const Json& listener : listeners) {
-    if (k8s::FindString(listener, "type") == Name(api::ListenerType::kInternal))
-      return k8s::FindString(listener, "name");
+RecordedSecurity SecurityIn(const Json& record) {
+  using enum api::InternalTlsStage;
+  RecordedSecurity security;
+  for (const api::InternalTlsStage stage : {kAllowed, kPreferred, kRequired}) {
+    if (k8s::FindString(record, kInternalTls) == api::Name(stage)) security.internal_tls = stage;
   }
-  return "";
+  const Json& listeners = Part(record, "listeners");
+  if (listeners.is_string()) security.plaintext_listener = listeners.get<std::string>();
+  if (!listeners.is_array()) return security;  // This is a dedicated controller.
+  const auto plaintext = std::find_if(listeners.begin(), listeners.end(), [](const Json& listener) {
+    return k8s::FindString(listener, "type") == Name(api::ListenerType::kInternal) &&
+           !listener.contains(kListenerSecurity);
+  });
+  if (plaintext != listeners.end()) security.plaintext_listener = k8s::FindString(*plaintext, "name");
+  return security;
+}
+
+Json WithoutSecurity(Json listener) {
+  if (listener.is_object()) listener.erase(kListenerSecurity);
+  return listener;
 }
 
 // Compares the properties of two records. A record contains unknown keys, and an older record may contain
@@ -192,8 +212,11 @@ Json PodSettings(const ClusterContext& subject, const Member& member,
     made[kPodTemplate] = std::move(digest);
   if (Json canonical = CanonicalConfigPart(spec); !canonical.empty())
     made[kCanonicalConfig] = std::move(canonical);
+  if (subject.has_inter_broker_port()) made[kInternalTls] = api::Name(subject.internal_tls.stage);
+  if (spec.authorization) made[kAuthorization] = AuthorizationDigest(spec);
   if (member.role() == Role::kController) {
-    made["listeners"] = InterBrokerListener(spec).name;  // The controller reaches the brokers through it.
+    // The controller reaches the brokers through this listener.
+    made["listeners"] = subject.connects_with_tls() ? "inter_broker" : InterBrokerListener(spec).name;
     made.erase("volumes");
     made.erase("rack");
   }
@@ -215,7 +238,9 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
       changes.push_back(key == "defaultReplicas" ? "the default replication factor" : key);
     }
   }
-  if (before.contains(kPodTemplate) && !wanted.contains(kPodTemplate)) changes.emplace_back(kPodTemplate);
+  for (const char* key : {kPodTemplate, kInternalTls, kAuthorization}) {
+    if (before.contains(key) && !wanted.contains(key)) changes.emplace_back(key);
+  }
   return fmt::format("{}", fmt::join(changes, ", "));
 }
 
@@ -224,11 +249,22 @@ bool BreaksListener(std::string_view recorded, const Json& wanted) {
   if (!before.is_object()) return false;
   const Json& was = Part(before, "listeners");
   const Json& now = Part(wanted, "listeners");
-  if (!was.is_array()) return was != now;  // This is a dedicated controller.
-  for (const Json& listener : was) {
-    if (std::find(now.begin(), now.end(), listener) == now.end()) return true;
+  if (was.is_array()) {  // A dedicated controller records only the name of one listener.
+    for (const Json& listener : was) {
+      const auto same = [&](const Json& other) {
+        return WithoutSecurity(other) == WithoutSecurity(listener);
+      };
+      if (std::none_of(now.begin(), now.end(), same)) return true;
+    }
   }
-  return InterBrokerListenerIn(was) != InterBrokerListenerIn(now);
+  const RecordedSecurity old_security = SecurityIn(before), new_security = SecurityIn(wanted);
+  return std::max(old_security.internal_tls, new_security.internal_tls) < api::InternalTlsStage::kPreferred &&
+         old_security.plaintext_listener != new_security.plaintext_listener;
+}
+
+RecordedSecurity ReadRecordedSecurity(std::string_view recorded) {
+  const Json record = k8s::ReadJson(recorded);
+  return record.is_object() ? SecurityIn(record) : RecordedSecurity{};
 }
 
 std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded) {

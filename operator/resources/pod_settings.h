@@ -44,7 +44,8 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const k8s::Js
 
 // Returns true if clients or the operator may be unable to reach a Pod with the annotation `recorded` until it
 // is restarted with the record `wanted`. The Services and the operator follow the spec at once, so that is the
-// case if a listener was changed or removed, or if the brokers get another inter-broker listener.
+// case if a listener was moved or removed, or if the brokers get another plaintext inter-broker listener. A
+// change of security alone does not count, because the Pod stays reachable in the old way.
 bool BreaksListener(std::string_view recorded, const k8s::Json& wanted);
 
 // Returns the default replication factor in `recorded`, which is the value of a Pod's kPodSettingsAnnotation.
@@ -52,6 +53,14 @@ bool BreaksListener(std::string_view recorded, const k8s::Json& wanted);
 // number of brokers, and ignores default.replication.factor in spec.config. Returns nothing if the annotation
 // does not contain the value.
 std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded);
+
+// The security of a Pod, according to its record.
+struct RecordedSecurity {
+  api::InternalTlsStage internal_tls = api::InternalTlsStage::kDisabled;
+  // The first plaintext internal listener, or "" if there is none or the record does not name it.
+  std::string plaintext_listener;
+};
+RecordedSecurity ReadRecordedSecurity(std::string_view recorded);
 
 // Returns the digest of the user's Pod template in `recorded` (see pod_overrides.h), or an empty string if
 // the Pod was created without a template.

@@ -29,12 +29,10 @@ ConfigValues KeyStoreProperties(std::string location) {
           {"ssl.allow.san.changes", "true"}};
 }
 
-// The mapping rules are explicit, so that rules in spec.config cannot change who is a super user.
 ConfigValues ClientCertificateProperties(std::string_view trust_store) {
   return {{"ssl.truststore.type", "PEM"},
           {"ssl.truststore.location", NodeSecretPath(trust_store)},
-          {"ssl.client.auth", "required"},
-          {"ssl.principal.mapping.rules", "DEFAULT"}};
+          {"ssl.client.auth", "required"}};
 }
 
 ConfigValues OAuthProperties(const api::OAuthAuthentication& oauth) {
@@ -43,8 +41,8 @@ ConfigValues OAuthProperties(const api::OAuthAuthentication& oauth) {
           ? fmt::format(" ssl.truststore.location=\"{}/{}\"", NamedSecretPath(*oauth.ca_secret_name), kCaKey)
           : "";
   return {{"sasl.enabled.mechanisms", "OAUTHBEARER"},
-          {"oauthbearer.sasl.jaas.config",
-           fmt::format("{}.oauthbearer.OAuthBearerLoginModule required{};", kKafkaSecurityPackage, trust_store)},
+          {"oauthbearer.sasl.jaas.config", fmt::format("{}.oauthbearer.OAuthBearerLoginModule required{};",
+                                                       kKafkaSecurityPackage, trust_store)},
           {"sasl.oauthbearer.jwks.endpoint.url", oauth.jwks_url},
           {"sasl.oauthbearer.expected.issuer", oauth.issuer},
           {"sasl.oauthbearer.expected.audience", oauth.audience},
@@ -86,12 +84,19 @@ ConfigValues ClientListenerProperties(const api::Listener& listener) {
   const std::optional<std::string>& secret = listener.tls->secret_name;
   properties.merge(KeyStoreProperties(secret ? NamedSecretPath(*secret) : NodeSecretPath(kListenerKeyStore)));
   properties.emplace("ssl.client.auth", "none");
+  // A clients CA that the user manages could sign the subject of a node, which is a super user.
+  properties.emplace("ssl.principal.mapping.rules",
+                     fmt::format("RULE:^(.*,O={})$/client:$1/,DEFAULT", kInternalOrganization));
   return properties;
 }
 
 ConfigValues InternalListenerProperties() {
   ConfigValues properties = KeyStoreProperties(NodeSecretPath(kNodeKeyStore));
   properties.merge(ClientCertificateProperties(kClusterTrustStore));
+  // All nodes share one certificate, so a host name would not tell them apart.
+  properties["ssl.endpoint.identification.algorithm"] = "";
+  // Rules in spec.config must not change who is a super user.
+  properties["ssl.principal.mapping.rules"] = "DEFAULT";
   return properties;
 }
 
@@ -102,9 +107,12 @@ void AddListenerProperties(std::string_view listener, const ConfigValues& own, C
 void AddAuthorizerProperties(const ClusterContext& subject, ConfigValues& properties) {
   // Without internal TLS, the authorizer would refuse the nodes' own requests.
   DOHLE_CHECK(subject.internal_tls.stage == InternalTlsStage::kRequired);
-  std::vector<std::string> users = subject.spec.authorization->super_users;
-  users.push_back(NodePrincipal(subject.name(), subject.ns()));
-  users.push_back(OperatorPrincipal(subject.name(), subject.ns()));
+  std::vector<std::string> users = {NodePrincipal(subject.name(), subject.ns()),
+                                    OperatorPrincipal(subject.name(), subject.ns())};
+  // An identity provider could issue a token for one of these names.
+  properties["dohle.sasl.refused.users"] = fmt::format("{}", fmt::join(users, ";"));
+  const std::vector<std::string>& stated = subject.spec.authorization->super_users;
+  users.insert(users.end(), stated.begin(), stated.end());
   properties["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
   properties["super.users"] = fmt::format("User:{}", fmt::join(users, ";User:"));
 }
@@ -157,6 +165,8 @@ ConfigValues SecurityProperties(const ClusterContext& subject, Role role) {
     AddListenerProperties("controller", controller, properties);
   }
   if (subject.spec.authorization) AddAuthorizerProperties(subject, properties);
+  // A node that was cut off during the replacement of an authority must still accept its new files.
+  if (!SecretMounts(subject, role).empty()) properties["dohle.ssl.allow.authority.changes"] = "true";
   if (role == Role::kController) return properties;
   if (stage != InternalTlsStage::kDisabled)
     AddListenerProperties("inter_broker", InternalListenerProperties(), properties);
@@ -182,7 +192,8 @@ std::vector<SecretMount> SecretMounts(const ClusterContext& subject, Role role) 
   }
   // The name of a Secret may be too long for a volume, and it may contain dots.
   for (const std::string& secret : named)
-    mounts.push_back({fmt::format("{}{}", kSecretVolumePrefix, Digest(secret)), secret, NamedSecretPath(secret)});
+    mounts.push_back(
+        {fmt::format("{}{}", kSecretVolumePrefix, Digest(secret)), secret, NamedSecretPath(secret)});
   return mounts;
 }
 
@@ -193,8 +204,8 @@ std::string ListenerSecurityDigest(const api::Listener& listener) {
   if (const auto& authentication = listener.authentication) {
     settings["type"] = api::Name(authentication->type);
     if (const auto& oauth = authentication->oauth) {
-      settings["oauth"] = k8s::Json::array({oauth->issuer, oauth->audience, oauth->jwks_url, oauth->user_name_claim,
-                                            oauth->ca_secret_name.value_or("")});
+      settings["oauth"] = k8s::Json::array({oauth->issuer, oauth->audience, oauth->jwks_url,
+                                            oauth->user_name_claim, oauth->ca_secret_name.value_or("")});
     }
     if (const auto& custom = authentication->custom) {
       settings["sasl"] = custom->sasl;
@@ -207,7 +218,8 @@ std::string ListenerSecurityDigest(const api::Listener& listener) {
 
 std::string AuthorizationDigest(const api::ClusterSpec& spec) {
   if (!spec.authorization) return "";
-  const std::set<std::string> users(spec.authorization->super_users.begin(), spec.authorization->super_users.end());
+  const std::set<std::string> users(spec.authorization->super_users.begin(),
+                                    spec.authorization->super_users.end());
   return Digest(fmt::format("{}", fmt::join(users, ";")));
 }
 

@@ -11,6 +11,7 @@
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
 #include "operator/resources/pod_parts.h"
+#include "operator/resources/security_config.h"
 
 namespace dohle::resources {
 namespace {
@@ -202,6 +203,8 @@ DesiredObject BuildHeadlessService(const ClusterContext& subject, Role role) {
   if (brokers) {
     for (const Listener& listener : subject.spec.listeners) ports.push_back(Port(listener));
   }
+  if (brokers && subject.has_inter_broker_port())
+    ports.push_back(Port({.name = std::string(kInterBrokerPortName), .port = api::kReplicationPort}));
   if (!brokers || !subject.quorum.standalone()) {
     ports.push_back({{"name", "controller"},
                      {"port", api::kControllerPort},
@@ -271,7 +274,8 @@ std::vector<api::ListenerStatus> ListenerAddresses(const ClusterContext& subject
     }
     const bool known = !host.empty() && port != 0;
     addresses.push_back({listener.name, std::string(api::Name(listener.type)),
-                         known ? fmt::format("{}:{}", Bracketed(host), port) : ""});
+                         known ? fmt::format("{}:{}", Bracketed(host), port) : "",
+                         std::string(SecurityProtocolOf(listener))});
   }
   return addresses;
 }

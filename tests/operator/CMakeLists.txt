@@ -42,7 +42,7 @@ dohle_test(operator_scale_test
   LABELS sim)
 
 dohle_test(operator_roll_test
-  SRCS roll_test.cc
+  SRCS internal_tls_test.cc roll_test.cc
   DEPS operator_cluster_fixture
   TIMEOUT 900
   LABELS sim)

@@ -112,7 +112,7 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
           return std::optional(response);
         });
     ServeMembership();
-    kafka_address_ = fmt::format("kafka:{}", kKafkaPort);
+    kafka_address_ = reconcile::KafkaAddress{fmt::format("kafka:{}", kKafkaPort)};
   }
 
   // Reports three registered brokers and no reassignment.
@@ -154,7 +154,7 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
   std::vector<std::unique_ptr<http::HttpServer>> servers_;
   std::vector<env::Endpoint> pages_;
   std::unique_ptr<kafka::client::TestBroker> broker_;
-  std::optional<std::string> kafka_address_;
+  std::optional<reconcile::KafkaAddress> kafka_address_;
   double load_ = 20 * kMiB;
   std::unique_ptr<env::StopSignal> scaler_stop_;
   std::unique_ptr<reconcile::autoscaling::BrokerScaler> scaler_;

@@ -25,7 +25,7 @@ env::Task<StatusOr<std::string>> ReportVersion(std::string version) { co_return 
 
 class HealthyKafka : public reconcile::KafkaControl {
  public:
-  env::Task<StatusOr<reconcile::Topology>> Observe(std::string) override {
+  env::Task<StatusOr<reconcile::Topology>> Observe(reconcile::KafkaAddress) override {
     if (!reachable) co_return MakeStatus(StatusCode::kUnavailable, "nobody answers");
     ++observations;
     if (delay > absl::ZeroDuration()) co_await env::Sleep(delay);
@@ -33,8 +33,8 @@ class HealthyKafka : public reconcile::KafkaControl {
     topology.cluster_id = "the-cluster";
     co_return topology;
   }
-  env::Task<reconcile::Features> DescribeFeatures(std::string) override { co_return features; }
-  env::Task<Status> Execute(std::string, reconcile::KafkaAction action) override {
+  env::Task<reconcile::Features> DescribeFeatures(reconcile::KafkaAddress) override { co_return features; }
+  env::Task<Status> Execute(reconcile::KafkaAddress, reconcile::KafkaAction action) override {
     if (const auto* update = std::get_if<reconcile::UpdateFeature>(&action)) {
       features[update->feature].level = update->level;
       co_return OkStatus();

@@ -217,7 +217,7 @@ void KafkaModel::AdvanceState() {
   });
 }
 
-env::Task<StatusOr<reconcile::Topology>> KafkaModel::Observe(std::string) {
+env::Task<StatusOr<reconcile::Topology>> KafkaModel::Observe(reconcile::KafkaAddress) {
   co_await env::Sleep(absl::Milliseconds(5));
   AdvanceState();
   if (!HasMajority()) co_return MakeStatus(StatusCode::kUnavailable, "the quorum has no leader");
@@ -287,7 +287,7 @@ reconcile::QuorumInfo KafkaModel::Quorum() const {
   return quorum;
 }
 
-env::Task<reconcile::CanaryResult> KafkaModel::RunCanaryProbe(std::string, int32_t) {
+env::Task<reconcile::CanaryResult> KafkaModel::RunCanaryProbe(reconcile::KafkaAddress, int32_t) {
   co_await env::Sleep(absl::Milliseconds(5));
   reconcile::CanaryResult probe_result;
   if (canary_error_.empty()) {
@@ -298,7 +298,7 @@ env::Task<reconcile::CanaryResult> KafkaModel::RunCanaryProbe(std::string, int32
   co_return probe_result;
 }
 
-env::Task<Status> KafkaModel::Execute(std::string, reconcile::KafkaAction action) {
+env::Task<Status> KafkaModel::Execute(reconcile::KafkaAddress, reconcile::KafkaAction action) {
   co_await env::Sleep(absl::Milliseconds(10));
   AdvanceState();
   const auto happens = [&](double chance) {

@@ -73,10 +73,16 @@ class KafkaModel : public reconcile::KafkaControl {
   // Returns a description of each violation. A correct operator causes none.
   const std::vector<std::string>& violations() const { return violations_; }
 
-  env::Task<StatusOr<reconcile::Topology>> Observe(std::string bootstrap) override;
-  env::Task<Status> Execute(std::string bootstrap, reconcile::KafkaAction action) override;
-  env::Task<reconcile::Features> DescribeFeatures(std::string) override { co_return features_; }
-  env::Task<reconcile::CanaryResult> RunCanaryProbe(std::string bootstrap, int32_t brokers) override;
+  env::Task<StatusOr<reconcile::Topology>> Observe(reconcile::KafkaAddress bootstrap) override;
+  env::Task<Status> Execute(reconcile::KafkaAddress bootstrap, reconcile::KafkaAction action) override;
+  env::Task<reconcile::Features> DescribeFeatures(reconcile::KafkaAddress) override { co_return features_; }
+  env::Task<reconcile::CanaryResult> RunCanaryProbe(reconcile::KafkaAddress bootstrap,
+                                                    int32_t brokers) override;
+  env::Task<StatusOr<bool>> HasProperty(reconcile::KafkaAddress, NodeId, std::string) override {
+    co_return has_new_properties;
+  }
+
+  bool has_new_properties = true;  // If false, the brokers behave like those of an older image.
 
  private:
   struct Broker {

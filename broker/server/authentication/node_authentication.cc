@@ -5,6 +5,7 @@
 
 #include "broker/metadata/format.h"
 #include "broker/server/authentication/mechanism_factory.h"
+#include "lib/base/text_list.h"
 
 namespace dohle::server {
 
@@ -29,6 +30,9 @@ Status NodeAuthentication::AddListener(const std::string& name, const sasl::Jaas
   if (config.max_receive_bytes > 0)
     listener.max_request_bytes = std::min<size_t>(listener.max_request_bytes, config.max_receive_bytes);
   listener.failure_delay = absl::Milliseconds(config.failed_authentication_delay_ms);
+  const std::string refused = config_.values.String("dohle.sasl.refused.users");
+  for (const std::string_view user : NonEmptyParts(refused, ';'))
+    listener.refused_users.emplace(Trimmed(user));
   for (const SaslMechanismConfig& mechanism : config.mechanisms) {
     SaslListener::EnabledMechanism enabled;
     DOHLE_ASSIGN_OR_RETURN(enabled.server, MakeServerMechanism(mechanism, {env_, config_.values, accounts_,

@@ -4,6 +4,8 @@
 
 #include <cstddef>
 #include <memory>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -26,6 +28,7 @@ struct SaslListener final : ListenerAuthentication {
   std::vector<EnabledMechanism> mechanisms;
   size_t max_request_bytes = kMaxUnauthenticatedRequestBytes;  // The limit during an authentication.
   absl::Duration failure_delay;                                // connection.failed.authentication.delay.ms
+  std::set<std::string> refused_users;                         // dohle.sasl.refused.users
 };
 
 }  // namespace dohle::server

@@ -245,6 +245,8 @@ SaslSession::Reply SaslSession::Complete(RequestContext& context, sasl::ServerSt
   // The mechanism has read the credential at the first token, and the client decides when it sends the last one.
   if (step.identity.credential != nullptr && step.identity.credential->IsRevoked())
     return Reject(context, "The credential was changed or deleted during the authentication.", "");
+  if (listener_.refused_users.contains(step.identity.principal.name))
+    return Reject(context, "The name of the user is in dohle.sasl.refused.users.", "");
   kafka::Principal& principal = context.connection.principal;
   const kafka::Principal& proven = step.identity.principal;
   if (has_authenticated_ && proven.ToString() != principal.ToString()) {

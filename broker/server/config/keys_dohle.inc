@@ -22,6 +22,9 @@
 {"dohle.initial.controllers", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The initial voters of a new metadata quorum, as a comma-separated list of id@host:port:directory-id. These nodes "
  "format their directories with this list and dohle.cluster.id. Other nodes and formatted nodes ignore it."},
+{"dohle.sasl.refused.users", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
+ "The user names that cannot log in with SASL, separated by semicolons. List the super users that authenticate with "
+ "certificates, so that an identity provider cannot issue a token in their name."},
 {"dohle.release.version", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The metadata.version that is used to format log directories at startup, such as 4.2 or 4.2-IV1. If it is empty, "
  "the latest version is used. It has no effect on an existing cluster."},
@@ -30,6 +33,9 @@
  "-Djava.security.auth.login.config names in the environment variable KAFKA_OPTS."},
 {"dohle.ssl.kernel.offload", kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "Whether the kernel encrypts the responses on TLS 1.3 connections, if its module tls is loaded."},
+{"dohle.ssl.mode", kString, "require", kLow, kReadOnly, OneOf("require,prefer,allow"), kHonoured, kPublic,
+ "Whether a TLS listener also accepts plaintext. With prefer and allow, it does. With allow, this node also connects "
+ "in plaintext to that listener of other nodes. Use them only while a cluster switches between plaintext and TLS."},
 {"dohle.event.loops", kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPublic,
  "The number of event loops, each of which has its own thread. Use 0 for one per core."},
 {"dohle.io.threads", kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPublic,

@@ -26,7 +26,8 @@ constexpr std::string_view kStoredOnlyKeys[] = {
     "leader.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second"};
 
 // Only these keys and the ssl.* keys take effect with the prefix "listener.name.<listener>.".
-constexpr std::string_view kPerListenerKeys[] = {"max.connection.creation.rate", "max.connections"};
+constexpr std::string_view kPerListenerKeys[] = {"dohle.ssl.mode", "max.connection.creation.rate",
+                                                 "max.connections"};
 
 // Returns the reason if `name` has no effect wherever it is set.
 std::optional<std::string> IgnoredKeyReason(ConfigResource resource, std::string_view name) {

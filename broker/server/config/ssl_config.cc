@@ -94,6 +94,11 @@ Status ReadEnabledProtocols(const SslValues& values, SslConfig& config) {
 
 }  // namespace
 
+TlsMode ReadTlsMode(const EffectiveValues& values, std::string_view listener) {
+  const std::string mode = SslValues(values, listener).Text("dohle.ssl.mode");
+  return mode == "allow" ? TlsMode::kAllow : mode == "prefer" ? TlsMode::kPrefer : TlsMode::kRequire;
+}
+
 std::string SslPrefixOf(std::string_view listener) {
   return fmt::format("listener.name.{}.", absl::AsciiStrToLower(std::string(listener)));
 }

@@ -43,6 +43,14 @@ struct SslConfig {
   bool operator==(const SslConfig&) const = default;
 };
 
+// The value of dohle.ssl.mode, which takes effect only when the node starts.
+enum class TlsMode {
+  kAllow,    // The listener accepts TLS and plaintext, and the node connects in plaintext.
+  kPrefer,   // The listener accepts TLS and plaintext, and the node connects with TLS.
+  kRequire,  // The listener accepts only TLS.
+};
+TlsMode ReadTlsMode(const EffectiveValues& values, std::string_view listener);
+
 // Returns "listener.name.<listener in lower case>.".
 std::string SslPrefixOf(std::string_view listener);
 

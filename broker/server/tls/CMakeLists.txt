@@ -1,6 +1,6 @@
 # The certificates of the TLS listeners, their replacement, and the limits on handshakes.
 dohle_library(broker_tls
-  SRCS credentials.cc handshake_table.cc listener_tls.cc node_tls.cc tls_acceptor.cc
+  SRCS credentials.cc handshake_table.cc listener_tls.cc node_tls.cc optional_tls.cc tls_acceptor.cc
   DEPS broker_api broker_dynamic_config tls)
 
 dohle_test(broker_tls_test

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/server/tls/optional_tls.h"
 #include "broker/server/tls/tls_acceptor.h"
+#include "lib/base/log.h"
 #include "lib/base/text_list.h"
 #include "lib/tls/tls_transport.h"
 
@@ -50,6 +52,7 @@ NodeTls::NodeTls(env::Env& env, const LiveConfig& config)
 
 std::unique_ptr<env::Transport> NodeTls::MakeTransport(const std::string& listener) {
   uses_.at(listener).connects = true;
+  if (ReadTlsMode(live_config_.startup_config().values, listener) == TlsMode::kAllow) return nullptr;
   return std::make_unique<tls::TlsTransport>(env_.transport, env_.blocking_pool, [this, listener] {
     return listeners_.at(listener)->Current()->context;
   });
@@ -108,9 +111,16 @@ SecureStreamFactory NodeTls::AcceptorFor(const std::string& listener) const {
   if (found == listeners_.end()) return nullptr;
   const ListenerTls* secured = found->second.get();
   const TlsAcceptor acceptor(secured->use(), env_.executors, workers_);
-  return [secured, acceptor](std::unique_ptr<env::Connection> stream) {
+  SecureStreamFactory secure = [secured, acceptor](std::unique_ptr<env::Connection> stream) {
     return acceptor.Accept(std::move(stream), secured->Current());
   };
+  if (ReadTlsMode(live_config_.startup_config().values, listener) == TlsMode::kRequire) return secure;
+  log::Warning(
+      "tls",
+      "Listener {} also accepts plaintext without a certificate. Set dohle.ssl.mode to require when all "
+      "of its clients use TLS.",
+      listener);
+  return WithOptionalTls(std::move(secure));
 }
 
 env::Task<Status> NodeTls::CheckChange(EffectiveValues values, std::vector<std::string> keys) const {

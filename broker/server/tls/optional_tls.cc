@@ -16,7 +16,9 @@ template <typename Interface>
 class ForwardingConnection : public Interface {
  public:
   env::IoResult TryWrite(std::span<const std::string_view> parts) override { return inner_->TryWrite(parts); }
-  env::IoResult TrySend(const env::FileSlice& slice, uint64_t done) override { return inner_->TrySend(slice, done); }
+  env::IoResult TrySend(const env::FileSlice& slice, uint64_t done) override {
+    return inner_->TrySend(slice, done);
+  }
   void WhenReadable(std::coroutine_handle<> waiter) override { inner_->WhenReadable(waiter); }
   void WhenWritable(std::coroutine_handle<> waiter) override { inner_->WhenWritable(waiter); }
   void Close() override { inner_->Close(); }

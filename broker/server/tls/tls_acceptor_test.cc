@@ -6,6 +6,7 @@
 #include <deque>
 
 #include "broker/server/network/kafka_server.h"
+#include "broker/server/tls/optional_tls.h"
 #include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/messages/request_header.h"
@@ -28,7 +29,7 @@ class TlsAcceptorTest : public ::testing::Test {
  protected:
   static constexpr size_t kMaxUnfinished = 8;
 
-  TlsAcceptorTest() {
+  explicit TlsAcceptorTest(bool optional = false) {
     auto credentials = std::make_shared<Credentials>();
     credentials->context = ContextOf("server");
     credentials->principal_mapper = *tls::PrincipalMapper::Parse("RULE:CN=(a.*)/$1/U");
@@ -40,6 +41,7 @@ class TlsAcceptorTest : public ::testing::Test {
         {"SSL", {"", 9093}, kafka::SecurityProtocol::kSsl, [=](std::unique_ptr<env::Connection> raw) {
            return acceptor.Accept(std::move(raw), credentials);
          }}};
+    if (optional) options.listeners[0].secure = WithOptionalTls(options.listeners[0].secure);
     options.inter_broker_listener = "SSL";
     options.connection_limits = [this] { return limits_; };
     server_ = std::make_unique<KafkaServer>(env, std::move(options));
@@ -69,6 +71,7 @@ class TlsAcceptorTest : public ::testing::Test {
     }
     co_return line;
   }
+  // An empty `name` connects in plaintext.
   std::string PrincipalOf(const std::string& name, std::string_view client_id = "") {
     kafka::RequestHeader header;
     header.request_api_key = static_cast<int16_t>(kafka::ApiKey::kHeartbeat);
@@ -79,8 +82,8 @@ class TlsAcceptorTest : public ::testing::Test {
     Encode(header, 1, writer);
     tls::TlsTransport transport(client_node_.env().transport, client_node_.env().blocking_pool,
                                 [&] { return ContextOf(name); });
-    return env::RunInWorld(world_, executor_, Exchange(&transport, writer.Finish().bytes, true),
-                           absl::Seconds(5))
+    env::Transport* used = name.empty() ? &client_node_.env().transport : &transport;
+    return env::RunInWorld(world_, executor_, Exchange(used, writer.Finish().bytes, true), absl::Seconds(5))
         .value_or("<waiting>");
   }
   void SendRaw(const std::string& bytes) {
@@ -135,6 +138,35 @@ TEST_F(TlsAcceptorTest, RecognizesAFollowerWhenClientsHaveUsedUpTheConnections) 
   EXPECT_EQ(PrincipalOf("alice"), "User:ALICE");
   EXPECT_EQ(PrincipalOf("alice"), "<waiting>");
   EXPECT_EQ(PrincipalOf("a-broker", "broker-2-fetcher-0"), "User:A-BROKER");
+}
+
+class OptionalTlsTest : public TlsAcceptorTest {
+ protected:
+  OptionalTlsTest() : TlsAcceptorTest(/*optional=*/true) {}
+};
+
+TEST_F(OptionalTlsTest, ServesBothProtocolsOnOnePort) {
+  EXPECT_EQ(PrincipalOf("alice"), "User:ALICE");
+  EXPECT_EQ(PrincipalOf(""), "User:ANONYMOUS");
+  EXPECT_EQ(PrincipalOf("bob"), "<closed>") << "a failed handshake must not fall back to plaintext";
+  SendRaw("");
+  EXPECT_EQ(OpenAfter(absl::Seconds(1)), 3);
+  EXPECT_EQ(OpenAfter(kHandshakeTimeout), 2) << "only the silent connection is closed";
+}
+
+TEST_F(OptionalTlsTest, RecognizesFollowersOfBothProtocols) {
+  limits_.all = 1;
+  EXPECT_EQ(PrincipalOf(""), "User:ANONYMOUS");
+  EXPECT_EQ(PrincipalOf("", "broker-2-fetcher-0"), "User:ANONYMOUS");
+  EXPECT_EQ(PrincipalOf("a-broker", "broker-3-fetcher-0"), "User:A-BROKER");
+}
+
+TEST_F(OptionalTlsTest, StopsWhileAConnectionHasSentNothing) {
+  SendRaw("");
+  ASSERT_EQ(OpenAfter(absl::Seconds(1)), 1);
+  ASSERT_TRUE(env::RunInWorld(world_, *server_node_.env().executors.front(), server_->Stop()));
+  server_ = nullptr;
+  world_.RunFor(absl::Minutes(1));
 }
 
 TEST_F(TlsAcceptorTest, StopsWhileHandshakesAreOnTheWorkers) {

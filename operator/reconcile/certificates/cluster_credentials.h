@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/k8s/object.h"
 #include "operator/k8s/resource.h"
 #include "operator/pki/certificate.h"
 #include "operator/reconcile/kafka/kafka_address.h"
@@ -76,5 +77,13 @@ class CredentialStore {
   std::vector<ChangeHandler> handlers_;
   OutdatedUsers outdated_users_;
 };
+
+// Returns the credentials with which the operator connects to the Cluster, or null if it has none.
+inline std::shared_ptr<const ClientSecurity> OperatorSecurity(const CredentialStore& store,
+                                                              const k8s::ObjectMeta& cluster) {
+  const std::shared_ptr<const ClusterCredentials> credentials = store.Get(cluster.name);
+  return credentials != nullptr && credentials->cluster_uid == cluster.uid ? credentials->operator_security
+                                                                           : nullptr;
+}
 
 }  // namespace dohle::reconcile

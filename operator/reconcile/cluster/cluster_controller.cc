@@ -33,6 +33,7 @@ bool SameDesiredState(const k8s::ObjectMeta& a, const k8s::ObjectMeta& b) {
 
 ClusterController::ClusterController(Dependencies dependencies)
     : executor_(dependencies.executor),
+      addressing_(dependencies.options.addressing),
       clusters_(dependencies.client, dependencies.random, {k8s::kClusters, dependencies.ns, {}},
                 &ReadCluster),
       reconciler_({dependencies.client, dependencies.kafka, dependencies.events,
@@ -104,10 +105,15 @@ std::vector<std::string> ClusterController::BrokerHosts(const k8s::ObjectName& n
   return hosts;
 }
 
-std::optional<std::string> ClusterController::BrokerAddress(const k8s::ObjectName& name) const {
+std::optional<KafkaAddress> ClusterController::BrokerAddress(const k8s::ObjectName& name) const {
   const std::vector<PodState> pods = ReadyBrokers(name);
   if (pods.empty()) return std::nullopt;
-  return ProbeAddress(*clusters_.Get(name), pods.front());
+  const std::shared_ptr<const ClusterResource> cluster = clusters_.Get(name);
+  StatusOr<KafkaAddress> address =
+      ProbeAddress(*cluster, ReadInternalTls(*cluster, LiveOf(name)), pods.front(), addressing_,
+                   OperatorSecurity(credentials_, cluster->meta));
+  if (!address.ok()) return std::nullopt;
+  return *std::move(address);
 }
 
 bool ClusterController::synced() const {

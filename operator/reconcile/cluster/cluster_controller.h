@@ -63,8 +63,9 @@ class ClusterController {
 
   // Returns the IP addresses of the Cluster's ready brokers.
   std::vector<std::string> BrokerHosts(const k8s::ObjectName& cluster) const;
-  // Returns the "host:port" of the internal listener of a ready broker, or nullopt if none is ready.
-  std::optional<std::string> BrokerAddress(const k8s::ObjectName& cluster) const;
+  // Returns the address and the credentials with which the operator connects to a ready broker. Returns nullopt
+  // if none is ready, or if the operator has no certificate yet. Certificates are renewed, so do not keep it.
+  std::optional<KafkaAddress> BrokerAddress(const k8s::ObjectName& cluster) const;
   // Returns the objects that carry the Cluster's label, as the informers last saw them.
   LiveObjects LiveOf(const k8s::ObjectName& cluster) const;
   runtime::Informer<ClusterResource>& clusters() { return clusters_; }
@@ -81,6 +82,7 @@ class ClusterController {
   std::vector<PodState> ReadyBrokers(const k8s::ObjectName& cluster) const;
 
   env::Executor& executor_;
+  const resources::Addressing addressing_;
   runtime::Informer<ClusterResource> clusters_;
   std::vector<Kind> kinds_;
   ClusterReconciler reconciler_;

@@ -10,6 +10,8 @@
 #include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/status/cluster_summary.h"
+#include "operator/reconcile/upgrading/upgrade_steps.h"
+#include "operator/resources/security_config.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -24,6 +26,13 @@ bool LacksControllerMajority(const ClusterResource& cluster, const LiveObjects& 
   return !controllers.empty() && 2 * ready <= std::ssize(controllers);
 }
 
+// Returns the answer of the brokers that an earlier operator process has left in the status.
+SwitchSupport SwitchSupportIn(const api::ClusterStatus& status) {
+  const api::Condition* pending = api::FindCondition(status.conditions, kSecurityPendingCondition);
+  return pending != nullptr && pending->reason == kReasonBrokerTooOld ? SwitchSupport::kUnsupported
+                                                                      : SwitchSupport::kUnknown;
+}
+
 }  // namespace
 
 ClusterObserver::ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version,
@@ -32,13 +41,15 @@ ClusterObserver::ClusterObserver(Dependencies dependencies, VersionFetcher fetch
       versions_(std::move(fetch_version)),
       traffic_(std::move(fetch_traffic), dependencies_.clock) {}
 
-env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const ClusterResource> cluster) {
+env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const ClusterResource> cluster,
+                                                    std::shared_ptr<const ClientSecurity> security) {
   const k8s::ObjectName& name = cluster->meta.name;
   ClusterSnapshot observed;
   ClusterObservation& observation = observed.observation;
   observation.cluster = cluster.get();
   const std::vector<PodState> pods = LiveBrokerPods(*cluster, dependencies_.live(name));
-  co_await ObserveKafka(cluster, pods, &observation);
+  co_await ObserveKafka(cluster, pods, security, &observation);
+  const SwitchSupport support = co_await SupportsSwitch(cluster, &observation);
   const std::vector<PodState> with_version = LivePods(*cluster, dependencies_.live(name));
   const std::vector<std::string> versions = co_await versions_.Get(name, with_version);
   for (size_t i = 0; i < with_version.size(); ++i) observation.versions[with_version[i].id] = versions[i];
@@ -56,8 +67,10 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   observed.live = dependencies_.live(name);
   DropStaleObservers(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.topology.quorum);
   observation.membership = ComputeMembership(*cluster, observed.live, observation.observed_topology());
+  observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live), support);
   observation.pods = NodePods(*cluster, observation.membership, observed.live);
-  observation.listeners = ListenerAddresses(*cluster, observed.live, dependencies_.options);
+  observation.listeners =
+      ListenerAddresses(*cluster, observed.live, dependencies_.options, observation.membership.internal_tls);
   observation.local_mode = dependencies_.options.addressing != resources::Addressing::kDns;
   if (observed.routes) {
     observed.live[k8s::kTcpRoutes.plural] = observed.routes->routes;
@@ -68,6 +81,30 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   co_return observed;
 }
 
+env::Task<SwitchSupport> ClusterObserver::SupportsSwitch(std::shared_ptr<const ClusterResource> cluster,
+                                                         const ClusterObservation* observation) {
+  const LiveObjects live = dependencies_.live(cluster->meta.name);
+  std::optional<SwitchSupport>& known = histories_[cluster->meta.name].switch_support;
+  if (!cluster->errors.empty()) co_return SwitchSupport::kUnknown;
+  // A denial stays valid while no broker responds, so that a restarted old broker is not given TLS.
+  if (!known) known = SwitchSupportIn(cluster->status);
+  const bool needed = ReadInternalTls(*cluster, live).NeedsConfirmation();
+  if (!needed || known == SwitchSupport::kSupported) known = SwitchSupport::kUnknown;
+  if (!needed || !observation->observe_status.ok()) co_return *known;
+  const std::vector<PodState> pods = LivePods(*cluster, live);
+  const std::span<const PodState> brokers = WithRole(pods, Role::kBroker);
+  const auto ready = std::ranges::find(brokers, true, &PodState::ready);
+  const std::string image = BrokerImage(*cluster, brokers, dependencies_.options);
+  // One broker can answer for all nodes only if they run the same image as their successors will.
+  if (ready == brokers.end() || std::ranges::count(pods, image, &PodState::image) != std::ssize(pods))
+    co_return *known;
+  const std::string key(resources::kTlsModeProperty);
+  const StatusOr<bool> supported =
+      co_await dependencies_.kafka.HasProperty(observation->bootstrap, ready->id, key);
+  if (supported.ok()) known = *supported ? SwitchSupport::kSupported : SwitchSupport::kUnsupported;
+  co_return *known;
+}
+
 bool ClusterObserver::MayHaveRoutes(const ClusterResource& cluster) {
   if (!cluster.errors.empty()) return false;
   return HasGatewayListener(cluster.spec) || histories_[cluster.meta.name].had_routes ||
@@ -75,11 +112,21 @@ bool ClusterObserver::MayHaveRoutes(const ClusterResource& cluster) {
 }
 
 env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResource> cluster,
-                                              std::vector<PodState> pods, ClusterObservation* observation) {
+                                              std::vector<PodState> pods,
+                                              std::shared_ptr<const ClientSecurity> security,
+                                              ClusterObservation* observation) {
   observation->observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
-  std::vector<std::string> addresses;
+  const InternalTlsState tls = ReadInternalTls(*cluster, dependencies_.live(cluster->meta.name));
+  std::vector<KafkaAddress> addresses;
   for (const PodState& pod : pods) {
-    if (pod.ready) addresses.push_back(ProbeAddress(*cluster, pod));
+    if (!pod.ready) continue;
+    StatusOr<KafkaAddress> address =
+        ProbeAddress(*cluster, tls, pod, dependencies_.options.addressing, security);
+    if (address.ok()) {
+      addresses.push_back(*std::move(address));
+    } else {
+      observation->observe_status = address.status();
+    }
   }
   // Without a quorum, the brokers do not respond, and a missing broker may be the only controller. Use a
   // short timeout, so that the missing Pod is recreated soon.
@@ -88,9 +135,10 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   const absl::Duration timeout =
       all_brokers_ready && !quorum_in_doubt ? absl::InfiniteDuration() : kObserveTimeoutWithMissingNodes;
   History& history = histories_[cluster->meta.name];
-  std::stable_partition(addresses.begin(), addresses.end(),
-                        [&](const std::string& address) { return address == history.last_responder; });
-  for (const std::string& address : addresses) {
+  std::stable_partition(addresses.begin(), addresses.end(), [&](const KafkaAddress& address) {
+    return address.bootstrap == history.last_responder;
+  });
+  for (const KafkaAddress& address : addresses) {
     // Run the canary first, so that the observed state of the replicas is as fresh as possible. The
     // canary needs the quorum to create its topic, however, so it runs last while the quorum is in doubt.
     if (!quorum_in_doubt) co_await dependencies_.rolls.RunCanaryIfDue(cluster, address);
@@ -104,7 +152,8 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     history.unreachable_voters.Observe(dependencies_.clock.Now().nanoseconds() / 1'000'000,
                                        &observation->topology.quorum);
     observation->summary = Summarize(observation->topology);
-    observation->bootstrap = history.last_responder = address;
+    observation->bootstrap = address;
+    history.last_responder = address.bootstrap;
     observation->features = co_await dependencies_.kafka.DescribeFeatures(address);
     break;
   }

@@ -48,7 +48,9 @@ class ClusterObserver {
   // Observes `cluster`, which must outlive the result. It never fails, because a Kafka cluster that does not
   // answer is a valid observation. It also runs the canary when a probe is due, which writes to the Kafka
   // cluster. Calls for one Cluster must not overlap.
-  env::Task<ClusterSnapshot> Observe(std::shared_ptr<const ClusterResource> cluster);
+  // `security` holds the operator's credentials for the Cluster, and it is null if there are none.
+  env::Task<ClusterSnapshot> Observe(std::shared_ptr<const ClusterResource> cluster,
+                                     std::shared_ptr<const ClientSecurity> security);
 
   // Discards the history of a Cluster that no longer exists. It must not be called while Observe() is in
   // progress for that Cluster.
@@ -60,11 +62,17 @@ class ClusterObserver {
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
     // True if the previous pass set the condition RoutesReady, which the cached status may not show yet.
     bool had_routes = false;
+    // The last answer to SupportsSwitch(). It is unset until this process has observed the Cluster.
+    std::optional<SwitchSupport> switch_support;
   };
 
   // Asks the ready brokers among `pods` in turn, until one of them describes the Kafka cluster.
   env::Task<void> ObserveKafka(std::shared_ptr<const ClusterResource> cluster, std::vector<PodState> pods,
+                               std::shared_ptr<const ClientSecurity> security,
                                ClusterObservation* observation);
+  // Asks the brokers whether they can switch to internal TLS, if that switch is about to begin.
+  env::Task<SwitchSupport> SupportsSwitch(std::shared_ptr<const ClusterResource> cluster,
+                                          const ClusterObservation* observation);
 
   // Returns true if the Cluster needs routes or may still have some.
   bool MayHaveRoutes(const ClusterResource& cluster);

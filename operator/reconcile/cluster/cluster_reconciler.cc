@@ -82,7 +82,9 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
                                                  rolls_, dependencies_.copies};
   State& state =
       states_.try_emplace(name, State{cluster->meta.uid, ClusterPlanner(for_planner)}).first->second;
-  ClusterSnapshot observed = co_await observer_.Observe(cluster);
+  const std::shared_ptr<const ClientSecurity> security =
+      OperatorSecurity(dependencies_.credentials, cluster->meta);
+  ClusterSnapshot observed = co_await observer_.Observe(cluster, security);
   if (cluster->errors.empty()) state.planner.Plan(&observed);
   ClusterObservation& observation = observed.observation;
   // Keep reporting a failed step until it succeeds, so that the status does not flap with each attempt.

@@ -17,10 +17,11 @@ env::Task<Status> CheckPodSecrets(k8s::Client* client, std::shared_ptr<const k8s
     if (name.name.empty()) continue;
     const StatusOr<k8s::Json> secret = co_await client->Get(k8s::kSecrets, name);
     if (!absl::IsNotFound(secret.status())) continue;
-    co_return MakeStatus(StatusCode::kInvalidArgument,
-                         "the Pod needs the Secret {}, which does not exist; create it, or correct its name in the "
-                         "Cluster's spec",
-                         name.name);
+    co_return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "the Pod needs the Secret {}, which does not exist; create it, or correct its name in the "
+        "Cluster's spec",
+        name.name);
   }
   co_return OkStatus();
 }

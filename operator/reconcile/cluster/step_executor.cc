@@ -9,6 +9,7 @@
 #include "lib/base/status.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/reconcile/cluster/pod_dry_run.h"
+#include "operator/reconcile/cluster/pod_secrets.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/resources/names.h"
 
@@ -22,8 +23,8 @@ bool IsRefusedPermit(const PlannedStep& step, const Status& result) {
 
 }  // namespace
 
-env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> cluster, std::string bootstrap,
-                                        PlannedSteps* steps) {
+env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> cluster,
+                                        KafkaAddress bootstrap, PlannedSteps* steps) {
   Status refused;
   for (;;) {
     const auto next = std::ranges::find_if(*steps, &PlannedStep::runnable);
@@ -52,7 +53,7 @@ env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> c
   }
 }
 
-env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, const std::string& bootstrap,
+env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, const KafkaAddress& bootstrap,
                                             const PlannedStep& step) {
   if (const auto* request = std::get_if<KafkaAction>(&step.action))
     co_return co_await Send(bootstrap, *request);
@@ -70,6 +71,8 @@ env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const Appl
     const Status free = co_await CheckNameIsFree(cluster, apply.key);
     if (absl::IsAlreadyExists(free)) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(free);
+    const Status mountable = co_await CheckPodSecrets(&dependencies_.client, apply.body);
+    DOHLE_CO_RETURN_IF_ERROR(mountable);
   }
   k8s::ApplyOptions options;
   options.field_manager = kFieldManager;
@@ -101,7 +104,7 @@ env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, 
       key.resource.kind);
 }
 
-env::Task<Status> StepExecutor::PrepareRestart(const ClusterResource& cluster, const std::string& bootstrap,
+env::Task<Status> StepExecutor::PrepareRestart(const ClusterResource& cluster, const KafkaAddress& bootstrap,
                                                const PlannedStep& step) {
   const RestartNode& restart = *step.restart();
   // Validate the new Pod before requesting the permit, because a permit blocks the restart of other nodes.
@@ -109,6 +112,8 @@ env::Task<Status> StepExecutor::PrepareRestart(const ClusterResource& cluster, c
     const std::string field_manager(kFieldManager);
     const Status tried = co_await DryRunPod(&dependencies_.client, restart.replacement, field_manager);
     DOHLE_CO_RETURN_IF_ERROR(tried);
+    const Status mountable = co_await CheckPodSecrets(&dependencies_.client, restart.replacement);
+    DOHLE_CO_RETURN_IF_ERROR(mountable);
   }
   if (!restart.permit) co_return OkStatus();
   const KafkaAction permit = *restart.permit;
@@ -137,7 +142,7 @@ env::Task<Status> StepExecutor::Delete(const DeleteObject& deletion) {
   co_return OkStatus();
 }
 
-env::Task<Status> StepExecutor::Send(std::string bootstrap, KafkaAction request) {
+env::Task<Status> StepExecutor::Send(KafkaAddress bootstrap, KafkaAction request) {
   // A process that was suspended may have lost its leadership, and its plan would be outdated.
   if (dependencies_.is_leader && !dependencies_.is_leader())
     co_return MakeStatus(StatusCode::kCancelled, "this operator is no longer the leader");

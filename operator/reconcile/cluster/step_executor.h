@@ -40,22 +40,22 @@ class StepExecutor {
   // other failure stops the execution and is returned, unless CanContinueAfter() tolerates it. A step with a
   // tolerated failure also becomes a waiting step, and the first such failure is returned if no other failure
   // stops the execution. `steps` must outlive the task.
-  env::Task<Status> Execute(std::shared_ptr<const ClusterResource> cluster, std::string bootstrap,
+  env::Task<Status> Execute(std::shared_ptr<const ClusterResource> cluster, KafkaAddress bootstrap,
                             PlannedSteps* steps);
 
  private:
   // The arguments of these methods must outlive their tasks.
-  env::Task<Status> ExecuteStep(const ClusterResource& cluster, const std::string& bootstrap,
+  env::Task<Status> ExecuteStep(const ClusterResource& cluster, const KafkaAddress& bootstrap,
                                 const PlannedStep& step);
   env::Task<Status> Apply(const ClusterResource& cluster, const ApplyObject& apply);
   // Returns OK if the object `key` may be applied, and kFailedPrecondition if a foreign object has its name.
   // Returns kAlreadyExists for a Pod of this Cluster, which must not be applied again.
   env::Task<Status> CheckNameIsFree(const ClusterResource& cluster, const ObjectKey& key);
   // Validates the replacement Pod of a restart and obtains its permit.
-  env::Task<Status> PrepareRestart(const ClusterResource& cluster, const std::string& bootstrap,
+  env::Task<Status> PrepareRestart(const ClusterResource& cluster, const KafkaAddress& bootstrap,
                                    const PlannedStep& step);
   env::Task<Status> Delete(const DeleteObject& deletion);
-  env::Task<Status> Send(std::string bootstrap, KafkaAction request);
+  env::Task<Status> Send(KafkaAddress bootstrap, KafkaAction request);
 
   const Dependencies dependencies_;
 };

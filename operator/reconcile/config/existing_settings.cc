@@ -14,6 +14,7 @@
 #include "operator/api/quantity.h"
 #include "operator/reconcile/config/live_config_plan.h"
 #include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/internal_tls.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/omitted_fields.h"
 #include "operator/reconcile/volumes/claim.h"
@@ -165,6 +166,9 @@ ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects&
   UpdateControllerSettings(cluster, live, nodes, &settings);
   ResolveSpec(settings, &cluster);
   if (!recorded) RequireVolumeOrder(nodes, &cluster);
+  const InternalTlsState tls = ReadInternalTls(cluster, live);
+  cluster.spec.internal_tls = tls.wanted ? api::InternalTls::kEnabled : api::InternalTls::kDisabled;
+  if (cluster.errors.empty()) cluster.errors = CheckSecurityChange(cluster.spec, tls);
   return cluster;
 }
 

@@ -132,7 +132,7 @@ Topology TopologyOf(const client::ClusterDescription& cluster,
   return topology;
 }
 
-env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(std::string bootstrap) {
+env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap) {
   const auto cluster = clusters_.Get(bootstrap);
   if (!cluster.ok()) co_return cluster.status();
   const std::shared_ptr<KafkaClient> kafka = *cluster;
@@ -288,7 +288,7 @@ struct ActionExecutor {
 
 }  // namespace
 
-env::Task<Status> KafkaAdminControl::Execute(std::string bootstrap, KafkaAction action) {
+env::Task<Status> KafkaAdminControl::Execute(KafkaAddress bootstrap, KafkaAction action) {
   const auto cluster = clusters_.Get(bootstrap);
   if (!cluster.ok()) co_return cluster.status();
   const std::shared_ptr<KafkaClient> kafka = *cluster;
@@ -296,7 +296,7 @@ env::Task<Status> KafkaAdminControl::Execute(std::string bootstrap, KafkaAction 
   co_return co_await std::visit(action_executor, action);
 }
 
-env::Task<Features> KafkaAdminControl::DescribeFeatures(std::string bootstrap) {
+env::Task<Features> KafkaAdminControl::DescribeFeatures(KafkaAddress bootstrap) {
   Features features;
   const auto cluster = clusters_.Get(bootstrap);
   if (!cluster.ok()) co_return features;
@@ -308,7 +308,18 @@ env::Task<Features> KafkaAdminControl::DescribeFeatures(std::string bootstrap) {
   co_return features;
 }
 
-env::Task<CanaryResult> KafkaAdminControl::RunCanaryProbe(std::string bootstrap, int32_t brokers) {
+env::Task<StatusOr<bool>> KafkaAdminControl::HasProperty(KafkaAddress bootstrap, NodeId broker,
+                                                         std::string key) {
+  const auto cluster = clusters_.Get(bootstrap);
+  if (!cluster.ok()) co_return cluster.status();
+  const std::shared_ptr<KafkaClient> kafka = *cluster;
+  std::vector<std::string> keys(1, key);
+  const auto values = co_await kafka->cluster_admin.DescribeBrokerValues(broker, std::move(keys));
+  if (!values.ok()) co_return values.status();
+  co_return values->contains(key);
+}
+
+env::Task<CanaryResult> KafkaAdminControl::RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) {
   const auto cluster = clusters_.Get(bootstrap);
   if (!cluster.ok()) co_return CanaryResult{cluster.status(), absl::ZeroDuration()};
   const std::shared_ptr<KafkaClient> kafka = *cluster;

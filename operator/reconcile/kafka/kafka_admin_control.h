@@ -27,10 +27,11 @@ class KafkaAdminControl : public KafkaControl {
  public:
   // `clusters` and `clock` must outlive this object.
   KafkaAdminControl(KafkaClients& clusters, const env::Clock& clock) : clusters_(clusters), clock_(clock) {}
-  env::Task<StatusOr<Topology>> Observe(std::string bootstrap) override;
-  env::Task<Status> Execute(std::string bootstrap, KafkaAction action) override;
-  env::Task<Features> DescribeFeatures(std::string bootstrap) override;
-  env::Task<CanaryResult> RunCanaryProbe(std::string bootstrap, int32_t brokers) override;
+  env::Task<StatusOr<Topology>> Observe(KafkaAddress bootstrap) override;
+  env::Task<Status> Execute(KafkaAddress bootstrap, KafkaAction action) override;
+  env::Task<Features> DescribeFeatures(KafkaAddress bootstrap) override;
+  env::Task<StatusOr<bool>> HasProperty(KafkaAddress bootstrap, NodeId broker, std::string key) override;
+  env::Task<CanaryResult> RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) override;
 
  private:
   struct TopicConfigs {

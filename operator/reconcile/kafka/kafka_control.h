@@ -2,7 +2,7 @@
 // kafka_admin_control.h implements it with the Kafka protocol, and tests provide fakes.
 //
 // Implementations are not thread-safe. They must be used on one executor. In all methods, `bootstrap`
-// identifies the cluster and has the form "host:port,...".
+// holds the address of the cluster and the operator's credentials for it.
 #pragma once
 
 #include <string>
@@ -12,6 +12,7 @@
 #include "operator/reconcile/kafka/canary.h"
 #include "operator/reconcile/kafka/features.h"
 #include "operator/reconcile/kafka/kafka_action.h"
+#include "operator/reconcile/kafka/kafka_address.h"
 #include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
@@ -25,15 +26,21 @@ class KafkaControl {
   // Other failures do not cause an error, and the affected fields keep their defaults. For example, a broker
   // that does not describe its log directories appears with 0 bytes and as not cordoned. The traffic of the
   // partitions is not measured here (see PartitionInfo::steady_traffic).
-  virtual env::Task<StatusOr<Topology>> Observe(std::string bootstrap) = 0;
+  virtual env::Task<StatusOr<Topology>> Observe(KafkaAddress bootstrap) = 0;
   // Executes `action` and returns the cluster's error if it fails. A partially applied action is not rolled
   // back.
-  virtual env::Task<Status> Execute(std::string bootstrap, KafkaAction action) = 0;
+  virtual env::Task<Status> Execute(KafkaAddress bootstrap, KafkaAction action) = 0;
   // Returns the feature levels of the cluster, or an empty map if they cannot be fetched.
-  virtual env::Task<Features> DescribeFeatures(std::string /*bootstrap*/) { co_return Features{}; }
+  virtual env::Task<Features> DescribeFeatures(KafkaAddress /*bootstrap*/) { co_return Features{}; }
+  // Returns whether the configuration of `broker` has the property `key`, which must have a default. An older
+  // broker lacks the newer properties. The default implementation always returns true.
+  virtual env::Task<StatusOr<bool>> HasProperty(KafkaAddress /*bootstrap*/, NodeId /*broker*/,
+                                                std::string /*key*/) {
+    co_return true;
+  }
   // Runs one canary probe (see canary.h) on a cluster of `brokers` brokers. The default implementation always
   // reports success.
-  virtual env::Task<CanaryResult> RunCanaryProbe(std::string /*bootstrap*/, int32_t /*brokers*/) {
+  virtual env::Task<CanaryResult> RunCanaryProbe(KafkaAddress /*bootstrap*/, int32_t /*brokers*/) {
     co_return CanaryResult{};
   }
 };

@@ -6,5 +6,5 @@ dohle_library(reconcile_membership
 
 dohle_test(reconcile_membership_test
   SRCS controller_membership_test.cc desired_objects_test.cc membership_test.cc node_racks_test.cc
-       gateway_routes_test.cc volume_growth_test.cc voters_test.cc
+       gateway_routes_test.cc internal_tls_switch_test.cc volume_growth_test.cc voters_test.cc
   DEPS reconcile_membership)

@@ -49,7 +49,8 @@ void KeepConfigsInUse(const ClusterResource& cluster, const LiveObjects& live,
 std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
                                                      const Membership& membership, const LiveObjects& live,
                                                      const resources::Options& options) {
-  api::ClusterSpec spec = cluster.spec;
+  const InternalTlsPlan& tls = membership.internal_tls;
+  api::ClusterSpec spec = SpecInForce(cluster.spec, tls.state, tls.settings.stage);
   spec.brokers = static_cast<int32_t>(membership.brokers().size());
   const std::vector<PodState> pods = NodePods(cluster, membership, live);
   spec.image = BrokerImage(cluster, WithRole(pods, Role::kBroker), options);
@@ -60,7 +61,7 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
     });
   }
   std::vector<resources::DesiredObject> desired = resources::BuildObjects(
-      {cluster.meta, spec, options, membership.quorum, std::move(members)}, Services(live));
+      {cluster.meta, spec, options, membership.quorum, std::move(members), tls.settings}, Services(live));
 
   KeepConfigsInUse(cluster, live, &desired);
   return desired;
@@ -106,16 +107,34 @@ std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects
 }
 
 std::vector<api::ListenerStatus> ListenerAddresses(const ClusterResource& cluster, const LiveObjects& live,
-                                                   const resources::Options& options) {
+                                                   const resources::Options& options,
+                                                   const InternalTlsPlan& internal_tls) {
   std::string node_address;
   for (const PodState& pod : LiveBrokerPods(cluster, live)) {
     if (!pod.host_ip.empty()) node_address = pod.host_ip;
   }
-  return resources::ListenerAddresses({cluster.meta, cluster.spec, options}, Services(live), node_address);
+  const api::ClusterSpec spec = SpecInForce(cluster.spec, internal_tls.state, internal_tls.settings.stage);
+  return resources::ListenerAddresses({cluster.meta, spec, options}, Services(live), node_address);
 }
 
-std::string ProbeAddress(const ClusterResource& cluster, const PodState& pod) {
-  return fmt::format("{}:{}", pod.pod_ip, resources::InterBrokerListener(cluster.spec).port);
+StatusOr<KafkaAddress> ProbeAddress(const ClusterResource& cluster, const InternalTlsState& internal_tls,
+                                    const PodState& pod, resources::Addressing addressing,
+                                    std::shared_ptr<const ClientSecurity> security) {
+  if (!internal_tls.OperatorUsesTls()) {
+    const api::ClusterSpec spec = SpecInForce(cluster.spec, internal_tls, api::InternalTlsStage::kDisabled);
+    return KafkaAddress{fmt::format("{}:{}", pod.pod_ip, resources::InterBrokerListener(spec).port), nullptr};
+  }
+  if (security == nullptr) {
+    return MakeStatus(
+        StatusCode::kUnavailable,
+        "the operator has no certificate for this Cluster; see the condition CertificatesReady");
+  }
+  // On Kubernetes, the certificate of the nodes has their DNS names, but not the addresses of their Pods.
+  const k8s::ObjectName& name = cluster.meta.name;
+  const std::string host = addressing == resources::Addressing::kDns
+                               ? resources::PodHost(name.name, name.ns, pod.id.value())
+                               : pod.pod_ip;
+  return KafkaAddress{fmt::format("{}:{}", host, api::kReplicationPort), std::move(security)};
 }
 
 }  // namespace dohle::reconcile

@@ -2,9 +2,11 @@
 // the state of its existing Pods and Services.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "operator/reconcile/kafka/kafka_address.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/state/cluster_resource.h"
@@ -41,9 +43,13 @@ std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects
 
 // Returns the addresses at which clients reach each listener, as far as they are known.
 std::vector<api::ListenerStatus> ListenerAddresses(const ClusterResource& cluster, const LiveObjects& live,
-                                                   const resources::Options& options);
+                                                   const resources::Options& options,
+                                                   const InternalTlsPlan& internal_tls = {});
 
-// Returns the "host:port" at which the operator itself connects to the broker in `pod`.
-std::string ProbeAddress(const ClusterResource& cluster, const PodState& pod);
+// Returns the address at which the operator itself connects to the broker in `pod`. `security` holds the
+// operator's credentials. Returns kUnavailable if the broker requires them and `security` is null.
+StatusOr<KafkaAddress> ProbeAddress(const ClusterResource& cluster, const InternalTlsState& internal_tls,
+                                    const PodState& pod, resources::Addressing addressing,
+                                    std::shared_ptr<const ClientSecurity> security);
 
 }  // namespace dohle::reconcile

@@ -34,6 +34,7 @@
 
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/internal_tls.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/volumes/volume_replacement.h"
 #include "operator/resources/member.h"
@@ -53,6 +54,8 @@ struct Membership {
   int32_t wanted_controllers = 0;  // The desired number of dedicated controllers, or 0 if the brokers vote.
   // One node of each role at a time can get new volumes (see volume_replacement_steps.h).
   VolumeReplacementPlan broker_replacement, controller_replacement;
+  // ComputeMembership() leaves internal TLS disabled. The observer sets this field with PlanInternalTls().
+  InternalTlsPlan internal_tls;
 
   // These explain which requests the operator refuses. Each is "" if the request is followed.
   std::string refusal;              // The number of brokers cannot follow the spec.

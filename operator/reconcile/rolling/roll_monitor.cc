@@ -14,7 +14,7 @@ constexpr int64_t kProbeIntervalMs = 500;
 }  // namespace
 
 env::Task<void> RollMonitor::RunCanaryIfDue(std::shared_ptr<const ClusterResource> cluster,
-                                            std::string bootstrap) {
+                                            KafkaAddress bootstrap) {
   const k8s::ObjectName name = cluster->meta.name;
   const bool wanted = cluster->spec.roll.canary && cluster->spec.brokers > 1 && !cluster->spec.paused;
   if (!wanted || !rolls_[name].in_progress) {

@@ -30,7 +30,7 @@ class RollMonitor {
   // Runs a canary probe if the Cluster is in a rolling restart, the canary is enabled, and a probe is due. A
   // paused Cluster and a Cluster with one broker are never probed. `bootstrap` is the address for the probe.
   // The next call of HoldReason() takes the result into account.
-  env::Task<void> RunCanaryIfDue(std::shared_ptr<const ClusterResource> cluster, std::string bootstrap);
+  env::Task<void> RunCanaryIfDue(std::shared_ptr<const ClusterResource> cluster, KafkaAddress bootstrap);
   // Records an observation. Returns why no further node may restart, or "" if the Cluster is healthy.
   // `in_progress` is true if some node needs a restart. `topology` is null if the cluster could not be
   // observed. In that case only the canary can hold the rolling restart, and the timers for unhealthy

@@ -181,7 +181,7 @@ env::Task<void> BrokerScaler::ReadPage(env::Endpoint page, double cores, Cluster
 }
 
 env::Task<void> BrokerScaler::ReadDiskUsage(Ref resource, Cluster* cluster) {
-  const std::optional<std::string> address = dependencies_.address(resource->meta.name);
+  const std::optional<KafkaAddress> address = dependencies_.address(resource->meta.name);
   if (!address) co_return;
   const StatusOr<std::shared_ptr<KafkaClient>> kafka = dependencies_.kafka.Get(*address);
   if (!kafka.ok()) co_return;

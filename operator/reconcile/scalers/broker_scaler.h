@@ -48,7 +48,7 @@ class BrokerScaler {
     // Returns the metrics endpoints of a Cluster's ready brokers.
     std::function<std::vector<env::Endpoint>(const k8s::ObjectName& cluster)> metrics_pages;
     // Returns the "host:port" of a ready broker, or nullopt if there is none.
-    std::function<std::optional<std::string>(const k8s::ObjectName& cluster)> address;
+    std::function<std::optional<KafkaAddress>(const k8s::ObjectName& cluster)> address;
     // Returns true if this operator is the elected leader.
     std::function<bool()> is_leader;
     // Returns the objects that belong to a Cluster. The scaler reads the sizes of the claims.

@@ -1,6 +1,6 @@
 # Pure functions that read the state of a Cluster from its resource, its Pods and its claims.
 dohle_library(reconcile_state
-  SRCS claim_state.cc cluster_resource.cc internal_topics.cc kept_config.cc live_objects.cc omitted_fields.cc
+  SRCS claim_state.cc cluster_resource.cc internal_tls.cc internal_topics.cc kept_config.cc live_objects.cc omitted_fields.cc
        pod_state.cc
   DEPS operator_resources reconcile_kafka)
 

@@ -21,7 +21,8 @@ bool ReadRecordedGoal(const LiveObjects& live, InternalTlsState* state) {
   bool any_claim = false;
   for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
     // The retained claim of a removed node is no longer updated.
-    const bool in_use = !claim->meta.deleting() && resources::ReadRemoval(claim->meta) != resources::Removal::kDone;
+    const bool in_use =
+        !claim->meta.deleting() && resources::ReadRemoval(claim->meta) != resources::Removal::kDone;
     if (NodeOf(claim->meta) < 0 || !in_use) continue;
     any_claim = true;
     const std::string_view goal = claim->meta.Annotation(resources::kInternalTlsAnnotation);
@@ -67,7 +68,8 @@ InternalTlsState ReadInternalTls(const ClusterResource& cluster, const LiveObjec
   } else if (state.recorded) {
     state.wanted = *state.recorded;
   } else {
-    state.wanted = last_known ? last_known != Stage::kDisabled : !has_data && cluster.status.cluster_id.empty();
+    state.wanted =
+        last_known ? last_known != Stage::kDisabled : !has_data && cluster.status.cluster_id.empty();
   }
   return state;
 }
@@ -80,7 +82,8 @@ bool UsesCertificates(const ClusterResource& cluster, const LiveObjects& live) {
          std::ranges::any_of(ObjectsOfKind(live, k8s::kPods), mounts_certificates);
 }
 
-std::vector<api::FieldError> CheckSecurityChange(const api::ClusterSpec& spec, const InternalTlsState& state) {
+std::vector<api::FieldError> CheckSecurityChange(const api::ClusterSpec& spec,
+                                                 const InternalTlsState& state) {
   std::vector<api::FieldError> errors;
   if (state.wanted || state.highest > Stage::kDisabled) errors = api::CheckWithInternalTls(spec);
   if (errors.empty() && !state.wanted) errors = api::CheckWithoutInternalTls(spec);
@@ -110,12 +113,14 @@ InternalTlsPlan PlanInternalTls(const InternalTlsState& state, SwitchSupport sup
   if (enable || state.recorded) plan.settings.recorded = enable;
   const Stage goal = enable ? Stage::kRequired : Stage::kDisabled;
   const Stage furthest = (enable ? state.lowest : state.highest).value_or(goal);
-  plan.settings.stage = furthest == goal ? goal : static_cast<Stage>(static_cast<int>(furthest) + (enable ? 1 : -1));
+  plan.settings.stage =
+      furthest == goal ? goal : static_cast<Stage>(static_cast<int>(furthest) + (enable ? 1 : -1));
   DOHLE_CHECK(plan.settings.stage >= Stage::kDisabled && plan.settings.stage <= Stage::kRequired);
   return plan;
 }
 
-api::ClusterSpec SpecInForce(api::ClusterSpec spec, const InternalTlsState& state, api::InternalTlsStage stage) {
+api::ClusterSpec SpecInForce(api::ClusterSpec spec, const InternalTlsState& state,
+                             api::InternalTlsStage stage) {
   if (stage == Stage::kRequired) return spec;
   spec.authorization.reset();
   if (const std::optional<size_t> held = HeldListener(spec, state)) {

@@ -71,6 +71,7 @@ InternalTlsPlan PlanInternalTls(const InternalTlsState& state, SwitchSupport sup
 
 // Returns `spec` without the settings that must wait for the last stage. These are the authorisation, and the
 // security of the listener that some nodes still use in plaintext. No other listener is ever weakened.
-api::ClusterSpec SpecInForce(api::ClusterSpec spec, const InternalTlsState& state, api::InternalTlsStage stage);
+api::ClusterSpec SpecInForce(api::ClusterSpec spec, const InternalTlsState& state,
+                             api::InternalTlsStage stage);
 
 }  // namespace dohle::reconcile

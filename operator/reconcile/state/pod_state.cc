@@ -13,6 +13,7 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_settings.h"
+#include "operator/resources/secrets.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -112,6 +113,16 @@ std::string RequestedImage(const k8s::ObjectMeta& meta, std::string image) {
   return record.is_object() ? FindString(record, "image", image) : image;
 }
 
+void ReadPodSecurity(const OwnedObject& pod, PodState& state) {
+  const resources::RecordedSecurity security =
+      resources::ReadRecordedSecurity(pod.meta.Annotation(resources::kPodSettingsAnnotation));
+  state.internal_tls = security.internal_tls;
+  state.plaintext_listener = security.plaintext_listener;
+  const std::string secret = resources::NodeSecretName(pod.meta.Label(resources::kClusterLabel));
+  for (const Json& volume : ListAt(*pod.body, "spec.volumes"))
+    state.has_certificates = state.has_certificates || FindString(volume, "secret.secretName") == secret;
+}
+
 PodState Read(const OwnedObject& pod) {
   const Json& body = *pod.body;
   PodState state;
@@ -123,6 +134,7 @@ PodState Read(const OwnedObject& pod) {
   state.uid = pod.meta.uid;
   state.template_digest =
       resources::RecordedPodTemplate(pod.meta.Annotation(resources::kPodSettingsAnnotation));
+  ReadPodSecurity(pod, state);
   state.node = FindString(body, "spec.nodeName");
   state.pod_ip = FindString(body, "status.podIP");
   state.host_ip = FindString(body, "status.hostIP");

@@ -37,6 +37,9 @@ struct PodState {
   // The restarts of all sidecars and init containers that the operator did not define, and the time when the
   // last of the running ones started, or 0.
   int64_t sidecar_restarts = 0, sidecar_started_ms = 0;
+  api::InternalTlsStage internal_tls = api::InternalTlsStage::kDisabled;
+  std::string plaintext_listener;  // See resources::RecordedSecurity.
+  bool has_certificates = false;   // True if the Pod mounts the Secret with the nodes' certificates.
 
   resources::Role role() const { return resources::RoleOf(id.value()); }
 };

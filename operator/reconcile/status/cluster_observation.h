@@ -11,6 +11,7 @@
 #include "operator/reconcile/balancing/remaining_moves.h"
 #include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/kafka/features.h"
+#include "operator/reconcile/kafka/kafka_address.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/membership/gateway_routes.h"
 #include "operator/reconcile/membership/membership.h"
@@ -36,7 +37,7 @@ struct ClusterObservation {
   ClusterSummary summary;  // The summary of `topology`.
   Topology topology;
   std::map<NodeId, std::string> versions;  // The version of each node, or "" if unknown.
-  std::string bootstrap;    // The "host:port" of the broker that responded. Actions are sent to it.
+  KafkaAddress bootstrap;   // The address of the broker that responded. Actions are sent to it.
   std::string roll_halted;  // The reason why the rolling restart has halted, or "" if it has not.
   std::vector<NodeProblem> node_problems;  // The failures that healing has detected.
   api::BalanceStatus balance;

@@ -20,6 +20,7 @@
 #include "operator/reconcile/status/fault_tolerance.h"
 #include "operator/reconcile/status/operation.h"
 #include "operator/reconcile/status/platform_conditions.h"
+#include "operator/reconcile/status/security_status.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
@@ -179,6 +180,8 @@ std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_u
                                     CountText(s.summary.under_replicated_partitions, "partition")),
                         /*transient=*/true});
   }
+  if (s.membership.internal_tls.unsupported)
+    problems.push_back({true, kReasonBrokerTooOld, PendingSecurityMessage(s)});
   if (std::string problem = RackProblem(s.racks); !problem.empty())
     problems.push_back({true, kReasonRackUnknown, std::move(problem)});
   if (const auto& routes = s.routes_condition; routes && !routes->ready)
@@ -267,7 +270,8 @@ ConditionValue Ready(const ClusterObservation& s, const ConditionValue& degraded
   }
   std::string message = ReadyCountText(s) + " are serving.";
   if (s.operation) message += " " + progressing.message;
-  return {true, Converged(s) && s.deferred.restarts == 0 ? kReasonReady : kReasonServing, std::move(message)};
+  const bool up_to_date = Converged(s) && s.deferred.restarts == 0 && !s.membership.internal_tls.held;
+  return {true, up_to_date ? kReasonReady : kReasonServing, std::move(message)};
 }
 
 ConditionValue FaultTolerant(const api::FaultToleranceStatus& status) {
@@ -407,6 +411,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.effective = EffectiveSettings(*s.cluster);
   SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
   SetMaintenanceStatus(*s.cluster, s.deferred, now_ms, &status);
+  SetSecurityStatus(s, now_ms, &status);
   SetPlatformConditions(s, now_ms, &status.conditions);
   for (const PlannedStep& step : s.steps) {
     if (status.plan.size() == api::kMaxPlanSteps) break;

@@ -15,7 +15,8 @@ std::string WaitingSettingsText(const api::ClusterSpec& spec, const InternalTlsP
   const api::ClusterSpec in_force = SpecInForce(spec, plan.state, plan.settings.stage);
   for (size_t i = 0; i < spec.listeners.size(); ++i) {
     if (api::IsPlaintext(spec.listeners[i]) || !api::IsPlaintext(in_force.listeners[i])) continue;
-    text += fmt::format(" Listener {} still serves plaintext without authentication.", spec.listeners[i].name);
+    text +=
+        fmt::format(" Listener {} still serves plaintext without authentication.", spec.listeners[i].name);
   }
   return text;
 }
@@ -34,9 +35,9 @@ std::string PendingSecurityMessage(const ClusterObservation& observation) {
   } else if (plan.held) {
     message = "Internal TLS will be enabled when all nodes run the desired image and a broker responds.";
   } else if (state.lowest && (state.lowest != stage || state.highest != stage)) {
-    message = fmt::format("Internal TLS is being {}. The nodes restart into the stage {}, and the last stage is {}.",
-                          state.wanted ? "enabled" : "disabled", api::Name(stage),
-                          state.wanted ? "Required" : "Disabled");
+    message = fmt::format(
+        "Internal TLS is being {}. The nodes restart into the stage {}, and the last stage is {}.",
+        state.wanted ? "enabled" : "disabled", api::Name(stage), state.wanted ? "Required" : "Disabled");
   } else {
     return "";
   }
@@ -52,8 +53,9 @@ void SetSecurityStatus(const ClusterObservation& observation, int64_t now_ms, ap
   if (!plan.state.lowest) status->internal_tls = plan.settings.stage;
   std::string message = PendingSecurityMessage(observation);
   if (message.empty()) {
-    std::erase_if(status->conditions,
-                  [](const api::Condition& condition) { return condition.type == kSecurityPendingCondition; });
+    std::erase_if(status->conditions, [](const api::Condition& condition) {
+      return condition.type == kSecurityPendingCondition;
+    });
     return;
   }
   const std::string_view reason = plan.unsupported ? kReasonBrokerTooOld

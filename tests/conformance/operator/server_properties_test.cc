@@ -8,6 +8,7 @@
 
 #include "broker/server/config/broker_config.h"
 #include "broker/server/config/properties.h"
+#include "broker/server/config/ssl_config.h"
 #include "operator/api/decode.h"
 #include "operator/api/owned_config.h"
 #include "operator/resources/broker_config.h"
@@ -33,12 +34,13 @@ std::string Expanded(std::string text) {
 }
 
 StatusOr<server::LoadedConfig> Load(const char* spec, resources::Addressing addressing,
-                                    const resources::Quorum& quorum = {}, int32_t id = 0) {
+                                    const resources::Quorum& quorum = {}, int32_t id = 0,
+                                    api::InternalTlsStage stage = api::InternalTlsStage::kDisabled) {
   const auto decoded = api::DecodeClusterSpec({{"spec", json::parse(spec)}}, api::UnknownFields::kRejected);
   EXPECT_EQ(api::ToString(decoded.errors), "");
   const k8s::ObjectMeta meta{.name = {"kafka", "demo"}};
   const resources::Options options{.addressing = addressing};
-  const resources::ClusterContext subject{meta, decoded.value, options, quorum};
+  const resources::ClusterContext subject{meta, decoded.value, options, quorum, {}, {.stage = stage}};
   DOHLE_ASSIGN_OR_RETURN(server::ConfigMap properties,
                          server::ParseProperties(resources::ServerProperties(subject)));
   const resources::Member member{.id = id, .initial_voter = quorum.IsInitialVoter(id)};
@@ -115,6 +117,31 @@ TEST(ServerPropertiesTest, SeveralBrokersHaveOneQuorum) {
     if (id < 3) {
       EXPECT_THAT(Texts(config.listeners.advertised_controller),
                   ElementsAre(fmt::format("CONTROLLER demo-broker-{}.demo-brokers.kafka.svc 9093", id)));
+    }
+  }
+}
+
+TEST(ServerPropertiesTest, EveryKindOfNodeLoadsEveryStageOfInternalTls) {
+  using enum api::InternalTlsStage;
+  const resources::Quorum fixed{3, "AAAAAAAAQACAAAAAAAAAAQ"};
+  const resources::Quorum dedicated = resources::NewQuorum("uid", 3, api::kFirstControllerId);
+  const std::pair<resources::Quorum, int32_t> nodes[] = {
+      {{}, 0},        {fixed, 0},
+      {fixed, 3},     {resources::NewQuorum("uid", 3), 0},
+      {dedicated, 0}, {dedicated, api::kFirstControllerId}};
+  for (const auto& [quorum, id] : nodes) {
+    for (const api::InternalTlsStage stage : {kAllowed, kPreferred, kRequired}) {
+      SCOPED_TRACE(fmt::format("node {} in stage {}", id, static_cast<int>(stage)));
+      const auto loaded = Load("{}", resources::Addressing::kDns, quorum, id, stage);
+      ASSERT_TRUE(loaded.ok()) << loaded.status();
+      EXPECT_THAT(loaded->warnings, IsEmpty());
+      EXPECT_EQ(loaded->config.listeners.inter_broker_listener,
+                stage == kAllowed ? "INTERNAL" : "INTER_BROKER");
+      EXPECT_EQ(server::ReadTlsMode(loaded->values, "INTER_BROKER"), server::TlsMode::kRequire);
+      if (quorum.standalone()) continue;
+      EXPECT_EQ(loaded->config.listeners.controller_protocol, kafka::SecurityProtocol::kSsl);
+      EXPECT_EQ(static_cast<int>(server::ReadTlsMode(loaded->values, "CONTROLLER")),
+                static_cast<int>(stage) - 1);
     }
   }
 }

@@ -4,10 +4,14 @@
 {{- range $name, $spec := .Values.topics }}
 {{- $topics = append $topics (get ($spec | default dict) "topicName" | default $name) }}
 {{- end }}
-{{- $port := 9092 }}
-{{- range .Values.spec.listeners }}
-{{- if eq (.type | default "internal") "internal" }}{{ $port = .port | default 9092 }}{{ end }}
+{{- $port := 0 }}
+{{- range .Values.spec.listeners | default (list (dict "name" "internal")) }}
+{{- $plaintext := not (or (kindIs "map" .tls) .authentication) }}
+{{- $chosen := ternary (eq .name ($.Values.test.listener | default "")) $plaintext (not (empty $.Values.test.listener)) }}
+{{- if and $chosen (not $port) (eq (.type | default "internal") "internal") }}{{ $port = .port | default 9092 }}{{ end }}
 {{- end }}
+{{- if and .Values.test.listener (not $port) }}{{ fail "test.listener must name a listener of type internal." }}{{ end }}
+{{- if and $port (or .Values.test.args (not (kindIs "map" .Values.spec.authorization))) }}
 apiVersion: v1
 kind: Pod
 metadata:
@@ -38,8 +42,24 @@ spec:
         {{- with $topics }}
         - --topics={{ join "," . }}
         {{- end }}
+        {{- range .Values.test.args }}
+        - {{ quote . }}
+        {{- end }}
+      {{- with .Values.test.secretNames }}
+      volumeMounts:
+        {{- range $index, $name := . }}
+        - {name: secret-{{ $index }}, mountPath: /etc/dohle-test/{{ $name }}, readOnly: true}
+        {{- end }}
+      {{- end }}
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
         capabilities: {drop: [ALL]}
       resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}
+  {{- with .Values.test.secretNames }}
+  volumes:
+    {{- range $index, $name := . }}
+    - {name: secret-{{ $index }}, secret: {secretName: {{ quote $name }}}}
+    {{- end }}
+  {{- end }}
+{{- end }}
