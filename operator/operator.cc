@@ -9,6 +9,7 @@
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
 #include "operator/k8s/event_recorder.h"
+#include "operator/metering/certificate_metrics.h"
 #include "operator/metering/measurements.h"
 #include "operator/metering/work_metrics.h"
 #include "operator/reconcile/balancing/copy_permits.h"
@@ -87,7 +88,8 @@ struct Operator::Parts {
         clusters({gated, control, events, executor, environment.random, options.resources, options.ns,
                   Observer(), reconcile::MakeHttpVersionFetcher(environment.transport, executor),
                   reconcile::MakeHttpTrafficFetcher(environment.transport, executor), &copies,
-                  [this] { return IsLeader(); }}),
+                  [this] { return IsLeader(); },
+                  reconcile::MakeHttpCertificatesFetcher(environment.transport, executor)}),
         topics(
             {environment, executor, gated, events, options.ns, [this] { return IsLeader(); },
              [this](const k8s::ObjectName& name) { return Locate(name); },
@@ -278,6 +280,7 @@ struct Operator::Parts {
         if (id >= 0) work.back().claims.push_back({std::to_string(id), claim.name});
       }
     }
+    CollectCertificates(clusters.reconciler().statuses(), sink);
     CollectClusterWork(work, env.clock.Now().nanoseconds() / 1'000'000, sink);
     CollectAutoscalers(broker_scaler.Reports(), partition_scaler.Reports(), sink);
   }

@@ -17,9 +17,10 @@ namespace dohle::api {
 inline constexpr int32_t kReplicationPort = 9091;
 
 struct ListenerTls {
-  // A Secret of type kubernetes.io/tls with the listener's certificate and key. If it is unset, each broker
-  // presents its own certificate from the cluster CA.
+  // A Secret of type kubernetes.io/tls with the listener's certificate and key. If it is unset, the brokers
+  // present a certificate from the cluster CA.
   std::optional<std::string> secret_name;
+  std::vector<std::string> alternative_names;  // Further hosts for the certificate from the cluster CA.
 };
 
 enum class AuthenticationType {

@@ -37,6 +37,13 @@ void DescribeListenerTls(FieldVisitor& v, ListenerTls& tls) {
                           "A Secret of type `kubernetes.io/tls` with the certificate and the key of the "
                           "listener. If omitted, the cluster CA issues the certificate.",
                           tls.secret_name);
+  DescribeNameList(
+      v,
+      {.name = "alternativeNames",
+       .doc = "Further DNS names or IP addresses through which clients reach the listener. They do not "
+              "apply to `secretName`. If omitted, the certificate names only the Services and the brokers.",
+       .max_items = 32},
+      tls.alternative_names);
 }
 
 void DescribeListenerOAuth(FieldVisitor& v, OAuthAuthentication& oauth) {

@@ -21,9 +21,10 @@ class IssuerTest : public testing::Test {
     return *Issue(authority_, {{"node", {"shop", "kafka"}, "dohle.dev"}, usage, {}, kTestNowMs, validity_ms});
   }
   std::shared_ptr<const tls::Context> ContextOf(const Identity& identity) const {
-    return *tls::Context::Create({.identity = *tls::ParseKeyStore(identity.key_pem + ToPem(identity.chain), {}),
-                                  .trusted = {authority_.certificate().der},
-                                  .client_auth = tls::ClientAuth::kRequired});
+    return *tls::Context::Create(
+        {.identity = *tls::ParseKeyStore(identity.key_pem + ToPem(identity.chain), {}),
+         .trusted = {authority_.certificate().der},
+         .client_auth = tls::ClientAuth::kRequired});
   }
 
   const Identity authority_ = *CreateAuthority({"root"}, kTestNowMs, 365 * kDayMs);
@@ -60,7 +61,8 @@ TEST_F(IssuerTest, RecognizesTheIssuerByItsKey) {
   const Identity namesake = *CreateAuthority({"root"}, kTestNowMs, kDayMs);
   EXPECT_TRUE(IsIssuedBy(Leaf(Usage::kClient).certificate(), authority_.certificate()));
   EXPECT_FALSE(IsIssuedBy(Leaf(Usage::kClient).certificate(), namesake.certificate()));
-  EXPECT_THAT(Message(ParseIdentity(ToPem(authority_.chain), namesake.key_pem).status()), HasSubstr("does not belong"));
+  EXPECT_THAT(Message(ParseIdentity(ToPem(authority_.chain), namesake.key_pem).status()),
+              HasSubstr("does not belong"));
 }
 
 TEST_F(IssuerTest, SignsWithAnIntermediateAuthority) {
@@ -69,7 +71,9 @@ TEST_F(IssuerTest, SignsWithAnIntermediateAuthority) {
   const Identity authority =
       *ParseIdentity(tls::CertificatePem(middle) + tls::CertificatePem(root), tls::KeyPem(middle));
   EXPECT_TRUE(CheckAuthority(authority, kTestNowMs).ok());
-  EXPECT_EQ(Issue(authority, {.subject = {"alice"}, .now_ms = kTestNowMs, .validity_ms = kDayMs})->chain.size(), 2u);
+  EXPECT_EQ(
+      Issue(authority, {.subject = {"alice"}, .now_ms = kTestNowMs, .validity_ms = kDayMs})->chain.size(),
+      2u);
   EXPECT_THAT(Message(CheckAuthority(Leaf(Usage::kServer), kTestNowMs)), HasSubstr("CA:TRUE"));
   EXPECT_THAT(Message(CheckAuthority(authority, kTestNowMs + 400 * kDayMs)), HasSubstr("expired"));
 }
@@ -89,7 +93,8 @@ TEST_F(IssuerTest, RenewsOnlyIfThatHelps) {
 }
 
 TEST_F(IssuerTest, RejectsNamesThatDoNotFit) {
-  for (const char* host : {"", "a_b.example", "a..b", "a,DNS:b", "a.*.b", "-a", "a b"}) EXPECT_EQ(CanonicalHost(host), "") << host;
+  for (const char* host : {"", "a_b.example", "a..b", "a,DNS:b", "a.*.b", "-a", "a b"})
+    EXPECT_EQ(CanonicalHost(host), "") << host;
   EXPECT_EQ(CanonicalHost("Kafka.Example.COM."), "kafka.example.com");
   EXPECT_FALSE(Issue(authority_, {.subject = {std::string(65, 'a')}, .now_ms = kTestNowMs}).ok());
 }

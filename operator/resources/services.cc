@@ -252,11 +252,13 @@ std::string AdvertisedListeners(const ClusterContext& subject, int32_t id,
 }
 
 std::string AdvertisedHost(const ClusterContext& subject, const Listener& listener, int32_t id,
-                           const ServiceAddresses& service, const std::string& pod_ip, const std::string& node_ip) {
+                           const ServiceAddresses& service, const std::string& pod_ip,
+                           const std::string& node_ip) {
   const std::string host = AddressOf(subject, listener, id, service).host;
   if (pod_ip.empty() && host.find("$(POD_IP)") != std::string::npos) return "";
   if (node_ip.empty() && host.find("$(NODE_IP)") != std::string::npos) return "";
-  return Replace(host, {{"$(POD_NAME)", PodName(subject.name(), id)}, {"$(POD_IP)", pod_ip}, {"$(NODE_IP)", node_ip}});
+  return Replace(
+      host, {{"$(POD_NAME)", PodName(subject.name(), id)}, {"$(POD_IP)", pod_ip}, {"$(NODE_IP)", node_ip}});
 }
 
 std::vector<api::ListenerStatus> ListenerAddresses(const ClusterContext& subject,

@@ -51,7 +51,8 @@ std::string AdvertisedListeners(const ClusterContext& subject, int32_t id,
 // Returns the host that the broker `id` advertises on `listener`, or "" if it is not known yet. `service` belongs
 // to the broker's own Service for that listener. The addresses of its Pod and its Node are empty if unknown.
 std::string AdvertisedHost(const ClusterContext& subject, const api::Listener& listener, int32_t id,
-                           const ServiceAddresses& service, const std::string& pod_ip, const std::string& node_ip);
+                           const ServiceAddresses& service, const std::string& pod_ip,
+                           const std::string& node_ip);
 
 // Returns the bootstrap address of each listener, which is empty if it is not known yet. `node_address` is
 // the address of any node that runs a broker, or empty if there is none.

@@ -53,6 +53,12 @@ dohle_test(operator_controllers_test
   TIMEOUT 900
   LABELS sim)
 
+dohle_test(operator_certificates_test
+  SRCS certificates_test.cc
+  DEPS operator_api_fixture reconcile_certificates
+  TIMEOUT 900
+  LABELS sim)
+
 dohle_test(operator_heal_test
   SRCS heal_test.cc
   DEPS operator_cluster_fixture

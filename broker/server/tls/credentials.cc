@@ -28,7 +28,8 @@ StatusOr<std::string> ReadKeyStore(env::FileSystem& file_system, const StoreConf
   StatusOr<std::string> key;
   for (int attempt = 0; attempt < 3 && chain.ok(); ++attempt) {
     key = file_system.ReadFileToString(store.location + "/tls.key", kMaxStoreBytes);
-    const StatusOr<std::string> before = std::exchange(chain, file_system.ReadFileToString(chain_path, kMaxStoreBytes));
+    const StatusOr<std::string> before =
+        std::exchange(chain, file_system.ReadFileToString(chain_path, kMaxStoreBytes));
     if (before == chain) break;
   }
   DOHLE_RETURN_IF_ERROR(chain.status());
@@ -108,7 +109,8 @@ Status CheckNames(const tls::CertificateInfo& current, const tls::CertificateInf
 }
 
 // The other nodes are assumed to have the same authorities, and to be updated a little earlier or later.
-Status CheckBetweenNodes(const tls::Context& current, const tls::Context& next, const SslConfig& config, int64_t now_ms) {
+Status CheckBetweenNodes(const tls::Context& current, const tls::Context& next, const SslConfig& config,
+                         int64_t now_ms) {
   if (!tls::Session::TryHandshake(current, current, now_ms).ok()) return OkStatus();
   Status status = tls::Session::TryHandshake(next, next, now_ms);
   if (status.ok() && config.allow_authority_changes) return status;
@@ -181,10 +183,12 @@ Status CheckReplacement(const Credentials& current, const Credentials& next, con
 
 std::string ListCertificates(const Credentials& credentials, const TlsUse& use) {
   std::string lines;
-  const auto add = [&](std::string_view kind, const StoreConfig& store, const std::vector<std::string>& fingerprints) {
+  const auto add = [&](std::string_view kind, const StoreConfig& store,
+                       const std::vector<std::string>& fingerprints) {
     if (fingerprints.empty()) return;
     const std::string name = store.location.substr(store.location.rfind('/') + 1);
-    lines += fmt::format("{} {} {} {}\n", use.listener, kind, fmt::join(fingerprints, ","), name.empty() ? "-" : name);
+    lines += fmt::format("{} {} {} {}\n", use.listener, kind, fmt::join(fingerprints, ","),
+                         name.empty() ? "-" : name);
   };
   add("keystore", credentials.source.config.key_store, credentials.key_store_fingerprints);
   add("truststore", credentials.source.config.trust_store, credentials.trust_store_fingerprints);

@@ -106,7 +106,8 @@ TEST_F(ListenerTlsTest, CanSkipTheStepsOfAReplacementIfThatIsAllowed) {
 }
 
 TEST_F(ListenerTlsTest, ReadsAKeyAndAChainFromADirectory) {
-  const tls::Identity first = tls::Issue({"node"}, &old_authority_), second = tls::Issue({"node"}, &old_authority_);
+  const tls::Identity first = tls::Issue({"node"}, &old_authority_),
+                      second = tls::Issue({"node"}, &old_authority_);
   ASSERT_TRUE(env_.file_system.CreateDirectories("/secret").ok());
   settings_["ssl.keystore.location"] = "/secret";
   Write("/secret/tls.crt", tls::CertificatePem(first));

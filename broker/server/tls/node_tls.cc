@@ -150,7 +150,8 @@ env::Task<Status> NodeTls::CheckChange(EffectiveValues values, std::vector<std::
 
 std::string NodeTls::CertificatesPage() const {
   std::string page;
-  for (const auto& [name, listener] : listeners_) page += ListCertificates(*listener->Current(), listener->use());
+  for (const auto& [name, listener] : listeners_)
+    page += ListCertificates(*listener->Current(), listener->use());
   return page;
 }
 

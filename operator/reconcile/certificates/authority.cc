@@ -18,7 +18,9 @@ constexpr std::string_view kSourceOperator = "operator", kSourceNamed = "named",
 void EncodeSigner(const std::string& prefix, const pki::Identity& signer, bool named, SecretFiles* files) {
   (*files)[prefix + ".crt"] = pki::ToPem(signer.chain);
   if (!signer.key_pem.empty()) (*files)[prefix + ".key"] = signer.key_pem;
-  (*files)[prefix + ".source"] = signer.key_pem.empty() ? kSourceLost : named ? kSourceNamed : kSourceOperator;
+  (*files)[prefix + ".source"] = signer.key_pem.empty() ? kSourceLost
+                                 : named                ? kSourceNamed
+                                                        : kSourceOperator;
 }
 
 StatusOr<pki::Identity> DecodeSigner(const SecretFiles& files, const std::string& prefix, bool has_key) {
@@ -46,7 +48,8 @@ StatusOr<Authority> DecodeAuthority(const SecretFiles& files, const std::string&
     authority.next_named = FileOf(files, name + ".next.source") == kSourceNamed;
   }
   for (size_t i = 0; files.contains(PreviousPrefix(name, i) + ".crt"); ++i) {
-    DOHLE_ASSIGN_OR_RETURN(authority.previous.emplace_back(), DecodeSigner(files, PreviousPrefix(name, i), false));
+    DOHLE_ASSIGN_OR_RETURN(authority.previous.emplace_back(),
+                           DecodeSigner(files, PreviousPrefix(name, i), false));
   }
   // A damaged time only restarts the time that clients get.
   if (!absl::SimpleAtoi(std::string(FileOf(files, name + ".distributed-ms")), &authority.distributed_ms) ||
@@ -81,7 +84,8 @@ SecretFiles EncodeAuthorities(const Authorities& authorities) {
     if (authority.next) EncodeSigner(name + ".next", *authority.next, authority.next_named, &files);
     for (size_t i = 0; i < authority.previous.size(); ++i)
       files[PreviousPrefix(name, i) + ".crt"] = pki::ToPem(authority.previous[i].chain);
-    if (authority.distributed_ms != 0) files[name + ".distributed-ms"] = std::to_string(authority.distributed_ms);
+    if (authority.distributed_ms != 0)
+      files[name + ".distributed-ms"] = std::to_string(authority.distributed_ms);
     if (!authority.request.empty()) files[name + ".request"] = authority.request;
   }
   return files;

@@ -23,8 +23,10 @@ std::optional<AuthorityStep> FollowNamedSecret(const Authority& authority, const
     if (authority.next == provided) return std::nullopt;
     return AuthorityStep{AuthorityAction::kBegin, "the named Secret holds another authority"};
   }
-  if (authority.next) return AuthorityStep{AuthorityAction::kCancel, "the named Secret holds the current authority"};
-  if (provided != authority.current || !authority.current_named) return AuthorityStep{AuthorityAction::kAdopt};
+  if (authority.next)
+    return AuthorityStep{AuthorityAction::kCancel, "the named Secret holds the current authority"};
+  if (provided != authority.current || !authority.current_named)
+    return AuthorityStep{AuthorityAction::kAdopt};
   return std::nullopt;
 }
 
@@ -39,11 +41,12 @@ std::optional<AuthorityStep> ChooseSuccessor(const Authority& authority, const A
     return AuthorityStep{AuthorityAction::kBegin, "an annotation requests it"};
   if (authority.next) return std::nullopt;
   if (!authority.has_key()) return AuthorityStep{AuthorityAction::kBegin, "its key is lost"};
-  if (authority.current_named) return AuthorityStep{AuthorityAction::kBegin, "the spec no longer names a Secret"};
+  if (authority.current_named)
+    return AuthorityStep{AuthorityAction::kBegin, "the spec no longer names a Secret"};
   const pki::Certificate& certificate = authority.current.certificate();
   if (facts.now_ms < pki::RenewalTimeMs(certificate, facts.renew_at_percent)) return std::nullopt;
-  return AuthorityStep{AuthorityAction::kBegin,
-                       fmt::format("its validity ends at {}", api::FormatTimestamp(certificate.not_after_ms))};
+  return AuthorityStep{AuthorityAction::kBegin, fmt::format("its validity ends at {}",
+                                                            api::FormatTimestamp(certificate.not_after_ms))};
 }
 
 // Returns the wait that precedes the next step, or nullopt if it is over. The wait for clients ends at
@@ -55,8 +58,9 @@ std::optional<AuthorityStep> AwaitDistribution(const Authority& authority, const
   if (authority.distributed_ms == 0) return AuthorityStep{AuthorityAction::kStartGrace};
   const int64_t end_ms = std::min(authority.distributed_ms + grace_ms, limit_ms);
   if (facts.now_ms >= end_ms) return std::nullopt;
-  return AuthorityStep{.reason = fmt::format("clients have until {} to load {}", api::FormatTimestamp(end_ms), subject),
-                       .due_ms = end_ms};
+  return AuthorityStep{
+      .reason = fmt::format("clients have until {} to load {}", api::FormatTimestamp(end_ms), subject),
+      .due_ms = end_ms};
 }
 
 AuthorityStep PlanSwitch(const Authority& authority, const AuthorityFacts& facts) {
@@ -66,7 +70,8 @@ AuthorityStep PlanSwitch(const Authority& authority, const AuthorityFacts& facts
   const int64_t window_ms = old.not_after_ms - pki::RenewalTimeMs(old, facts.renew_at_percent);
   const int64_t deadline_ms = expiry_ms - std::min(kLastWaitForNodesMs, window_ms / 10);
   if (facts.now_ms >= deadline_ms)
-    return {AuthorityAction::kSwitch, "the old certificates have expired, are about to expire or are lost", true};
+    return {AuthorityAction::kSwitch, "the old certificates have expired, are about to expire or are lost",
+            true};
   int64_t limit_ms = expiry_ms - std::min(kLastWaitForClientsMs, window_ms / 4);
   // Otherwise a successor that lives shorter than the wait would never be used.
   if (!authority.next_named)
@@ -80,7 +85,8 @@ AuthorityStep PlanSwitch(const Authority& authority, const AuthorityFacts& facts
 
 AuthorityStep PlanFinish(const Authority& authority, const AuthorityFacts& facts) {
   int64_t expiry_ms = 0;
-  for (const pki::Identity& old : authority.previous) expiry_ms = std::max(expiry_ms, old.certificate().not_after_ms);
+  for (const pki::Identity& old : authority.previous)
+    expiry_ms = std::max(expiry_ms, old.certificate().not_after_ms);
   if (facts.now_ms >= expiry_ms) return {AuthorityAction::kFinish, "it has expired"};
   std::optional<AuthorityStep> wait =
       AwaitDistribution(authority, facts, facts.grace_before_finish_ms, expiry_ms, "their new certificates");
@@ -99,8 +105,8 @@ AuthorityStep PlanAuthorityStep(const Authority& authority, const AuthorityFacts
   return {.due_ms = pki::RenewalTimeMs(authority.current.certificate(), facts.renew_at_percent)};
 }
 
-void TakeAuthorityStep(AuthorityAction action, const AuthorityFacts& facts, std::optional<pki::Identity> created,
-                       Authority* authority) {
+void TakeAuthorityStep(AuthorityAction action, const AuthorityFacts& facts,
+                       std::optional<pki::Identity> created, Authority* authority) {
   DOHLE_CHECK(action != AuthorityAction::kNone);
   authority->distributed_ms = action == AuthorityAction::kStartGrace ? facts.now_ms : 0;
   if (action == AuthorityAction::kBegin) {

@@ -70,13 +70,15 @@ TEST_F(AuthorityPlanTest, DiscardsASuccessorThatHasExpiredToo) {
   ASSERT_EQ(Step(), Action::kBegin);
   SetDay(1000);
   facts_.obstacle = "nothing has been observed";
-  for (const Action action : {Action::kCancel, Action::kBegin, Action::kSwitch, Action::kFinish, Action::kNone})
+  for (const Action action :
+       {Action::kCancel, Action::kBegin, Action::kSwitch, Action::kFinish, Action::kNone})
     EXPECT_EQ(Step(), action);
 }
 
 TEST_F(AuthorityPlanTest, HandlesEachRequestOnce) {
   facts_.request = "1";
-  for (const Action action : {Action::kBegin, Action::kSwitch, Action::kFinish, Action::kNone}) EXPECT_EQ(Step(), action);
+  for (const Action action : {Action::kBegin, Action::kSwitch, Action::kFinish, Action::kNone})
+    EXPECT_EQ(Step(), action);
   facts_.request = "";
   EXPECT_EQ(Step(), Action::kNone);
 }
@@ -91,7 +93,8 @@ TEST_F(AuthorityPlanTest, FollowsANamedSecret) {
   facts_.named = false;
   EXPECT_EQ(Step(), Action::kCancel);
   facts_.named = true;
-  for (const Action action : {Action::kBegin, Action::kSwitch, Action::kFinish, Action::kNone}) EXPECT_EQ(Step(), action);
+  for (const Action action : {Action::kBegin, Action::kSwitch, Action::kFinish, Action::kNone})
+    EXPECT_EQ(Step(), action);
   authority_ = AuthorityFromTrustStore(authority_.TrustStore());
   EXPECT_EQ(Step(), Action::kAdopt);
   EXPECT_TRUE(authority_.current == provided);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "operator/reconcile/certificates/listener_hosts.h"
 #include "operator/resources/secrets.h"
 
 namespace dohle::reconcile {
@@ -16,11 +17,11 @@ constexpr PerAuthority<std::string_view> kReplaceAnnotations = {resources::kRepl
 
 // Returns true if clients verify the brokers with the cluster CA, or present certificates from the clients CA.
 bool ClientsDependOn(const api::ClusterSpec& spec, size_t which) {
-  return std::ranges::any_of(spec.listeners, [&](const api::Listener& listener) {
-    if (!listener.tls) return false;
-    if (which == kClusterCa) return !listener.tls->secret_name;
-    return listener.authentication && (listener.authentication->type == api::AuthenticationType::kTls ||
-                                       listener.authentication->type == api::AuthenticationType::kCustom);
+  if (which == kClusterCa) return PresentsIssuedCertificate(spec);
+  return std::ranges::any_of(spec.listeners, [](const api::Listener& listener) {
+    return listener.tls && listener.authentication &&
+           (listener.authentication->type == api::AuthenticationType::kTls ||
+            listener.authentication->type == api::AuthenticationType::kCustom);
   });
 }
 
@@ -51,43 +52,52 @@ StatusOr<Authority> FirstAuthority(const ClusterResource& cluster, const Invento
                                    int64_t now_ms) {
   const std::optional<StatusOr<pki::Identity>>& provided = inventory.provided[which];
   Authority authority;
-  DOHLE_ASSIGN_OR_RETURN(authority.current, provided ? *provided : CreateOwnAuthority(cluster, which, now_ms));
+  DOHLE_ASSIGN_OR_RETURN(authority.current,
+                         provided ? *provided : CreateOwnAuthority(cluster, which, now_ms));
   authority.current_named = provided.has_value();
   authority.request = cluster.meta.Annotation(kReplaceAnnotations[which]);
   return authority;
 }
 
-void DescribeAuthorityStep(const AuthorityStep& step, std::string_view title, std::vector<CertificateEvent>* events) {
+void DescribeAuthorityStep(const AuthorityStep& step, std::string_view title,
+                           std::vector<CertificateEvent>* events) {
   if (step.action == AuthorityStep::Action::kBegin) {
     events->push_back({false, "ReplacingAuthority",
                        fmt::format("Starting to replace the {}, because {}.", title, step.reason)});
   } else if (step.action == AuthorityStep::Action::kCancel) {
-    events->push_back({false, "ReplacementCancelled",
-                       fmt::format("The replacement of the {} is cancelled, because {}.", title, step.reason)});
+    events->push_back(
+        {false, "ReplacementCancelled",
+         fmt::format("The replacement of the {} is cancelled, because {}.", title, step.reason)});
   } else if (step.action == AuthorityStep::Action::kSwitch) {
-    events->push_back({step.forced, "AuthoritySwitched",
-                       fmt::format("The new {} signs from now on, because {}.{}", title, step.reason,
-                                   step.forced ? " Clients cannot connect until they load the new Secrets." : "")});
+    events->push_back(
+        {step.forced, "AuthoritySwitched",
+         fmt::format("The new {} signs from now on, because {}.{}", title, step.reason,
+                     step.forced ? " Clients cannot connect until they load the new Secrets." : "")});
   } else if (step.action == AuthorityStep::Action::kFinish) {
     events->push_back({false, "AuthorityReplaced",
                        fmt::format("The old {} is no longer trusted, because {}.", title, step.reason)});
   }
 }
 
-void DescribeRepair(const ClusterResource& cluster, Inventory::Source source, std::vector<CertificateEvent>* events) {
+void DescribeRepair(const ClusterResource& cluster, Inventory::Source source,
+                    std::vector<CertificateEvent>* events) {
   const std::string secret = resources::AuthoritiesSecretName(cluster.meta.name.name);
-  const bool had_authorities = std::ranges::any_of(
-      cluster.status.certificates, [](const auto& entry) { return entry.name == kAuthorityNames[kClusterCa]; });
+  const bool had_authorities = std::ranges::any_of(cluster.status.certificates, [](const auto& entry) {
+    return entry.name == kAuthorityNames[kClusterCa];
+  });
   if (source == Inventory::Source::kMemory) {
-    events->push_back({true, "AuthoritiesRestored",
-                       fmt::format("The Secret {} was deleted or damaged, and the operator has restored it. To "
-                                   "replace an authority, set the annotation {} or {}.",
-                                   secret, kReplaceAnnotations[kClusterCa], kReplaceAnnotations[kClientsCa])});
-  } else if (source == Inventory::Source::kNodeFiles || (source == Inventory::Source::kNone && had_authorities)) {
-    events->push_back({true, "AuthoritiesLost",
-                       fmt::format("The Secret {} was deleted, so the operator replaces the authorities that it "
-                                   "had created. Clients must load the Secret {} and their own Secrets again.",
-                                   secret, resources::CaBundleSecretName(cluster.meta.name.name))});
+    events->push_back(
+        {true, "AuthoritiesRestored",
+         fmt::format("The Secret {} was deleted or damaged, and the operator has restored it. To "
+                     "replace an authority, set the annotation {} or {}.",
+                     secret, kReplaceAnnotations[kClusterCa], kReplaceAnnotations[kClientsCa])});
+  } else if (source == Inventory::Source::kNodeFiles ||
+             (source == Inventory::Source::kNone && had_authorities)) {
+    events->push_back(
+        {true, "AuthoritiesLost",
+         fmt::format("The Secret {} was deleted, so the operator replaces the authorities that it "
+                     "had created. Clients must load the Secret {} and their own Secrets again.",
+                     secret, resources::CaBundleSecretName(cluster.meta.name.name))});
   }
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "operator/reconcile/state/internal_tls.h"
 #include "operator/resources/secrets.h"
 
 namespace dohle::reconcile {
@@ -30,13 +31,7 @@ CertificateKeeper::CertificateKeeper(const Dependencies& dependencies)
       monitor_(dependencies.client, dependencies.clock, dependencies.fetch),
       publisher_(dependencies.credentials) {}
 
-env::Task<void> CertificateKeeper::Load(std::shared_ptr<const ClusterResource> cluster, bool used) {
-  used_ = used;
-  if (!used) {
-    inventory_.reset();
-    dependencies_.credentials.Set(cluster->meta.name, nullptr);
-    co_return;
-  }
+env::Task<void> CertificateKeeper::Load(std::shared_ptr<const ClusterResource> cluster) {
   const bool new_spec = !inventory_ || read_generation_ != cluster->meta.generation;
   if (new_spec || dependencies_.clock.Now() >= next_read_) {
     std::set<std::string> names = CertificateSecretNames(*cluster);
@@ -53,41 +48,72 @@ env::Task<void> CertificateKeeper::Load(std::shared_ptr<const ClusterResource> c
 }
 
 env::Task<CertificateReport> CertificateKeeper::Reconcile(std::shared_ptr<const ClusterResource> cluster,
-                                                          ListenerHosts hosts, std::vector<PodState> pods) {
-  if (!used_) co_return CertificateReport();
+                                                          LiveObjects live) {
+  if (!UsesCertificates(*cluster, live)) {
+    inventory_.reset();
+    dependencies_.credentials.Set(cluster->meta.name, nullptr);
+    co_return CertificateReport();
+  }
+  co_await Load(cluster);
   CertificatePass pass;
   pass.now_ms = dependencies_.clock.WallTimeMs();
-  pass.hosts = std::move(hosts);
+  pass.hosts =
+      FindListenerHosts(*cluster, ComputeMembership(*cluster, live, nullptr), live, dependencies_.options);
+  pass.hosts.issued.merge(reviewed_hosts_);
+  reviewed_hosts_.clear();
+  hosts_ = pass.hosts.issued;
+  std::vector<PodState> pods;
+  ready_pods_.clear();
+  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
+    if (pods.emplace_back(ReadPodState(*pod)).ready) ready_pods_.insert(pod->meta.uid);
+  }
   pass.failure = read_failure_;
   // The invalid fields of a spec have their default values, which could start the replacement of an authority.
-  const bool may_write = pass.failure.ok() && inventory_->frozen.ok() && cluster->errors.empty() && !cluster->spec.paused;
-  if (may_write) {
-    const std::string unobserved = kNotObservedYet;
-    pass.failure = co_await UpdateSecrets(cluster, unobserved, &pass);
-  }
-  if (may_write && pass.failure.ok()) {
-    const bool replacing = IsReplacingAuthority(*inventory_);
-    const FileFingerprints files = FingerprintsOf(inventory_->nodes);
-    pass.nodes = co_await monitor_.Observe(cluster->meta.name.ns, std::move(pods), files, replacing);
-    if (replacing) {
-      const std::string obstacle = FindObstacle(*cluster, &pass);
-      pass.failure = co_await UpdateSecrets(cluster, obstacle, &pass);
-      if (FingerprintsOf(inventory_->nodes) != files) pass.nodes.expects_progress = true;
-    }
-  }
+  if (pass.failure.ok() && inventory_->frozen.ok() && cluster->errors.empty() && !cluster->spec.paused)
+    pass.failure = co_await Update(cluster, std::move(pods), &pass);
   CertificateReport report = ReportCertificates(*cluster, inventory_ ? &*inventory_ : nullptr, pass);
   // A failed write may have taken effect, and Pods may be waiting for a Secret.
   if (!pass.failure.ok() || !report.unusable_secrets.empty()) next_read_ = dependencies_.clock.Now();
   co_return report;
 }
 
+void CertificateKeeper::Review(const ClusterResource& cluster, const Membership& membership,
+                               const LiveObjects& live, CertificateReport* report) {
+  if (!report->used || !PresentsIssuedCertificate(cluster.spec)) return;
+  reviewed_hosts_ = FindListenerHosts(cluster, membership, live, dependencies_.options).issued;
+  if (!std::ranges::includes(hosts_, reviewed_hosts_)) {
+    report->unusable_secrets.emplace(resources::NodeSecretName(cluster.meta.name.name),
+                                     "a new address must first be added to the certificate of the listeners");
+  }
+  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
+    if (ReadPodState(*pod).ready && !ready_pods_.contains(pod->meta.uid))
+      report->loading_pods.push_back(name.name);
+  }
+}
+
+env::Task<Status> CertificateKeeper::Update(std::shared_ptr<const ClusterResource> cluster,
+                                            std::vector<PodState> pods, CertificatePass* pass) {
+  std::string obstacle = kNotObservedYet;
+  Status updated = co_await UpdateSecrets(cluster, obstacle, pass);
+  DOHLE_CO_RETURN_IF_ERROR(updated);
+  const bool replacing = IsReplacingAuthority(*inventory_);
+  const FileFingerprints files = FingerprintsOf(inventory_->nodes);
+  pass->nodes = co_await monitor_.Observe(cluster->meta.name.ns, std::move(pods), files, replacing);
+  if (!replacing) co_return OkStatus();
+  obstacle = FindObstacle(*cluster, pass);
+  updated = co_await UpdateSecrets(cluster, obstacle, pass);
+  if (FingerprintsOf(inventory_->nodes) != files) pass->nodes.expects_progress = true;
+  co_return updated;
+}
+
 env::Task<Status> CertificateKeeper::UpdateSecrets(std::shared_ptr<const ClusterResource> cluster,
                                                    std::string obstacle, CertificatePass* pass) {
   const std::string& name = cluster->meta.name.name;
   Inventory& inventory = *inventory_;
-  DOHLE_CO_ASSIGN_OR_RETURN(AuthorityUpdate update, UpdateAuthorities(*cluster, inventory, obstacle, pass->now_ms));
-  Status written =
-      co_await secrets_.Write(cluster, resources::AuthoritiesSecretName(name), EncodeAuthorities(update.authorities));
+  DOHLE_CO_ASSIGN_OR_RETURN(AuthorityUpdate update,
+                            UpdateAuthorities(*cluster, inventory, obstacle, pass->now_ms));
+  Status written = co_await secrets_.Write(cluster, resources::AuthoritiesSecretName(name),
+                                           EncodeAuthorities(update.authorities));
   DOHLE_CO_RETURN_IF_ERROR(written);
   const bool first = inventory.source == Inventory::Source::kNone;
   inventory.source = Inventory::Source::kSecret;
@@ -96,8 +122,9 @@ env::Task<Status> CertificateKeeper::UpdateSecrets(std::shared_ptr<const Cluster
   for (const CertificateEvent& event : update.events) Record(*cluster, event);
   Publish(*cluster);
 
-  DOHLE_CO_ASSIGN_OR_RETURN(NodeFilesUpdate nodes, UpdateNodeFiles(*cluster, inventory.nodes, *inventory.authorities,
-                                                                   pass->hosts.issued, pass->now_ms));
+  DOHLE_CO_ASSIGN_OR_RETURN(
+      NodeFilesUpdate nodes,
+      UpdateNodeFiles(*cluster, inventory.nodes, *inventory.authorities, pass->hosts.issued, pass->now_ms));
   written = co_await secrets_.Write(cluster, resources::NodeSecretName(name), EncodeNodeFiles(nodes.files));
   DOHLE_CO_RETURN_IF_ERROR(written);
   inventory.nodes = std::move(nodes.files);
@@ -112,7 +139,8 @@ env::Task<Status> CertificateKeeper::UpdateSecrets(std::shared_ptr<const Cluster
 std::string CertificateKeeper::FindObstacle(const ClusterResource& cluster, CertificatePass* pass) const {
   if (!pass->nodes.obstacle.empty()) return pass->nodes.obstacle;
   const CredentialStore& store = dependencies_.credentials;
-  const std::optional<int64_t> users = store.CountOutdatedUsers(cluster.meta.name, store.Get(cluster.meta.name)->revision);
+  const std::optional<int64_t> users =
+      store.CountOutdatedUsers(cluster.meta.name, store.Get(cluster.meta.name)->revision);
   pass->awaits_users = users != 0;
   return pass->awaits_users ? "the Secrets of the Users are being updated" : "";
 }
@@ -124,7 +152,8 @@ void CertificateKeeper::Publish(const ClusterResource& cluster) {
 void CertificateKeeper::Record(const ClusterResource& cluster, const CertificateEvent& event) {
   constexpr std::string_view kAction = "UpdateCertificates";
   log::Info("operator", "Cluster {}: {}: {}", ToString(cluster.meta.name), event.reason, event.note);
-  if (event.warning) return dependencies_.events.Warning(k8s::kClusters, cluster.meta, event.reason, kAction, event.note);
+  if (event.warning)
+    return dependencies_.events.Warning(k8s::kClusters, cluster.meta, event.reason, kAction, event.note);
   dependencies_.events.Normal(k8s::kClusters, cluster.meta, event.reason, kAction, event.note);
 }
 

@@ -9,6 +9,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,22 +30,28 @@ class CertificateKeeper {
     k8s::Client& client;
     EventSink& events;
     const env::Clock& clock;
+    const resources::Options& options;
     CredentialStore& credentials;
     CertificatesFetcher fetch = nullptr;  // If it is not set, all nodes count as up to date.
   };
   explicit CertificateKeeper(const Dependencies& dependencies);
 
-  // Reads the Secrets and publishes the Cluster's credentials. It writes nothing. Call it at the start of each
-  // pass, before the operator connects to the brokers. If `used` is false, it only withdraws the credentials.
-  env::Task<void> Load(std::shared_ptr<const ClusterResource> cluster, bool used);
+  // Publishes the Cluster's credentials, and updates its Secrets unless it is paused or invalid. Call it at the
+  // start of each pass, so that the operator can connect to the brokers, and Pods find their Secret. Errors are
+  // part of the report, so that they do not keep the operator from repairing other things.
+  env::Task<CertificateReport> Reconcile(std::shared_ptr<const ClusterResource> cluster, LiveObjects live);
 
-  // Updates the Secrets, unless the Cluster is paused or invalid. Call it after Load() with the same `cluster`,
-  // and before any Pod is created. `pods` are the Pods of all nodes. Errors are part of the report, so that they
-  // do not keep the operator from repairing other things.
-  env::Task<CertificateReport> Reconcile(std::shared_ptr<const ClusterResource> cluster, ListenerHosts hosts,
-                                         std::vector<PodState> pods);
+  // Corrects the `report` of this pass for the later state on which the plan is based. If an address has been
+  // assigned in between, new Pods wait for the next pass, which puts it into the certificate.
+  void Review(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
+              CertificateReport* report);
 
  private:
+  // Reads the Secrets if that is due, and publishes the credentials.
+  env::Task<void> Load(std::shared_ptr<const ClusterResource> cluster);
+  // Updates the Secrets, observes the nodes, and then advances a replacement.
+  env::Task<Status> Update(std::shared_ptr<const ClusterResource> cluster, std::vector<PodState> pods,
+                           CertificatePass* pass);
   // Takes the steps that `obstacle` allows, and writes the three Secrets. It stops at the first error.
   env::Task<Status> UpdateSecrets(std::shared_ptr<const ClusterResource> cluster, std::string obstacle,
                                   CertificatePass* pass);
@@ -57,8 +64,10 @@ class CertificateKeeper {
   ClusterSecrets secrets_;
   LoadMonitor monitor_;
   CredentialPublisher publisher_;
-  bool used_ = false;
-  std::optional<Inventory> inventory_;  // It is unset until the Secrets have been read.
+  std::set<std::string> hosts_;           // The hosts that the current pass has considered.
+  std::set<std::string> reviewed_hosts_;  // The hosts that Review() found last.
+  std::set<std::string> ready_pods_;      // The UIDs of the Pods that were ready when the pass began.
+  std::optional<Inventory> inventory_;    // It is unset until the Secrets have been read.
   Status read_failure_;
   env::MonotonicTime next_read_;
   int64_t read_generation_ = -1;  // The generation of the Cluster for which `inventory_` was made.

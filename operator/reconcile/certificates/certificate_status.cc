@@ -41,7 +41,8 @@ class CertificateReporter {
     AddNodeStates();
     if (report_.ready) {
       report_.reason = progress_.empty() ? "Valid" : "ReplacingAuthority";
-      report_.message = progress_.empty() ? "All certificates are valid." : fmt::format("{}", fmt::join(progress_, " "));
+      report_.message =
+          progress_.empty() ? "All certificates are valid." : fmt::format("{}", fmt::join(progress_, " "));
     }
     return std::move(report_);
   }
@@ -55,7 +56,8 @@ class CertificateReporter {
   }
 
   void AddFailure(const Status& failure) {
-    const bool content = absl::IsNotFound(failure) || absl::IsInvalidArgument(failure) || absl::IsFailedPrecondition(failure);
+    const bool content =
+        absl::IsNotFound(failure) || absl::IsInvalidArgument(failure) || absl::IsFailedPrecondition(failure);
     // A missing Secret is often about to be created, for example by cert-manager.
     const bool lasts = absl::IsInvalidArgument(failure) || absl::IsFailedPrecondition(failure) ||
                        absl::IsPermissionDenied(failure);
@@ -67,8 +69,8 @@ class CertificateReporter {
   }
 
   // `renewed` is true if the operator renews the certificate.
-  api::CertificateStatus& AddEntry(std::string name, const std::string& secret, const pki::Certificate& certificate,
-                                   bool renewed) {
+  api::CertificateStatus& AddEntry(std::string name, const std::string& secret,
+                                   const pki::Certificate& certificate, bool renewed) {
     const int32_t percent = cluster_.spec.certificates.renew_at_percent;
     api::CertificateStatus entry{std::move(name), secret, "Valid", certificate.not_after_ms,
                                  renewed ? pki::RenewalTimeMs(certificate, percent) : 0};
@@ -76,33 +78,37 @@ class CertificateReporter {
     // The renewal is long overdue by this time, whether the operator or cert-manager is responsible for it.
     if (expired || pass_.now_ms >= pki::RenewalTimeMs(certificate, std::max(90, (percent + 100) / 2))) {
       entry.phase = expired ? "Expired" : "Expiring";
-      const std::string advice = !renewed                ? "renew it"
-                                 : cluster_.spec.paused ? "set spec.paused to false, so that the operator renews it"
-                                 : progress_.empty()    ? "check the authorities in status.certificates"
-                                                        : "the replacement of an authority is not finished";
+      const std::string advice = !renewed ? "renew it"
+                                 : cluster_.spec.paused
+                                     ? "set spec.paused to false, so that the operator renews it"
+                                 : progress_.empty() ? "check the authorities in status.certificates"
+                                                     : "the replacement of an authority is not finished";
       AddProblem(expired ? "CertificateExpired" : "CertificateExpiring",
                  fmt::format("the certificate {} in the Secret {} {} at {}; {}.{}{}", entry.name, secret,
-                             expired ? "expired" : "expires", api::FormatTimestamp(certificate.not_after_ms), advice,
-                             progress_.empty() ? "" : " ", fmt::join(progress_, " ")));
+                             expired ? "expired" : "expires", api::FormatTimestamp(certificate.not_after_ms),
+                             advice, progress_.empty() ? "" : " ", fmt::join(progress_, " ")));
     }
     ReconcileAt(entry.renewal_ms);
     return report_.entries.emplace_back(std::move(entry));
   }
 
   void AddAuthority(const Inventory& inventory, size_t which) {
-    if (const auto& provided = inventory.provided[which]; provided && !provided->ok()) AddFailure(provided->status());
+    if (const auto& provided = inventory.provided[which]; provided && !provided->ok())
+      AddFailure(provided->status());
     if (!inventory.authorities) return;
     const Authority& authority = (*inventory.authorities)[which];
     const AuthorityStep& wait = pass_.waits[which];
     ReconcileAt(wait.due_ms);
     if (authority.replacing()) {
-      progress_.push_back(fmt::format("The {} is being replaced. {}", kAuthorityTitles[which],
-                                      AsSentence(wait.reason.empty() ? "the operator cannot continue" : wait.reason)));
+      progress_.push_back(
+          fmt::format("The {} is being replaced. {}", kAuthorityTitles[which],
+                      AsSentence(wait.reason.empty() ? "the operator cannot continue" : wait.reason)));
     }
     const std::optional<std::string>& named = SettingsOfAuthority(cluster_.spec, which).secret_name;
-    api::CertificateStatus& entry = AddEntry(
-        std::string(kAuthorityNames[which]), named.value_or(resources::AuthoritiesSecretName(cluster_.meta.name.name)),
-        authority.current.certificate(), !named);
+    api::CertificateStatus& entry =
+        AddEntry(std::string(kAuthorityNames[which]),
+                 named.value_or(resources::AuthoritiesSecretName(cluster_.meta.name.name)),
+                 authority.current.certificate(), !named);
     if (authority.replacing()) entry.phase = authority.next ? "Trusting" : "Switching";
   }
 
@@ -114,23 +120,26 @@ class CertificateReporter {
       if (files.ExpiryMs() == 0) AddProblem("SecretUnusable", clause);
     }
     if (files.node) AddEntry("nodes", node_secret_, files.node->certificate(), true);
-    const bool presented = std::ranges::any_of(cluster_.spec.listeners, [](const api::Listener& listener) {
-      return listener.tls && !listener.tls->secret_name;
-    });
     if (!files.listener) return;
-    if (!presented) return ReconcileAt(pki::RenewalTimeMs(files.listener->certificate(), cluster_.spec.certificates.renew_at_percent));
+    if (!PresentsIssuedCertificate(cluster_.spec))
+      return ReconcileAt(
+          pki::RenewalTimeMs(files.listener->certificate(), cluster_.spec.certificates.renew_at_percent));
     AddEntry("listeners", node_secret_, files.listener->certificate(), true);
     if (!pass_.hosts.invalid.empty()) {
-      AddProblem("HostNotInCertificate",
-                 fmt::format("a certificate cannot name the host {}, because it is neither a valid DNS name nor an IP "
-                             "address; correct spec.listeners",
-                             *pass_.hosts.invalid.begin()));
+      AddProblem(
+          "HostNotInCertificate",
+          fmt::format(
+              "a certificate cannot name the host {}, because it is neither a valid DNS name nor an IP "
+              "address; correct spec.listeners",
+              *pass_.hosts.invalid.begin()));
     }
-    if (const std::string host = MissingHost(files.listener->certificate(), pass_.hosts.issued); !host.empty()) {
-      AddProblem("HostNotInCertificate",
-                 fmt::format("the certificate of the listeners does not name the host {}, and the operator cannot "
-                             "issue another one now.{}{}",
-                             host, progress_.empty() ? "" : " ", fmt::join(progress_, " ")));
+    if (const std::string host = MissingHost(files.listener->certificate(), pass_.hosts.issued);
+        !host.empty()) {
+      AddProblem(
+          "HostNotInCertificate",
+          fmt::format("the certificate of the listeners does not name the host {}, and the operator cannot "
+                      "issue another one now.{}{}",
+                      host, progress_.empty() ? "" : " ", fmt::join(progress_, " ")));
     }
   }
 
@@ -147,27 +156,31 @@ class CertificateReporter {
     const auto hosts = pass_.hosts.named.find(listener.name);
     if (hosts == pass_.hosts.named.end()) return;
     if (const std::string host = MissingHost(named->certificate, hosts->second); !host.empty()) {
-      AddProblem("HostNotInCertificate",
-                 fmt::format("the certificate in the Secret {} does not name the host {}, which a broker advertises on "
-                             "the listener {}; add the host to the certificate",
-                             secret, host, listener.name));
+      AddProblem(
+          "HostNotInCertificate",
+          fmt::format(
+              "the certificate in the Secret {} does not name the host {}, which a broker advertises on "
+              "the listener {}; add the host to the certificate",
+              secret, host, listener.name));
     }
   }
 
   void AddNodeStates() {
     if (!pass_.nodes.stuck.empty()) {
-      AddProblem("CertificatesNotLoaded",
-                 fmt::format("the Pod {0} does not load the current content of the Secret {1}; see `kubectl logs {0}` "
-                             "and the events of the Pod",
-                             pass_.nodes.stuck.front(), node_secret_));
+      AddProblem(
+          "CertificatesNotLoaded",
+          fmt::format(
+              "the Pod {0} does not load the current content of the Secret {1}; see `kubectl logs {0}` "
+              "and the events of the Pod",
+              pass_.nodes.stuck.front(), node_secret_));
     }
-    report_.loading_pods = pass_.nodes.starting;
+    if (PresentsIssuedCertificate(cluster_.spec)) report_.loading_pods = pass_.nodes.starting;
     if (pass_.nodes.expects_progress || pass_.awaits_users) ReconcileAt(pass_.now_ms + kCertificatePollMs);
   }
 
   static std::string MissingHost(const pki::Certificate& certificate, const std::set<std::string>& hosts) {
-    const auto missing =
-        std::ranges::find_if(hosts, [&](const std::string& host) { return !pki::NamesHost(certificate, host); });
+    const auto missing = std::ranges::find_if(
+        hosts, [&](const std::string& host) { return !pki::NamesHost(certificate, host); });
     return missing == hosts.end() ? "" : *missing;
   }
 

@@ -4,9 +4,11 @@
 
 namespace dohle::reconcile {
 
-void BlockPodsWithoutCertificates(const CertificateReport& report, std::vector<resources::DesiredObject>* desired) {
+void BlockPodsWithoutCertificates(const CertificateReport& report,
+                                  std::vector<resources::DesiredObject>* desired) {
   for (resources::DesiredObject& object : *desired) {
-    const k8s::Json* volumes = object.resource == k8s::kPods ? k8s::Find(object.body, "spec.volumes") : nullptr;
+    const k8s::Json* volumes =
+        object.resource == k8s::kPods ? k8s::Find(object.body, "spec.volumes") : nullptr;
     if (volumes == nullptr || !volumes->is_array()) continue;
     for (const k8s::Json& volume : *volumes) {
       const auto unusable = report.unusable_secrets.find(k8s::FindString(volume, "secret.secretName"));
@@ -19,8 +21,8 @@ PlannedSteps AwaitCertificates(const CertificateReport& report) {
   PlannedSteps steps;
   for (const std::string& pod : report.loading_pods) {
     steps.push_back({.description = {"LoadCertificates", "Pod/" + pod,
-                                     "the certificates have changed since the Pod was created",
-                                     "the node has not loaded them yet"},
+                                     "clients need a certificate that names the broker's address",
+                                     "the node has not confirmed the current certificates yet"},
                      .waiting = true});
   }
   return steps;

@@ -10,7 +10,8 @@
 namespace dohle::reconcile {
 
 // Blocks each Pod in `desired` that mounts an unusable Secret. Such a Pod is neither created nor restarted.
-void BlockPodsWithoutCertificates(const CertificateReport& report, std::vector<resources::DesiredObject>* desired);
+void BlockPodsWithoutCertificates(const CertificateReport& report,
+                                  std::vector<resources::DesiredObject>* desired);
 
 // Returns steps that only wait, so that a new Cluster is not Ready before clients can verify its brokers.
 PlannedSteps AwaitCertificates(const CertificateReport& report);

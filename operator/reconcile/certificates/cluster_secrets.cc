@@ -30,8 +30,8 @@ StatusOr<StoredSecret> ToStoredSecret(k8s::Json object) {
 k8s::Json BuildCertificatesSecret(const ClusterResource& cluster, const std::string& name,
                                   const SecretFiles& files, const StoredSecret* stored) {
   const resources::Options any_options;  // The metadata does not depend on the options.
-  k8s::Json secret = resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, k8s::kSecrets, name,
-                                                 resources::Ownership::kOwned, "certificates");
+  k8s::Json secret = resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, k8s::kSecrets,
+                                                 name, resources::Ownership::kOwned, "certificates");
   if (stored != nullptr) {
     const k8s::Json own = std::move(secret["metadata"]);
     secret = *stored->body;
@@ -54,12 +54,14 @@ std::string_view FileOf(const SecretFiles& files, std::string_view key) {
 
 bool StoredSecret::BelongsTo(const ClusterResource& cluster) const {
   return type == resources::kCertificatesSecretType &&
-         (meta.ControlledBy(cluster.meta.uid) || std::ranges::none_of(meta.owners, &k8s::OwnerReference::controller));
+         (meta.ControlledBy(cluster.meta.uid) ||
+          std::ranges::none_of(meta.owners, &k8s::OwnerReference::controller));
 }
 
 Status ForeignSecretError(std::string_view name) {
   return MakeStatus(StatusCode::kFailedPrecondition,
-                    "the Secret {} already exists and does not belong to this Cluster; delete or rename it", name);
+                    "the Secret {} already exists and does not belong to this Cluster; delete or rename it",
+                    name);
 }
 
 env::Task<StatusOr<bool>> ClusterSecrets::Read(std::string ns, std::set<std::string> names) {
@@ -70,7 +72,8 @@ env::Task<StatusOr<bool>> ClusterSecrets::Read(std::string ns, std::set<std::str
     StatusOr<k8s::Json> object = co_await client_.Get(k8s::kSecrets, key);
     if (absl::IsNotFound(object.status())) continue;
     if (!object.ok())
-      co_return MakeStatus(object.status().code(), "cannot read the Secret {}: {}", name, Message(object.status()));
+      co_return MakeStatus(object.status().code(), "cannot read the Secret {}: {}", name,
+                           Message(object.status()));
     DOHLE_CO_ASSIGN_OR_RETURN(now[name], ToStoredSecret(*std::move(object)));
     const auto before = stored_.find(name);
     changed = changed || before == stored_.end() ||
@@ -94,7 +97,8 @@ env::Task<Status> ClusterSecrets::Write(std::shared_ptr<const ClusterResource> c
                         : client_.Replace(k8s::kSecrets, std::move(secret), k8s::Subresource::kNone);
   StatusOr<k8s::Json> written = co_await std::move(request);
   if (!written.ok())
-    co_return MakeStatus(written.status().code(), "cannot write the Secret {}: {}", name, Message(written.status()));
+    co_return MakeStatus(written.status().code(), "cannot write the Secret {}: {}", name,
+                         Message(written.status()));
   DOHLE_CO_ASSIGN_OR_RETURN(StoredSecret after, ToStoredSecret(*std::move(written)));
   stored_[name] = std::move(after);
   co_return OkStatus();

@@ -47,7 +47,8 @@ class ClusterSecrets {
   // Makes `files` the content of the Secret `name`, which Read() must have covered, and keeps the labels and
   // annotations that others have added. It sends no request if nothing changes. It fails without writing if
   // the Secret does not belong to `cluster`, or if it has changed since it was read.
-  env::Task<Status> Write(std::shared_ptr<const ClusterResource> cluster, std::string name, SecretFiles files);
+  env::Task<Status> Write(std::shared_ptr<const ClusterResource> cluster, std::string name,
+                          SecretFiles files);
 
   // Returns the Secrets that exist.
   const StoredSecrets& stored() const { return stored_; }

@@ -16,7 +16,8 @@ const pki::Identity* CredentialPublisher::OperatorIdentity(const ClusterResource
   if (!authority.has_key()) own_.reset();
   if (!ReasonToIssue(own_, authority, request, cluster.spec.certificates.renew_at_percent).empty()) {
     StatusOr<pki::Identity> issued = pki::Issue(authority.current, request);
-    if (issued.ok()) own_ = IssuedCertificate{*std::move(issued), authority.current.certificate().fingerprint};
+    if (issued.ok())
+      own_ = IssuedCertificate{*std::move(issued), authority.current.certificate().fingerprint};
   }
   if (own_) return &own_->identity;
   return inventory.nodes.node ? &inventory.nodes.node->identity : nullptr;
@@ -29,11 +30,12 @@ void CredentialPublisher::Publish(const ClusterResource& cluster, const Inventor
   ClusterCredentials now{.cluster_uid = cluster.meta.uid};
   if (const pki::Identity* identity = OperatorIdentity(cluster, inventory, now_ms)) {
     // The operator dials the addresses of Pods, which no certificate names.
-    ClientSecurity security{.tls = true,
-                            .trusted_certificates = pki::ToPem((*inventory.authorities)[kClusterCa].TrustStore()),
-                            .certificate = pki::ToPem(identity->chain),
-                            .private_key = identity->key_pem,
-                            .verify_host_name = false};
+    ClientSecurity security{
+        .tls = true,
+        .trusted_certificates = pki::ToPem((*inventory.authorities)[kClusterCa].TrustStore()),
+        .certificate = pki::ToPem(identity->chain),
+        .private_key = identity->key_pem,
+        .verify_host_name = false};
     const bool same = before && before->operator_security && *before->operator_security == security;
     now.operator_security =
         same ? before->operator_security : std::make_shared<const ClientSecurity>(std::move(security));

@@ -25,7 +25,8 @@ class CredentialPublisher {
 
  private:
   // Returns null if the operator has no certificate.
-  const pki::Identity* OperatorIdentity(const ClusterResource& cluster, const Inventory& inventory, int64_t now_ms);
+  const pki::Identity* OperatorIdentity(const ClusterResource& cluster, const Inventory& inventory,
+                                        int64_t now_ms);
 
   CredentialStore& store_;
   std::optional<IssuedCertificate> own_;

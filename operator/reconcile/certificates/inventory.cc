@@ -25,15 +25,16 @@ Status UnusableSecret(const std::string& name, std::string_view why) {
 StatusOr<TlsSecret> ReadTlsSecret(const StoredSecrets& secrets, const std::string& name) {
   const auto found = secrets.find(name);
   if (found == secrets.end()) {
-    return MakeStatus(StatusCode::kNotFound, "the Secret {} does not exist; create it with the keys {} and {}", name,
+    return MakeStatus(StatusCode::kNotFound,
+                      "the Secret {} does not exist; create it with the keys {} and {}", name,
                       resources::kTlsCertificateKey, resources::kTlsPrivateKey);
   }
   const SecretFiles& files = found->second.files;
   for (const std::string_view key : {resources::kTlsCertificateKey, resources::kTlsPrivateKey}) {
     if (FileOf(files, key).empty()) return UnusableSecret(name, fmt::format("it has no {}", key));
   }
-  StatusOr<pki::Identity> identity =
-      pki::ParseIdentity(FileOf(files, resources::kTlsCertificateKey), FileOf(files, resources::kTlsPrivateKey));
+  StatusOr<pki::Identity> identity = pki::ParseIdentity(FileOf(files, resources::kTlsCertificateKey),
+                                                        FileOf(files, resources::kTlsPrivateKey));
   if (!identity.ok()) return UnusableSecret(name, Message(identity.status()));
   TlsSecret secret{*std::move(identity), {}};
   if (const std::string_view pem = FileOf(files, resources::kCaKey); !pem.empty()) {
@@ -44,7 +45,8 @@ StatusOr<TlsSecret> ReadTlsSecret(const StoredSecrets& secrets, const std::strin
   return secret;
 }
 
-StatusOr<pki::Identity> ReadProvidedAuthority(const StoredSecrets& secrets, const std::string& name, int64_t now_ms) {
+StatusOr<pki::Identity> ReadProvidedAuthority(const StoredSecrets& secrets, const std::string& name,
+                                              int64_t now_ms) {
   DOHLE_ASSIGN_OR_RETURN(TlsSecret secret, ReadTlsSecret(secrets, name));
   const pki::Certificate& certificate = secret.identity.certificate();
   if (!certificate.ValidAt(now_ms)) {
@@ -61,7 +63,8 @@ StatusOr<pki::Identity> ReadProvidedAuthority(const StoredSecrets& secrets, cons
 
 // Returns true if a peer that trusts `parent` would accept the certificates that `child` signs.
 bool ChainsTo(const pki::Identity& child, const pki::Identity& parent) {
-  return child.key_pem == parent.key_pem || std::ranges::any_of(child.chain, [&](const pki::Certificate& link) {
+  return child.key_pem == parent.key_pem ||
+         std::ranges::any_of(child.chain, [&](const pki::Certificate& link) {
            return link == parent.certificate() || pki::IsIssuedBy(link, parent.certificate());
          });
 }
@@ -74,12 +77,14 @@ void RefuseRelatedAuthorities(const api::ClusterSpec& spec, Inventory* inventory
     const size_t other = which == kClusterCa ? kClientsCa : kClusterCa;
     std::vector<const pki::Identity*> others;
     if (inventory->authorities) others = (*inventory->authorities)[other].Trusted();
-    if (const auto& provided = inventory->provided[other]; provided && provided->ok()) others.push_back(&**provided);
+    if (const auto& provided = inventory->provided[other]; provided && provided->ok())
+      others.push_back(&**provided);
     const bool related = std::ranges::any_of(
         others, [&](const pki::Identity* it) { return ChainsTo(**own, *it) || ChainsTo(*it, **own); });
     if (!related) continue;
-    own.emplace(UnusableSecret(*SettingsOfAuthority(spec, which).secret_name,
-                               "the cluster CA and the clients CA must differ, and neither may sign the other"));
+    own.emplace(
+        UnusableSecret(*SettingsOfAuthority(spec, which).secret_name,
+                       "the cluster CA and the clients CA must differ, and neither may sign the other"));
   }
 }
 
@@ -87,7 +92,8 @@ void RefuseRelatedAuthorities(const api::ClusterSpec& spec, Inventory* inventory
 bool NodesKnow(const Authorities& authorities, const NodeFiles& nodes) {
   for (const size_t which : {kClusterCa, kClientsCa}) {
     const std::vector<pki::Certificate>& store = nodes.trust_stores[which];
-    if (!store.empty() && std::ranges::count(authorities[which].TrustStore(), store.front()) == 0) return false;
+    if (!store.empty() && std::ranges::count(authorities[which].TrustStore(), store.front()) == 0)
+      return false;
   }
   return true;
 }
@@ -107,7 +113,8 @@ void FindAuthorities(const ClusterResource& cluster, const StoredSecrets& secret
       return;
     }
   }
-  const bool remembered = before.source == Inventory::Source::kSecret || before.source == Inventory::Source::kMemory;
+  const bool remembered =
+      before.source == Inventory::Source::kSecret || before.source == Inventory::Source::kMemory;
   if (remembered && NodesKnow(*before.authorities, inventory->nodes)) {
     inventory->source = Inventory::Source::kMemory;
     inventory->authorities = before.authorities;
@@ -155,7 +162,8 @@ std::set<std::string> CertificateSecretNames(const ClusterResource& cluster) {
 Inventory TakeInventory(const ClusterResource& cluster, const StoredSecrets& secrets, const Inventory& before,
                         int64_t now_ms) {
   Inventory inventory;
-  inventory.nodes = DecodeNodeFiles(OwnFiles(cluster, secrets, resources::NodeSecretName(cluster.meta.name.name)));
+  inventory.nodes =
+      DecodeNodeFiles(OwnFiles(cluster, secrets, resources::NodeSecretName(cluster.meta.name.name)));
   FindAuthorities(cluster, secrets, before, &inventory);
   for (const size_t which : {kClusterCa, kClientsCa}) {
     if (const auto& name = SettingsOfAuthority(cluster.spec, which).secret_name)
@@ -166,7 +174,8 @@ Inventory TakeInventory(const ClusterResource& cluster, const StoredSecrets& sec
     if (!listener.tls || !listener.tls->secret_name) continue;
     const StatusOr<TlsSecret> secret = ReadTlsSecret(secrets, *listener.tls->secret_name);
     if (secret.ok()) {
-      inventory.listeners.emplace(listener.name, NamedCertificate{secret->identity.certificate(), secret->authorities});
+      inventory.listeners.emplace(listener.name,
+                                  NamedCertificate{secret->identity.certificate(), secret->authorities});
     } else {
       inventory.listeners.emplace(listener.name, secret.status());
     }
@@ -174,7 +183,8 @@ Inventory TakeInventory(const ClusterResource& cluster, const StoredSecrets& sec
   return inventory;
 }
 
-SecretFiles BuildCaBundle(const ClusterResource& cluster, const Inventory& inventory, const StoredSecrets& secrets) {
+SecretFiles BuildCaBundle(const ClusterResource& cluster, const Inventory& inventory,
+                          const StoredSecrets& secrets) {
   DOHLE_CHECK(inventory.authorities.has_value());
   std::vector<pki::Certificate> certificates;
   for (const pki::Identity* authority : (*inventory.authorities)[kClusterCa].Trusted())
@@ -184,7 +194,8 @@ SecretFiles BuildCaBundle(const ClusterResource& cluster, const Inventory& inven
   std::string all = pki::ToPem(certificates);
   SecretFiles bundle;
   bundle.emplace(resources::kClusterTrustStore, all);
-  const SecretFiles stored = OwnFiles(cluster, secrets, resources::CaBundleSecretName(cluster.meta.name.name));
+  const SecretFiles stored =
+      OwnFiles(cluster, secrets, resources::CaBundleSecretName(cluster.meta.name.name));
   for (const auto& [listener, named] : inventory.listeners) {
     const std::string key = fmt::format("listener-{}.crt", listener);
     const std::string pem = named.ok() ? pki::ToPem(named->authorities) : std::string(FileOf(stored, key));

@@ -53,6 +53,7 @@ Inventory TakeInventory(const ClusterResource& cluster, const StoredSecrets& sec
 // Returns the content of the Secret NAME-ca-bundle. `inventory.authorities` must be set. If the Secret that a
 // listener names cannot be used, the bundle keeps the authorities that it has for that listener in `secrets`,
 // because the brokers keep the certificate too.
-SecretFiles BuildCaBundle(const ClusterResource& cluster, const Inventory& inventory, const StoredSecrets& secrets);
+SecretFiles BuildCaBundle(const ClusterResource& cluster, const Inventory& inventory,
+                          const StoredSecrets& secrets);
 
 }  // namespace dohle::reconcile

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "operator/pki/certificate.h"
@@ -47,6 +48,12 @@ std::vector<std::string> BootstrapHosts(const ClusterResource& cluster, const ap
 
 }  // namespace
 
+bool PresentsIssuedCertificate(const api::ClusterSpec& spec) {
+  return std::ranges::any_of(spec.listeners, [](const api::Listener& listener) {
+    return listener.tls && !listener.tls->secret_name;
+  });
+}
+
 ListenerHosts FindListenerHosts(const ClusterResource& cluster, const Membership& membership,
                                 const LiveObjects& live, const resources::Options& options) {
   const k8s::ObjectName& name = cluster.meta.name;
@@ -57,16 +64,18 @@ ListenerHosts FindListenerHosts(const ClusterResource& cluster, const Membership
     issued.push_back(fmt::format("{}.{}.{}", resources::HeadlessServiceName(name.name), name.ns, suffix));
     issued.push_back("*." + issued.back());
   }
-  if (options.addressing == resources::Addressing::kPodIp) issued.insert(issued.end(), {"localhost", "127.0.0.1"});
+  if (options.addressing == resources::Addressing::kPodIp)
+    issued.insert(issued.end(), {"localhost", "127.0.0.1"});
 
   ListenerHosts hosts;
   for (const api::Listener& listener : cluster.spec.listeners) {
     if (!listener.tls) continue;
     for (const resources::Member& broker : membership.brokers()) {
       const PodState pod = PodOfBroker(cluster, live, broker.id);
-      const resources::ServiceAddresses service =
-          AddressesOfService(live, {name.ns, resources::ExternalBrokerName(name.name, listener.name, broker.id)});
-      std::string host = resources::AdvertisedHost(subject, listener, broker.id, service, pod.pod_ip, pod.host_ip);
+      const resources::ServiceAddresses service = AddressesOfService(
+          live, {name.ns, resources::ExternalBrokerName(name.name, listener.name, broker.id)});
+      std::string host =
+          resources::AdvertisedHost(subject, listener, broker.id, service, pod.pod_ip, pod.host_ip);
       if (!listener.tls->secret_name) {
         issued.push_back(std::move(host));
       } else if (std::string canonical = pki::CanonicalHost(host); !canonical.empty()) {
@@ -74,7 +83,8 @@ ListenerHosts FindListenerHosts(const ClusterResource& cluster, const Membership
       }
     }
     if (listener.tls->secret_name) continue;
-    for (std::string& host : BootstrapHosts(cluster, listener, membership, live)) issued.push_back(std::move(host));
+    for (std::string& host : BootstrapHosts(cluster, listener, membership, live))
+      issued.push_back(std::move(host));
   }
   for (const std::string& host : issued) {
     if (host.empty()) continue;

@@ -1,4 +1,4 @@
-// Finds the hosts that clients dial, which the certificates of the TLS listeners must name. The function is
+// Finds the hosts that clients dial, which the certificates of the TLS listeners must name. The functions are
 // pure.
 #pragma once
 
@@ -22,6 +22,9 @@ struct ListenerHosts {
   // The hosts that belong into `issued`, but that a certificate cannot name.
   std::set<std::string> invalid;
 };
+
+// Returns true if a listener for clients presents the certificate that the operator issues.
+bool PresentsIssuedCertificate(const api::ClusterSpec& spec);
 
 // Covers the brokers in `membership` whether or not they have a Pod, so that a new broker's hosts are in the
 // certificate before its Pod is created. An address that Kubernetes has not assigned yet is left out.

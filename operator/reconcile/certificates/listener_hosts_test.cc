@@ -22,8 +22,9 @@ ListenerHosts HostsFor(int brokers, const std::string& listener, const LiveObjec
 
 TEST(ListenerHostsTest, ScalingDoesNotChangeTheHostsOfAnInternalListener) {
   EXPECT_EQ(HostsFor(1, R"("tls":{})").issued, HostsFor(5, R"("tls":{})").issued);
-  EXPECT_THAT(HostsFor(1, R"("tls":{})").issued,
-              IsSupersetOf({"*.quickstart-brokers.ns.svc", "quickstart-bootstrap", "quickstart-bootstrap.ns.svc"}));
+  EXPECT_THAT(
+      HostsFor(1, R"("tls":{})").issued,
+      IsSupersetOf({"*.quickstart-brokers.ns.svc", "quickstart-bootstrap", "quickstart-bootstrap.ns.svc"}));
 }
 
 TEST(ListenerHostsTest, NamesBrokersThatHaveNoPodYet) {
@@ -31,8 +32,9 @@ TEST(ListenerHostsTest, NamesBrokersThatHaveNoPodYet) {
   k8s::Json service = k8s::NewObject(k8s::kServices, {"ns", "quickstart-secure-1"});
   service["status"] = k8s::ReadJson(R"({"loadBalancer":{"ingress":[{"hostname":"LB.example"}]}})");
   Store(live, k8s::kServices, service);
-  EXPECT_THAT(HostsFor(2, R"("type":"loadBalancer","tls":{"alternativeNames":["kafka.example"]})", &live).issued,
-              IsSupersetOf({"lb.example", "kafka.example"}));
+  EXPECT_THAT(
+      HostsFor(2, R"("type":"loadBalancer","tls":{"alternativeNames":["kafka.example"]})", &live).issued,
+      IsSupersetOf({"lb.example", "kafka.example"}));
   EXPECT_THAT(HostsFor(2, R"("advertisedHost":"b{id}.example","tls":{})", &live).issued,
               IsSupersetOf({"b0.example", "b1.example"}));
 }

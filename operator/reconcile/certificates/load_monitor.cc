@@ -34,7 +34,8 @@ env::Task<StatusOr<std::string>> FetchCertificatesPage(env::Transport* transport
 
 std::string JoinFingerprints(const std::vector<pki::Certificate>& certificates) {
   std::string text;
-  for (const pki::Certificate& certificate : certificates) text += (text.empty() ? "" : ",") + certificate.fingerprint;
+  for (const pki::Certificate& certificate : certificates)
+    text += (text.empty() ? "" : ",") + certificate.fingerprint;
   return text;
 }
 
@@ -57,7 +58,8 @@ CertificatesFetcher MakeHttpCertificatesFetcher(env::Transport& transport, env::
 FileFingerprints FingerprintsOf(const NodeFiles& files) {
   FileFingerprints result;
   if (files.node) result.emplace(resources::kNodeKeyStore, JoinFingerprints(files.node->identity.chain));
-  if (files.listener) result.emplace(resources::kListenerKeyStore, JoinFingerprints(files.listener->identity.chain));
+  if (files.listener)
+    result.emplace(resources::kListenerKeyStore, JoinFingerprints(files.listener->identity.chain));
   result.emplace(resources::kClusterTrustStore, JoinFingerprints(files.trust_stores[kClusterCa]));
   result.emplace(resources::kClientsTrustStore, JoinFingerprints(files.trust_stores[kClientsCa]));
   return result;
@@ -81,7 +83,8 @@ void LoadMonitor::Track(const std::vector<PodState>& pods, FileFingerprints expe
     const auto known = nodes_.find(pod.uid);
     Node node = known == nodes_.end() ? Node() : known->second;
     if (changed) {
-      node = Node{.ever_loaded = node.ever_loaded, .behind = !expected_.empty(), .stale_since = node.stale_since};
+      node = Node{
+          .ever_loaded = node.ever_loaded, .behind = !expected_.empty(), .stale_since = node.stale_since};
     }
     if (std::exchange(node.restarts, pod.restarts) != pod.restarts) node.loaded = false;
     nodes[pod.uid] = node;
@@ -114,8 +117,8 @@ env::Task<void> LoadMonitor::Check(k8s::ObjectName name, const PodState* pod, bo
   patched.IgnoreError();
 }
 
-env::Task<LoadState> LoadMonitor::Observe(std::string ns, std::vector<PodState> pods, FileFingerprints expected,
-                                          bool thorough) {
+env::Task<LoadState> LoadMonitor::Observe(std::string ns, std::vector<PodState> pods,
+                                          FileFingerprints expected, bool thorough) {
   LoadState state;
   if (!fetch_) co_return state;
   std::erase_if(pods, [](const PodState& pod) { return !pod.has_certificates || pod.node.empty(); });

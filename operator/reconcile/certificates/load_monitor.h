@@ -62,9 +62,9 @@ class LoadMonitor {
  private:
   struct Node {
     int64_t restarts = 0;
-    bool loaded = false;       // True if the node has reported the expected files.
-    bool ever_loaded = false;  // True if it has done that for any version of the files.
-    bool behind = false;       // True if its volume is known to have had older files.
+    bool loaded = false;                            // True if the node has reported the expected files.
+    bool ever_loaded = false;                       // True if it has done that for any version of the files.
+    bool behind = false;                            // True if its volume is known to have had older files.
     std::optional<env::MonotonicTime> stale_since;  // Set while the node reports other files.
     env::MonotonicTime next_refresh;
     absl::Duration refresh_interval;

@@ -18,7 +18,8 @@ constexpr PerAuthority<std::string_view> kTrustStoreKeys = {resources::kClusterT
 // Clients limit the size of a handshake, so a certificate keeps at most this many hosts that are not needed.
 constexpr size_t kMaxRetainedHosts = 100;
 
-std::optional<IssuedCertificate> DecodeKeyStore(std::string_view pem, const std::vector<pki::Certificate>& trusted) {
+std::optional<IssuedCertificate> DecodeKeyStore(std::string_view pem,
+                                                const std::vector<pki::Certificate>& trusted) {
   StatusOr<pki::Identity> identity = pki::ParseIdentity(pem, "");
   if (!identity.ok()) return std::nullopt;
   for (const pki::Certificate& authority : trusted) {
@@ -76,17 +77,20 @@ SecretFiles EncodeNodeFiles(const NodeFiles& files) {
 NodeFiles DecodeNodeFiles(const SecretFiles& files) {
   NodeFiles decoded;
   for (const size_t which : {kClusterCa, kClientsCa}) {
-    StatusOr<std::vector<pki::Certificate>> store = pki::ParseCertificates(FileOf(files, kTrustStoreKeys[which]));
+    StatusOr<std::vector<pki::Certificate>> store =
+        pki::ParseCertificates(FileOf(files, kTrustStoreKeys[which]));
     if (store.ok()) decoded.trust_stores[which] = *std::move(store);
   }
   decoded.node = DecodeKeyStore(FileOf(files, resources::kNodeKeyStore), decoded.trust_stores[kClusterCa]);
-  decoded.listener = DecodeKeyStore(FileOf(files, resources::kListenerKeyStore), decoded.trust_stores[kClusterCa]);
+  decoded.listener =
+      DecodeKeyStore(FileOf(files, resources::kListenerKeyStore), decoded.trust_stores[kClusterCa]);
   decoded.request = FileOf(files, kRenewalRequestKey);
   return decoded;
 }
 
 pki::Subject InternalSubject(std::string_view common_name, const k8s::ObjectName& cluster) {
-  return {std::string(common_name), {cluster.name, cluster.ns}, std::string(resources::kInternalOrganization)};
+  return {
+      std::string(common_name), {cluster.name, cluster.ns}, std::string(resources::kInternalOrganization)};
 }
 
 pki::CertificateRequest InternalRequest(const ClusterResource& cluster, std::string_view common_name,
@@ -106,8 +110,8 @@ std::string ReasonToIssue(const std::optional<IssuedCertificate>& issued, const 
   if (issued->authority != signer.fingerprint) return "the cluster CA has changed";
   // The Secret may have been restored under another name or in another namespace.
   const pki::Subject& subject = request.subject;
-  if (certificate.subject != fmt::format("CN={},OU={},O={}", subject.common_name, fmt::join(subject.units, ",OU="),
-                                         subject.organization)) {
+  if (certificate.subject != fmt::format("CN={},OU={},O={}", subject.common_name,
+                                         fmt::join(subject.units, ",OU="), subject.organization)) {
     return "a certificate had the wrong subject";
   }
   if (pki::IsDueForRenewal(certificate, signer, request.validity_ms, renew_at_percent, request.now_ms))
@@ -130,7 +134,8 @@ StatusOr<NodeFilesUpdate> UpdateNodeFiles(const ClusterResource& cluster, const 
   const bool requested = !annotation.empty() && annotation != stored.request && CanSign(authority, now_ms);
   if (requested) update.files.request = annotation;
 
-  const auto renew = [&](pki::CertificateRequest request, std::optional<IssuedCertificate>* issued) -> Status {
+  const auto renew = [&](pki::CertificateRequest request,
+                         std::optional<IssuedCertificate>* issued) -> Status {
     std::string reason = ReasonToIssue(*issued, authority, request, percent);
     if (reason.empty() && !requested) return OkStatus();
     if (!requested && *issued && now_ms < pki::RenewalTimeMs((*issued)->certificate(), percent))
@@ -149,7 +154,8 @@ StatusOr<NodeFilesUpdate> UpdateNodeFiles(const ClusterResource& cluster, const 
   DOHLE_RETURN_IF_ERROR(renew(std::move(for_listeners), &update.files.listener));
   if (update.files.node && update.files.listener) return update;
   return absl::FailedPreconditionError(
-      "cannot issue the certificates of the nodes, because the cluster CA has expired or has no key; repair the "
+      "cannot issue the certificates of the nodes, because the cluster CA has expired or has no key; repair "
+      "the "
       "Secret that spec.certificates.clusterCa.secretName names");
 }
 

@@ -39,8 +39,8 @@ ClusterController::ClusterController(Dependencies dependencies)
       reconciler_({dependencies.client, dependencies.kafka, dependencies.events,
                    dependencies.executor.clock(), clusters_,
                    [this](const k8s::ObjectName& cluster) { return LiveOf(cluster); }, dependencies.options,
-                   dependencies.fetch_version, dependencies.fetch_traffic, dependencies.copies,
-                   dependencies.is_leader}),
+                   credentials_, dependencies.fetch_certificates, dependencies.fetch_version,
+                   dependencies.fetch_traffic, dependencies.copies, dependencies.is_leader}),
       controller_(
           "cluster", dependencies.executor, dependencies.random,
           [this](k8s::ObjectName name) { return reconciler_.Reconcile(std::move(name)); },

@@ -41,6 +41,7 @@ class ClusterController {
     CopyPermits* copies = nullptr;
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
     std::function<bool()> is_leader = nullptr;
+    CertificatesFetcher fetch_certificates = nullptr;  // If it is not set, all nodes count as up to date.
   };
   // The objects that `dependencies` refers to must outlive the controller.
   explicit ClusterController(Dependencies dependencies);
@@ -69,6 +70,7 @@ class ClusterController {
   // Returns the objects that carry the Cluster's label, as the informers last saw them.
   LiveObjects LiveOf(const k8s::ObjectName& cluster) const;
   runtime::Informer<ClusterResource>& clusters() { return clusters_; }
+  CredentialStore& credentials() { return credentials_; }
   const ClusterReconciler& reconciler() const { return reconciler_; }
   const runtime::WorkQueue& queue() { return controller_.queue(); }
 
@@ -85,6 +87,7 @@ class ClusterController {
   const resources::Addressing addressing_;
   runtime::Informer<ClusterResource> clusters_;
   std::vector<Kind> kinds_;
+  CredentialStore credentials_;
   ClusterReconciler reconciler_;
   runtime::Controller controller_;
   bool reconciling_ = false;

@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/certificates/certificate_steps.h"
 #include "operator/reconcile/config/live_config_plan.h"
 #include "operator/reconcile/config/replication_defaults.h"
 #include "operator/reconcile/healing/heal_steps.h"
@@ -47,6 +48,7 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
     AddRoutes(cluster, observation.membership, *observed.routes, observation.observed_topology(),
               &desired.objects);
   }
+  BlockPodsWithoutCertificates(observation.certificates, &desired.objects);
   SizeClaims(cluster, volumes, &desired.objects);
   if (observation.observe_status.ok()) HoldEvictions(cluster, observation.topology, &desired.objects);
   desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,
@@ -158,6 +160,7 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
                                   .upgrade = upgrade.steps,
                                   .growth = growth,
                                   .refused_controllers = RefusedControllers(cluster, membership),
+                                  .certificates = AwaitCertificates(observation.certificates),
                                   .deferred_restarts = needed.deferred},
                                  OrderContextOf(observation, desired, dependencies_.expected));
   PublishMoves(moves, &observation);

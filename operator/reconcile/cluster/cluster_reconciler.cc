@@ -32,11 +32,15 @@ absl::Duration RollPollInterval(const Topology& topology) {
   return std::min(ResyncInterval(kRollPoll, topology.partitions.size()), kClusterPoll);
 }
 
-// Returns the time from `now_ms` until a maintenance window opens or closes, which may be infinite.
-absl::Duration UntilWindowChange(const api::ClusterStatus& status, int64_t now_ms) {
-  const std::optional<int64_t> change_ms =
+// Returns the time from `now_ms` until a maintenance window opens or closes, or until the certificates need
+// attention. It may be infinite.
+absl::Duration UntilNextChange(const api::ClusterStatus& status, const CertificateReport& certificates,
+                               int64_t now_ms) {
+  const std::optional<int64_t> window_ms =
       status.maintenance ? NextWindowChangeMs(*status.maintenance) : std::nullopt;
-  return change_ms ? absl::Milliseconds(std::max<int64_t>(*change_ms - now_ms, 1)) : absl::InfiniteDuration();
+  const int64_t change_ms = std::min(window_ms.value_or(INT64_MAX), certificates.next_pass_ms);
+  return change_ms == INT64_MAX ? absl::InfiniteDuration()
+                                : absl::Milliseconds(std::max<int64_t>(change_ms - now_ms, 1));
 }
 
 }  // namespace
@@ -62,6 +66,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     observer_.Forget(name);
     rolls_.Forget(name);
     states_.erase(name);
+    dependencies_.credentials.Set(name, nullptr);
   }
   if (cluster == nullptr) co_return std::nullopt;
   // The garbage collector deletes the owned objects, and the operator has no finalizer on Clusters.
@@ -78,14 +83,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   }
 
   const env::MonotonicTime observed_at = dependencies_.clock.Now();
-  const ClusterPlanner::Dependencies for_planner{dependencies_.clock, dependencies_.options, expected_,
-                                                 rolls_, dependencies_.copies};
-  State& state =
-      states_.try_emplace(name, State{cluster->meta.uid, ClusterPlanner(for_planner)}).first->second;
-  const std::shared_ptr<const ClientSecurity> security =
-      OperatorSecurity(dependencies_.credentials, cluster->meta);
-  ClusterSnapshot observed = co_await observer_.Observe(cluster, security);
-  if (cluster->errors.empty()) state.planner.Plan(&observed);
+  State& state = StateOf(*cluster);
+  ClusterSnapshot observed = co_await ObserveAndPlan(cluster, &state);
   ClusterObservation& observation = observed.observation;
   // Keep reporting a failed step until it succeeds, so that the status does not flap with each attempt.
   // An empty plan means that the step is no longer needed.
@@ -102,7 +101,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   if (!written.ok()) co_return written;
   const bool catches_up = status.phase == "Updating" && status.under_replicated_partitions > 0;
   absl::Duration resync = catches_up ? RollPollInterval(observation.topology) : Resync(observation.topology);
-  resync = std::min(resync, UntilWindowChange(status, dependencies_.clock.WallTimeMs()));
+  resync =
+      std::min(resync, UntilNextChange(status, observation.certificates, dependencies_.clock.WallTimeMs()));
   // Poll, because no notification announces that the last copy has ended and the throttle can be removed.
   if (observation.throttle_bytes_per_second > 0 || observation.operation)
     resync = std::min(resync, kClusterPoll);
@@ -121,6 +121,28 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     co_return observation.step_failure;
   }
   co_return std::optional(long_wait ? resync : Poll(observation));
+}
+
+ClusterReconciler::State& ClusterReconciler::StateOf(const ClusterResource& cluster) {
+  if (const auto known = states_.find(cluster.meta.name); known != states_.end()) return known->second;
+  const Dependencies& d = dependencies_;
+  State state{
+      cluster.meta.uid, ClusterPlanner({d.clock, d.options, expected_, rolls_, d.copies}),
+      CertificateKeeper({d.client, d.events, d.clock, d.options, d.credentials, d.fetch_certificates})};
+  return states_.emplace(cluster.meta.name, std::move(state)).first->second;
+}
+
+env::Task<ClusterSnapshot> ClusterReconciler::ObserveAndPlan(Ref cluster, State* state) {
+  LiveObjects live = dependencies_.live(cluster->meta.name);
+  CertificateReport certificates = co_await state->certificates.Reconcile(cluster, std::move(live));
+  const std::shared_ptr<const ClientSecurity> security =
+      OperatorSecurity(dependencies_.credentials, cluster->meta);
+  ClusterSnapshot observed = co_await observer_.Observe(cluster, security);
+  // Nothing may be awaited from here on, because the plan must be based on the latest objects.
+  state->certificates.Review(*cluster, observed.observation.membership, observed.live, &certificates);
+  observed.observation.certificates = std::move(certificates);
+  if (cluster->errors.empty()) state->planner.Plan(&observed);
+  co_return observed;
 }
 
 absl::Duration ClusterReconciler::Poll(const ClusterObservation& observation) const {

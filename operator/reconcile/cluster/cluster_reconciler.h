@@ -14,6 +14,7 @@
 #include "operator/k8s/client.h"
 #include "operator/reconcile/balancing/broker_traffic.h"
 #include "operator/reconcile/balancing/copy_permits.h"
+#include "operator/reconcile/certificates/certificate_keeper.h"
 #include "operator/reconcile/cluster/broker_versions.h"
 #include "operator/reconcile/cluster/cluster_observer.h"
 #include "operator/reconcile/cluster/cluster_planner.h"
@@ -50,6 +51,8 @@ class ClusterReconciler {
     const runtime::Informer<ClusterResource>& clusters;
     std::function<LiveObjects(const k8s::ObjectName& cluster)> live;
     resources::Options options;
+    CredentialStore& credentials;
+    CertificatesFetcher fetch_certificates = nullptr;
     VersionFetcher fetch_version = nullptr;
     TrafficFetcher fetch_traffic = nullptr;
     CopyPermits* copies = nullptr;  // It may be null if the copies of Topics need no permits.
@@ -92,9 +95,15 @@ class ClusterReconciler {
   struct State {
     std::string uid;  // The UID of the Cluster that this state belongs to.
     ClusterPlanner planner;
+    CertificateKeeper certificates;
     Status step_failure;  // The result of the last attempt to execute steps.
     int64_t due_steps = 0;
   };
+
+  // Returns the state of `cluster`, which is created for its first pass.
+  State& StateOf(const ClusterResource& cluster);
+  // Updates the certificates, observes the Cluster, and plans its steps if the spec is valid.
+  env::Task<ClusterSnapshot> ObserveAndPlan(Ref cluster, State* state);
 
   Dependencies dependencies_;
   Expectations expected_;

@@ -81,7 +81,7 @@ PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context) {
   for (PlannedSteps* part :
        {&steps.elections, &objects, &steps.stops, &prunes, &steps.replication_defaults, &steps.settings,
         &steps.scaling, &moves, &steps.volume_replacements, &steps.upgrade, &steps.growth,
-        &steps.refused_controllers, &steps.deferred_restarts}) {
+        &steps.refused_controllers, &steps.certificates, &steps.deferred_restarts}) {
     changes = Concatenate(std::move(changes), std::move(*part));
   }
   PlannedSteps healing = WithoutRepeatedDeletions(std::move(steps.healing), changes);

@@ -29,6 +29,7 @@ struct ConcernSteps {
   PlannedSteps upgrade;
   PlannedSteps growth;  // It comes late, because storage that cannot be expanded rejects it.
   PlannedSteps refused_controllers;
+  PlannedSteps certificates;       // They only wait for nodes to load files.
   PlannedSteps deferred_restarts;  // They wait for a maintenance window, and no other step waits for them.
 };
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "operator/reconcile/balancing/remaining_moves.h"
+#include "operator/reconcile/certificates/certificate_report.h"
 #include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/kafka/features.h"
 #include "operator/reconcile/kafka/kafka_address.h"
@@ -55,6 +56,7 @@ struct ClusterObservation {
   Status step_failure;  // The error of a failed step, or OK.
   RackFindings racks;   // The racks of `pods`.
   std::vector<api::ListenerStatus> listeners;
+  CertificateReport certificates;
   std::optional<RoutesCondition> routes_condition;  // Set if the Cluster needs or has routes.
   bool local_mode = false;                          // True if the operator runs without Kubernetes.
 

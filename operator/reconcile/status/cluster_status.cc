@@ -149,6 +149,9 @@ std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_u
     problems.push_back(
         {true, kReasonStepFailed, std::string(Message(s.step_failure)), IsRetriable(s.step_failure)});
   }
+  // A Secret with which no node can start would also be the cause of most of the following problems.
+  if (const CertificateReport& report = s.certificates; !report.unusable_secrets.empty() && !report.ready)
+    problems.push_back({true, report.reason, report.message, report.transient});
   if (!s.node_problems.empty()) {
     const NodeProblem& problem = MostSevere(s.node_problems);
     problems.push_back({true, problem.reason, problem.message});
@@ -186,6 +189,8 @@ std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_u
     problems.push_back({true, kReasonRackUnknown, std::move(problem)});
   if (const auto& routes = s.routes_condition; routes && !routes->ready)
     problems.push_back({true, routes->reason, routes->message, routes->transient});
+  if (const CertificateReport& report = s.certificates; report.unusable_secrets.empty() && !report.ready)
+    problems.push_back({true, report.reason, report.message, report.transient});
   return problems;
 }
 

@@ -21,6 +21,16 @@ std::string WaitingSettingsText(const api::ClusterSpec& spec, const InternalTlsP
   return text;
 }
 
+void SetCertificateStatus(const ClusterObservation& observation, int64_t now_ms, api::ClusterStatus* status) {
+  const CertificateReport& report = observation.certificates;
+  status->certificates = report.entries;
+  if (!report.used) return api::RemoveCondition(status->conditions, kCertificatesReadyCondition);
+  api::SetCondition(status->conditions,
+                    {std::string(kCertificatesReadyCondition), report.ready ? "True" : "False",
+                     std::string(report.reason), report.message, observation.cluster->meta.generation},
+                    now_ms);
+}
+
 }  // namespace
 
 std::string PendingSecurityMessage(const ClusterObservation& observation) {
@@ -47,6 +57,7 @@ std::string PendingSecurityMessage(const ClusterObservation& observation) {
 void SetSecurityStatus(const ClusterObservation& observation, int64_t now_ms, api::ClusterStatus* status) {
   const ClusterResource& cluster = *observation.cluster;
   const InternalTlsPlan& plan = observation.membership.internal_tls;
+  SetCertificateStatus(observation, now_ms, status);
   status->internal_tls = plan.state.lowest ? plan.state.lowest : cluster.status.internal_tls;
   // An invalid spec is decoded only in part, so the condition keeps its previous value.
   if (!cluster.errors.empty()) return;

@@ -1,4 +1,4 @@
-// Describes the switch of internal TLS in the status of a Cluster. The functions are pure.
+// Describes the switch of internal TLS and the certificates in the status of a Cluster. The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ namespace dohle::reconcile {
 // no switch is pending or in progress.
 std::string PendingSecurityMessage(const ClusterObservation& observation);
 
-// Sets status.internalTls, and adds, updates or removes kSecurityPendingCondition. `now_ms` is the wall-clock
+// Sets status.internalTls and status.certificates, and adds, updates or removes their conditions. `now_ms` is the wall-clock
 // time.
 void SetSecurityStatus(const ClusterObservation& observation, int64_t now_ms, api::ClusterStatus* status);
 
