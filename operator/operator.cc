@@ -9,6 +9,7 @@
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
 #include "operator/k8s/event_recorder.h"
+#include "operator/metering/certificate_metrics.h"
 #include "operator/metering/measurements.h"
 #include "operator/metering/work_metrics.h"
 #include "operator/reconcile/balancing/copy_permits.h"
@@ -88,7 +89,8 @@ struct Operator::Parts {
         clusters({gated, control, events, executor, environment.random, options.resources, options.ns,
                   Observer(), reconcile::MakeHttpVersionFetcher(environment.transport, executor),
                   reconcile::MakeHttpTrafficFetcher(environment.transport, executor), &copies,
-                  [this] { return IsLeader(); }}),
+                  [this] { return IsLeader(); },
+                  reconcile::MakeHttpCertificatesFetcher(environment.transport, executor)}),
         topics(
             {environment, executor, gated, events, options.ns, [this] { return IsLeader(); },
              [this](const k8s::ObjectName& name) { return Locate(name); },
@@ -164,7 +166,8 @@ struct Operator::Parts {
       located.state = State::kDeleting;
     } else if (const auto address = clusters.BrokerAddress(name)) {
       located.state = State::kReady;
-      located.bootstrap = *address;
+      located.bootstrap = address->bootstrap;
+      located.security = address->security;
       located.brokers = cluster->spec.brokers;
       located.ready_brokers = cluster->status.ready_replicas;
       located.max_moves_in_flight = cluster->spec.balance.max_moves_in_flight;
@@ -211,8 +214,10 @@ struct Operator::Parts {
   std::vector<Measurements::Target> MeasurementTargets() {
     std::vector<Measurements::Target> targets;
     for (const auto& [name, cluster] : clusters.clusters().all()) {
-      targets.push_back({ToString(name), clusters.BrokerAddress(name).value_or(""), /*managed=*/true,
-                         cluster->status.cluster_id, MetricsPages(ToString(name))});
+      const reconcile::KafkaAddress address =
+          clusters.BrokerAddress(name).value_or(reconcile::KafkaAddress{});
+      targets.push_back({ToString(name), address.bootstrap, /*managed=*/true, cluster->status.cluster_id,
+                         MetricsPages(ToString(name)), address.security});
     }
     for (const auto& [key, group] : topics.groups()) {
       for (const auto& [name, topic] : topics.topics().Under(key)) {
@@ -302,6 +307,7 @@ struct Operator::Parts {
         if (id >= 0) work.back().claims.push_back({std::to_string(id), claim.name});
       }
     }
+    CollectCertificates(clusters.reconciler().statuses(), sink);
     CollectClusterWork(work, env.clock.Now().nanoseconds() / 1'000'000, sink);
     CollectAutoscalers(broker_scaler.Reports(), partition_scaler.Reports(), sink);
   }

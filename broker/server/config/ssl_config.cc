@@ -94,6 +94,11 @@ Status ReadEnabledProtocols(const SslValues& values, SslConfig& config) {
 
 }  // namespace
 
+TlsMode ReadTlsMode(const EffectiveValues& values, std::string_view listener) {
+  const std::string mode = SslValues(values, listener).Text("dohle.ssl.mode");
+  return mode == "allow" ? TlsMode::kAllow : mode == "prefer" ? TlsMode::kPrefer : TlsMode::kRequire;
+}
+
 std::string SslPrefixOf(std::string_view listener) {
   return fmt::format("listener.name.{}.", absl::AsciiStrToLower(std::string(listener)));
 }
@@ -128,6 +133,7 @@ StatusOr<SslConfig> ReadSslConfig(const EffectiveValues& values, std::string_vie
   config.verify_host_name = !algorithm.empty();
   config.allow_dn_changes = own.Text("ssl.allow.dn.changes") == "true";
   config.allow_san_changes = own.Text("ssl.allow.san.changes") == "true";
+  config.allow_authority_changes = values.Bool("dohle.ssl.allow.authority.changes");
   return config;
 }
 

@@ -37,11 +37,20 @@ struct SslConfig {
   bool verify_host_name = true;  // False if ssl.endpoint.identification.algorithm is empty.
   bool allow_dn_changes = false;
   bool allow_san_changes = false;
+  bool allow_authority_changes = false;
   // Sentences about the settings that are ignored, for the caller to log.
   std::vector<std::string> warnings;
 
   bool operator==(const SslConfig&) const = default;
 };
+
+// The value of dohle.ssl.mode, which takes effect only when the node starts.
+enum class TlsMode {
+  kAllow,    // The listener accepts TLS and plaintext, and the node connects in plaintext.
+  kPrefer,   // The listener accepts TLS and plaintext, and the node connects with TLS.
+  kRequire,  // The listener accepts only TLS.
+};
+TlsMode ReadTlsMode(const EffectiveValues& values, std::string_view listener);
 
 // Returns "listener.name.<listener in lower case>.".
 std::string SslPrefixOf(std::string_view listener);

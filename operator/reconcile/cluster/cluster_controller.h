@@ -41,6 +41,7 @@ class ClusterController {
     CopyPermits* copies = nullptr;
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
     std::function<bool()> is_leader = nullptr;
+    CertificatesFetcher fetch_certificates = nullptr;  // If it is not set, all nodes count as up to date.
   };
   // The objects that `dependencies` refers to must outlive the controller.
   explicit ClusterController(Dependencies dependencies);
@@ -63,11 +64,13 @@ class ClusterController {
 
   // Returns the IP addresses of the Cluster's ready brokers.
   std::vector<std::string> BrokerHosts(const k8s::ObjectName& cluster) const;
-  // Returns the "host:port" of the internal listener of a ready broker, or nullopt if none is ready.
-  std::optional<std::string> BrokerAddress(const k8s::ObjectName& cluster) const;
+  // Returns the address and the credentials with which the operator connects to a ready broker. Returns nullopt
+  // if none is ready, or if the operator has no certificate yet. Certificates are renewed, so do not keep it.
+  std::optional<KafkaAddress> BrokerAddress(const k8s::ObjectName& cluster) const;
   // Returns the objects that carry the Cluster's label, as the informers last saw them.
   LiveObjects LiveOf(const k8s::ObjectName& cluster) const;
   runtime::Informer<ClusterResource>& clusters() { return clusters_; }
+  CredentialStore& credentials() { return credentials_; }
   const ClusterReconciler& reconciler() const { return reconciler_; }
   const runtime::WorkQueue& queue() { return controller_.queue(); }
 
@@ -81,8 +84,10 @@ class ClusterController {
   std::vector<PodState> ReadyBrokers(const k8s::ObjectName& cluster) const;
 
   env::Executor& executor_;
+  const resources::Addressing addressing_;
   runtime::Informer<ClusterResource> clusters_;
   std::vector<Kind> kinds_;
+  CredentialStore credentials_;
   ClusterReconciler reconciler_;
   runtime::Controller controller_;
   bool reconciling_ = false;

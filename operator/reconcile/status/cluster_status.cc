@@ -20,6 +20,7 @@
 #include "operator/reconcile/status/fault_tolerance.h"
 #include "operator/reconcile/status/operation.h"
 #include "operator/reconcile/status/platform_conditions.h"
+#include "operator/reconcile/status/security_status.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
@@ -148,6 +149,9 @@ std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_u
     problems.push_back(
         {true, kReasonStepFailed, std::string(Message(s.step_failure)), IsRetriable(s.step_failure)});
   }
+  // A Secret with which no node can start would also be the cause of most of the following problems.
+  if (const CertificateReport& report = s.certificates; !report.unusable_secrets.empty() && !report.ready)
+    problems.push_back({true, report.reason, report.message, report.transient});
   if (!s.node_problems.empty()) {
     const NodeProblem& problem = MostSevere(s.node_problems);
     problems.push_back({true, problem.reason, problem.message});
@@ -179,10 +183,14 @@ std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_u
                                     CountText(s.summary.under_replicated_partitions, "partition")),
                         /*transient=*/true});
   }
+  if (s.membership.internal_tls.unsupported)
+    problems.push_back({true, kReasonBrokerTooOld, PendingSecurityMessage(s)});
   if (std::string problem = RackProblem(s.racks); !problem.empty())
     problems.push_back({true, kReasonRackUnknown, std::move(problem)});
   if (const auto& routes = s.routes_condition; routes && !routes->ready)
     problems.push_back({true, routes->reason, routes->message, routes->transient});
+  if (const CertificateReport& report = s.certificates; report.unusable_secrets.empty() && !report.ready)
+    problems.push_back({true, report.reason, report.message, report.transient});
   return problems;
 }
 
@@ -267,7 +275,8 @@ ConditionValue Ready(const ClusterObservation& s, const ConditionValue& degraded
   }
   std::string message = ReadyCountText(s) + " are serving.";
   if (s.operation) message += " " + progressing.message;
-  return {true, Converged(s) && s.deferred.restarts == 0 ? kReasonReady : kReasonServing, std::move(message)};
+  const bool up_to_date = Converged(s) && s.deferred.restarts == 0 && !s.membership.internal_tls.held;
+  return {true, up_to_date ? kReasonReady : kReasonServing, std::move(message)};
 }
 
 ConditionValue FaultTolerant(const api::FaultToleranceStatus& status) {
@@ -407,6 +416,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.effective = EffectiveSettings(*s.cluster);
   SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
   SetMaintenanceStatus(*s.cluster, s.deferred, now_ms, &status);
+  SetSecurityStatus(s, now_ms, &status);
   SetPlatformConditions(s, now_ms, &status.conditions);
   for (const PlannedStep& step : s.steps) {
     if (status.plan.size() == api::kMaxPlanSteps) break;
