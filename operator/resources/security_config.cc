@@ -93,9 +93,9 @@ ConfigValues ClientListenerProperties(const api::Listener& listener) {
 ConfigValues InternalListenerProperties() {
   ConfigValues properties = KeyStoreProperties(NodeSecretPath(kNodeKeyStore));
   properties.merge(ClientCertificateProperties(kClusterTrustStore));
-  // All nodes share one certificate, so a host name would not tell them apart.
+  // All nodes share one certificate, so a host name would not distinguish them.
   properties["ssl.endpoint.identification.algorithm"] = "";
-  // Rules in spec.config must not change who is a super user.
+  // Rules in spec.config must not change the names of the super users.
   properties["ssl.principal.mapping.rules"] = "DEFAULT";
   return properties;
 }

@@ -53,7 +53,7 @@ TEST_F(InternalTlsSwitchTest, StageAdvancesOnlyWhenNoPodIsBehind) {
   Apply(off_);
   for (const TlsStage stage : {TlsStage::kAllowed, TlsStage::kPreferred, TlsStage::kRequired}) {
     for (int32_t node = 0; node < 3; ++node) {
-      // The switch continues if the field is removed after it has begun.
+      // The switch continues if the field is removed in the middle.
       const std::string& spec = stage == TlsStage::kAllowed ? on_ : omitted_;
       ASSERT_EQ(Plan(spec).settings.stage, stage);
       Apply(spec, node);
