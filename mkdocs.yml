@@ -65,6 +65,8 @@ nav:
           - how-to/local-mode.md
           - how-to/run-brokers.md
   - Security:
+      - security/index.md
+      - security/network-policy.md
       - security/tls.md
       - security/config-providers.md
       - security/authentication.md
@@ -73,6 +75,8 @@ nav:
       - security/quotas.md
       - security/users.md
       - security/kerberos.md
+      - security/threat-model.md
+      - repository/SECURITY.md
   - Runbooks:
       - runbooks/index.md
       - runbooks/DohleBelowMinInSyncReplicas.md
