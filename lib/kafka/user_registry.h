@@ -1,5 +1,5 @@
 // The user registry lists the principals that the operator manages for User resources. It lets the brokers
-// refuse a deleted User although its certificate or token is still valid, and it tells the operator which
+// refuse a deleted User although its certificate or token is still valid, and it shows the operator which
 // ACLs, quotas and passwords are its own. Apache Kafka has no equivalent.
 //
 // The registry is stored in the metadata log as the settings of one configuration resource, and it is read and

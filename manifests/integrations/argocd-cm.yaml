@@ -1,4 +1,4 @@
-# These health checks teach Argo CD the state of Clusters and Topics. Merge them into Argo CD's own ConfigMap:
+# These health checks teach Argo CD the state of Clusters, Topics and Users. Merge them into Argo CD's own ConfigMap:
 #   kubectl -n argocd patch configmap argocd-cm --type merge --patch-file argocd-cm.yaml
 data:
   resource.customizations.health.dohle.dev_Cluster: |
@@ -33,3 +33,12 @@ data:
       end
     end
     return {status = "Progressing", message = "The operator has not processed this spec yet."}
+  resource.customizations.health.dohle.dev_User: |
+    local waiting = {ClusterNotFound = true, ClusterNotReady = true, NoCertificateAuthority = true}
+    local ready = ((obj.status or {}).conditions or {})[1]
+    if ready == nil or ready.observedGeneration ~= obj.metadata.generation then
+      return {status = "Progressing", message = "The operator has not processed this spec yet."}
+    elseif ready.status == "True" then
+      return {status = "Healthy"}
+    end
+    return {status = waiting[ready.reason] and "Progressing" or "Degraded", message = ready.message}

@@ -167,6 +167,8 @@ void Describe(FieldVisitor& visitor, UserSpec& spec);
 void Describe(FieldVisitor& visitor, UserStatus& status);
 // Describes status.conditions, which is the same for all kinds.
 void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& conditions);
+// Describes a list of strings. An item of another type becomes an empty string, which validation must report.
+void DescribeNameList(FieldVisitor& v, Field field, std::vector<std::string>& names);
 // Describes status.autoscaling, which is the same for Cluster and Topic.
 void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>& status);
 

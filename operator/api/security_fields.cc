@@ -15,18 +15,6 @@ constexpr std::array<std::string_view, 4> kInternalTlsStages = {kDisabled, "Allo
 constexpr int64_t kMinCertificateSeconds = 10;
 constexpr int64_t kMaxCertificateSeconds = int64_t{30} * 365 * 86'400;
 
-// An item that is not a string becomes an empty string, which CheckSecurity() reports.
-void DescribeNameList(FieldVisitor& v, Field field, std::vector<std::string>& names) {
-  field.raw_list = true;
-  field.raw_item_type = "string";
-  RawJson raw = names.empty() ? "" : nlohmann::json(names).dump();
-  v.Raw(field, raw);
-  if (raw.empty()) return;
-  names.clear();
-  for (const nlohmann::json& item : nlohmann::json::parse(raw, nullptr, false))
-    names.push_back(item.is_string() ? item.get<std::string>() : "");
-}
-
 void DescribeSecretReference(FieldVisitor& v, std::string_view name, std::string_view doc,
                              std::optional<std::string>& secret) {
   v.OptionalText({.name = name, .doc = doc, .max_length = 253, .form = &kSecretReferenceFormat}, secret);
@@ -187,6 +175,17 @@ void DescribeCertificateStatus(FieldVisitor& v, CertificateStatus& status) {
 }
 
 }  // namespace
+
+void DescribeNameList(FieldVisitor& v, Field field, std::vector<std::string>& names) {
+  field.raw_list = true;
+  field.raw_item_type = "string";
+  RawJson raw = names.empty() ? "" : nlohmann::json(names).dump();
+  v.Raw(field, raw);
+  if (raw.empty()) return;
+  names.clear();
+  for (const nlohmann::json& item : nlohmann::json::parse(raw, nullptr, false))
+    names.push_back(item.is_string() ? item.get<std::string>() : "");
+}
 
 void DescribeListenerSecurity(FieldVisitor& v, Listener& listener) {
   v.OptionalObject(

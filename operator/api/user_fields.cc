@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
 #include "operator/api/fields.h"
@@ -72,19 +71,13 @@ void DescribeUserAclOperations(FieldVisitor& v, std::vector<std::string>& operat
   static const CelRule kRules[] = {
       {fmt::format("size(self) > 0 && self.all(o, o in ['{}'])", fmt::join(kUserAclOperations, "', '")),
        fmt::format("List at least one operation, and only these: {}.", fmt::join(kUserAclOperations, ", "))}};
-  RawJson raw = operations.empty() ? "" : nlohmann::json(operations).dump();
-  v.Raw({.name = "operations",
-         .doc = "The operations, such as `Read`, `Write`, `Describe` or `All`.",
-         .required = true,
-         .max_items = kUserAclOperations.size(),
-         .raw_list = true,
-         .raw_item_type = "string",
-         .rules = kRules},
-        raw);
-  operations.clear();
-  if (raw.empty()) return;
-  for (const nlohmann::json& item : nlohmann::json::parse(raw, nullptr, false))
-    operations.push_back(item.is_string() ? item.get<std::string>() : "");
+  DescribeNameList(v,
+                   {.name = "operations",
+                    .doc = "The operations, such as `Read`, `Write`, `Describe` or `All`.",
+                    .required = true,
+                    .max_items = kUserAclOperations.size(),
+                    .rules = kRules},
+                   operations);
 }
 
 void DescribeUserAcl(FieldVisitor& v, UserAcl& acl) {
@@ -159,7 +152,8 @@ void DescribeUserSpec(FieldVisitor& v, UserSpec& s) {
               s.cluster);
   v.Group(
       {.name = "authentication",
-       .doc = "How the user logs in. Changing the type or the user name revokes the previous credentials.",
+       .doc =
+           "Selects the login method. Changing the type or the user name revokes the previous credentials.",
        .required = true,
        .rules = kAuthenticationRules},
       [&](FieldVisitor& w) { DescribeUserAuthentication(w, s.authentication); });

@@ -10,14 +10,12 @@ import pytest
 from e2e import deadlines
 from e2e.world import OPERATOR_NAMESPACE, client_pod, cluster, condition, pod_ready, sum_of, topic
 from harness import oauth
-from harness.process import PATIENCE
 from harness.scenario import check, contains, equal, eventually
 from harness.users import PARTITIONS, Site, acl, secured_spec, user
 
 PLACE = "users"
 MANY = 1000
 CONVERGED_WITHIN_S = 30
-OPERATOR_METRICS_PORT = 8080
 
 
 class KubernetesSite(Site):
@@ -98,11 +96,11 @@ def test_users_leave_other_principals_alone(site, world):
 
 
 def test_a_thousand_users(site, world):
-    """A thousand Users become Ready within 30 s of the first one's creation, and then cause few requests."""
+    """A thousand Users become Ready within 30 s of their creation, and then cause few requests."""
     address = eventually(world.leader, "an operator leads", deadlines.TAKE_OVER)["status"]["podIP"]
 
     def total(name, **labels):
-        return sum_of(world.scrape(address, OPERATOR_METRICS_PORT), name, **labels) or 0
+        return sum_of(world.scrape(address), name, **labels) or 0
     users = [user(f"many-{i}", ("tls", "scram")[i % 2], acl("private", "Write", "Read"), acl(f"many-{i}", "Read", kind="group"),
                   quotas={"producerByteRate": "1Mi"}) for i in range(MANY)]
     ready_before, began = total("dohle_user_ready"), time.monotonic()
@@ -110,7 +108,7 @@ def test_a_thousand_users(site, world):
         list(pool.map(lambda i: world.kubectl("create", "-n", PLACE, "--validate=false", "-f", "-", timeout_s=deadlines.GONE,
                                               stdin="".join(f"---\n{json.dumps(u)}\n" for u in users[i::4])), range(4)))
     created_s = time.monotonic() - began
-    eventually(lambda: total("dohle_user_ready") == ready_before + MANY, "all Users are Ready", deadlines.SCALED, 0.5)
+    eventually(lambda: total("dohle_user_ready") == ready_before + MANY, "all Users are Ready", CONVERGED_WITHIN_S, 0.5)
     took_s = time.monotonic() - began
     world.note(f"Creating {MANY} Users took {created_s:.1f} s, and all were Ready after {took_s:.1f} s.")
     equal({"True"}, {condition(u, "Ready")["status"] for u in world.api.list("users", PLACE)}, "the conditions")
@@ -127,4 +125,3 @@ def test_a_thousand_users(site, world):
     check(of_users <= 1, f"the operator sent {of_users} requests for unchanged Users, but only its watch may be renewed")
     equal(reads, of_secrets, "the requests for Secrets that are reads")
     check(rate < 3, f"the operator reads {rate:.1f} Secrets per second")
-    check(took_s < CONVERGED_WITHIN_S * PATIENCE, f"the Users converged after {took_s:.1f} s")

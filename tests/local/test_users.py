@@ -183,7 +183,7 @@ def test_user_cannot_take_what_belongs_to_others(site, world):
 
 
 def test_user_undeclared_principals_and_restart(site, world):
-    """A restart changes no credentials, revokes a User that was deleted meanwhile, and spares undeclared principals."""
+    """A restart changes no credentials, revokes a User that was deleted meanwhile, and keeps undeclared principals."""
     site.apply(user("stays", "tls"), user("goes", "tls", acl("private", "Write")))
     site.ready("stays")
     site.ready("goes")

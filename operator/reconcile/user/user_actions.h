@@ -16,6 +16,11 @@ namespace dohle::reconcile {
 // notices when one of them has replaced a User's credential.
 inline constexpr int32_t kUserScramIterations = kafka::kMinScramIterations + 1;
 
+// Returns true for an error that a retry will probably resolve, and that therefore belongs in no status.
+inline bool IsTransientKafkaFailure(const Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsCancelled(status);
+}
+
 // Fills all members of `snapshot` except for `records`.
 env::Task<Status> ObserveAccess(kafka::client::SecurityAdmin* admin, UserSnapshot* snapshot);
 

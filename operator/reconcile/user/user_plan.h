@@ -1,4 +1,4 @@
-// Decides which User owns which principal, and what must change in Kafka. The functions are pure.
+// Assigns the principals to Users, and plans the changes in Kafka. The functions are pure.
 //
 // The user registry (lib/kafka/user_registry.h) is the only source of ownership. A principal gets a record
 // before anything else of it changes, and it keeps the record until everything of it has been removed. The

@@ -24,11 +24,6 @@ constexpr size_t kMaxUsernamesInEvent = 10;
 // The limit for the status writes of one pass. Like kMaxUserSecretsPerPass, it keeps passes short.
 constexpr size_t kMaxUserStatusesPerPass = 200;
 
-// Returns true for an error that a retry will probably resolve, and that therefore belongs in no status.
-bool IsTransientKafkaFailure(const Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsCancelled(status);
-}
-
 }  // namespace
 
 UserReconciler::UserReconciler(env::Env& env, k8s::Client& api, KafkaClients& kafka, EventSink& events,
@@ -78,6 +73,8 @@ env::Task<runtime::Reconciled> UserReconciler::RunOnce(UserCluster cluster, std:
       IsTransientKafkaFailure(observed) ? user_reason::kClusterNotReady : user_reason::kKafkaError,
       fmt::format("Cannot read the users of the Cluster: {}", Message(observed))};
   DOHLE_CO_RETURN_IF_ERROR(co_await ReportOutage(&cluster, &users, std::move(problem)));
+  // Most Clusters have no Users, and their own reconciler reports an outage.
+  if (users.empty() && pending_revocations_ == 0) co_return absl::Milliseconds(kUserPollIntervalMs);
   co_return observed;
 }
 
@@ -95,6 +92,10 @@ env::Task<runtime::Reconciled> UserReconciler::Converge(SecurityAdmin* admin, co
   co_await env::ForEachBounded(selected.size(), kUserRequestsInFlight, sync);
   bool changed = !plan.revocations.empty() || !passwords.empty();
   co_await StorePasswords(admin, &env_.blocking_pool, std::move(passwords), can_act_);
+  for (const PrincipalChange* owner : selected) {
+    if (!owner->failure.ok())
+      tracker_.OnSynced(*owner, cluster->issuer, owner->failure, env_.clock.WallTimeMs());
+  }
 
   const int64_t now_ms = env_.clock.WallTimeMs();
   StatusWrites writes;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "operator/k8s/secret_data.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -65,13 +66,7 @@ env::Task<StatusOr<UserSecretStore::Stored>> UserSecretStore::Read(k8s::ObjectNa
   if (!object.ok()) co_return object.status();
   StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*object);
   if (!meta.ok()) co_return meta.status();
-  Stored stored{*std::move(meta), {}};
-  if (const k8s::Json* data = k8s::Find(*object, "data"); data != nullptr && data->is_object()) {
-    for (const auto& [key, value] : data->items()) {
-      if (value.is_string()) absl::Base64Unescape(value.get_ref<const std::string&>(), &stored.data[key]);
-    }
-  }
-  co_return stored;
+  co_return Stored{*std::move(meta), k8s::DecodedSecretData(*object)};
 }
 
 env::Task<StatusOr<UserSecretState>> UserSecretStore::Sync(UserRef user, std::string credential_id,

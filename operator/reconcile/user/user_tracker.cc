@@ -54,9 +54,9 @@ std::vector<PrincipalChange*> UserTracker::SelectSecrets(std::vector<PrincipalCh
   next_due_ms_ = INT64_MAX;
   for (PrincipalChange& owner : owners) {
     Entry& entry = entries_[owner.user->meta.uid];
+    entry.refused = !owner.failure.ok() && !IsTransientKafkaFailure(owner.failure);
     // Credentials must not work before the ACLs that restrict them exist.
-    entry.refused = !owner.failure.ok();
-    if (entry.refused) continue;
+    if (!owner.failure.ok()) continue;
     const bool lacks_password = entry.failures == 0 && entry.secret &&
                                 !entry.secret->password_version.empty() &&
                                 !HasPassword(owner, snapshot, entry.secret->password_version);
