@@ -38,6 +38,7 @@ nav:
           - how-to/manage-topics.md
       - Prepare for production:
           - how-to/configure-cluster.md
+          - how-to/secure-cluster.md
           - how-to/high-availability.md
           - how-to/dedicated-controllers.md
           - how-to/customize-pods.md
@@ -73,6 +74,7 @@ nav:
       - security/oauth.md
       - security/authorization.md
       - security/quotas.md
+      - security/users.md
       - security/kerberos.md
       - security/threat-model.md
       - repository/SECURITY.md

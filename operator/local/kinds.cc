@@ -22,6 +22,7 @@ constexpr size_t kMaxAnnotationBytes = size_t{256} << 10;
 constexpr auto kKinds = std::to_array<Kind>({
     {.resource = k8s::kClusters, .has_status = true, .scale_field = "brokers"},
     {.resource = k8s::kTopics, .has_status = true},
+    {.resource = k8s::kUsers, .has_status = true},
     {.resource = k8s::kPods, .has_status = true, .graceful_deletion = true},
     {.resource = k8s::kPersistentVolumeClaims, .has_status = true},
     {.resource = k8s::kPersistentVolumes, .has_status = true},
