@@ -50,6 +50,7 @@ namespace dohle::coordinator {
 class MarkerTransport;
 class PartitionLog;
 class TopicLookup;
+class TransactionRuntime;
 
 // A snapshot of the coordinator's counters for metrics. The totals count from the start of the process.
 struct TransactionStats {
@@ -130,9 +131,7 @@ class TransactionCoordinator {
   env::Task<TransactionStats> Stats() const;
 
  private:
-  class Shards;
-  // A shard's driver can outlive the coordinator, so the drivers share the ownership of this object.
-  const std::shared_ptr<Shards> shards_;
+  const std::unique_ptr<TransactionRuntime> runtime_;
 };
 
 }  // namespace dohle::coordinator

@@ -7,7 +7,6 @@
 #include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"
 #include "broker/storage/producer_state.h"
-#include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/describe_producers_request.h"
 #include "lib/kafka/messages/describe_producers_response.h"
@@ -34,21 +33,21 @@ kafka::InitProducerIdResponse RefuseProducer(RequestContext&, const kafka::InitP
   return response;
 }
 
-// Serves InitProducerId (key 22), which assigns an id and an epoch to an idempotent producer (KIP-98).
-// Transactional producers get INVALID_REQUEST. Version 6 is not served, because it is unstable in Kafka 4.3.
+// Serves InitProducerId (key 22), which assigns an id and an epoch to an idempotent or transactional producer
+// (KIP-98, KIP-360). Version 6 is not served, because it is unstable in Kafka 4.3.
 env::Task<kafka::InitProducerIdResponse> HandleInitProducerId(RequestContext& context,
                                                               const kafka::InitProducerIdRequest& request,
-                                                              ProducerIdAllocator& producer_ids) {
+                                                              ProducerIdAllocator& producer_ids,
+                                                              coordinator::TransactionCoordinator& transactions) {
   kafka::InitProducerIdResponse response;
   response.producer_epoch = -1;
-  if (request.transactional_id) {
-    // Dohle does not support transactions. The error is not retriable, so that the client fails immediately.
-    log::LimitedWarning("server",
-                        "The client at {} requested a producer id for the transactional id {}, but "
-                        "transactions are not supported.",
-                        context.connection.client_host, request.transactional_id->view());
+  if ((request.producer_id == -1) != (request.producer_epoch == -1)) {
     response.error_code = Code(kafka::ErrorCode::kInvalidRequest);
     co_return response;
+  }
+  if (request.transactional_id) {
+    co_return co_await transactions.InitProducerId(request, context.api_version,
+                                                   context.connection.client_address);
   }
   context.AllowNext();
   StatusOr<ProducerId> id = co_await producer_ids.Next();
@@ -162,8 +161,8 @@ env::Task<kafka::DescribeProducersResponse> HandleDescribeProducers(
 
 }  // namespace
 
-void AddProducerApis(ApiTable& table, ProducerIdAllocator& producer_ids, LocalPartitions partitions) {
-  table.Add(Route::kLocal, {0, 5}, {&CheckProducer, &RefuseProducer}, &HandleInitProducerId, producer_ids);
+void AddProducerApis(ApiTable& table, ProducerIdAllocator& producer_ids, coordinator::TransactionCoordinator& transactions, LocalPartitions partitions) {
+  table.Add(Route::kLocal, {0, 5}, {&CheckProducer, &RefuseProducer}, &HandleInitProducerId, producer_ids, transactions);
   table.Add(Route::kLocal, {0, 0}, CheckedByHandler(), &HandleDescribeProducers, partitions);
 }
 

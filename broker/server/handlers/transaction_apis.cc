@@ -1,201 +1,214 @@
 #include "broker/server/handlers/transaction_apis.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
-#include <limits>
-#include <span>
-#include <string>
-#include <string_view>
-#include <type_traits>
+#include <optional>
+#include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
+#include "broker/server/api/response_charge.h"
 #include "broker/server/config/internal_topics.h"
 #include "lib/env/for_each_in_slices.h"
 #include "lib/env/time_slice.h"
-#include "lib/kafka/control_record.h"
+#include "lib/kafka/messages/add_offsets_to_txn_request.h"
+#include "lib/kafka/messages/add_offsets_to_txn_response.h"
+#include "lib/kafka/messages/describe_transactions_request.h"
+#include "lib/kafka/messages/describe_transactions_response.h"
+#include "lib/kafka/messages/end_txn_request.h"
+#include "lib/kafka/messages/end_txn_response.h"
 #include "lib/kafka/messages/list_transactions_request.h"
 #include "lib/kafka/messages/list_transactions_response.h"
-#include "lib/kafka/messages/write_txn_markers_request.h"
-#include "lib/kafka/messages/write_txn_markers_response.h"
+#include "lib/regex/java_pattern.h"
 
 namespace dohle::server {
 namespace {
 
+using coordinator::TransactionCoordinator;
+using kafka::AddPartitionsToTxnRequest;
+using kafka::AddPartitionsToTxnResponse;
 using kafka::ErrorCode;
-using kafka::WriteTxnMarkersRequest;
-using kafka::WriteTxnMarkersResponse;
 
-using Marker = WriteTxnMarkersRequest::WritableTxnMarker;
-using MarkerResult = WriteTxnMarkersResponse::WritableTxnMarkerPartitionResult;
+// Clients use the earlier versions of AddPartitionsToTxn, and partition leaders use this one and later ones.
+constexpr int16_t kFirstAddVersionWithManyTransactions = 4;
+constexpr size_t kMaxConcurrentAdds = 1000;
+// Compiling and matching run on the event loop, and their time grows with the size of the pattern.
+constexpr size_t kMaxIdPatternBytes = 1000;
 
-constexpr size_t kMaxConcurrentPartitions = 1000;
-// From this transaction version on, a marker has a higher producer epoch than the transaction's records
-// (KIP-1228).
-constexpr int8_t kBumpsEpoch = 2;
-
-env::Task<ErrorCode> Append(const BrokerConfig& config, const env::Clock& clock,
-                            std::shared_ptr<replica::Partition> partition, const Marker& marker) {
-  replica::AppendOptions options;
-  options.origin = storage::AppendOrigin::kCoordinator;
-  options.now_ms = clock.WallTimeMs();
-  options.acks_all = true;
-  kafka::BatchOptions producer;
-  producer.producer_id = ProducerId(marker.producer_id);
-  producer.producer_epoch = ProducerEpoch(marker.producer_epoch);
-  std::string batch = kafka::EndTransactionBatch(producer, marker.transaction_result,
-                                                 marker.coordinator_epoch, options.now_ms);
-  const std::span<char> bytes(batch.data(), batch.size());
-  const auto appended = co_await partition->Append(bytes, options);
-  if (!appended.ok()) co_return PartitionError(appended.status());
-  if (appended->rejection != kafka::ErrorCode::kNone) co_return appended->rejection;
-  if (appended->committed) co_return ErrorCode::kNone;
-  const absl::Duration timeout = absl::Milliseconds(config.network.request_timeout_ms);
-  const Status committed =
-      co_await partition->WaitUntilCommitted(appended->last_offset + 1, appended->leader_epoch, timeout);
-  co_return PartitionError(committed);
+ErrorCode AuthorizeTransactionalId(const RequestContext& context, std::string_view transactional_id) {
+  return Authorize(context, AclOperation::kWrite, AclResource::TransactionalId(transactional_id));
 }
 
-env::Task<void> WriteMarker(const LocalPartitions& partitions, const BrokerConfig& config,
-                            const env::Clock& clock, std::string_view topic, const Marker& marker,
-                            MarkerResult* into) {
-  const PartitionIndex index(into->partition_index);
-  const auto partition = partitions.Find(topic, index);
-  ErrorCode error = ErrorCode::kNone;
-  if (partition == nullptr) {
-    error = ErrorCode::kUnknownTopicOrPartition;
-  } else if (marker.producer_id < 0 || marker.producer_epoch < 0) {
-    error = ErrorCode::kUnknownServerError;
-  } else if (topic == kConsumerOffsetsTopic && marker.transaction_result) {
-    // This coordinator discarded the transaction's pending offsets when it loaded the groups
-    // (GroupShard::OnLoaded), so it cannot commit them. The sender retries until the leader is a broker that
-    // has kept them.
-    error = ErrorCode::kNotLeaderOrFollower;
-  } else if (marker.transaction_version >= kBumpsEpoch &&
-             marker.producer_epoch != std::numeric_limits<int16_t>::max()) {
-    auto inspect = [&](storage::Log& log, Offset) {
-      // An open transaction with the marker's epoch is the producer's next one. The marker is a late
-      // duplicate, and it must not end that transaction.
-      if (log.HasOngoingTransaction(ProducerId(marker.producer_id), ProducerEpoch(marker.producer_epoch)))
-        error = ErrorCode::kInvalidProducerEpoch;
-      return OkStatus();
-    };
-    const Status inspected = co_await partition->WithLog(inspect);
-    if (!inspected.ok()) error = PartitionError(inspected);
-  }
-  if (error == ErrorCode::kNone) error = co_await Append(config, clock, partition, marker);
-  into->error_code = Code(error);
-}
-
-size_t CountMarkerEntries(const WriteTxnMarkersRequest& request) {
-  using Topic = WriteTxnMarkersRequest::WritableTxnMarkerTopic;
-  size_t entries = 0;
-  for (const Marker& marker : request.markers)
-    entries +=
-        std::max<size_t>(1, CountPartitionEntries(marker.topics, &Topic::name, &Topic::partition_indexes));
+size_t CountAddedPartitions(const AddPartitionsToTxnRequest& request) {
+  using Topic = AddPartitionsToTxnRequest::AddPartitionsToTxnTopic;
+  size_t entries = CountPartitionEntries(request.v3_and_below_topics, &Topic::name, &Topic::partitions);
+  for (const auto& transaction : request.transactions)
+    entries += 1 + CountPartitionEntries(transaction.topics, &Topic::name, &Topic::partitions);
   return entries;
 }
 
-// An administrator may abort a hanging transaction (KIP-664). Otherwise only a coordinator writes markers.
-ErrorCode CheckMarkerWriter(const RequestContext& context, const WriteTxnMarkersRequest&) {
-  if (IsAllowedOnCluster(context, AclOperation::kAlter)) return ErrorCode::kNone;
-  return Authorize(context, AclOperation::kClusterAction, AclResource::Cluster());
-}
-
-WriteTxnMarkersResponse RefuseMarkers(RequestContext& context, const WriteTxnMarkersRequest& request,
-                                      ErrorCode refusal) {
-  WriteTxnMarkersResponse response;
-  if (!AdmitEntries(context, CountMarkerEntries(request))) return response;
-  for (const Marker& marker : request.markers) {
-    response.markers.emplace_back().producer_id = marker.producer_id;
-    for (const auto& topic : marker.topics) {
-      auto& refused = response.markers.back().topics.emplace_back();
-      refused.name = topic.name;
-      for (const int32_t index : topic.partition_indexes)
-        refused.partitions.push_back({index, Code(refusal)});
+// Returns the response to a client's request if the client may not add all partitions, and otherwise nullopt.
+std::optional<AddPartitionsToTxnResponse> RefusalOfClientAdd(const RequestContext& context,
+                                                             const AddPartitionsToTxnRequest& request,
+                                                             const metadata::MetadataImage& image) {
+  const ErrorCode of_id = AuthorizeTransactionalId(context, request.v3_and_below_transactional_id);
+  bool refused = of_id != ErrorCode::kNone;
+  AddPartitionsToTxnResponse response;
+  for (const auto& topic : request.v3_and_below_topics) {
+    ErrorCode refusal = of_id;
+    if (refusal == ErrorCode::kNone) {
+      refusal = IsInternalTopic(topic.name) ? ErrorCode::kTopicAuthorizationFailed
+                                            : Authorize(context, AclOperation::kWrite, AclResource::Topic(topic.name));
+    }
+    auto& results = response.results_by_topic_v3_and_below.emplace_back();
+    results.name = topic.name;
+    for (const int32_t partition : topic.partitions) {
+      refused = refused || refusal != ErrorCode::kNone;
+      ErrorCode error = refusal;
+      if (error == ErrorCode::kNone) {
+        const bool exists = image.topics.Partition(topic.name.view(), PartitionIndex(partition)) != nullptr;
+        error = exists ? ErrorCode::kOperationNotAttempted : ErrorCode::kUnknownTopicOrPartition;
+      }
+      results.results_by_partition.push_back({partition, Code(error)});
     }
   }
+  if (!refused) return std::nullopt;
   return response;
 }
 
-// Serves WriteTxnMarkers (key 27), which commits or aborts a producer's transaction in partitions that this
-// broker leads (KIP-98).
-//
-// Dohle has no transaction coordinator. The request therefore comes from an Apache Kafka coordinator in the
-// same cluster, or from `kafka-transactions.sh abort` for a transaction that such a coordinator left open
-// (KIP-664).
-env::Task<WriteTxnMarkersResponse> HandleWriteTxnMarkers(RequestContext& context,
-                                                         const WriteTxnMarkersRequest& request,
-                                                         LocalPartitions partitions,
-                                                         const BrokerConfig& config,
-                                                         const env::Clock& clock) {
-  struct Place {
-    std::string_view topic;
-    const Marker* marker;
-    MarkerResult* result;
-  };
-  // `places` points into the response. The pointers stay valid only if the outer vectors move their elements
-  // when they grow.
-  static_assert(std::is_nothrow_move_constructible_v<WriteTxnMarkersResponse::WritableTxnMarkerResult> &&
-                std::is_nothrow_move_constructible_v<WriteTxnMarkersResponse::WritableTxnMarkerTopicResult>);
-  WriteTxnMarkersResponse response;
-  if (!AdmitEntries(context, CountMarkerEntries(request))) co_return response;
-  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  std::vector<Place> places;
-  absl::flat_hash_map<int64_t, size_t> of_producers;
-  for (const Marker& marker : request.markers) {
-    if (slice.IsOver()) co_await slice.Pause();
-    // The response must have one result for each producer, because a coordinator would use only the last of
-    // several.
-    const auto [known, is_new] = of_producers.emplace(marker.producer_id, response.markers.size());
-    if (is_new) response.markers.emplace_back().producer_id = marker.producer_id;
-    for (const auto& topic : marker.topics) {
-      if (slice.IsOver()) co_await slice.Pause();
-      auto& topic_result = response.markers[known->second].topics.emplace_back();
-      topic_result.name = topic.name;
-      topic_result.partitions.resize(topic.partition_indexes.size());
-      for (size_t i = 0; i < topic.partition_indexes.size(); ++i) {
-        topic_result.partitions[i].partition_index = topic.partition_indexes[i];
-        places.push_back({topic.name.view(), &marker, &topic_result.partitions[i]});
-      }
-    }
+env::Task<void> AddForLeader(TransactionCoordinator& transactions,
+                             const AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction& transaction,
+                             int16_t version, AddPartitionsToTxnResponse::AddPartitionsToTxnResult* result) {
+  *result = co_await transactions.AddPartitions(transaction, version);
+}
+
+// Serves AddPartitionsToTxn (key 24), with which a client adds partitions to its transaction (KIP-98), or a
+// partition leader adds or verifies partitions for many producers (KIP-890).
+env::Task<AddPartitionsToTxnResponse> HandleAddPartitionsToTxn(RequestContext& context,
+                                                               const AddPartitionsToTxnRequest& request,
+                                                               TransactionCoordinator& transactions,
+                                                               const metadata::MetadataCache& metadata) {
+  AddPartitionsToTxnResponse response;
+  if (!AdmitEntries(context, CountAddedPartitions(request))) co_return response;
+  if (context.api_version >= kFirstAddVersionWithManyTransactions) {
+    response.error_code = Code(Authorize(context, AclOperation::kClusterAction, AclResource::Cluster()));
+    if (response.error_code != 0) co_return response;
+    context.AllowNext();
+    response.results_by_transaction.resize(request.transactions.size());
+    const auto add = [&](size_t i) {
+      return AddForLeader(transactions, request.transactions[i], context.api_version,
+                          &response.results_by_transaction[i]);
+    };
+    co_await env::ForEachInSlices(request.transactions.size(), kMaxConcurrentAdds, add);
+    co_return response;
   }
-  co_await env::ForEachInSlices(places.size(), kMaxConcurrentPartitions, [&](size_t i) {
-    return WriteMarker(partitions, config, clock, places[i].topic, *places[i].marker, places[i].result);
-  });
+  if (auto refusal = RefusalOfClientAdd(context, request, *metadata.Current())) co_return *std::move(refusal);
+  const AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction transaction{
+      request.v3_and_below_transactional_id, request.v3_and_below_producer_id,
+      request.v3_and_below_producer_epoch, /*verify_only=*/false, request.v3_and_below_topics};
+  auto result = co_await transactions.AddPartitions(transaction, context.api_version);
+  response.results_by_topic_v3_and_below = std::move(result.topic_results);
+  // The names must not borrow from the local copy of the request.
+  for (size_t i = 0; i < request.v3_and_below_topics.size(); ++i)
+    response.results_by_topic_v3_and_below[i].name = request.v3_and_below_topics[i].name;
   co_return response;
 }
 
-// The state names of Apache Kafka's TransactionState.
-constexpr std::array<std::string_view, 8> kStates = {"Ongoing",        "PrepareCommit",    "PrepareAbort",
-                                                     "CompleteCommit", "CompleteAbort",    "Empty",
-                                                     "Dead",           "PrepareEpochFence"};
+ErrorCode CheckAddOffsetsToTxn(const RequestContext& context, const kafka::AddOffsetsToTxnRequest& request) {
+  const ErrorCode refusal = AuthorizeTransactionalId(context, request.transactional_id);
+  if (refusal != ErrorCode::kNone) return refusal;
+  return Authorize(context, AclOperation::kRead, AclResource::Group(request.group_id));
+}
 
-// Serves ListTransactions (key 66, KIP-664). The list is always empty, because Dohle coordinates no
-// transactions. From that, `kafka-transactions.sh find-hanging` concludes that an open transaction is
-// hanging.
-env::Task<kafka::ListTransactionsResponse> HandleListTransactions(
-    RequestContext& context, const kafka::ListTransactionsRequest& request) {
+// Serves AddOffsetsToTxn (key 25), which adds a group's partition of __consumer_offsets to a transaction.
+env::Task<kafka::AddOffsetsToTxnResponse> HandleAddOffsetsToTxn(RequestContext& context,
+                                                                const kafka::AddOffsetsToTxnRequest& request,
+                                                                TransactionCoordinator& transactions,
+                                                                const coordinator::GroupCoordinator& groups) {
+  return transactions.AddOffsets(request, context.api_version, groups.PartitionFor(request.group_id));
+}
+
+ErrorCode CheckEndTxn(const RequestContext& context, const kafka::EndTxnRequest& request) {
+  return AuthorizeTransactionalId(context, request.transactional_id);
+}
+
+// Serves EndTxn (key 26), which commits or aborts a transaction.
+env::Task<kafka::EndTxnResponse> HandleEndTxn(RequestContext& context, const kafka::EndTxnRequest& request,
+                                              TransactionCoordinator& transactions) {
+  return transactions.EndTxn(request, context.api_version);
+}
+
+// Serves DescribeTransactions (key 65), which returns the state of transactional ids (KIP-664).
+env::Task<kafka::DescribeTransactionsResponse> HandleDescribeTransactions(
+    RequestContext& context, const kafka::DescribeTransactionsRequest& request,
+    TransactionCoordinator& transactions) {
+  kafka::DescribeTransactionsResponse response;
+  if (!AdmitEntries(context, request.transactional_ids.size())) co_return response;
+  env::TimeSlice slice;
+  ResponseCharge charge(context);
+  size_t topic_bytes = 0;
+  for (const kafka::Text& id : request.transactional_ids) {
+    if (!charge.GrowTo(topic_bytes)) co_return kafka::DescribeTransactionsResponse();
+    if (slice.IsOver()) co_await slice.Pause();
+    const ErrorCode refusal = Authorize(context, AclOperation::kDescribe, AclResource::TransactionalId(id));
+    if (refusal != ErrorCode::kNone) {
+      response.transaction_states.emplace_back().transactional_id = id;
+      SetRefusal(refusal, &response.transaction_states.back());
+      continue;
+    }
+    auto described = co_await transactions.Describe(id);
+    std::erase_if(described.topics, [&context](const auto& topic) {
+      return !IsAllowed(context, AclOperation::kDescribe, AclResource::Topic(topic.topic));
+    });
+    topic_bytes += described.topics.capacity() * sizeof(kafka::DescribeTransactionsResponse::TopicData);
+    for (const auto& topic : described.topics)
+      topic_bytes += topic.topic.size() + topic.partitions.size() * sizeof(int32_t);
+    response.transaction_states.push_back(std::move(described));
+  }
+  co_return response;
+}
+
+// Serves ListTransactions (key 66), which lists the transactional ids that this broker coordinates (KIP-664,
+// KIP-994, KIP-1152).
+env::Task<kafka::ListTransactionsResponse> HandleListTransactions(RequestContext& context,
+                                                                  const kafka::ListTransactionsRequest& request,
+                                                                  TransactionCoordinator& transactions) {
   kafka::ListTransactionsResponse response;
-  if (!AdmitEntries(context, request.state_filters.size())) co_return response;
-  for (const kafka::Text& state : request.state_filters) {
-    const bool known = std::find(kStates.begin(), kStates.end(), state.view()) != kStates.end();
-    if (!known) response.unknown_state_filters.push_back(state);
+  if (!AdmitEntries(context, request.state_filters.size() + request.producer_id_filters.size()))
+    co_return response;
+  std::optional<regex::JavaPattern> pattern;
+  if (request.transactional_id_pattern && !request.transactional_id_pattern->empty()) {
+    response.error_code = Code(ErrorCode::kInvalidRegularExpression);
+    if (request.transactional_id_pattern->size() > kMaxIdPatternBytes) co_return response;
+    StatusOr<regex::JavaPattern> compiled = regex::JavaPattern::Compile(*request.transactional_id_pattern);
+    if (!compiled.ok()) co_return response;
+    pattern = *std::move(compiled);
+  }
+  ResponseCharge charge(context);
+  const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
+  response = co_await transactions.List(request, may_hold);
+  env::TimeSlice slice(pattern ? 1 : env::TimeSlice::kCheapIterations);
+  auto listed = std::exchange(response.transaction_states, {});
+  for (auto& transaction : listed) {
+    if (slice.IsOver()) co_await slice.Pause();
+    const AclResource resource = AclResource::TransactionalId(transaction.transactional_id);
+    if (!IsAllowed(context, AclOperation::kDescribe, resource, Audit::kIfAllowed)) continue;
+    if (!pattern || pattern->Matches(transaction.transactional_id))
+      response.transaction_states.push_back(std::move(transaction));
   }
   co_return response;
 }
 
 }  // namespace
 
-void AddTransactionApis(ApiTable& table, LocalPartitions partitions, const BrokerConfig& config,
-                        const env::Clock& clock) {
-  table.Add(Route::kLocal, {1, 2}, {&CheckMarkerWriter, &RefuseMarkers}, &HandleWriteTxnMarkers, partitions,
-            config, clock);
-  // A transaction would need DESCRIBE on its transactional id to be listed.
-  table.Add(Route::kLocal, {0, 2}, Anyone(), &HandleListTransactions);
+void AddTransactionApis(ApiTable& table, TransactionCoordinator& transactions,
+                        const coordinator::GroupCoordinator& groups, const metadata::MetadataCache& metadata) {
+  table.Add(Route::kLocal, {0, 5}, CheckedByHandler(), &HandleAddPartitionsToTxn, transactions, metadata);
+  table.Add(Route::kLocal, {0, 4}, {&CheckAddOffsetsToTxn}, &HandleAddOffsetsToTxn, transactions, groups);
+  table.Add(Route::kLocal, {0, 5}, {&CheckEndTxn}, &HandleEndTxn, transactions);
+  table.Add(Route::kLocal, {0, 0}, CheckedByHandler(), &HandleDescribeTransactions, transactions);
+  table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleListTransactions, transactions);
 }
 
 }  // namespace dohle::server

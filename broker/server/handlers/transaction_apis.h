@@ -1,16 +1,16 @@
-// Serves WriteTxnMarkers and ListTransactions. Dohle coordinates no transactions, but these APIs let it end
-// the transactions that Apache Kafka has begun.
+// Serves the APIs of the transaction coordinator: AddPartitionsToTxn, AddOffsetsToTxn, EndTxn,
+// DescribeTransactions and ListTransactions. The handlers authorize the requests and call the coordinator.
 #pragma once
 
+#include "broker/coordinator/group_coordinator.h"
+#include "broker/coordinator/transaction/transaction_coordinator.h"
+#include "broker/metadata/publisher.h"
 #include "broker/server/api/api_table.h"
-#include "broker/server/api/local_partitions.h"
-#include "broker/server/config/broker_config.h"
-#include "lib/env/clock.h"
 
 namespace dohle::server {
 
-// Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
-void AddTransactionApis(ApiTable& table, LocalPartitions partitions, const BrokerConfig& config,
-                        const env::Clock& clock);
+// Adds the APIs to `table`. The other arguments must outlive its dispatchers.
+void AddTransactionApis(ApiTable& table, coordinator::TransactionCoordinator& transactions,
+                        const coordinator::GroupCoordinator& groups, const metadata::MetadataCache& metadata);
 
 }  // namespace dohle::server

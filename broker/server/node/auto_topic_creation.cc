@@ -40,6 +40,17 @@ void MakeOffsetsTopic(const InternalTopicConfig& config, CreateTopicsRequest::Cr
   AddConfig("compression.type", "producer", topic);
 }
 
+// Applies Apache Kafka's settings for __transaction_state (TransactionStateManager.transactionTopicConfigs).
+void MakeTransactionTopic(const TransactionsConfig& config, CreateTopicsRequest::CreatableTopic* topic) {
+  topic->num_partitions = config.state_log.num_partitions;
+  topic->replication_factor = config.state_log.replication_factor;
+  AddConfig("cleanup.policy", "compact", topic);
+  AddConfig("segment.bytes", std::to_string(config.state_log.segment_bytes), topic);
+  AddConfig("compression.type", "uncompressed", topic);
+  AddConfig("min.insync.replicas", std::to_string(config.state_log_min_isr), topic);
+  AddConfig("unclean.leader.election.enable", "false", topic);
+}
+
 bool IsRefusedAsTooLarge(const kafka::CreateTopicsResponse& response) {
   return std::ranges::all_of(response.topics, [](const auto& result) {
     return static_cast<kafka::ErrorCode>(result.error_code) == kafka::ErrorCode::kPolicyViolation;
@@ -87,6 +98,7 @@ env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, Co
     topic.replication_factor = static_cast<int16_t>(
         values.Set("default.replication.factor") ? config.default_replication_factor : kBrokerDefault);
     if (name == kConsumerOffsetsTopic) MakeOffsetsTopic(config.groups.offsets_topic, &topic);
+    if (name == kTransactionStateTopic) MakeTransactionTopic(config.transactions, &topic);
     partitions += std::max(1, topic.num_partitions);
     if (partitions > kMaxPartitionsPerRequest && !request.topics.empty()) break;
     request.topics.push_back(std::move(topic));

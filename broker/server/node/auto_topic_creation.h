@@ -14,8 +14,8 @@ namespace dohle::server {
 
 // Creates the topics, and waits for the active controller's response. The function uses num.partitions and
 // default.replication.factor from `startup_config` only if they are set there. Otherwise the controller's
-// defaults apply. __consumer_offsets is created with its own settings. The function does not check
-// auto.create.topics.enable, so the caller must do that.
+// defaults apply. __consumer_offsets and __transaction_state have their own settings. The function does not
+// check auto.create.topics.enable, so the caller must do that.
 //
 // If `client` is not null, a controller on another node authorizes the creation for that client, and otherwise
 // for this broker. The local controller checks nothing, so the caller must authorize the client too.

@@ -1,0 +1,73 @@
+#include "broker/coordinator/transaction/marker_sender.h"
+
+#include <algorithm>
+#include <tuple>
+#include <vector>
+
+#include "lib/env/for_each_bounded.h"
+#include "lib/env/limited_log.h"
+
+namespace dohle::coordinator {
+namespace {
+
+constexpr absl::Duration kFirstMarkerRetryDelay = absl::Milliseconds(5);
+constexpr absl::Duration kMaxMarkerRetryDelay = absl::Milliseconds(500);
+// Failures are normal while a leader changes, so only a job that has failed this often is logged.
+constexpr int kMarkerAttemptsPerWarning = 30;
+
+// Looks up the leaders, and returns the targets of each leader. The targets without a leader get an error, and
+// those of deleted partitions count as written.
+std::vector<std::span<MarkerTarget>> GroupByLeader(const MarkerTransport& transport,
+                                                   std::vector<MarkerTarget>& targets) {
+  for (MarkerTarget& target : targets) {
+    const std::optional<NodeId> leader = transport.LeaderOf(target.topic, target.partition);
+    target.leader = leader.value_or(kNoNode);
+    target.error = leader ? kafka::ErrorCode::kLeaderNotAvailable : kafka::ErrorCode::kNone;
+  }
+  std::ranges::sort(targets, {}, [](const MarkerTarget& target) {
+    return std::tuple(target.leader, target.topic, target.partition);
+  });
+  std::vector<std::span<MarkerTarget>> groups;
+  for (auto begin = targets.begin(); begin != targets.end();) {
+    const NodeId leader = begin->leader;
+    const auto end =
+        std::find_if(begin, targets.end(), [leader](const MarkerTarget& target) { return target.leader != leader; });
+    if (leader != kNoNode) groups.emplace_back(begin, end);
+    begin = end;
+  }
+  return groups;
+}
+
+}  // namespace
+
+env::Task<bool> DeliverMarkers(const MarkerJob& job, MarkerTransport& transport, env::StopSignal& stop,
+                               TransactionRules rules) {
+  std::vector<MarkerTarget> targets;
+  for (const auto& [topic, partitions] : job.partitions) {
+    for (const int32_t partition : partitions) targets.push_back({topic, PartitionIndex(partition)});
+  }
+  absl::Duration delay = kFirstMarkerRetryDelay;
+  for (int64_t attempt = 1; !*job.unloaded && !stop.stopped(); ++attempt) {
+    const std::vector<std::span<MarkerTarget>> groups = GroupByLeader(transport, targets);
+    const auto write = [&](size_t i) { return transport.Write(job, groups[i]); };
+    if (groups.size() == 1) {
+      co_await write(0);
+    } else if (!groups.empty()) {
+      co_await env::ForEachBounded(groups.size(), groups.size(), write);
+    }
+    std::erase_if(targets, [](const MarkerTarget& target) { return target.error == kafka::ErrorCode::kNone; });
+    if (targets.empty() || !rules.retry_markers) co_return true;
+    if (attempt % kMarkerAttemptsPerWarning == 0) {
+      log::LimitedWarning("coordinator",
+                          "Cannot end the transaction of {} in {} partitions. The first one is {}-{}, with the "
+                          "error {}. Consumers with read_committed wait until a retry succeeds.",
+                          job.transactional_id, targets.size(), targets.front().topic,
+                          targets.front().partition.value(), kafka::Name(targets.front().error));
+    }
+    co_await stop.SleepFor(delay);
+    delay = std::min(2 * delay, kMaxMarkerRetryDelay);
+  }
+  co_return false;
+}
+
+}  // namespace dohle::coordinator
