@@ -22,6 +22,7 @@
 #include "broker/server/handlers/delegation_token_apis.h"
 #include "broker/server/handlers/describe_config_apis.h"
 #include "broker/server/handlers/fetch.h"
+#include "broker/server/handlers/find_coordinator.h"
 #include "broker/server/handlers/group_apis.h"
 #include "broker/server/handlers/log_dir_apis.h"
 #include "broker/server/handlers/log_offset_apis.h"
@@ -269,10 +270,11 @@ server::ApiTable Broker::Parts::MakeApiTable() {
                               server_metrics, topic_metrics, waiting, env.clock});
   server::AddLogOffsetApis(table, partitions, record_workers, env.clock);
   server::AddLogDirApis(table, data->replicas(), live_config, cache);
-  server::AddProducerApis(table, control->producer_ids, partitions);
-  server::AddTransactionApis(table, partitions, config(), env.clock);
-  server::AddGroupApis(table, *groups, cache, data->partitions(), startup_config, control->channel,
-                       env.clock);
+  server::AddProducerApis(table, control->producer_ids, transactions->coordinator(), partitions);
+  server::AddTransactionApis(table, transactions->coordinator(), *groups, cache);
+  server::AddFindCoordinatorApi(table, {*groups, transactions->coordinator(), cache, data->partitions(),
+                                        startup_config, control->channel});
+  server::AddGroupApis(table, *groups, env.clock);
   server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
                                  departed_brokers, suspected_brokers});
   server::AddClusterApis(table, config(), cluster_id, *metadata_log);
@@ -301,6 +303,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   if (config().broker_role) {
     metadata_log->AddPublisher(&data->replicas());
     metadata_log->AddPublisher(group_publisher.get());
+    metadata_log->AddPublisher(&transactions->publisher());
     metadata_log->AddPublisher(&control->awaited_heartbeats);
   }
   if (config().controller_role) {
@@ -481,6 +484,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (data != nullptr) co_await data->fetchers().Stop();
   Status closed = co_await CloseLogs();
   if (!closed.ok()) log::Error("broker", "Failed to close the partition logs cleanly: {}", Message(closed));
+  if (transactions != nullptr) co_await transactions->Stop();
   co_await security.Stop();
   if (metrics_source != nullptr) metrics_source->Stop();
   if (admin != nullptr) admin->Stop();

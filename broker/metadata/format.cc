@@ -107,7 +107,7 @@ Status CreateDirectoryDurably(env::FileSystem& file_system, const std::string& p
 
 std::map<std::string, int16_t> DefaultFeatureLevels(int16_t metadata_version) {
   constexpr int16_t kTransactionsV2ByDefault = 24;  // 4.0-IV2
-  constexpr int16_t kElrByDefault = 26;  // 4.1-IV0
+  constexpr int16_t kElrByDefault = 26;             // 4.1-IV0
   std::map<std::string, int16_t> levels{{std::string(kMetadataVersion), metadata_version}};
   // The other features stay disabled, because KIP-848 consumer groups, share groups and streams groups are not
   // implemented yet.

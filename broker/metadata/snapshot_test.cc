@@ -89,7 +89,9 @@ TEST_F(SnapshotTest, FormatsOnce) {
       lines->at(0),
       "Bootstrap metadata: BootstrapMetadata(records=[ApiMessageAndVersion(FeatureLevelRecord(name="
       "'metadata.version', featureLevel=30) at version 0), ApiMessageAndVersion(FeatureLevelRecord(name="
-      "'eligible.leader.replicas.version', featureLevel=1) at version 0)], metadataVersionLevel=30, "
+      "'eligible.leader.replicas.version', featureLevel=1) at version 0), ApiMessageAndVersion("
+      "FeatureLevelRecord(name='transaction.version', featureLevel=2) at version 0)], "
+      "metadataVersionLevel=30, "
       "source=format command)");
   EXPECT_EQ(lines->at(1),
             "Formatting dynamic metadata voter directory " + dir + " with metadata.version 4.3-IV0.");
@@ -99,7 +101,7 @@ TEST_F(SnapshotTest, FormatsOnce) {
   EXPECT_FALSE(meta->directory_id.is_zero());
   const auto bootstrap = ReadBootstrapRecords(file_system, dir);
   ASSERT_TRUE(bootstrap.ok());
-  EXPECT_EQ(bootstrap->size(), 2u);
+  EXPECT_EQ(bootstrap->size(), 3u);
   const StorageInfo info = DescribeStorage(file_system, {dir, dir + "/none"});
   EXPECT_EQ(info.problems, std::vector<std::string>{dir + "/none does not exist"});
 

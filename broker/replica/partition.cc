@@ -87,6 +87,9 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   if (guard != nullptr && guard->leader_epoch != role_.leadership().leader_epoch)
     co_return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
   if (options.origin == storage::AppendOrigin::kClient) DOHLE_CO_RETURN_IF_ERROR(CheckOrder(batches));
+  if (options.expected_offset != kNoOffset && options.expected_offset != local_.log().log_end_offset())
+    co_return MakeStatus(StatusCode::kFailedPrecondition, "{} has records that the writer has not read",
+                         ToString(name()));
   Status created;
   if (!local_.log().has_files()) created = co_await local_.CreateFiles();
   const LeaderEpoch epoch = role_.leadership().leader_epoch;

@@ -40,6 +40,8 @@ struct AppendOptions {
   // The evidence that a transactional batch needs in order to open a transaction. If it is null, none is needed.
   // It must outlive the append.
   const kafka::AppendVerification* verification = nullptr;
+  // If this is set and is not the log end offset, the append fails with kFailedPrecondition.
+  Offset expected_offset = kNoOffset;
 };
 
 struct Appended : storage::AppendResult {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/coordinator/runtime/effects.h"
@@ -33,6 +34,12 @@ class PartitionLog {
   //   another coordinator.
   // - kResourceExhausted or kInvalidArgument: The batch is too large.
   virtual env::Task<StatusOr<Offset>> Append(PartitionIndex partition, std::string batch) = 0;
+  // Works like Append(), but fails with kFailedPrecondition unless `log_end` is the log end offset. A log whose
+  // coordinator does not set ShardParts::reload_on_divergence need not override it.
+  virtual env::Task<StatusOr<Offset>> AppendAt(PartitionIndex partition, [[maybe_unused]] Offset log_end,
+                                               std::string batch) {
+    return Append(partition, std::move(batch));
+  }
 
   struct TransactionalBatch {
     std::string bytes;  // Empty for a marker.
@@ -75,6 +82,10 @@ struct ShardParts {
   std::string_view topic;    // The name of the internal topic, for log messages.
   kafka::Codec codec;        // The compression of new batches.
   size_t load_buffer_bytes;  // The size of one read while a shard is loaded.
+  // If true, a shard never writes on the basis of a state that may differ from its log. It appends only at the
+  // offset that follows the last record it knows. After an append that has failed for that or an unknown reason,
+  // and may have reached the log, the shard is discarded and loaded again.
+  bool reload_on_divergence = false;
 };
 
 }  // namespace dohle::coordinator

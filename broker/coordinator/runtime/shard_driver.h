@@ -5,7 +5,7 @@
 // `Shard` is the state machine. It derives from ReplayTarget, and defines the type Response and the methods
 // StartLoading, OnLoaded, OnUnloaded, OnWritten, OnWriteFailed, OnWritesRefused, NextDeadline, Advance and
 // Summary. GroupShard documents their contracts. A shard with transactional writes also defines
-// OnTransactionalWrite.
+// OnTransactionalWrite, and a shard that needs the leader epoch defines SetLeaderEpoch.
 //
 // The methods may be called on any executor, but not from inside a lane. The driver must be owned by a
 // shared_ptr, because timers and appends can outlive the call that started them.
@@ -120,7 +120,8 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
   struct DeferredActions {
     std::vector<std::pair<Waiter, OperationResult>> results;
     std::optional<WriteQueue::Batch> batch;
-    uint64_t incarnation = 0;  // The incarnation that produced `batch`.
+    bool reload = false;
+    uint64_t incarnation = 0;  // The incarnation that produced `batch` or must be reloaded.
     std::optional<env::MonotonicTime> timer;
   };
 
@@ -134,6 +135,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
       // the partition and written to it. Otherwise the state in memory still matches the log.
       const bool led_throughout = int64_t{epoch.value()} - self->epoch_.value() <= 1;
       self->epoch_ = epoch;
+      if (led_throughout) self->ReportEpoch();
       if (led_throughout && (self->state_ == State::kActive || self->state_ == State::kLoading)) co_return;
       deferred = self->Unload();
       self->state_ = State::kLoading;
@@ -167,18 +169,20 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
     std::unique_ptr<Shard> shard;
     UnreadableRecords unreadable;
     Status logged_problem;
+    Offset log_end;
     for (absl::Duration delay = kFirstRetryDelay;; delay = std::min(2 * delay, kMaxRetryDelay)) {
       unreadable = {};
       shard = new_shard_();
       shard->StartLoading(Now());
-      const Status loaded = co_await ReplayPartition(parts_, partition_, shard.get(), &unreadable, is_stale);
+      const Status loaded =
+          co_await ReplayPartition(parts_, partition_, shard.get(), &unreadable, is_stale, &log_end);
       if (loaded.ok()) break;
       shard.reset();
-      if (loaded.code() == StatusCode::kCancelled) co_return;
+      if (loaded.code() == StatusCode::kCancelled || is_stale()) co_return;
       if (loaded != logged_problem) {
         logged_problem = loaded;
         log::Error(kModule,
-                   "Cannot load partition {} of {}: {}. Its groups have no coordinator until a retry "
+                   "Cannot load partition {} of {}: {}. Its clients have no coordinator until a retry "
                    "succeeds or another replica becomes the leader.",
                    partition_.value(), parts_.topic, Message(logged_problem));
       }
@@ -198,11 +202,25 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
       unreadable_records_ += unreadable.count;
       shard_ = std::move(shard);
       state_ = State::kActive;
+      log_end_ = log_end;
+      ReportEpoch();
       log::Info(kModule, "Loaded partition {} of {} with {} in {} ms.", partition_.value(), parts_.topic,
                 shard_->Summary(), absl::ToInt64Milliseconds(parts_.clock.Now() - start));
       deferred = ProcessEffects(shard_->OnLoaded(Now()));
     }
     Perform(std::move(deferred));
+  }
+
+  // Loads the shard again after a failed append, unless its leadership changes in the meantime.
+  static env::Task<void> RunReload(std::shared_ptr<ShardDriver> self, uint64_t incarnation) {
+    // Usually the append has failed because the leadership has moved, and Resign() follows at once.
+    co_await env::Sleep(absl::Seconds(1));
+    {
+      env::LaneGuard in_lane = co_await self->lane_.Enter();
+      if (self->stopped_ || self->incarnation_ != incarnation) co_return;
+      self->state_ = State::kLoading;
+    }
+    co_await self->Load(incarnation);
   }
 
   static env::Task<void> Tick(std::shared_ptr<ShardDriver> self, env::MonotonicTime deadline) {
@@ -225,7 +243,9 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
     for (std::optional<WriteQueue::Batch> next = std::move(batch); next && !self->stopped_;) {
       StatusOr<Offset> appended = kNoOffset;
       std::vector<PartitionLog::TransactionalResult> results;
-      if (next->positions.empty()) {
+      if (self->parts_.reload_on_divergence) {
+        appended = co_await self->parts_.log.AppendAt(self->partition_, next->offset, std::move(next->bytes));
+      } else if (next->positions.empty()) {
         appended = co_await self->parts_.log.Append(self->partition_, std::move(next->bytes));
       } else {
         auto all =
@@ -242,14 +262,10 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
         if (appended.ok() && !next->positions.empty()) {
           deferred = self->ProcessTransactionalResults(next->positions, results);
         } else if (appended.ok()) {
+          self->log_end_ = *appended + static_cast<int64_t>(next->record_count);
           deferred = self->ProcessEffects(self->shard_->OnWritten(next->last, *appended, self->Now()));
         } else {
-          log::LimitedWarning(kModule, "Cannot append to partition {} of {}: {}", self->partition_.value(),
-                              self->parts_.topic, Message(appended.status()));
-          // The queued writes depend on the state of the failed write, so they fail too.
-          self->writes_.Clear();
-          deferred = self->ProcessEffects(
-              self->shard_->OnWriteFailed(ToAppendError(appended.status()), self->Now()));
+          deferred = self->OnAppendFailed(appended.status());
         }
         next = std::exchange(deferred.batch, std::nullopt);
       }
@@ -268,6 +284,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
         });
       });
     }
+    if (deferred.reload) env::Spawn(executor_, RunReload(this->shared_from_this(), deferred.incarnation));
     if (deferred.batch) {
       env::Executor* here = env::Executor::Current();
       DOHLE_CHECK(here != nullptr);
@@ -301,6 +318,29 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
     return deferred;
   }
 
+  DeferredActions OnAppendFailed(const Status& status) {
+    log::LimitedWarning(kModule, "Cannot append to partition {} of {}: {}", partition_.value(), parts_.topic,
+                        Message(status));
+    const ErrorCode error = ToAppendError(status);
+    const bool not_in_log = error == ErrorCode::kNotEnoughReplicas || error == ErrorCode::kRecordListTooLarge;
+    if (parts_.reload_on_divergence && !not_in_log) {
+      DeferredActions deferred = Unload();
+      state_ = State::kFailed;
+      deferred.reload = true;
+      deferred.incarnation = incarnation_;
+      return deferred;
+    }
+    // The queued writes depend on the state of the failed write, so they fail too.
+    writes_.Clear();
+    return ProcessEffects(shard_->OnWriteFailed(error, Now()));
+  }
+
+  void ReportEpoch() {
+    if constexpr (requires { &Shard::SetLeaderEpoch; }) {
+      if (shard_ != nullptr) shard_->SetLeaderEpoch(epoch_);
+    }
+  }
+
   ErrorCode Unavailable() const {
     DOHLE_CHECK((state_ == State::kActive) == (shard_ != nullptr));
     if (state_ == State::kActive) return ErrorCode::kNone;
@@ -323,6 +363,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
     if (!appending_ && !writes_.empty()) {
       appending_ = true;
       deferred.batch = writes_.TakeBatch();
+      deferred.batch->offset = log_end_;
       deferred.incarnation = incarnation_;
     }
     if (const env::MonotonicTime next = shard_->NextDeadline(); next < armed_) {
@@ -370,6 +411,8 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
   std::unique_ptr<Shard> shard_;  // Set exactly in the state kActive.
   WriteQueue writes_{partition_, parts_};
   bool appending_ = false;
+  Offset
+      log_end_;  // The offset that follows the last record that was loaded or appended in an ordinary batch.
   RequestId last_request_ = 0;
   absl::flat_hash_map<RequestId, Waiter> waiters_;
   // The deadline of the current timer. Timers with other deadlines are stale.

@@ -52,8 +52,8 @@ void UnreadableRecords::Log(std::string_view topic, PartitionIndex partition) co
   if (count == 0) return;
   log::Warning(
       "coordinator",
-      "Skipped {} unreadable records in partition {} of {}. The affected groups keep their "
-      "last readable offsets, and their members may have to join again. A newer broker may have written "
+      "Skipped {} unreadable records in partition {} of {}. The affected groups keep their last readable "
+      "offsets, and the affected transactional ids are forgotten. A newer broker may have written "
       "these records. The first ones are: {}",
       count, partition.value(), topic, fmt::join(examples, "; "));
 }
@@ -76,7 +76,8 @@ Status ReplayBatches(std::string_view batches, ReplayTarget* shard, UnreadableRe
 }
 
 env::Task<Status> ReplayPartition(const ShardParts& parts, PartitionIndex partition, ReplayTarget* shard,
-                                  UnreadableRecords* unreadable, std::function<bool()> is_cancelled) {
+                                  UnreadableRecords* unreadable, std::function<bool()> is_cancelled,
+                                  Offset* log_end) {
   Offset next(0);
   for (bool at_end = false; !at_end;) {
     if (is_cancelled()) co_return absl::CancelledError("resigned");
@@ -97,6 +98,7 @@ env::Task<Status> ReplayPartition(const ShardParts& parts, PartitionIndex partit
     next = chunk->next_offset;
     at_end = chunk->at_end;
   }
+  *log_end = next;
   co_return OkStatus();
 }
 

@@ -39,8 +39,10 @@ Status ReplayBatches(std::string_view batches, ReplayTarget* shard, UnreadableRe
 
 // Replays all of `partition` into `shard` on the blocking pool. The pointers and `parts` must outlive the
 // task. Returns kCancelled once `is_cancelled` returns true, kDataLoss if this replica is damaged, and
-// kUnavailable for other read errors. After an error, the shard must be discarded.
+// kUnavailable for other read errors. After an error, the shard must be discarded. After a success,
+// `log_end` is the offset that follows the last record.
 env::Task<Status> ReplayPartition(const ShardParts& parts, PartitionIndex partition, ReplayTarget* shard,
-                                  UnreadableRecords* unreadable, std::function<bool()> is_cancelled);
+                                  UnreadableRecords* unreadable, std::function<bool()> is_cancelled,
+                                  Offset* log_end);
 
 }  // namespace dohle::coordinator

@@ -128,6 +128,7 @@ WriteQueue::Batch WriteQueue::TakeBatch() {
     writes_.pop_front();
   }
   DOHLE_CHECK(writes_.empty() == (queued_bytes_ == 0));
+  batch.record_count = records.size();
   if (!transactional) batch.bytes = Encode(records, nullptr);
   return batch;
 }

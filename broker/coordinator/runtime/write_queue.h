@@ -31,7 +31,9 @@ class WriteQueue {
 
   struct Batch {
     std::string bytes;
-    WritePosition last = 0;  // The position of the last write in the batch.
+    WritePosition last = 0;   // The position of the last write in the batch.
+    size_t record_count = 0;  // The number of records in `bytes`.
+    Offset offset;            // The driver sets this field to the offset at which it expects the batch.
     // If these are not empty, they replace `bytes`. They have one element for each transactional write.
     std::vector<PartitionLog::TransactionalBatch> transactional;
     std::vector<WritePosition> positions;

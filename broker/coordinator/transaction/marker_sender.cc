@@ -30,8 +30,8 @@ std::vector<std::span<MarkerTarget>> GroupByLeader(const MarkerTransport& transp
   std::vector<std::span<MarkerTarget>> groups;
   for (auto begin = targets.begin(); begin != targets.end();) {
     const NodeId leader = begin->leader;
-    const auto end =
-        std::find_if(begin, targets.end(), [leader](const MarkerTarget& target) { return target.leader != leader; });
+    const auto end = std::find_if(begin, targets.end(),
+                                  [leader](const MarkerTarget& target) { return target.leader != leader; });
     if (leader != kNoNode) groups.emplace_back(begin, end);
     begin = end;
   }
@@ -55,14 +55,16 @@ env::Task<bool> DeliverMarkers(const MarkerJob& job, MarkerTransport& transport,
     } else if (!groups.empty()) {
       co_await env::ForEachBounded(groups.size(), groups.size(), write);
     }
-    std::erase_if(targets, [](const MarkerTarget& target) { return target.error == kafka::ErrorCode::kNone; });
+    std::erase_if(targets,
+                  [](const MarkerTarget& target) { return target.error == kafka::ErrorCode::kNone; });
     if (targets.empty() || !rules.retry_markers) co_return true;
     if (attempt % kMarkerAttemptsPerWarning == 0) {
-      log::LimitedWarning("coordinator",
-                          "Cannot end the transaction of {} in {} partitions. The first one is {}-{}, with the "
-                          "error {}. Consumers with read_committed wait until a retry succeeds.",
-                          job.transactional_id, targets.size(), targets.front().topic,
-                          targets.front().partition.value(), kafka::Name(targets.front().error));
+      log::LimitedWarning(
+          "coordinator",
+          "Cannot end the transaction of {} in {} partitions. The first one is {}-{}, with the "
+          "error {}. Consumers with read_committed wait until a retry succeeds.",
+          job.transactional_id, targets.size(), targets.front().topic, targets.front().partition.value(),
+          kafka::Name(targets.front().error));
     }
     co_await stop.SleepFor(delay);
     delay = std::min(2 * delay, kMaxMarkerRetryDelay);

@@ -85,7 +85,8 @@ class TransactionFilter {
   }
 
   bool Matches(const TransactionState& state) const {
-    return (statuses_ & Bit(state.status)) != 0 && (!started_before_ms_ || state.start_ms < *started_before_ms_) &&
+    return (statuses_ & Bit(state.status)) != 0 &&
+           (!started_before_ms_ || state.start_ms < *started_before_ms_) &&
            (producer_ids_.empty() || std::ranges::binary_search(producer_ids_, state.producer_id.value()));
   }
 
@@ -99,9 +100,9 @@ class TransactionFilter {
 
 // Appends a limited number of the shard's ids from `from` onwards to `listed`, and adds their memory to `bytes`.
 // Returns the id with which the next call continues, or nullopt at the end.
-std::optional<std::string> ListSomeTransactions(const TransactionShard& shard, const TransactionFilter& filter,
-                                                std::string_view from, std::vector<ListedTransaction>* listed,
-                                                size_t* bytes) {
+std::optional<std::string> ListSomeTransactions(const TransactionShard& shard,
+                                                const TransactionFilter& filter, std::string_view from,
+                                                std::vector<ListedTransaction>* listed, size_t* bytes) {
   constexpr size_t kMaxWorkBytes = 512 * 1024;
   constexpr size_t kWorkBytesPerId = 256;
   const TransactionTable::Entries& entries = shard.table().entries();
@@ -151,7 +152,8 @@ env::Task<kafka::InitProducerIdResponse> TransactionCoordinator::InitProducerId(
     const kafka::InitProducerIdRequest& request, int16_t version, std::string_view client_address) {
   DOHLE_CHECK(request.transactional_id.has_value());
   TransactionResult result;
-  if (request.transaction_timeout_ms <= 0 || request.transaction_timeout_ms > runtime_->config().max_timeout_ms)
+  if (request.transaction_timeout_ms <= 0 ||
+      request.transaction_timeout_ms > runtime_->config().max_timeout_ms)
     result.error = ErrorCode::kInvalidTransactionTimeout;
   if (request.transactional_id->empty()) result.error = ErrorCode::kInvalidRequest;
   if (result.error == ErrorCode::kNone) {
@@ -167,7 +169,8 @@ env::Task<kafka::InitProducerIdResponse> TransactionCoordinator::InitProducerId(
   co_return response;
 }
 
-env::Task<AddResult> TransactionCoordinator::AddPartitions(const AddedTransaction& transaction, int16_t version) {
+env::Task<AddResult> TransactionCoordinator::AddPartitions(const AddedTransaction& transaction,
+                                                           int16_t version) {
   AddResult response;
   if (!ListPartitions(transaction, runtime_->parts().topics, &response)) co_return response;
   AddOperation add;
@@ -185,8 +188,8 @@ env::Task<AddResult> TransactionCoordinator::AddPartitions(const AddedTransactio
   for (auto& topic : response.topic_results) {
     for (auto& partition : topic.results_by_partition) {
       const bool unverified = ContainsPartition(result.unverified, topic.name, partition.partition_index);
-      partition.partition_error_code = CodeForClient(unverified ? ErrorCode::kTransactionAbortable : result.error,
-                                                     version >= kFirstVersionWithFenced);
+      partition.partition_error_code = CodeForClient(
+          unverified ? ErrorCode::kTransactionAbortable : result.error, version >= kFirstVersionWithFenced);
     }
   }
   co_return response;
@@ -228,7 +231,8 @@ env::Task<kafka::DescribeTransactionsResponse::TransactionState> TransactionCoor
     const auto entry = shard.table().entries().find(transactional_id);
     const TransactionState* state =
         entry == shard.table().entries().end() ? nullptr : shard.Committed(entry->second);
-    described.error_code = kafka::ToCode(state == nullptr ? ErrorCode::kTransactionalIdNotFound : ErrorCode::kNone);
+    described.error_code =
+        kafka::ToCode(state == nullptr ? ErrorCode::kTransactionalIdNotFound : ErrorCode::kNone);
     if (state == nullptr) return;
     described.transaction_state = TransactionStatusName(state->status);
     described.transaction_timeout_ms = state->timeout_ms;
@@ -246,7 +250,8 @@ env::Task<kafka::DescribeTransactionsResponse::TransactionState> TransactionCoor
 env::Task<kafka::ListTransactionsResponse> TransactionCoordinator::List(
     const kafka::ListTransactionsRequest& request, ResponseGate may_hold) {
   kafka::ListTransactionsResponse response;
-  const TransactionFilter filter(request, runtime_->parts().clock.WallTimeMs(), &response.unknown_state_filters);
+  const TransactionFilter filter(request, runtime_->parts().clock.WallTimeMs(),
+                                 &response.unknown_state_filters);
   size_t bytes = 0;
   const auto all = runtime_->shards().All();
   for (TransactionRuntime::Driver* driver : *all) {

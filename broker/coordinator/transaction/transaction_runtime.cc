@@ -36,7 +36,7 @@ TransactionRuntime::TransactionRuntime(const TransactionConfig& config, Transact
       // A driver can outlive this object. It is then stopped, and no longer calls its shard or its factory.
       shards_(ShardParts{parts_.clock, parts_.blocking_pool, parts_.log, "__transaction_state",
                          kafka::Codec::kNone, static_cast<size_t>(config.load_buffer_bytes),
-                         /*reload_after_uncertain_write=*/true},
+                         /*reload_on_divergence=*/true},
               parts_.executors, [config, this, budget = budget_] {
                 return std::make_unique<TransactionShard>(config, *this, budget);
               }) {

@@ -58,10 +58,12 @@ Status TransactionShard::Replay(Offset, ProducerId, std::string_view key,
 }
 
 TransactionShard::Effects TransactionShard::OnLoaded(Instant now) {
+  loaded_at_ = now.monotonic;
   expiry_scan_.due = now.monotonic + absl::Milliseconds(config_.expiration_check_interval_ms);
   // Completing a transaction changes the index.
   const std::vector<std::string_view> open(table_.open_ids().begin(), table_.open_ids().end());
-  if (!open.empty()) timeout_scan_.due = now.monotonic + absl::Milliseconds(config_.timeout_check_interval_ms);
+  if (!open.empty())
+    timeout_scan_.due = now.monotonic + absl::Milliseconds(config_.timeout_check_interval_ms);
   for (const std::string_view id : open) {
     if (!table_.Latest(id)->is_prepared()) continue;
     if (config_.rules.resend_markers_after_load) {
@@ -89,7 +91,8 @@ void TransactionShard::Decide(WaitingTransactionRequests::Waiting waiting, Insta
   const RequestId request = waiting.request;
   const TransactionCall& call = waiting.call;
   const std::string_view id = call.transactional_id;
-  Transition transition = DecideRequest(table_.Latest(id), call.request, Context(call.unused_producer_id, now));
+  Transition transition =
+      DecideRequest(table_.Latest(id), call.request, Context(call.unused_producer_id, now));
   const bool must_wait = transition.next ? table_.UncommittedWrites(id) >= kMaxUncommittedWritesPerId
                                          : transition.result.error == ErrorCode::kConcurrentTransactions;
   if (must_wait) {
@@ -101,7 +104,7 @@ void TransactionShard::Decide(WaitingTransactionRequests::Waiting waiting, Insta
     const ErrorCode error = Store(id, std::move(transition.next), now, call.client_address);
     if (error != ErrorCode::kNone) return writes_.Respond(request, {.error = error});
   }
-  // Even an error must wait for the state on which it is based. A producer must not be told that it is fenced
+  // Even an error must wait for the state on which it is based. A producer must not be fenced
   // by a record that is then lost.
   if (table_.UncommittedWrites(id) > 0 && !transition.result.needs_producer_id) {
     writes_.RespondWhenCommitted(request, std::move(transition.result), WriteDeadline(now));
@@ -124,27 +127,31 @@ ErrorCode TransactionShard::Store(std::string_view id, std::optional<Transaction
                              (open && !prepared ? kDecisionReserveBytes : 0);
   const size_t max_batch_bytes = host_.MaxBatchBytes(id);
   if (record.encoding_failed || (max_batch_bytes > 0 && batch_bytes > max_batch_bytes)) {
-    log::LimitedWarning("coordinator",
-                        "Cannot store the transactional id {}, because it is too long or its transaction has "
-                        "too many partitions. Shorten the id, or raise max.message.bytes of __transaction_state.",
-                        ShortId(id));
+    log::LimitedWarning(
+        "coordinator",
+        "Cannot store the transactional id {}, because it is too long or its transaction has "
+        "too many partitions. Shorten the id, or raise max.message.bytes of __transaction_state.",
+        ShortId(id));
     return ErrorCode::kUnknownServerError;
   }
   // The end of a transaction needs no memory, so it is never refused.
   if (address && next && !prepared && !table_.TryReserve(id, *next, *address)) {
-    log::LimitedWarning("coordinator",
-                        "Refused a request for the transactional id {}, because the memory for transactional ids "
-                        "is exhausted. Reuse ids, or lower transactional.id.expiration.ms.",
-                        ShortId(id));
+    log::LimitedWarning(
+        "coordinator",
+        "Refused a request for the transactional id {}, because the memory for transactional ids "
+        "is exhausted. Reuse ids, or lower transactional.id.expiration.ms.",
+        ShortId(id));
     return ErrorCode::kCoordinatorNotAvailable;
   }
   const TransactionState* latest = table_.Latest(id);
-  Change change{std::string(id), writes_.next_position(), std::nullopt, latest != nullptr && latest->is_prepared()};
+  Change change{std::string(id), writes_.next_position(), std::nullopt,
+                latest != nullptr && latest->is_prepared()};
   if (prepared) {
     using Outcome = TransactionHost::Outcome;
     change.decision = next->status == TransactionStatus::kPrepareCommit ? Outcome::kCommit : Outcome::kAbort;
     if (timed_out) change.decision = Outcome::kTimeout;
   }
+  if (open && (latest == nullptr || !latest->is_open())) next->started_at = now.monotonic;
   if (open && timeout_scan_.due == env::MonotonicTime::Max())
     timeout_scan_.due = now.monotonic + absl::Milliseconds(config_.timeout_check_interval_ms);
   table_.Set(id, std::move(next), change.position);
@@ -219,8 +226,8 @@ TransactionShard::Effects TransactionShard::OnWritesRefused(WritePosition first,
 }
 
 env::MonotonicTime TransactionShard::NextDeadline() const {
-  return std::min({writes_.NextDeadline(), waiting_.NextDeadline(), retry_due_, timeout_scan_.due,
-                   expiry_scan_.due});
+  return std::min(
+      {writes_.NextDeadline(), waiting_.NextDeadline(), retry_due_, timeout_scan_.due, expiry_scan_.due});
 }
 
 TransactionShard::Effects TransactionShard::Advance(Instant now) {
@@ -244,9 +251,13 @@ TransactionShard::Effects TransactionShard::AbortIfTimedOut(std::string_view tra
 
 void TransactionShard::AbortTimedOut(std::string_view id, ProducerId unused_producer_id, Instant now) {
   const TransactionState* state = table_.Latest(id);
-  if (state == nullptr || state->status != TransactionStatus::kOngoing || !config_.rules.abort_on_timeout) return;
-  // This form cannot overflow, whatever start time was loaded.
-  if (state->start_ms >= now.wall_ms - state->timeout_ms) return;
+  if (state == nullptr || state->status != TransactionStatus::kOngoing || !config_.rules.abort_on_timeout)
+    return;
+  // The wall clock covers the time under earlier coordinators. The monotonic clock ends the transaction even if
+  // its start time lies in the future, because the clocks differ or were set back.
+  const absl::Duration seen_for = now.monotonic - std::max(state->started_at, loaded_at_);
+  if (state->start_ms >= now.wall_ms - state->timeout_ms && seen_for <= absl::Milliseconds(state->timeout_ms))
+    return;
   Transition abort = AbortAndFence(*state, Context(unused_producer_id, now));
   if (abort.result.needs_producer_id) return host_.AbortWithProducerId(std::string(id));
   log::LimitedWarning("coordinator",
@@ -269,7 +280,8 @@ void TransactionShard::ScanForTimeouts(Instant now) {
   }
   // A failed write can only turn a completed transaction into a prepared one, which needs no scan.
   timeout_scan_ = {};
-  if (!open.empty()) timeout_scan_.due = now.monotonic + absl::Milliseconds(config_.timeout_check_interval_ms);
+  if (!open.empty())
+    timeout_scan_.due = now.monotonic + absl::Milliseconds(config_.timeout_check_interval_ms);
 }
 
 void TransactionShard::ScanForExpiredIds(Instant now) {

@@ -53,7 +53,8 @@ class TransactionShard final : public ReplayTarget {
   using Effects = BasicEffects<TransactionResult>;
 
   // `host` must outlive the shard.
-  TransactionShard(const TransactionConfig& config, TransactionHost& host, std::shared_ptr<GroupBudget> budget);
+  TransactionShard(const TransactionConfig& config, TransactionHost& host,
+                   std::shared_ptr<GroupBudget> budget);
 
   void StartLoading(Instant) {}
   // An id whose last record is unreadable is forgotten. Its previous state could contradict a decision in that
@@ -121,6 +122,7 @@ class TransactionShard final : public ReplayTarget {
   const TransactionConfig config_;
   TransactionHost& host_;
   LeaderEpoch coordinator_epoch_ = kNoLeaderEpoch;
+  env::MonotonicTime loaded_at_;
   const std::shared_ptr<std::atomic<bool>> unloaded_ = std::make_shared<std::atomic<bool>>(false);
   TransactionTable table_;
   PendingWrites<TransactionResult, Change> writes_;

@@ -12,9 +12,9 @@
 namespace dohle::coordinator {
 namespace {
 
-constexpr std::array<std::string_view, 8> kStatusNames = {
-    "Empty",          "Ongoing",       "PrepareCommit", "PrepareAbort",
-    "CompleteCommit", "CompleteAbort", "Dead",          "PrepareEpochFence"};
+constexpr std::array<std::string_view, 8> kStatusNames = {"Empty",        "Ongoing",          "PrepareCommit",
+                                                          "PrepareAbort", "CompleteCommit",   "CompleteAbort",
+                                                          "Dead",         "PrepareEpochFence"};
 
 StatusOr<std::string> EncodeTransactionValue(const TransactionState& state, int16_t transaction_version) {
   kafka::TransactionLogValue value;

@@ -68,6 +68,8 @@ struct TransactionState {
   // The times on the wall clock of the transaction's first partition and of the last transition.
   int64_t start_ms = -1;
   int64_t update_ms = 0;
+  // The time at which this process has started the transaction. Records do not store this field.
+  env::MonotonicTime started_at;
   PartitionSet partitions;
 
   // Returns whether the outcome is decided, but the markers may not all be written.

@@ -106,7 +106,8 @@ Transition DecideAdd(const TransactionState& state, const TransactionRequest& re
                      const AddOperation& add, const TransitionContext& context) {
   // The producer may already use the id that replaces the stored one when the markers are written.
   if (state.is_prepared() && !add.verify_only) return Refuse(ErrorCode::kConcurrentTransactions);
-  const bool has_next_id = request.producer.id == state.next_producer_id && request.producer.id != kNoProducerId;
+  const bool has_next_id =
+      request.producer.id == state.next_producer_id && request.producer.id != kNoProducerId;
   if (has_next_id) return Refuse(ErrorCode::kConcurrentTransactions);
   if (request.producer.id != state.producer_id) return Refuse(ErrorCode::kInvalidProducerIdMapping);
   if (!IsCurrentEpoch(state, request.producer.epoch, context.rules))
@@ -142,7 +143,8 @@ Transition DecideEndOfCompleted(const TransactionState& state, bool commit,
                                 const TransitionContext& context) {
   const bool committed = state.status == TransactionStatus::kCompleteCommit;
   if (commit != committed) return Refuse(commit ? ErrorCode::kProducerFenced : ErrorCode::kInvalidTxnState);
-  if (state.epoch <= kLastProducerEpoch) return {{.producer = {state.producer_id, state.epoch}}, std::nullopt};
+  if (state.epoch <= kLastProducerEpoch)
+    return {{.producer = {state.producer_id, state.epoch}}, std::nullopt};
   // The transaction was completed without a new id. A fence below transaction.version 2 does that, and so does
   // a coordinator that has loaded a record of version 0.
   return ReplaceProducerId(Successor(state, state.status, context.now_ms), context);
@@ -161,7 +163,7 @@ Transition DecideEndWithNextEpoch(const TransactionState& state, ProducerIdAndEp
     return DecideEndOfCompleted(state, commit, context);
   if (!IsCurrentEpoch(state, producer.epoch, context.rules)) return Refuse(ErrorCode::kProducerFenced);
   // A producer whose only Produce request has failed cannot know whether a partition was added, so it may abort
-  // a transaction that has not begun.
+  // a transaction that has not started.
   if (commit && !ongoing) return Refuse(ErrorCode::kInvalidTxnState);
   return Prepare(state, commit, /*bump_epoch=*/true, context);
 }
@@ -194,8 +196,8 @@ Transition AbortAndFence(const TransactionState& state, const TransitionContext&
 TransactionState CompleteTransaction(const TransactionState& state, int64_t now_ms) {
   DOHLE_CHECK(state.is_prepared());
   const bool commit = state.status == TransactionStatus::kPrepareCommit;
-  TransactionState next =
-      Successor(state, commit ? TransactionStatus::kCompleteCommit : TransactionStatus::kCompleteAbort, now_ms);
+  TransactionState next = Successor(
+      state, commit ? TransactionStatus::kCompleteCommit : TransactionStatus::kCompleteAbort, now_ms);
   next.partitions.clear();
   if (state.next_producer_id != kNoProducerId) {
     next.producer_id = std::exchange(next.next_producer_id, kNoProducerId);

@@ -17,7 +17,8 @@ std::vector<WaitingTransactionRequests::Waiting> WaitingTransactionRequests::Tak
   std::vector<Waiting> taken;
   const auto found = by_id_.find(transactional_id);
   if (found == by_id_.end()) return taken;
-  for (const RequestId request : found->second) taken.push_back(std::move(by_request_.extract(request).mapped()));
+  for (const RequestId request : found->second)
+    taken.push_back(std::move(by_request_.extract(request).mapped()));
   by_id_.erase(found);
   return taken;
 }

@@ -10,21 +10,18 @@
 #include "broker/replica/log_verification.h"
 #include "broker/replica/partition_registry.h"
 #include "broker/server/adapters/topic_metrics.h"
-#include "broker/server/config/internal_topics.h"
 #include "lib/kafka/record_batch.h"
 
 namespace dohle::server {
-namespace {
 
-Status NotLeader() {
+Status GroupPartitionLog::NotLeader() const {
   return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not the leader of the partition of {}",
-                    kConsumerOffsetsTopic);
+                    topic_);
 }
 
-}  // namespace
-
-env::Task<StatusOr<Offset>> GroupPartitionLog::Append(PartitionIndex index, std::string batch) {
-  const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
+env::Task<StatusOr<Offset>> GroupPartitionLog::AppendAt(PartitionIndex index, Offset log_end,
+                                                        std::string batch) {
+  const auto partition = partitions_.Find(topic_, index);
   if (partition == nullptr) co_return NotLeader();
   if (batch.size() > static_cast<size_t>(partition->config()->max_message_bytes)) {
     co_return MakeStatus(StatusCode::kResourceExhausted, "the batch of {} bytes exceeds max.message.bytes",
@@ -34,6 +31,7 @@ env::Task<StatusOr<Offset>> GroupPartitionLog::Append(PartitionIndex index, std:
   options.origin = storage::AppendOrigin::kCoordinator;
   options.now_ms = clock_.WallTimeMs();
   options.acks_all = true;
+  options.expected_offset = log_end;
   const std::span<char> bytes(batch.data(), batch.size());
   auto appended = co_await partition->Append(bytes, options);
   if (!appended.ok()) {
@@ -65,7 +63,7 @@ env::Task<StatusOr<Offset>> GroupPartitionLog::Append(PartitionIndex index, std:
 
 env::Task<StatusOr<std::vector<coordinator::PartitionLog::TransactionalResult>>>
 GroupPartitionLog::AppendTransactional(PartitionIndex index, std::vector<TransactionalBatch> batches) {
-  const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
+  const auto partition = partitions_.Find(topic_, index);
   if (partition == nullptr) co_return NotLeader();
   std::vector<TransactionalResult> results;
   std::optional<replica::Appended> last;
@@ -103,7 +101,7 @@ GroupPartitionLog::AppendTransactional(PartitionIndex index, std::vector<Transac
 }
 
 size_t GroupPartitionLog::MaxBatchBytes(PartitionIndex index) const {
-  const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
+  const auto partition = partitions_.Find(topic_, index);
   if (partition == nullptr) return 0;
   const std::shared_ptr<const storage::LogConfig> config = partition->config();
   return static_cast<size_t>(std::min(config->max_message_bytes, config->segment_bytes));
@@ -111,7 +109,7 @@ size_t GroupPartitionLog::MaxBatchBytes(PartitionIndex index) const {
 
 env::Task<StatusOr<coordinator::PartitionLog::Chunk>> GroupPartitionLog::Read(PartitionIndex index,
                                                                               Offset from, size_t max_bytes) {
-  const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
+  const auto partition = partitions_.Find(topic_, index);
   if (partition == nullptr) co_return NotLeader();
   const Status verified = co_await replica::VerifyBeforeLoading(*partition, pool_, from, max_bytes);
   if (!verified.ok()) co_return verified;
@@ -173,35 +171,7 @@ std::optional<std::string> ImageTopicLookup::NameOf(const Uuid& id) const {
 }
 
 env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) {
-  const metadata::TopicImage* after = update.after->topics.Find(kConsumerOffsetsTopic);
-  const metadata::TopicImage* before = update.before->topics.Find(kConsumerOffsetsTopic);
-  const bool led_before = own_registration_.begun();
-  const bool begins = own_registration_.ObserveImage(*update.after);
-  const auto leads = [&](const metadata::TopicImage* topic,
-                         PartitionIndex index) -> std::optional<LeaderEpoch> {
-    const auto* registration = topic == nullptr ? nullptr : topic->Partition(index);
-    if (registration == nullptr || registration->leader != node_id_) return std::nullopt;
-    return registration->leader_epoch;
-  };
-  const int32_t count = std::max(after == nullptr ? 0 : after->partition_count(),
-                                 before == nullptr ? 0 : before->partition_count());
-  const bool touched = update.changes.everything || begins ||
-                       (after != nullptr && update.changes.partitions.contains(after->id)) ||
-                       (before != nullptr && update.changes.deleted_topics.contains(before->id));
-  const TopicId now = after == nullptr ? TopicId() : after->id;
-  const bool topic_replaced = touched && now != topic_;
-  // If the topic was deleted or recreated, the coordinator must drop the groups of the previous topic.
-  for (PartitionIndex index(0); topic_replaced && index < PartitionIndex(count); ++index)
-    groups_.OnDeleted(index);
-  if (topic_replaced && after != nullptr && after->partition_count() > 0)
-    groups_.OnTopicFound(after->partition_count());
-  if (touched) topic_ = now;
-  for (PartitionIndex index(0); touched && index < PartitionIndex(count); ++index) {
-    const auto was = led_before && !topic_replaced ? leads(before, index) : std::nullopt;
-    const auto is = own_registration_.begun() ? leads(after, index) : std::nullopt;
-    if (is && was != is) groups_.OnElected(index, *is);
-    if (!is && was) groups_.OnResigned(index, *was);
-  }
+  leadership_.Apply(update, groups_);
   std::vector<coordinator::DeletedTopic> deleted;
   for (const auto& [id, name] : update.changes.deleted_topics) deleted.push_back({id, name});
   if (update.changes.everything) {

@@ -5,8 +5,9 @@
 #include <string>
 
 #include "broker/coordinator/partition_log.h"
-#include "broker/metadata/own_registration.h"
 #include "broker/metadata/publisher.h"
+#include "broker/server/adapters/coordinator_leadership.h"
+#include "broker/server/config/internal_topics.h"
 
 namespace dohle::coordinator {
 class GroupCoordinator;
@@ -23,23 +24,30 @@ namespace dohle::server {
 
 class TopicMetricsTable;
 
-// Implements the coordinator's PartitionLog on this broker's replicas of __consumer_offsets. Append() writes
+// Implements the coordinator's PartitionLog on this broker's replicas of an internal topic. Append() writes
 // with acks=all and returns when the batch is committed. That wait has no timeout. Append() reports a failed
 // or full disk as kFailedPrecondition, so that the coordinator treats it as lost leadership.
 class GroupPartitionLog : public coordinator::PartitionLog {
  public:
   // All arguments must outlive this object.
   GroupPartitionLog(const replica::PartitionRegistry& partitions, TopicMetricsTable& metrics,
-                    env::Clock& clock, env::BlockingPool& pool)
-      : partitions_(partitions), metrics_(metrics), clock_(clock), pool_(pool) {}
+                    env::Clock& clock, env::BlockingPool& pool,
+                    std::string_view topic = kConsumerOffsetsTopic)
+      : topic_(topic), partitions_(partitions), metrics_(metrics), clock_(clock), pool_(pool) {}
 
-  env::Task<StatusOr<Offset>> Append(PartitionIndex partition, std::string batch) override;
+  env::Task<StatusOr<Offset>> Append(PartitionIndex partition, std::string batch) override {
+    return AppendAt(partition, kNoOffset, std::move(batch));
+  }
+  env::Task<StatusOr<Offset>> AppendAt(PartitionIndex partition, Offset log_end, std::string batch) override;
   env::Task<StatusOr<std::vector<TransactionalResult>>> AppendTransactional(
       PartitionIndex partition, std::vector<TransactionalBatch> batches) override;
   size_t MaxBatchBytes(PartitionIndex partition) const override;
   env::Task<StatusOr<Chunk>> Read(PartitionIndex partition, Offset from, size_t max_bytes) override;
 
  private:
+  Status NotLeader() const;
+
+  const std::string_view topic_;
   const replica::PartitionRegistry& partitions_;
   TopicMetricsTable& metrics_;
   env::Clock& clock_;
@@ -67,15 +75,13 @@ class GroupPublisher : public metadata::MetadataPublisher {
   // `incarnation` is the incarnation id with which this process registers. Leaderships are ignored until the
   // metadata contains that registration. `groups` must outlive this object.
   GroupPublisher(NodeId node_id, const Uuid& incarnation, coordinator::GroupCoordinator& groups)
-      : node_id_(node_id), own_registration_(node_id, incarnation), groups_(groups) {}
+      : leadership_(kConsumerOffsetsTopic, node_id, incarnation), groups_(groups) {}
 
   std::string_view name() const override { return "groups"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
 
  private:
-  const NodeId node_id_;
-  metadata::OwnRegistration own_registration_;
-  TopicId topic_;  // The id of __consumer_offsets in the last update, or zero if the topic did not exist.
+  CoordinatorLeadership leadership_;
   coordinator::GroupCoordinator& groups_;
 };
 

@@ -107,7 +107,8 @@ env::Task<void> MarkerChannel::Drain(NodeId broker, Peer& peer, Link& link, env:
     }
     if (status.ok()) continue;
     if (!stopped_) {
-      log::LimitedWarning("coordinator", "Cannot send transaction markers to broker {}: {}. They will be sent again.",
+      log::LimitedWarning("coordinator",
+                          "Cannot send transaction markers to broker {}: {}. They will be sent again.",
                           broker.value(), Message(status));
     }
     link.connection.reset();
@@ -118,7 +119,8 @@ env::Task<void> MarkerChannel::Drain(NodeId broker, Peer& peer, Link& link, env:
 }
 
 env::Task<Status> MarkerChannel::Connect(NodeId broker, Link& link) {
-  std::optional<env::Endpoint> endpoint = metadata::EndpointOf(*metadata_.Current(), broker, options_.listener);
+  std::optional<env::Endpoint> endpoint =
+      metadata::EndpointOf(*metadata_.Current(), broker, options_.listener);
   if (!endpoint) co_return MakeStatus(StatusCode::kUnavailable, "it has no listener {}", options_.listener);
   kafka::client::ConnectionOptions options;
   options.client_id = fmt::format("broker-{}-txn-marker-sender", options_.node_id.value());

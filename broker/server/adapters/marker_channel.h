@@ -31,7 +31,8 @@ class MarkerChannel : public coordinator::MarkerTransport {
     std::string listener;  // The value of inter.broker.listener.name.
     absl::Duration request_timeout;
     // Writes a marker to a partition that this broker leads, and returns the result once it is replicated.
-    std::function<env::Task<kafka::ErrorCode>(std::string_view topic, PartitionIndex, kafka::TransactionMarker)>
+    std::function<env::Task<kafka::ErrorCode>(std::string_view topic, PartitionIndex,
+                                              kafka::TransactionMarker)>
         write_locally;
   };
 
@@ -40,7 +41,8 @@ class MarkerChannel : public coordinator::MarkerTransport {
       : options_(std::move(options)), env_(env), metadata_(metadata) {}
 
   std::optional<NodeId> LeaderOf(std::string_view topic, PartitionIndex partition) const override;
-  env::Task<void> Write(const coordinator::MarkerJob& job, std::span<coordinator::MarkerTarget> targets) override;
+  env::Task<void> Write(const coordinator::MarkerJob& job,
+                        std::span<coordinator::MarkerTarget> targets) override;
 
   // Fails the requests to brokers that are fenced in `image`. Their markers then go to the new leaders, instead of
   // waiting for the request timeout.

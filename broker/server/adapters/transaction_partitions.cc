@@ -19,8 +19,8 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> TransactionPartitionLog::R
   const replica::PartitionSummary before = co_await partition->Summarize();
   StatusOr<Chunk> chunk = co_await GroupPartitionLog::Read(index, from, max_bytes);
   if (!chunk.ok() || !chunk->at_end) co_return chunk;
-  const Status committed =
-      co_await partition->WaitUntilCommitted(chunk->next_offset, before.leader_epoch, absl::InfiniteDuration());
+  const Status committed = co_await partition->WaitUntilCommitted(chunk->next_offset, before.leader_epoch,
+                                                                  absl::InfiniteDuration());
   // kAborted means that the records are committed, although too few replicas are in sync now.
   if (!committed.ok() && !absl::IsAborted(committed)) co_return committed;
   co_return chunk;
@@ -29,7 +29,9 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> TransactionPartitionLog::R
 TransactionPublisher::TransactionPublisher(NodeId node_id, const Uuid& incarnation,
                                            coordinator::TransactionCoordinator& transactions,
                                            MarkerChannel& markers)
-    : leadership_(kTransactionStateTopic, node_id, incarnation), transactions_(transactions), markers_(markers) {}
+    : leadership_(kTransactionStateTopic, node_id, incarnation),
+      transactions_(transactions),
+      markers_(markers) {}
 
 env::Task<void> TransactionPublisher::Publish(const metadata::MetadataUpdate& update) {
   leadership_.Apply(update, transactions_);

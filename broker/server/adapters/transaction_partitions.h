@@ -33,8 +33,8 @@ class TransactionPublisher : public metadata::MetadataPublisher {
  public:
   // `incarnation` is the incarnation id with which this process registers. The references must outlive this
   // object.
-  TransactionPublisher(NodeId node_id, const Uuid& incarnation, coordinator::TransactionCoordinator& transactions,
-                       MarkerChannel& markers);
+  TransactionPublisher(NodeId node_id, const Uuid& incarnation,
+                       coordinator::TransactionCoordinator& transactions, MarkerChannel& markers);
 
   std::string_view name() const override { return "transactions"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;

@@ -35,10 +35,9 @@ kafka::InitProducerIdResponse RefuseProducer(RequestContext&, const kafka::InitP
 
 // Serves InitProducerId (key 22), which assigns an id and an epoch to an idempotent or transactional producer
 // (KIP-98, KIP-360). Version 6 is not served, because it is unstable in Kafka 4.3.
-env::Task<kafka::InitProducerIdResponse> HandleInitProducerId(RequestContext& context,
-                                                              const kafka::InitProducerIdRequest& request,
-                                                              ProducerIdAllocator& producer_ids,
-                                                              coordinator::TransactionCoordinator& transactions) {
+env::Task<kafka::InitProducerIdResponse> HandleInitProducerId(
+    RequestContext& context, const kafka::InitProducerIdRequest& request, ProducerIdAllocator& producer_ids,
+    coordinator::TransactionCoordinator& transactions) {
   kafka::InitProducerIdResponse response;
   response.producer_epoch = -1;
   if ((request.producer_id == -1) != (request.producer_epoch == -1)) {
@@ -161,8 +160,10 @@ env::Task<kafka::DescribeProducersResponse> HandleDescribeProducers(
 
 }  // namespace
 
-void AddProducerApis(ApiTable& table, ProducerIdAllocator& producer_ids, coordinator::TransactionCoordinator& transactions, LocalPartitions partitions) {
-  table.Add(Route::kLocal, {0, 5}, {&CheckProducer, &RefuseProducer}, &HandleInitProducerId, producer_ids, transactions);
+void AddProducerApis(ApiTable& table, ProducerIdAllocator& producer_ids,
+                     coordinator::TransactionCoordinator& transactions, LocalPartitions partitions) {
+  table.Add(Route::kLocal, {0, 5}, {&CheckProducer, &RefuseProducer}, &HandleInitProducerId, producer_ids,
+            transactions);
   table.Add(Route::kLocal, {0, 0}, CheckedByHandler(), &HandleDescribeProducers, partitions);
 }
 

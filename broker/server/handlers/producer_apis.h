@@ -10,6 +10,7 @@
 namespace dohle::server {
 
 // Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
-void AddProducerApis(ApiTable& table, ProducerIdAllocator& producer_ids, coordinator::TransactionCoordinator& transactions, LocalPartitions partitions);
+void AddProducerApis(ApiTable& table, ProducerIdAllocator& producer_ids,
+                     coordinator::TransactionCoordinator& transactions, LocalPartitions partitions);
 
 }  // namespace dohle::server

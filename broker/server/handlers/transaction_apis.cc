@@ -58,8 +58,9 @@ std::optional<AddPartitionsToTxnResponse> RefusalOfClientAdd(const RequestContex
   for (const auto& topic : request.v3_and_below_topics) {
     ErrorCode refusal = of_id;
     if (refusal == ErrorCode::kNone) {
-      refusal = IsInternalTopic(topic.name) ? ErrorCode::kTopicAuthorizationFailed
-                                            : Authorize(context, AclOperation::kWrite, AclResource::Topic(topic.name));
+      refusal = IsInternalTopic(topic.name)
+                    ? ErrorCode::kTopicAuthorizationFailed
+                    : Authorize(context, AclOperation::kWrite, AclResource::Topic(topic.name));
     }
     auto& results = response.results_by_topic_v3_and_below.emplace_back();
     results.name = topic.name;
@@ -171,9 +172,9 @@ env::Task<kafka::DescribeTransactionsResponse> HandleDescribeTransactions(
 
 // Serves ListTransactions (key 66), which lists the transactional ids that this broker coordinates (KIP-664,
 // KIP-994, KIP-1152).
-env::Task<kafka::ListTransactionsResponse> HandleListTransactions(RequestContext& context,
-                                                                  const kafka::ListTransactionsRequest& request,
-                                                                  TransactionCoordinator& transactions) {
+env::Task<kafka::ListTransactionsResponse> HandleListTransactions(
+    RequestContext& context, const kafka::ListTransactionsRequest& request,
+    TransactionCoordinator& transactions) {
   kafka::ListTransactionsResponse response;
   if (!AdmitEntries(context, request.state_filters.size() + request.producer_id_filters.size()))
     co_return response;
@@ -203,7 +204,8 @@ env::Task<kafka::ListTransactionsResponse> HandleListTransactions(RequestContext
 }  // namespace
 
 void AddTransactionApis(ApiTable& table, TransactionCoordinator& transactions,
-                        const coordinator::GroupCoordinator& groups, const metadata::MetadataCache& metadata) {
+                        const coordinator::GroupCoordinator& groups,
+                        const metadata::MetadataCache& metadata) {
   table.Add(Route::kLocal, {0, 5}, CheckedByHandler(), &HandleAddPartitionsToTxn, transactions, metadata);
   table.Add(Route::kLocal, {0, 4}, {&CheckAddOffsetsToTxn}, &HandleAddOffsetsToTxn, transactions, groups);
   table.Add(Route::kLocal, {0, 5}, {&CheckEndTxn}, &HandleEndTxn, transactions);

@@ -23,6 +23,16 @@ void TallyErrors(const Message& message, ErrorTally& errors) {
   if constexpr (requires { message.filter_results.begin(); }) each(message.filter_results);
   if constexpr (requires { message.groups.begin(); }) each(message.groups);
   if constexpr (requires { message.coordinators.begin(); }) each(message.coordinators);
+  if constexpr (requires { message.transaction_states.begin(); }) each(message.transaction_states);
+  // The following fields belong to AddPartitionsToTxn.
+  if constexpr (requires { message.results_by_transaction; }) {
+    each(message.results_by_transaction);
+    each(message.results_by_topic_v3_and_below);
+  }
+  if constexpr (requires { message.topic_results.begin(); }) each(message.topic_results);
+  if constexpr (requires { message.results_by_partition[0].partition_error_code; }) {
+    for (const auto& result : message.results_by_partition) errors.Add(result.partition_error_code);
+  }
 }
 
 }  // namespace dohle::server

@@ -28,6 +28,12 @@ class FakePartitionLog : public PartitionLog {
     co_return base;
   }
 
+  env::Task<StatusOr<Offset>> AppendAt(PartitionIndex partition, Offset log_end, std::string batch) override {
+    if (log_end.value() != next[partition]) co_return absl::FailedPreconditionError("the log has changed");
+    const StatusOr<Offset> appended = co_await Append(partition, std::move(batch));
+    co_return failure_after_append.ok() ? appended : StatusOr<Offset>(failure_after_append);
+  }
+
   size_t MaxBatchBytes(PartitionIndex) const override { return max_batch_bytes; }
 
   env::Task<StatusOr<Chunk>> Read(PartitionIndex partition, Offset from, size_t max_bytes) override {
@@ -50,7 +56,8 @@ class FakePartitionLog : public PartitionLog {
 
   absl::Duration delay = absl::Milliseconds(5);
   Status failure;
-  Status read_failure;  // Returned by every read except the first one of a load.
+  Status failure_after_append;  // Returned by AppendAt(), although the batch is in the log.
+  Status read_failure;          // Returned by every read except the first one of a load.
   int appends = 0;
   size_t largest = 0;  // The size of the largest batch.
   size_t max_batch_bytes = 1 << 20;
