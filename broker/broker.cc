@@ -4,11 +4,9 @@
 #include <atomic>
 #include <utility>
 
-#include "broker/coordinator/group_coordinator.h"
 #include "broker/format/auto_format.h"
 #include "broker/format/metadata_directory.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/server/adapters/group_partitions.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/api/record_workers.h"
 #include "broker/server/config/cordoned_log_dirs.h"
@@ -45,6 +43,7 @@
 #include "broker/startup/control_plane.h"
 #include "broker/startup/data_plane.h"
 #include "broker/startup/descriptor_shares.h"
+#include "broker/startup/group_plane.h"
 #include "broker/startup/listeners.h"
 #include "broker/startup/node_authorization.h"
 #include "broker/startup/node_security.h"
@@ -143,11 +142,7 @@ struct Broker::Parts {
   std::unique_ptr<metadata::MetadataLog> metadata_log;
   std::unique_ptr<ControlPlane> control;
   std::unique_ptr<DataPlane> data;
-  std::unique_ptr<server::GroupPartitionLog> group_log;
-  std::unique_ptr<server::ImageTopicLookup> topic_lookup;
-  std::unique_ptr<coordinator::GroupCoordinator> groups;
-  std::unique_ptr<server::GroupPublisher> group_publisher;
-  std::unique_ptr<server::MarkerWriter> marker_writer;
+  std::unique_ptr<GroupPlane> group_plane;
   std::unique_ptr<TransactionPlane> transactions;
   std::unique_ptr<TransactionParticipant> participant;
   std::unique_ptr<server::FetchSessionCache> fetch_sessions;
@@ -229,23 +224,13 @@ void Broker::Parts::MakeComponents() {
                             control->broker_epoch, suspected_brokers, server_metrics},
       incarnation_id, rules.replication);
 
-  group_log = std::make_unique<server::GroupPartitionLog>(data->partitions(), topic_metrics, env.clock,
-                                                          env.blocking_pool);
-  topic_lookup = std::make_unique<server::ImageTopicLookup>(metadata_log->cache());
-  coordinator::GroupConfig group_config = ToGroupConfig(config());
-  group_config.transaction_rules = rules.transactions;
-  groups = std::make_unique<coordinator::GroupCoordinator>(
-      group_config, coordinator::GroupCoordinator::Parts{env.clock, env.random, env.blocking_pool, *group_log,
-                                                         *topic_lookup, env.executors});
-  group_publisher = std::make_unique<server::GroupPublisher>(config().node_id, incarnation_id, *groups);
   const metadata::MetadataCache& cache = metadata_log->cache();
-  marker_writer = std::make_unique<server::MarkerWriter>(
-      server::LocalPartitions(config().node_id, data->partitions(), cache), *groups, env.clock,
-      absl::Milliseconds(config().network.request_timeout_ms));
+  group_plane = std::make_unique<GroupPlane>(env, config(), cache, data->partitions(), topic_metrics,
+                                             incarnation_id, rules.transactions);
   transactions = std::make_unique<TransactionPlane>(
       security.inter_broker_env(),
       TransactionPlane::Components{config(), cache, data->partitions(), topic_metrics, control->producer_ids,
-                                   *marker_writer},
+                                   group_plane->marker_writer},
       incarnation_id, rules.transactions);
   participant =
       std::make_unique<TransactionParticipant>(security.inter_broker_env(), live_config, cache,
@@ -265,16 +250,17 @@ server::ApiTable Broker::Parts::MakeApiTable() {
 
   server::AddProduceApi(table, {partitions, cache, record_workers, server_metrics, topic_metrics, waiting,
                                 env.clock, participant->verifier});
-  server::AddParticipantApis(table, *marker_writer, participant->verifier, *groups, partitions);
+  server::AddParticipantApis(table, group_plane->marker_writer, participant->verifier, group_plane->groups,
+                             partitions);
   server::AddFetchApi(table, {config(), partitions, cache, *fetch_sessions, data->replicas().leader_quota(),
                               server_metrics, topic_metrics, waiting, env.clock});
   server::AddLogOffsetApis(table, partitions, record_workers, env.clock);
   server::AddLogDirApis(table, data->replicas(), live_config, cache);
   server::AddProducerApis(table, control->producer_ids, transactions->coordinator(), partitions);
-  server::AddTransactionApis(table, transactions->coordinator(), *groups, cache);
-  server::AddFindCoordinatorApi(table, {*groups, transactions->coordinator(), cache, data->partitions(),
-                                        startup_config, control->channel});
-  server::AddGroupApis(table, *groups, env.clock);
+  server::AddTransactionApis(table, transactions->coordinator(), group_plane->groups, cache);
+  server::AddFindCoordinatorApi(table, {group_plane->groups, transactions->coordinator(), cache,
+                                        data->partitions(), startup_config, control->channel});
+  server::AddGroupApis(table, group_plane->groups, env.clock);
   server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
                                  departed_brokers, suspected_brokers});
   server::AddClusterApis(table, config(), cluster_id, *metadata_log);
@@ -302,7 +288,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   metadata_log->AddPublisher(&quotas);
   if (config().broker_role) {
     metadata_log->AddPublisher(&data->replicas());
-    metadata_log->AddPublisher(group_publisher.get());
+    metadata_log->AddPublisher(&group_plane->publisher);
     metadata_log->AddPublisher(&transactions->publisher());
     metadata_log->AddPublisher(&control->awaited_heartbeats);
   }
@@ -367,10 +353,10 @@ std::vector<const server::KafkaServer*> Broker::Parts::Servers() const {
 void Broker::Parts::ServeMetrics() {
   if (admin == nullptr) return;
   metrics_source = std::make_unique<server::BrokerMetricsSource>(
-      security.inter_broker_env(),
-      server::BrokerMetricsSource::Components{
-          live_config, *metadata_log, control->controller, data->partitions(), *groups, *fetch_sessions,
-          waiting, Servers(), [this] { return data->CheckLogs(); }, &transactions->coordinator()});
+      security.inter_broker_env(), server::BrokerMetricsSource::Components{
+                                       live_config, *metadata_log, control->controller, data->partitions(),
+                                       group_plane->groups, *fetch_sessions, waiting, Servers(),
+                                       [this] { return data->CheckLogs(); }, &transactions->coordinator()});
   scraper = std::make_unique<server::MetricsScraper>(env, registry, *metrics_source);
   admin->Ready(scraper.get());
 }

@@ -11,6 +11,7 @@
 #include "broker/metadata/image.h"
 #include "broker/replica/partition.h"
 #include "broker/replica/partition_registry.h"
+#include "broker/server/adapters/internal_topic_log.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/config/internal_topics.h"
 #include "broker/storage/testing/test_batches.h"
@@ -173,11 +174,13 @@ TEST_F(GroupPublisherTest, ReloadsWhenOffsetsTopicIsRecreated) {
 }
 
 // This broker leads the only partition of __consumer_offsets, and has no other partition.
-class GroupPartitionLogTest : public testing::Test {
+class InternalTopicLogTest : public testing::Test {
  protected:
-  GroupPartitionLogTest() : log_(partitions_, topic_metrics_, node_.env().clock, node_.env().blocking_pool) {}
+  InternalTopicLogTest()
+      : log_(partitions_, topic_metrics_, node_.env().clock, node_.env().blocking_pool,
+             kConsumerOffsetsTopic) {}
   // The crash destroys the coroutines that use the partition before the partition itself is destroyed.
-  ~GroupPartitionLogTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
+  ~InternalTopicLogTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
   void Open(const storage::LogConfig& config) {
     storage::LogOpenOptions options;
@@ -210,10 +213,10 @@ class GroupPartitionLogTest : public testing::Test {
   ServerMetrics server_metrics_{registry_};
   TopicMetricsTable topic_metrics_{server_metrics_};
   replica::PartitionRegistry partitions_;
-  GroupPartitionLog log_;
+  InternalTopicLog log_;
 };
 
-TEST_F(GroupPartitionLogTest, RejectsBatchLargerThanSegment) {
+TEST_F(InternalTopicLogTest, RejectsBatchLargerThanSegment) {
   storage::LogConfig config;
   config.segment_bytes = 1000;
   Open(config);

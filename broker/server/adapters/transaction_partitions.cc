@@ -8,7 +8,7 @@ namespace dohle::server {
 TransactionPartitionLog::TransactionPartitionLog(const replica::PartitionRegistry& partitions,
                                                  TopicMetricsTable& metrics, env::Clock& clock,
                                                  env::BlockingPool& pool)
-    : GroupPartitionLog(partitions, metrics, clock, pool, kTransactionStateTopic), replicas_(partitions) {}
+    : InternalTopicLog(partitions, metrics, clock, pool, kTransactionStateTopic), replicas_(partitions) {}
 
 env::Task<StatusOr<coordinator::PartitionLog::Chunk>> TransactionPartitionLog::Read(PartitionIndex index,
                                                                                     Offset from,
@@ -17,7 +17,7 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> TransactionPartitionLog::R
   if (partition == nullptr) co_return MakeStatus(StatusCode::kFailedPrecondition, "the replica was removed");
   // The epoch is read first, so that the wait fails if the log was truncated after the read.
   const replica::PartitionSummary before = co_await partition->Summarize();
-  StatusOr<Chunk> chunk = co_await GroupPartitionLog::Read(index, from, max_bytes);
+  StatusOr<Chunk> chunk = co_await InternalTopicLog::Read(index, from, max_bytes);
   if (!chunk.ok() || !chunk->at_end) co_return chunk;
   const Status committed = co_await partition->WaitUntilCommitted(chunk->next_offset, before.leader_epoch,
                                                                   absl::InfiniteDuration());

@@ -6,13 +6,13 @@
 
 #include "broker/coordinator/transaction/transaction_coordinator.h"
 #include "broker/server/adapters/coordinator_leadership.h"
-#include "broker/server/adapters/group_partitions.h"
+#include "broker/server/adapters/internal_topic_log.h"
 #include "broker/server/adapters/marker_channel.h"
 
 namespace dohle::server {
 
 // Implements the coordinator's PartitionLog on this broker's replicas of __transaction_state.
-class TransactionPartitionLog : public GroupPartitionLog {
+class TransactionPartitionLog : public InternalTopicLog {
  public:
   // All arguments must outlive this object.
   TransactionPartitionLog(const replica::PartitionRegistry& partitions, TopicMetricsTable& metrics,

@@ -1,0 +1,156 @@
+#include "broker/server/adapters/internal_topic_log.h"
+
+#include <algorithm>
+#include <optional>
+#include <span>
+
+#include "broker/replica/log_verification.h"
+#include "broker/replica/partition_registry.h"
+#include "broker/server/adapters/topic_metrics.h"
+#include "lib/kafka/record_batch.h"
+
+namespace dohle::server {
+
+Status InternalTopicLog::NotLeader() const {
+  return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not the leader of the partition of {}",
+                    topic_);
+}
+
+env::Task<StatusOr<Offset>> InternalTopicLog::AppendAt(PartitionIndex index, Offset log_end,
+                                                       std::string batch) {
+  const auto partition = partitions_.Find(topic_, index);
+  if (partition == nullptr) co_return NotLeader();
+  if (batch.size() > static_cast<size_t>(partition->config()->max_message_bytes)) {
+    co_return MakeStatus(StatusCode::kResourceExhausted, "the batch of {} bytes exceeds max.message.bytes",
+                         batch.size());
+  }
+  replica::AppendOptions options;
+  options.origin = storage::AppendOrigin::kCoordinator;
+  options.now_ms = clock_.WallTimeMs();
+  options.acks_all = true;
+  options.expected_offset = log_end;
+  const std::span<char> bytes(batch.data(), batch.size());
+  auto appended = co_await partition->Append(bytes, options);
+  if (!appended.ok()) {
+    if (absl::IsUnavailable(appended.status())) co_return appended.status();
+    // A full disk is also reported as kResourceExhausted, but to the coordinator that code means that the
+    // batch is too large.
+    co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(appended.status()));
+  }
+  // A rejected batch was not written, so there is no offset to wait for.
+  if (appended->rejection != kafka::ErrorCode::kNone) {
+    co_return MakeStatus(StatusCode::kResourceExhausted, "{}", appended->rejection_reason);
+  }
+  const TopicMetrics& topic = metrics_.Of(*partition);
+  topic.BytesIn(appended->bytes);
+  topic.MessagesIn(static_cast<uint64_t>(appended->last_offset - appended->first_offset + 1));
+  if (!appended->committed) {
+    Status committed = co_await partition->WaitUntilCommitted(
+        appended->last_offset + 1, appended->leader_epoch, absl::InfiniteDuration());
+    // kAborted means that the ISR has shrunk below min.insync.replicas. The batch is committed nevertheless.
+    if (!committed.ok() && !absl::IsAborted(committed)) {
+      // Other errors, including a failed disk, are reported as lost leadership, because another replica will
+      // soon take over.
+      if (absl::IsUnavailable(committed) || absl::IsDeadlineExceeded(committed)) co_return committed;
+      co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(committed));
+    }
+  }
+  co_return appended->first_offset;
+}
+
+env::Task<StatusOr<std::vector<coordinator::PartitionLog::TransactionalResult>>>
+InternalTopicLog::AppendTransactional(PartitionIndex index, std::vector<TransactionalBatch> batches) {
+  const auto partition = partitions_.Find(topic_, index);
+  if (partition == nullptr) co_return NotLeader();
+  std::vector<TransactionalResult> results;
+  std::optional<replica::Appended> last;
+  LeaderEpoch first_epoch = kNoLeaderEpoch;
+  for (TransactionalBatch& batch : batches) {
+    const replica::AppendOptions options{.origin = storage::AppendOrigin::kCoordinator,
+                                         .now_ms = clock_.WallTimeMs(),
+                                         .acks_all = true,
+                                         .verification = &batch.transaction->verification};
+    const std::span<char> bytes(batch.bytes.data(), batch.bytes.size());
+    const std::optional<kafka::TransactionMarker>& marker = batch.transaction->marker;
+    env::Task<StatusOr<replica::Appended>> append =
+        marker ? partition->AppendMarker(*marker, options.now_ms) : partition->Append(bytes, options);
+    StatusOr<replica::Appended> appended = co_await std::move(append);
+    TransactionalResult& result = results.emplace_back();
+    if (!appended.ok()) {
+      result.rejection = absl::IsUnavailable(appended.status()) ? kafka::ErrorCode::kNotEnoughReplicas
+                                                                : kafka::ErrorCode::kNotLeaderOrFollower;
+      continue;
+    }
+    result = {appended->rejection, appended->first_offset};
+    if (result.rejection != kafka::ErrorCode::kNone) continue;
+    const TopicMetrics& topic = metrics_.Of(*partition);
+    topic.BytesIn(appended->bytes);
+    topic.MessagesIn(static_cast<uint64_t>(appended->last_offset - appended->first_offset + 1));
+    if (!last) first_epoch = appended->leader_epoch;
+    last = *std::move(appended);
+  }
+  if (!last || (last->committed && last->leader_epoch == first_epoch)) co_return results;
+  const Status committed =
+      co_await partition->WaitUntilCommitted(last->last_offset + 1, first_epoch, absl::InfiniteDuration());
+  // kAborted means that the ISR has shrunk below min.insync.replicas. The batches are committed nevertheless.
+  if (!committed.ok() && !absl::IsAborted(committed)) co_return NotLeader();
+  co_return results;
+}
+
+size_t InternalTopicLog::MaxBatchBytes(PartitionIndex index) const {
+  const auto partition = partitions_.Find(topic_, index);
+  if (partition == nullptr) return 0;
+  const std::shared_ptr<const storage::LogConfig> config = partition->config();
+  return static_cast<size_t>(std::min(config->max_message_bytes, config->segment_bytes));
+}
+
+env::Task<StatusOr<coordinator::PartitionLog::Chunk>> InternalTopicLog::Read(PartitionIndex index,
+                                                                             Offset from, size_t max_bytes) {
+  const auto partition = partitions_.Find(topic_, index);
+  if (partition == nullptr) co_return NotLeader();
+  const Status verified = co_await replica::VerifyBeforeLoading(*partition, pool_, from, max_bytes);
+  if (!verified.ok()) co_return verified;
+  env::FileSlice slice;
+  Offset end;
+  auto locate_batches = [&](storage::Log& log, Offset) -> Status {
+    storage::ReadOptions read;
+    read.offset = std::max(from, log.log_start_offset());
+    read.max_bytes = max_bytes;
+    read.upper_bound = log.log_end_offset();
+    DOHLE_ASSIGN_OR_RETURN(storage::ReadResult result, log.Read(read));
+    slice = std::move(result.records);
+    end = log.log_end_offset();
+    return OkStatus();
+  };
+  Status located = co_await partition->SearchLog(locate_batches);
+  if (!located.ok()) co_return located;
+  Chunk chunk;
+  chunk.next_offset = std::max(from, end);
+  chunk.at_end = slice.length == 0;
+  if (chunk.at_end) co_return chunk;
+  chunk.batches.resize(slice.length);
+  auto read_bytes = [&] {
+    return slice.file->ReadAt(slice.position, chunk.batches.data(), chunk.batches.size());
+  };
+  StatusOr<size_t> got = co_await env::RunBlocking<StatusOr<size_t>>(pool_, read_bytes);
+  if (!got.ok()) co_return got.status();
+  chunk.batches.resize(*got);
+  // The read may have cut off the last batch at max_bytes.
+  kafka::BatchCursor cursor(chunk.batches);
+  size_t whole = 0;
+  while (auto batch = cursor.Next()) {
+    chunk.next_offset = batch->next_offset();
+    whole += batch->size();
+  }
+  if (!cursor.status().ok()) co_return MakeStatus(StatusCode::kDataLoss, "{}", Message(cursor.status()));
+  // Neither the length nor the base offset of a batch has a checksum. Damage to them must not look like the
+  // end of the log, or the coordinator would serve outdated offsets.
+  if (whole == 0 || chunk.next_offset > end) {
+    co_return MakeStatus(StatusCode::kDataLoss, "the batches after offset {} are damaged", from.value());
+  }
+  chunk.batches.resize(whole);
+  chunk.at_end = chunk.next_offset >= end;
+  co_return chunk;
+}
+
+}  // namespace dohle::server

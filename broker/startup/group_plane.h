@@ -1,0 +1,27 @@
+// Creates and owns the group coordinator of a broker, and the objects that connect it to the replicas of
+// __consumer_offsets and to the metadata. On a node that is only a controller, they are idle.
+#pragma once
+
+#include "broker/coordinator/group_coordinator.h"
+#include "broker/server/adapters/group_partitions.h"
+#include "broker/server/adapters/internal_topic_log.h"
+#include "broker/server/config/broker_config.h"
+#include "broker/server/participant/marker_writer.h"
+#include "lib/env/env.h"
+
+namespace dohle {
+
+struct GroupPlane {
+  // `incarnation_id` is the id with which this process registers. The other references must outlive this object.
+  GroupPlane(env::Env& env, const server::BrokerConfig& config, const metadata::MetadataCache& cache,
+             const replica::PartitionRegistry& partitions, server::TopicMetricsTable& topic_metrics,
+             const Uuid& incarnation_id, coordinator::TransactionRules rules);
+
+  server::InternalTopicLog log;
+  server::ImageTopicLookup topics;
+  coordinator::GroupCoordinator groups;
+  server::GroupPublisher publisher;    // It must be added after the publisher that updates the replicas.
+  server::MarkerWriter marker_writer;  // The markers for __consumer_offsets pass through `groups`.
+};
+
+}  // namespace dohle
