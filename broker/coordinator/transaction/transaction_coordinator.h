@@ -1,6 +1,6 @@
 // TransactionCoordinator serves the transactional ids of a broker (KIP-98, KIP-360, KIP-664, KIP-890). Each
 // partition of __transaction_state that the broker leads is a shard (see transaction_shard.h). The responses
-// match those of Apache Kafka 4.3.1, except where transaction_transitions.h says otherwise.
+// match those of Apache Kafka 4.3.1, with the exceptions in transaction_transitions.h.
 //
 // A request that arrives while the markers of the previous transaction are being written waits for them. It
 // gets CONCURRENT_TRANSACTIONS only after TransactionConfig::max_concurrent_wait_ms.
@@ -50,6 +50,7 @@ namespace dohle::coordinator {
 class MarkerTransport;
 class PartitionLog;
 class TopicLookup;
+class TransactionRuntime;
 
 // A snapshot of the coordinator's counters for metrics. The totals count from the start of the process.
 struct TransactionStats {
@@ -130,9 +131,7 @@ class TransactionCoordinator {
   env::Task<TransactionStats> Stats() const;
 
  private:
-  class Shards;
-  // A shard's driver can outlive the coordinator, so the drivers share the ownership of this object.
-  const std::shared_ptr<Shards> shards_;
+  const std::unique_ptr<TransactionRuntime> runtime_;
 };
 
 }  // namespace dohle::coordinator
