@@ -58,6 +58,7 @@ nav:
           - how-to/monitor.md
           - how-to/restart.md
           - how-to/maintenance-windows.md
+          - how-to/certificates.md
           - how-to/upgrade.md
           - how-to/recover.md
           - how-to/uninstall.md
@@ -81,6 +82,8 @@ nav:
       - runbooks/DohleBelowMinInSyncReplicas.md
       - runbooks/DohleBrokerDown.md
       - runbooks/DohleBrokersMissing.md
+      - runbooks/DohleCertificateExpiring.md
+      - runbooks/DohleCertificatesNotReady.md
       - runbooks/DohleClusterNotReady.md
       - runbooks/DohleConsumerLag.md
       - runbooks/DohleDamagedReplicas.md

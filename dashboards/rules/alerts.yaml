@@ -158,6 +158,27 @@ groups:
           summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is not Ready.
           description: Run `kubectl describe clusters.dohle.dev -n {{ $labels.namespace }} {{ $labels.dohle_cluster }}` to see the reason.
           runbook: docs/runbooks/DohleClusterNotReady.md
+      - alert: DohleCertificateExpiring
+        # A certificate with a short life is excluded until its renewal is due.
+        expr: >-
+          min by (namespace, dohle_cluster, certificate) (dohle_cluster_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+          unless on (namespace, dohle_cluster, certificate) dohle_cluster_certificate_renewal_timestamp_seconds > time()
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: The certificate {{ $labels.certificate }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} expires within seven days and has not been renewed.
+          description: New connections fail once it has expired. The Cluster's condition CertificatesReady and status.certificates show the details.
+          runbook: docs/runbooks/DohleCertificateExpiring.md
+      - alert: DohleCertificatesNotReady
+        expr: >-
+          max by (namespace, dohle_cluster) (dohle_cluster_condition{condition="CertificatesReady"}) < 1
+          or max by (namespace, dohle_cluster) (dohle_tls_reload_failing) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificates of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} need attention.
+          description: The operator cannot maintain them, or a broker rejects its new files. See the Cluster's condition CertificatesReady and the brokers' logs.
+          runbook: docs/runbooks/DohleCertificatesNotReady.md
       - alert: DohleTopicsAtRisk
         # A Cluster with a single broker cannot be fault tolerant, so it reports the risk only in its status.
         expr: >-

@@ -212,6 +212,33 @@ tests:
       - expr: ALERTS{alertname="DohleClusterNotReady", alertstate="firing"}
         eval_time: 15m
         exp_samples: [{labels: 'ALERTS{alertname="DohleClusterNotReady", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c"}', value: 1}]
+  - name: DohleCertificateExpiring
+    interval: 1m
+    input_series:
+      - {series: 'dohle_cluster_certificate_expiry_timestamp_seconds{namespace="n", dohle_cluster="c", certificate="cluster-ca"}', values: "9000000x22"}
+      - {series: 'dohle_cluster_certificate_expiry_timestamp_seconds{namespace="n", dohle_cluster="c", certificate="nodes"}', values: "86400x22"}
+      - {series: 'dohle_cluster_certificate_renewal_timestamp_seconds{namespace="n", dohle_cluster="c", certificate="nodes"}', values: "120x22"}
+      - {series: 'dohle_cluster_certificate_expiry_timestamp_seconds{namespace="n", dohle_cluster="short", certificate="nodes"}', values: "86400x22"}
+      - {series: 'dohle_cluster_certificate_renewal_timestamp_seconds{namespace="n", dohle_cluster="short", certificate="nodes"}', values: "50000x22"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleCertificateExpiring", alertstate="firing"}', eval_time: 11m}
+      - expr: ALERTS{alertname="DohleCertificateExpiring", alertstate="firing"}
+        eval_time: 15m
+        exp_samples: [{labels: 'ALERTS{alertname="DohleCertificateExpiring", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", certificate="nodes"}', value: 1}]
+  - name: DohleCertificatesNotReady
+    interval: 1m
+    input_series:
+      - {series: 'dohle_cluster_condition{namespace="n", dohle_cluster="c", condition="CertificatesReady"}', values: "1 1 0x20"}
+      - {series: 'dohle_cluster_condition{namespace="n", dohle_cluster="well", condition="CertificatesReady"}', values: "1x22"}
+      - {series: 'dohle_tls_reload_failing{namespace="n", dohle_cluster="well", listener="TLS"}', values: "0x22"}
+      - {series: 'dohle_tls_reload_failing{namespace="n", dohle_cluster="rejects", listener="TLS"}', values: "0 0 1x20"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleCertificatesNotReady", alertstate="firing"}', eval_time: 9m}
+      - expr: ALERTS{alertname="DohleCertificatesNotReady", alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleCertificatesNotReady", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c"}', value: 1}
+          - {labels: 'ALERTS{alertname="DohleCertificatesNotReady", alertstate="firing", severity="warning", namespace="n", dohle_cluster="rejects"}', value: 1}
   - name: DohleTopicsAtRisk
     interval: 1m
     input_series:

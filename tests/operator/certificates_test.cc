@@ -137,11 +137,10 @@ class CertificatesTest : public ApiFixture, public testing::TestWithParam<uint64
   }
   pki::Certificate Signer(size_t which) const { return nodes_[0].files.trust_stores[which].front(); }
   void AddTlsListener() {
-    api::Listener listener{.name = "secure",
-                           .port = 9094,
-                           .tls = api::ListenerTls(),
-                           .authentication = api::ListenerAuthentication()};
-    cluster_.spec.listeners.push_back(listener);
+    api::Listener& listener = cluster_.spec.listeners.emplace_back();
+    listener.name = "secure";
+    listener.tls.emplace();
+    listener.authentication.emplace();
   }
 
   reconcile::ClusterResource cluster_ = reconcile::TestCluster(R"({"brokers":3,"internalTls":"Enabled"})");

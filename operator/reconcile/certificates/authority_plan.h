@@ -6,7 +6,7 @@
 // 3. Finish: The predecessor is removed from the trust stores.
 //
 // Each step waits until the previous one has reached all nodes and Users, and then gives clients time to load
-// it. An expired authority protects nobody, so the waits end shortly before the old certificates expire. The
+// it. An expired authority is useless, so the waits end shortly before the old certificates expire. The
 // functions are pure.
 #pragma once
 

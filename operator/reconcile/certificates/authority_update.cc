@@ -104,7 +104,7 @@ void DescribeRepair(const ClusterResource& cluster, Inventory::Source source,
 Status AdvanceAuthority(const ClusterResource& cluster, const Inventory& inventory, size_t which,
                         AuthorityFacts facts, AuthorityUpdate* update) {
   // The longest sequence is Cancel, Begin, Switch and Finish. Only an authority that is due as soon as it has
-  // been created could go on, and the next pass then continues.
+  // been created could need more, and the next pass then continues.
   constexpr int kMaxSteps = 4;
   Authority& authority = update->authorities[which];
   for (int i = 0; i < kMaxSteps; ++i) {

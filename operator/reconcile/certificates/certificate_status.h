@@ -11,7 +11,7 @@
 
 namespace dohle::reconcile {
 
-// What one reconcile pass has found out, apart from the content of the Secrets.
+// Holds the findings of one reconcile pass, apart from the content of the Secrets.
 struct CertificatePass {
   int64_t now_ms = 0;
   ListenerHosts hosts;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "operator/k8s/secret_data.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/secrets.h"
 
@@ -15,13 +16,7 @@ StatusOr<StoredSecret> ToStoredSecret(k8s::Json object) {
   StoredSecret secret;
   DOHLE_ASSIGN_OR_RETURN(secret.meta, k8s::ReadMeta(object));
   secret.type = k8s::FindString(object, "type");
-  if (const k8s::Json* data = k8s::Find(object, "data"); data != nullptr && data->is_object()) {
-    for (auto entry = data->begin(); entry != data->end(); ++entry) {
-      std::string content;
-      if (entry->is_string() && absl::Base64Unescape(entry->get<std::string>(), &content))
-        secret.files[entry.key()] = std::move(content);
-    }
-  }
+  secret.files.merge(k8s::DecodedSecretData(object));
   secret.body = std::make_shared<const k8s::Json>(std::move(object));
   return secret;
 }

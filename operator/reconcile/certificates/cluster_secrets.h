@@ -41,7 +41,7 @@ class ClusterSecrets {
   explicit ClusterSecrets(k8s::Client& client) : client_(client) {}
 
   // Reads the Secrets `names` in the namespace `ns`, and returns whether stored() has changed. A Secret counts
-  // as missing only if the API server says that it does not exist. After any other error, nothing changes.
+  // as missing only if the API server reports that it does not exist. After any other error, nothing changes.
   env::Task<StatusOr<bool>> Read(std::string ns, std::set<std::string> names);
 
   // Makes `files` the content of the Secret `name`, which Read() must have covered, and keeps the labels and
