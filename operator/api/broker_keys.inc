@@ -62,6 +62,7 @@
 "dohle.restart.permit.until.ms",
 "dohle.sasl.jaas.file",
 "dohle.sasl.refused.users",
+"dohle.ssl.allow.authority.changes",
 "dohle.ssl.kernel.offload",
 "dohle.ssl.mode",
 "early.start.listeners",

@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/certificates/certificate_steps.h"
 #include "operator/reconcile/config/live_config_plan.h"
 #include "operator/reconcile/config/replication_defaults.h"
 #include "operator/reconcile/healing/heal_steps.h"
@@ -48,6 +49,7 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
     AddRoutes(cluster, observation.membership, *observed.routes, observation.observed_topology(),
               &desired.objects);
   }
+  BlockPodsWithoutCertificates(observation.certificates, &desired.objects);
   SizeClaims(cluster, volumes, &desired.objects);
   AddNetworkPolicies(cluster, observed.live, options, &desired.objects);
   if (observation.observe_status.ok()) HoldEvictions(cluster, observation.topology, &desired.objects);
@@ -160,6 +162,7 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
                                   .upgrade = upgrade.steps,
                                   .growth = growth,
                                   .refused_controllers = RefusedControllers(cluster, membership),
+                                  .certificates = AwaitCertificates(observation.certificates),
                                   .deferred_restarts = needed.deferred},
                                  OrderContextOf(observation, desired, dependencies_.expected));
   PublishMoves(moves, &observation);
