@@ -33,10 +33,12 @@ nav:
   - How-to guides:
       - Build applications:
           - how-to/write-clients.md
+          - how-to/transactions.md
           - how-to/connect-clients.md
           - how-to/manage-topics.md
       - Prepare for production:
           - how-to/configure-cluster.md
+          - how-to/secure-cluster.md
           - how-to/high-availability.md
           - how-to/dedicated-controllers.md
           - how-to/customize-pods.md
@@ -57,6 +59,7 @@ nav:
           - how-to/monitor.md
           - how-to/restart.md
           - how-to/maintenance-windows.md
+          - how-to/certificates.md
           - how-to/upgrade.md
           - how-to/recover.md
           - how-to/uninstall.md
@@ -64,22 +67,30 @@ nav:
           - how-to/local-mode.md
           - how-to/run-brokers.md
   - Security:
+      - security/index.md
+      - security/network-policy.md
       - security/tls.md
       - security/config-providers.md
       - security/authentication.md
       - security/oauth.md
       - security/authorization.md
       - security/quotas.md
+      - security/users.md
       - security/kerberos.md
+      - security/threat-model.md
+      - repository/SECURITY.md
   - Runbooks:
       - runbooks/index.md
       - runbooks/DohleBelowMinInSyncReplicas.md
       - runbooks/DohleBrokerDown.md
       - runbooks/DohleBrokersMissing.md
+      - runbooks/DohleCertificateExpiring.md
+      - runbooks/DohleCertificatesNotReady.md
       - runbooks/DohleClusterNotReady.md
       - runbooks/DohleConsumerLag.md
       - runbooks/DohleDamagedReplicas.md
       - runbooks/DohleInvalidSettings.md
+      - runbooks/DohleLastStableOffsetStuck.md
       - runbooks/DohleLogDirOffline.md
       - runbooks/DohleNoActiveController.md
       - runbooks/DohleOfflinePartitions.md

@@ -4,11 +4,9 @@
 #include <atomic>
 #include <utility>
 
-#include "broker/coordinator/group_coordinator.h"
 #include "broker/format/auto_format.h"
 #include "broker/format/metadata_directory.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/server/adapters/group_partitions.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/api/record_workers.h"
 #include "broker/server/config/cordoned_log_dirs.h"
@@ -22,10 +20,12 @@
 #include "broker/server/handlers/delegation_token_apis.h"
 #include "broker/server/handlers/describe_config_apis.h"
 #include "broker/server/handlers/fetch.h"
+#include "broker/server/handlers/find_coordinator.h"
 #include "broker/server/handlers/group_apis.h"
 #include "broker/server/handlers/log_dir_apis.h"
 #include "broker/server/handlers/log_offset_apis.h"
 #include "broker/server/handlers/metadata.h"
+#include "broker/server/handlers/participant_apis.h"
 #include "broker/server/handlers/produce.h"
 #include "broker/server/handlers/producer_apis.h"
 #include "broker/server/handlers/quorum_apis.h"
@@ -43,9 +43,12 @@
 #include "broker/startup/control_plane.h"
 #include "broker/startup/data_plane.h"
 #include "broker/startup/descriptor_shares.h"
+#include "broker/startup/group_plane.h"
 #include "broker/startup/listeners.h"
 #include "broker/startup/node_authorization.h"
 #include "broker/startup/node_security.h"
+#include "broker/startup/transaction_participant.h"
+#include "broker/startup/transaction_plane.h"
 #include "broker/storage/log_registry.h"
 #include "broker/storage/meta_properties.h"
 #include "broker/version.h"
@@ -139,10 +142,9 @@ struct Broker::Parts {
   std::unique_ptr<metadata::MetadataLog> metadata_log;
   std::unique_ptr<ControlPlane> control;
   std::unique_ptr<DataPlane> data;
-  std::unique_ptr<server::GroupPartitionLog> group_log;
-  std::unique_ptr<server::ImageTopicLookup> topic_lookup;
-  std::unique_ptr<coordinator::GroupCoordinator> groups;
-  std::unique_ptr<server::GroupPublisher> group_publisher;
+  std::unique_ptr<GroupPlane> group_plane;
+  std::unique_ptr<TransactionPlane> transactions;
+  std::unique_ptr<TransactionParticipant> participant;
   std::unique_ptr<server::FetchSessionCache> fetch_sessions;
   std::unique_ptr<server::Registration> registration;
   std::unique_ptr<server::BrokerMetricsSource> metrics_source;
@@ -222,14 +224,17 @@ void Broker::Parts::MakeComponents() {
                             control->broker_epoch, suspected_brokers, server_metrics},
       incarnation_id, rules.replication);
 
-  group_log = std::make_unique<server::GroupPartitionLog>(data->partitions(), topic_metrics, env.clock,
-                                                          env.blocking_pool);
-  topic_lookup = std::make_unique<server::ImageTopicLookup>(metadata_log->cache());
-  groups = std::make_unique<coordinator::GroupCoordinator>(
-      ToGroupConfig(config()),
-      coordinator::GroupCoordinator::Parts{env.clock, env.random, env.blocking_pool, *group_log,
-                                           *topic_lookup, env.executors});
-  group_publisher = std::make_unique<server::GroupPublisher>(config().node_id, incarnation_id, *groups);
+  const metadata::MetadataCache& cache = metadata_log->cache();
+  group_plane = std::make_unique<GroupPlane>(env, config(), cache, data->partitions(), topic_metrics,
+                                             incarnation_id, rules.transactions);
+  transactions = std::make_unique<TransactionPlane>(
+      security.inter_broker_env(),
+      TransactionPlane::Components{config(), cache, data->partitions(), topic_metrics, control->producer_ids,
+                                   group_plane->marker_writer},
+      incarnation_id, rules.transactions);
+  participant =
+      std::make_unique<TransactionParticipant>(security.inter_broker_env(), live_config, cache,
+                                               transactions->coordinator(), registry, rules.replication);
 
   fetch_sessions = std::make_unique<server::FetchSessionCache>(
       static_cast<size_t>(config().network.max_incremental_fetch_session_cache_slots), env.clock, env.random,
@@ -243,16 +248,19 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   const server::Forwarder forwarder(control->channel, record_workers, env.clock);
   server::ApiTable table(record_workers, forwarder, data->partitions(), authorization.for_apis(), &quotas);
 
-  server::AddProduceApi(
-      table, {partitions, cache, record_workers, server_metrics, topic_metrics, waiting, env.clock});
+  server::AddProduceApi(table, {partitions, cache, record_workers, server_metrics, topic_metrics, waiting,
+                                env.clock, participant->verifier});
+  server::AddParticipantApis(table, group_plane->marker_writer, participant->verifier, group_plane->groups,
+                             partitions);
   server::AddFetchApi(table, {config(), partitions, cache, *fetch_sessions, data->replicas().leader_quota(),
                               server_metrics, topic_metrics, waiting, env.clock});
   server::AddLogOffsetApis(table, partitions, record_workers, env.clock);
   server::AddLogDirApis(table, data->replicas(), live_config, cache);
-  server::AddProducerApis(table, control->producer_ids, partitions);
-  server::AddTransactionApis(table, partitions, config(), env.clock);
-  server::AddGroupApis(table, *groups, cache, data->partitions(), startup_config, control->channel,
-                       env.clock);
+  server::AddProducerApis(table, control->producer_ids, transactions->coordinator(), partitions);
+  server::AddTransactionApis(table, transactions->coordinator(), group_plane->groups, cache);
+  server::AddFindCoordinatorApi(table, {group_plane->groups, transactions->coordinator(), cache,
+                                        data->partitions(), startup_config, control->channel});
+  server::AddGroupApis(table, group_plane->groups, env.clock);
   server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
                                  departed_brokers, suspected_brokers});
   server::AddClusterApis(table, config(), cluster_id, *metadata_log);
@@ -280,7 +288,8 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   metadata_log->AddPublisher(&quotas);
   if (config().broker_role) {
     metadata_log->AddPublisher(&data->replicas());
-    metadata_log->AddPublisher(group_publisher.get());
+    metadata_log->AddPublisher(&group_plane->publisher);
+    metadata_log->AddPublisher(&transactions->publisher());
     metadata_log->AddPublisher(&control->awaited_heartbeats);
   }
   if (config().controller_role) {
@@ -344,10 +353,10 @@ std::vector<const server::KafkaServer*> Broker::Parts::Servers() const {
 void Broker::Parts::ServeMetrics() {
   if (admin == nullptr) return;
   metrics_source = std::make_unique<server::BrokerMetricsSource>(
-      security.inter_broker_env(),
-      server::BrokerMetricsSource::Components{live_config, *metadata_log, control->controller,
-                                              data->partitions(), *groups, *fetch_sessions, waiting,
-                                              Servers(), [this] { return data->CheckLogs(); }});
+      security.inter_broker_env(), server::BrokerMetricsSource::Components{
+                                       live_config, *metadata_log, control->controller, data->partitions(),
+                                       group_plane->groups, *fetch_sessions, waiting, Servers(),
+                                       [this] { return data->CheckLogs(); }, &transactions->coordinator()});
   scraper = std::make_unique<server::MetricsScraper>(env, registry, *metrics_source);
   admin->Ready(scraper.get());
 }
@@ -357,6 +366,7 @@ env::Task<Status> Broker::Parts::Start() {
   DOHLE_CO_RETURN_IF_ERROR(ListenForAdmin());
   const Status secured = co_await security.Start(registry);
   if (!secured.ok()) co_return secured;
+  if (admin != nullptr) admin->ServeCertificates([this] { return security.tls().CertificatesPage(); });
   DOHLE_CO_RETURN_IF_ERROR(controller_listeners.Bind(server_metrics, security, quotas));
   auto open = [this] { return OpenStorage(); };
   Status status = co_await env::RunBlocking<Status>(env.blocking_pool, open);
@@ -373,7 +383,7 @@ env::Task<Status> Broker::Parts::Start() {
     authorization.MarkLoaded();
     co_await security.tls().ApplyStoredSettings();
     if (stopping) co_return OkStatus();
-    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas));
+    DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas, &metadata_log->cache()));
     status = co_await Register();
     if (!status.ok()) co_return status;
     data->maintenance().Start(*env.executors.front());
@@ -444,6 +454,7 @@ env::Task<void> Broker::Parts::Stop() {
   // about the new leaders and would keep acting as a leader, so the clients must be disconnected first.
   const bool keeps_serving = registration != nullptr && HasOtherBrokers() && !metadata_log->Describe().failed;
   if (keeps_serving) co_await registration->Stop();
+  if (participant != nullptr) co_await participant->coordinators.Stop();
   co_await broker_listeners.Stop();
   if (registration != nullptr) co_await registration->Stop();
   if (data != nullptr) co_await data->maintenance().Stop();
@@ -460,6 +471,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (data != nullptr) co_await data->fetchers().Stop();
   Status closed = co_await CloseLogs();
   if (!closed.ok()) log::Error("broker", "Failed to close the partition logs cleanly: {}", Message(closed));
+  if (transactions != nullptr) co_await transactions->Stop();
   co_await security.Stop();
   if (metrics_source != nullptr) metrics_source->Stop();
   if (admin != nullptr) admin->Stop();

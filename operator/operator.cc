@@ -9,6 +9,7 @@
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
 #include "operator/k8s/event_recorder.h"
+#include "operator/metering/certificate_metrics.h"
 #include "operator/metering/measurements.h"
 #include "operator/metering/work_metrics.h"
 #include "operator/reconcile/balancing/copy_permits.h"
@@ -18,6 +19,7 @@
 #include "operator/reconcile/scalers/broker_scaler.h"
 #include "operator/reconcile/scalers/partition_scaler.h"
 #include "operator/reconcile/topic/topic_controller.h"
+#include "operator/reconcile/user/user_controller.h"
 #include "operator/resources/broker_config.h"
 #include "operator/runtime/gated_client.h"
 #include "operator/runtime/leader_election.h"
@@ -81,13 +83,14 @@ struct Operator::Parts {
         gated(client, metrics, [this] { return IsLeader(); }),
         recorder(gated, environment, {.reporting_instance = options.identity}),
         events(recorder, metrics),
-        kafka(environment.transport, executor),
+        kafka(environment.transport, environment.blocking_pool, executor),
         control(kafka, environment.clock),
         copies(environment.clock),
         clusters({gated, control, events, executor, environment.random, options.resources, options.ns,
                   Observer(), reconcile::MakeHttpVersionFetcher(environment.transport, executor),
                   reconcile::MakeHttpTrafficFetcher(environment.transport, executor), &copies,
-                  [this] { return IsLeader(); }}),
+                  [this] { return IsLeader(); },
+                  reconcile::MakeHttpCertificatesFetcher(environment.transport, executor)}),
         topics(
             {environment, executor, gated, events, options.ns, [this] { return IsLeader(); },
              [this](const k8s::ObjectName& name) { return Locate(name); },
@@ -98,7 +101,8 @@ struct Operator::Parts {
              },
              [this](const std::string& key, const std::set<std::string>& requested) {
                return copies.Request(key, requested);
-             }}),
+             },
+             options.bootstrap_servers_namespaces}),
         measurements({environment, executor, kafka, [this] { return MeasurementTargets(); },
                       [this] { return IsLeader() && Synced(); }, options.partition_metrics}),
         partition_scaler({environment, executor, [this](const std::string& key) { return MetricsPages(key); },
@@ -107,7 +111,10 @@ struct Operator::Parts {
                        [this](const k8s::ObjectName& name) { return MetricsPages(ToString(name)); },
                        [this](const k8s::ObjectName& name) { return clusters.BrokerAddress(name); },
                        [this] { return IsLeader(); },
-                       [this](const k8s::ObjectName& name) { return clusters.LiveOf(name); }}) {
+                       [this](const k8s::ObjectName& name) { return clusters.LiveOf(name); }}),
+        users({environment, executor, gated, kafka, events, options.ns, [this] { return IsLeader(); },
+               [this](const k8s::ObjectName& name) { return LocateForUsers(name); }, Observer()}) {
+    ConnectUsers();
     if (options.lease) {
       election.emplace(client, environment.clock, environment.random, *options.lease, options.identity,
                        runtime::ElectionTimeouts(), [this](bool leads) {
@@ -130,6 +137,8 @@ struct Operator::Parts {
     if (!Synced()) return;  // LeadWhenSynced() calls this function again.
     clusters.StartReconciling();
     topics.StartReconciling();
+    users.StartReconciling();
+    for (const auto& [name, cluster] : clusters.clusters().all()) users.ClusterChanged(name);
   }
   runtime::ReconcileObserver Observer() {
     return [this](const std::string& controller, const Status& result, absl::Duration took) {
@@ -158,7 +167,8 @@ struct Operator::Parts {
       located.state = State::kDeleting;
     } else if (const auto address = clusters.BrokerAddress(name)) {
       located.state = State::kReady;
-      located.bootstrap = *address;
+      located.bootstrap = address->bootstrap;
+      located.security = address->security;
       located.brokers = cluster->spec.brokers;
       located.ready_brokers = cluster->status.ready_replicas;
       located.max_moves_in_flight = cluster->spec.balance.max_moves_in_flight;
@@ -169,6 +179,27 @@ struct Operator::Parts {
       located.message = ready == nullptr ? "" : ready->message;
     }
     return located;
+  }
+
+  void ConnectUsers() {
+    clusters.clusters().AddHandler([this](const auto& before, const auto& after) {
+      users.ClusterChanged((after != nullptr ? after : before)->meta.name);
+    });
+    clusters.credentials().AddHandler(std::bind_front(&reconcile::UserController::ClusterChanged, &users));
+    clusters.credentials().SetOutdatedUsers(
+        std::bind_front(&reconcile::UserController::CountOutdated, &users));
+    metrics.AddSource([this](runtime::MetricSink& sink) { users.Collect(sink); });
+  }
+
+  reconcile::UserCluster LocateForUsers(const k8s::ObjectName& name) {
+    const auto cluster = clusters.clusters().Get(name);
+    if (cluster == nullptr || cluster->meta.deleting()) return {};
+    auto credentials = clusters.credentials().Get(name);
+    if (credentials != nullptr && credentials->cluster_uid != cluster->meta.uid) credentials = nullptr;
+    const api::Certificates& settings = cluster->spec.certificates;
+    return {cluster->meta,
+            clusters.BrokerAddress(name),
+            {std::move(credentials), int64_t{settings.validity_seconds} * 1000, settings.renew_at_percent}};
   }
 
   std::vector<env::Endpoint> MetricsPages(const std::string& key) {
@@ -184,15 +215,13 @@ struct Operator::Parts {
   std::vector<Measurements::Target> MeasurementTargets() {
     std::vector<Measurements::Target> targets;
     for (const auto& [name, cluster] : clusters.clusters().all()) {
-      targets.push_back({ToString(name), clusters.BrokerAddress(name).value_or(""), /*managed=*/true,
-                         cluster->status.cluster_id, MetricsPages(ToString(name))});
+      const reconcile::KafkaAddress address =
+          clusters.BrokerAddress(name).value_or(reconcile::KafkaAddress{});
+      targets.push_back({ToString(name), address.bootstrap, /*managed=*/true, cluster->status.cluster_id,
+                         MetricsPages(ToString(name)), address.security});
     }
-    for (const auto& [key, group] : topics.groups()) {
-      for (const auto& [name, topic] : topics.topics().Under(key)) {
-        if (!topic->spec.cluster) targets.push_back({key, topic->spec.bootstrap_servers.value_or("")});
-        break;  // All Topics with this key name the same servers.
-      }
-    }
+    for (const auto& [key, address] : topics.ExternalAddresses())
+      targets.push_back({.key = key, .bootstrap = address.bootstrap, .security = address.security});
     return targets;
   }
 
@@ -275,6 +304,7 @@ struct Operator::Parts {
         if (id >= 0) work.back().claims.push_back({std::to_string(id), claim.name});
       }
     }
+    CollectCertificates(clusters.reconciler().statuses(), sink);
     CollectClusterWork(work, env.clock.Now().nanoseconds() / 1'000'000, sink);
     CollectAutoscalers(broker_scaler.Reports(), partition_scaler.Reports(), sink);
   }
@@ -296,6 +326,7 @@ struct Operator::Parts {
   Measurements measurements;
   reconcile::autoscaling::PartitionScaler partition_scaler;
   reconcile::autoscaling::BrokerScaler broker_scaler;
+  reconcile::UserController users;
   env::StopSignal stop;
   std::unique_ptr<http::HttpServer> http;
 };
@@ -316,6 +347,7 @@ env::Task<Status> Operator::Start() {
   p.http = std::move(*http);
   p.clusters.Watch(p.stop);
   p.topics.Watch(p.stop);
+  p.users.Watch(p.stop);
   if (p.election) env::Spawn(p.executor, p.Elect(p.electing.Take()));
   env::Spawn(p.executor, p.recorder.Run());
   env::Spawn(p.executor, p.LeadWhenSynced());
@@ -344,6 +376,7 @@ env::Task<void> Operator::Stop() {
   p.kafka.Close();
   co_await p.clusters.Stop();
   co_await p.topics.Stop();
+  co_await p.users.Stop();
   // Wait until the Lease is released or the requests for that have timed out. Either takes seconds at most.
   co_await p.electing.WaitUntilIdle();
 }

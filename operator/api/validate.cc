@@ -11,6 +11,7 @@
 #include "operator/api/maintenance_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/quantity.h"
+#include "operator/api/security_fields.h"
 #include "operator/api/string_formats.h"
 
 namespace dohle::api {
@@ -126,9 +127,8 @@ void ValidateListeners(const std::vector<Listener>& listeners, FieldErrors& erro
   }
   if (std::none_of(listeners.begin(), listeners.end(),
                    [](const Listener& listener) { return listener.type == ListenerType::kInternal; })) {
-    errors.ReportError(
-        "spec.listeners",
-        "must include a listener of type internal, because the brokers and the operator connect through it");
+    errors.ReportError("spec.listeners",
+                       "must include a listener of type internal, because every Cluster needs one");
   }
 }
 
@@ -222,6 +222,7 @@ void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldE
   }
   ValidateControllers(spec, errors);
   ValidateListeners(spec.listeners, errors);
+  errors.ReportErrors(CheckSecurity(spec));
   for (const auto& [key, value] : spec.config) {
     if (const OwnedConfig* owned = FindOwnedBrokerConfig(key)) {
       errors.ReportError(fmt::format("spec.config[\"{}\"]", key),
@@ -250,6 +251,12 @@ void Validate(std::string_view name, const TopicSpec& spec, std::vector<FieldErr
   }
   if (spec.bootstrap_servers && !PortsInRange(*spec.bootstrap_servers)) {
     errors.ReportError("spec.bootstrapServers", "has a port that is not between 1 and 65535");
+  }
+  if (spec.cluster && (spec.tls || spec.authentication)) {
+    errors.ReportError(spec.tls ? "spec.tls" : "spec.authentication",
+                       "applies only to bootstrapServers. Remove it");
+  } else if (spec.authentication && spec.authentication->NeedsTls() && !spec.tls) {
+    errors.ReportError("spec.authentication.type", "requires encryption. Add spec.tls");
   }
   if (spec.autoscaling) ValidateAutoscaling(spec, errors);
   if (!spec.topic_name) {

@@ -15,22 +15,22 @@ def test_install_by_helm(world):
     equal(1, len(pods), "the number of operator Pods")
     security = pods[0]["spec"]["securityContext"]
     equal((True, None), (security["runAsNonRoot"], security.get("runAsUser")), "runAsNonRoot and runAsUser of the operator")
-    for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
+    for crd in ("clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"):
         made = world.api.get("customresourcedefinitions", crd)
         equal("keep", made["metadata"]["annotations"]["helm.sh/resource-policy"], f"the Helm resource policy of {crd}")
 
 
 def test_install_least_rights(world):
-    """The operator has the permissions that it needs, but no access to Secrets, RBAC or unrelated resources."""
+    """The operator has the permissions that it needs, but cannot list Secrets or touch unrelated resources."""
     account = f"system:serviceaccount:{OPERATOR_NAMESPACE}:{OPERATOR}"
 
     def can(*what):
         return world.kubectl("auth", "can-i", *what, "--as", account, "-q", "-A", check=False)[0] == 0
-    for words in ("get secrets", "list secrets", "create pods --subresource=exec", "get pods --subresource=log", "delete namespaces",
+    for words in ("watch secrets", "list secrets", "create pods --subresource=exec", "get pods --subresource=log", "delete namespaces",
                   "create roles", "create clusters.dohle.dev", "delete topics.dohle.dev", "list leases.coordination.k8s.io", "delete nodes", "list nodes",
                   "watch nodes", "update customresourcedefinitions"):
         check(not can(*words.split()), f"the operator has the unnecessary permission to {words}")
-    for words in ("patch pods", "watch topics.dohle.dev", "patch clusters.dohle.dev --subresource=status", "get nodes"):
+    for words in ("get secrets", "patch pods", "watch topics.dohle.dev", "patch clusters.dohle.dev --subresource=status", "get nodes"):
         check(can(*words.split()), f"the operator lacks the permission to {words}")
 
 

@@ -3,13 +3,17 @@
 #pragma once
 
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "broker/coordinator/runtime/effects.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/clock.h"
 #include "lib/env/task.h"
 #include "lib/kafka/compression.h"
+#include "lib/kafka/error_code.h"
 
 namespace dohle::coordinator {
 
@@ -30,6 +34,28 @@ class PartitionLog {
   //   another coordinator.
   // - kResourceExhausted or kInvalidArgument: The batch is too large.
   virtual env::Task<StatusOr<Offset>> Append(PartitionIndex partition, std::string batch) = 0;
+  // Works like Append(), but fails with kFailedPrecondition unless `log_end` is the log end offset. A log whose
+  // coordinator does not set ShardParts::reload_on_divergence need not override it.
+  virtual env::Task<StatusOr<Offset>> AppendAt(PartitionIndex partition, [[maybe_unused]] Offset log_end,
+                                               std::string batch) {
+    return Append(partition, std::move(batch));
+  }
+
+  struct TransactionalBatch {
+    std::string bytes;  // Empty for a marker.
+    std::shared_ptr<const TransactionalWrite> transaction;
+  };
+  struct TransactionalResult {
+    kafka::ErrorCode rejection = kafka::ErrorCode::kNone;  // The reason why the batch is not in the log.
+    Offset base_offset{-1};
+  };
+  // Appends the batches in order, and returns one result for each when all accepted batches are committed. An
+  // error means that this broker no longer leads the partition. It counts as the one append in progress. A log
+  // whose coordinator has no transactional writes need not override it.
+  virtual env::Task<StatusOr<std::vector<TransactionalResult>>> AppendTransactional(
+      PartitionIndex, std::vector<TransactionalBatch>) {
+    co_return MakeStatus(StatusCode::kUnimplemented, "this log has no transactions");
+  }
 
   // Returns the size of the largest batch that the partition currently accepts. This is the smaller of the
   // topic's max.message.bytes and segment.bytes, which can change at run time. Returns 0 if the partition no
@@ -56,6 +82,10 @@ struct ShardParts {
   std::string_view topic;    // The name of the internal topic, for log messages.
   kafka::Codec codec;        // The compression of new batches.
   size_t load_buffer_bytes;  // The size of one read while a shard is loaded.
+  // If true, a shard never writes on the basis of a state that may differ from its log. It appends only at the
+  // offset that follows the last record it knows. After an append that has failed for that or an unknown reason,
+  // and may have reached the log, the shard is discarded and loaded again.
+  bool reload_on_divergence = false;
 };
 
 }  // namespace dohle::coordinator

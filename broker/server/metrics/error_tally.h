@@ -14,6 +14,7 @@ void TallyErrors(const Message& message, ErrorTally& errors) {
   };
   if constexpr (requires { message.error_code; }) errors.Add(message.error_code);
   if constexpr (requires { message.topics.begin(); }) each(message.topics);
+  if constexpr (requires { message.markers.begin(); }) each(message.markers);
   if constexpr (requires { message.responses.begin(); }) each(message.responses);
   if constexpr (requires { message.partitions.begin(); }) each(message.partitions);
   if constexpr (requires { message.partition_responses.begin(); }) each(message.partition_responses);
@@ -22,6 +23,16 @@ void TallyErrors(const Message& message, ErrorTally& errors) {
   if constexpr (requires { message.filter_results.begin(); }) each(message.filter_results);
   if constexpr (requires { message.groups.begin(); }) each(message.groups);
   if constexpr (requires { message.coordinators.begin(); }) each(message.coordinators);
+  if constexpr (requires { message.transaction_states.begin(); }) each(message.transaction_states);
+  // The following fields belong to AddPartitionsToTxn.
+  if constexpr (requires { message.results_by_transaction; }) {
+    each(message.results_by_transaction);
+    each(message.results_by_topic_v3_and_below);
+  }
+  if constexpr (requires { message.topic_results.begin(); }) each(message.topic_results);
+  if constexpr (requires { message.results_by_partition[0].partition_error_code; }) {
+    for (const auto& result : message.results_by_partition) errors.Add(result.partition_error_code);
+  }
 }
 
 }  // namespace dohle::server

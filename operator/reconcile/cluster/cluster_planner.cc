@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/certificates/certificate_steps.h"
 #include "operator/reconcile/config/live_config_plan.h"
 #include "operator/reconcile/config/replication_defaults.h"
 #include "operator/reconcile/healing/heal_steps.h"
@@ -16,6 +17,7 @@
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/membership_steps.h"
+#include "operator/reconcile/membership/network_policies.h"
 #include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/membership/volume_replacement_steps.h"
 #include "operator/reconcile/plan/object_steps.h"
@@ -47,7 +49,9 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
     AddRoutes(cluster, observation.membership, *observed.routes, observation.observed_topology(),
               &desired.objects);
   }
+  BlockPodsWithoutCertificates(observation.certificates, &desired.objects);
   SizeClaims(cluster, volumes, &desired.objects);
+  AddNetworkPolicies(cluster, observed.live, options, &desired.objects);
   if (observation.observe_status.ok()) HoldEvictions(cluster, observation.topology, &desired.objects);
   desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,
                                      ThrottleConfigs(throttle), &desired.objects);
@@ -158,6 +162,7 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
                                   .upgrade = upgrade.steps,
                                   .growth = growth,
                                   .refused_controllers = RefusedControllers(cluster, membership),
+                                  .certificates = AwaitCertificates(observation.certificates),
                                   .deferred_restarts = needed.deferred},
                                  OrderContextOf(observation, desired, dependencies_.expected));
   PublishMoves(moves, &observation);

@@ -6,7 +6,7 @@ scenarios in SKIPPED depend on features that Dohle does not have.
 
 import re
 
-from harness.unserved import MODERN_GROUPS, NOT_ANNOUNCED, SHARE, STREAMS, TRANSACTIONS
+from harness.unserved import MODERN_GROUPS, NOT_ANNOUNCED, SHARE, STREAMS
 
 # Apache Kafka's storage tool finalizes these features. Dohle leaves them at level 0, so that clients do not
 # try to use them.
@@ -14,11 +14,9 @@ NOT_FINALIZED = {
     "group.version": MODERN_GROUPS,
     "share.version": SHARE,
     "streams.version": STREAMS,
-    "transaction.version": TRANSACTIONS,
 }
 
 SKIPPED = {
-    "transactions": TRANSACTIONS,
     "consumer_group_heartbeat_refusals": MODERN_GROUPS,
 }
 
@@ -35,6 +33,11 @@ ANSWERS = {
     ("produce_wrong_offset_deltas", "Produce"): (
         r'"errorCode": 0, "baseOffset": [02],', '"errorCode": 87, "baseOffset": -1,',
         "such a batch would give two records one offset, or one record none: every later reader of the log would have to bear it"),
+    **{(f"transactions/{name}", request): (
+        '"errorCode": 48', '"errorCode": 90', "a commit after an abort by the coordinator must not kill Kafka Streams (KAFKA-20785)")
+       for name, request in (("timeout", 'EndTxn 5 {"committed": true'), *(
+           (f"state_{state}", "EndTxn that commits, previous epoch, versions 5")
+           for state in ("complete_abort_v1", "complete_abort_v2", "fenced_v1", "fenced_v2")))},
 }
 
 _KEYS = {str(key) for key, _ in NOT_ANNOUNCED}
