@@ -73,6 +73,21 @@ spec:
                   brokers prefer nodes that run no other broker of the cluster.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              authorization:
+                description: 'Lets clients do only what ACLs allow. `authorization:
+                  {}` is sufficient. It requires internal TLS. If omitted, every client
+                  may do everything.'
+                properties:
+                  superUsers:
+                    description: The user names that may do everything, such as `CN=admin`
+                      for a certificate or `admin` for a password. If omitted, only
+                      the nodes and the operator may.
+                    items:
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               autoscaling:
                 description: Lets the operator change `brokers` to match the load.
                   Leave `brokers` out of your manifest, because every apply would
@@ -246,6 +261,83 @@ spec:
                 maximum: 100
                 minimum: 1
                 type: integer
+              certificates:
+                default: {}
+                description: Configures the certificates that the operator issues.
+                properties:
+                  clientGraceSeconds:
+                    default: 1209600
+                    description: The time that clients get to load a new cluster CA
+                      before the brokers use it, and to load their new certificates
+                      before the brokers stop trusting the old clients CA.
+                    format: int32
+                    maximum: 946080000
+                    minimum: 0
+                    type: integer
+                  clientsCa:
+                    default: {}
+                    description: The authority that signs the certificates of Users.
+                    properties:
+                      secretName:
+                        description: A Secret with the certificate (`tls.crt`) and
+                          the key (`tls.key`) of your own authority. If omitted, the
+                          operator creates and replaces the authority.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - message: must be the name of a Secret, which consists of
+                            lower case letters, digits, dashes and dots
+                          rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                      validitySeconds:
+                        default: 157680000
+                        description: The lifetime of an authority that the operator
+                          creates.
+                        format: int32
+                        maximum: 946080000
+                        minimum: 10
+                        type: integer
+                    type: object
+                  clusterCa:
+                    default: {}
+                    description: The authority of the nodes, the listeners and the
+                      operator.
+                    properties:
+                      secretName:
+                        description: A Secret with the certificate (`tls.crt`) and
+                          the key (`tls.key`) of your own authority. If omitted, the
+                          operator creates and replaces the authority.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - message: must be the name of a Secret, which consists of
+                            lower case letters, digits, dashes and dots
+                          rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                      validitySeconds:
+                        default: 157680000
+                        description: The lifetime of an authority that the operator
+                          creates.
+                        format: int32
+                        maximum: 946080000
+                        minimum: 10
+                        type: integer
+                    type: object
+                  renewAtPercent:
+                    default: 67
+                    description: The operator renews a certificate or replaces an
+                      authority when this percentage of its lifetime has passed.
+                    format: int32
+                    maximum: 90
+                    minimum: 10
+                    type: integer
+                  validitySeconds:
+                    default: 7776000
+                    description: The lifetime of the certificates of the nodes, the
+                      listeners, the operator and Users.
+                    format: int32
+                    maximum: 946080000
+                    minimum: 10
+                    type: integer
+                type: object
               config:
                 description: Kafka's broker properties, as in `server.properties`.
                   An unknown key causes the condition `UnknownConfig` and no restart.
@@ -267,7 +359,7 @@ spec:
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: authorizer.class.name must not be set in spec.config.
-                        The operator cannot set up authorisation yet.
+                        Use spec.authorization instead.
                       rule: "false"
                   broker.id:
                     description: This key must not be set.
@@ -287,8 +379,8 @@ spec:
                     description: This key must not be set.
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
-                    - message: config.providers must not be set in spec.config. The
-                        operator cannot set up config providers yet.
+                    - message: config.providers must not be set in spec.config. Use
+                        authentication.custom.secretNames of a listener instead.
                       rule: "false"
                   controller.listener.names:
                     description: This key must not be set.
@@ -581,6 +673,15 @@ spec:
                 maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
+              internalTls:
+                description: Selects whether the nodes and the operator connect to
+                  each other with mutual TLS. A change takes up to three rolling restarts.
+                  If omitted, a new cluster gets `Enabled`, and an existing cluster
+                  keeps what it has.
+                enum:
+                - Enabled
+                - Disabled
+                type: string
               listeners:
                 default:
                 - name: internal
@@ -609,6 +710,100 @@ spec:
                       minimum: 1
                       pattern: ^([0-9]|[{]id[}]|[{]nodePort[}])+$
                       x-kubernetes-int-or-string: true
+                    authentication:
+                      description: Requires clients to prove who they are. If omitted,
+                        every client is `ANONYMOUS`.
+                      properties:
+                        custom:
+                          description: The settings that the type `custom` requires.
+                          properties:
+                            config:
+                              description: Kafka's properties for this listener, without
+                                the prefix `listener.name.NAME.`. If omitted, there
+                                are none.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            sasl:
+                              default: false
+                              description: If true, clients log in with SASL.
+                              type: boolean
+                            secretNames:
+                              description: The Secrets that the brokers mount at `/etc/dohle-secrets/NAME`.
+                                A value in `config` can read one with `${dir:/etc/dohle-secrets/NAME:KEY}`.
+                                If omitted, there are none.
+                              items:
+                                type: string
+                              maxItems: 8
+                              type: array
+                              x-kubernetes-list-type: atomic
+                          type: object
+                        oauth:
+                          description: The settings that the type `oauth` requires.
+                          properties:
+                            audience:
+                              description: A comma-separated list of audiences. The
+                                claim `aud` must contain one of them.
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                            caSecretName:
+                              description: A Secret whose key `ca.crt` holds the authorities
+                                of `jwksUrl`. If omitted, the brokers trust the public
+                                authorities.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - message: must be the name of a Secret, which consists
+                                  of lower case letters, digits, dashes and dots
+                                rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                            issuer:
+                              description: The value that the claim `iss` of a token
+                                must have.
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                            jwksUrl:
+                              description: The URL of the identity provider's public
+                                keys.
+                              maxLength: 1024
+                              type: string
+                              x-kubernetes-validations:
+                              - message: must be a URL that begins with https:// or
+                                  http://
+                                rule: self.matches('^https?://[!-~]+$')
+                            userNameClaim:
+                              default: sub
+                              description: The claim that holds the name of the user.
+                                Users must not be able to edit it.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                          required:
+                          - issuer
+                          - audience
+                          - jwksUrl
+                          type: object
+                        type:
+                          description: '`tls` requires a certificate from the clients
+                            CA, `scram` a password (SCRAM-SHA-512), and `oauth` a
+                            token. With `custom`, you supply Kafka''s properties.'
+                          enum:
+                          - tls
+                          - scram
+                          - oauth
+                          - custom
+                          type: string
+                      required:
+                      - type
+                      type: object
+                      x-kubernetes-validations:
+                      - message: The type oauth requires the field oauth, and no other
+                          type accepts it.
+                        rule: has(self.oauth) == (self.type == 'oauth')
+                      - message: The type custom requires the field custom, and no
+                          other type accepts it.
+                        rule: has(self.custom) == (self.type == 'custom')
                     bootstrapService:
                       description: Metadata for the bootstrap Service of an external
                         listener. It takes precedence over `serviceMetadata`. The
@@ -726,6 +921,15 @@ spec:
                       - message: The listener names controller and metrics are reserved.
                           Choose another name.
                         rule: self != 'controller' && self != 'metrics'
+                    networkPolicyPeers:
+                      description: The peers that may connect to the listener (networking.k8s.io/v1
+                        NetworkPolicyPeer). If omitted, all peers may.
+                      items:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
                     nodePort:
                       description: The node port of the bootstrap Service of a listener
                         of type `nodePort`. If omitted, Kubernetes chooses a port.
@@ -736,6 +940,7 @@ spec:
                     port:
                       default: 9092
                       description: The port on each broker and on the bootstrap Service.
+                        Internal TLS reserves port 9091.
                       format: int32
                       maximum: 65535
                       minimum: 1
@@ -744,6 +949,31 @@ spec:
                       - message: Port 9404 is reserved for metrics and port 9093 for
                           the controller. Choose another port.
                         rule: self != 9404 && self != 9093
+                    tls:
+                      description: 'Encrypts the listener. `tls: {}` is sufficient.
+                        If omitted, it does not encrypt.'
+                      properties:
+                        alternativeNames:
+                          description: Further DNS names or IP addresses through which
+                            clients reach the listener. They do not apply to `secretName`.
+                            If omitted, the certificate names only the Services and
+                            the brokers.
+                          items:
+                            type: string
+                          maxItems: 32
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        secretName:
+                          description: A Secret of type `kubernetes.io/tls` with the
+                            certificate and the key of the listener. If omitted, the
+                            cluster CA issues the certificate.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                          - message: must be the name of a Secret, which consists
+                              of lower case letters, digits, dashes and dots
+                            rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                      type: object
                     type:
                       default: internal
                       description: Selects which clients can connect. `internal` serves
@@ -764,6 +994,10 @@ spec:
                   - message: nodePort applies only to listeners of type nodePort.
                       Remove it, or set type to nodePort.
                     rule: '!has(self.nodePort) || self.type == ''nodePort'''
+                  - message: 'Authentication of type tls needs an encrypted listener.
+                      Add `tls: {}` to the listener.'
+                    rule: has(self.tls) || !has(self.authentication) || self.authentication.type
+                      != 'tls'
                 maxItems: 8
                 minItems: 1
                 type: array
@@ -775,8 +1009,8 @@ spec:
                 - message: Two listeners have the same port. Give each listener a
                     unique port.
                   rule: self.all(l, self.exists_one(m, m.port == l.port))
-                - message: Add a listener of type internal, because the brokers and
-                    the operator connect through it.
+                - message: Add a listener of type internal, because every Cluster
+                    needs one.
                   rule: self.exists(l, l.type == 'internal')
               livenessProbe:
                 default: {}
@@ -872,6 +1106,25 @@ spec:
                     x-kubernetes-list-type: atomic
                 required:
                 - windows
+                type: object
+              networkPolicy:
+                default: {}
+                description: Configures the NetworkPolicy that protects the nodes.
+                properties:
+                  enabled:
+                    default: true
+                    description: If false, the operator maintains no NetworkPolicy
+                      for the Cluster.
+                    type: boolean
+                  metricsPeers:
+                    description: The peers that may read the metrics (networking.k8s.io/v1
+                      NetworkPolicyPeer). If omitted, all peers may.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
                 type: object
               nodeSelector:
                 description: The labels that the node of a Pod must have. If omitted,
@@ -1340,6 +1593,35 @@ spec:
                 x-kubernetes-list-map-keys:
                 - id
                 x-kubernetes-list-type: map
+              certificates:
+                description: The authorities and the certificates.
+                items:
+                  properties:
+                    name:
+                      description: The name of the authority or the certificate.
+                      type: string
+                    notAfter:
+                      description: The time at which the certificate expires.
+                      format: date-time
+                      type: string
+                    phase:
+                      description: The state of the certificate, or the step of its
+                        replacement.
+                      type: string
+                    renewalTime:
+                      description: The time at which the operator renews the certificate.
+                      format: date-time
+                      type: string
+                    secretName:
+                      description: The Secret that holds the certificate.
+                      type: string
+                  required:
+                  - name
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               clusterId:
                 description: Kafka's id of the cluster.
                 type: string
@@ -1437,6 +1719,11 @@ spec:
                     format: int64
                     type: integer
                 type: object
+              internalTls:
+                description: 'The lowest stage of internal TLS that a node is in:
+                  `Disabled`, `Allowed`, `Preferred` or `Required`. Only with `Required`
+                  do all nodes refuse plaintext.'
+                type: string
               lastHeartbeatTime:
                 description: The time at which the operator last wrote this status.
                   It writes an unchanged status again after a minute, so a time that
@@ -1452,6 +1739,9 @@ spec:
                       type: string
                     name:
                       description: The name of the listener in the spec.
+                      type: string
+                    protocol:
+                      description: The value that clients use as `security.protocol`.
                       type: string
                     type:
                       description: The type of the listener.
@@ -1742,6 +2032,34 @@ spec:
                 - Adopt
                 - Refuse
                 type: string
+              authentication:
+                description: The operator's credentials for `bootstrapServers`. If
+                  omitted, it presents none.
+                properties:
+                  secretName:
+                    description: A Secret in this namespace with the keys `tls.crt`
+                      and `tls.key`, or `username` and `password`. The Secret of a
+                      User works too. Its annotation `dohle.dev/bootstrap-servers`
+                      must list all addresses in `bootstrapServers`.
+                    maxLength: 253
+                    type: string
+                    x-kubernetes-validations:
+                    - message: must be the name of a Secret, which consists of lower
+                        case letters, digits, dashes and dots
+                      rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                  type:
+                    description: A client certificate (`tls`), or a SASL mechanism.
+                      `tls` and `plain` require `spec.tls`.
+                    enum:
+                    - tls
+                    - plain
+                    - scram-sha-256
+                    - scram-sha-512
+                    type: string
+                required:
+                - type
+                - secretName
+                type: object
               autoscaling:
                 description: Lets the operator add partitions when the load needs
                   them. The operator never removes partitions. If omitted, the topic
@@ -1797,7 +2115,8 @@ spec:
                   rule: has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)
               bootstrapServers:
                 description: The addresses of any Kafka cluster, as `host:port,host:port`.
-                  Omit it if you set `cluster`. It cannot be changed or removed.
+                  Omit it if you set `cluster`. It cannot be changed or removed. On
+                  Kubernetes, an administrator must allow this field for the namespace.
                 maxLength: 1024
                 type: string
                 x-kubernetes-validations:
@@ -1857,6 +2176,21 @@ spec:
                 maximum: 1000
                 minimum: 1
                 type: integer
+              tls:
+                description: Encrypts the connections to `bootstrapServers`. If omitted,
+                  they are plaintext.
+                properties:
+                  caSecretName:
+                    description: A Secret in this namespace whose key `ca.crt` holds
+                      the authorities of the brokers' certificates. If omitted, the
+                      authorities in the operator's image are trusted.
+                    maxLength: 253
+                    type: string
+                    x-kubernetes-validations:
+                    - message: must be the name of a Secret, which consists of lower
+                        case letters, digits, dashes and dots
+                      rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                type: object
               topicName:
                 description: The name of the topic in Kafka. If omitted, it is the
                   name of this resource. It cannot be changed or removed.
@@ -1890,6 +2224,13 @@ spec:
                 Restore the previous value, or create another Topic.
               rule: has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName)
                 || self.topicName == oldSelf.topicName)
+            - message: tls and authentication apply only to bootstrapServers. Remove
+                them, because the operator has its own credentials for a Cluster.
+              rule: has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))
+            - message: 'The authentication types tls and plain require encryption.
+                Add tls: {}.'
+              rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type
+                in ['tls', 'plain'])
             - message: autoscaling.maxPartitions is less than partitions. Raise maxPartitions.
               rule: '!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions
                 >= self.partitions'
@@ -2046,6 +2387,339 @@ spec:
     subresources:
       status: {}
 ---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    helm.sh/resource-policy: keep
+  labels:
+    app.kubernetes.io/name: dohle
+    app.kubernetes.io/part-of: dohle
+  name: users.dohle.dev
+spec:
+  group: dohle.dev
+  names:
+    categories:
+    - dohle-all
+    kind: User
+    listKind: UserList
+    plural: users
+    shortNames:
+    - du
+    singular: user
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.cluster
+      name: Cluster
+      type: string
+    - jsonPath: .spec.authentication.type
+      name: Authentication
+      type: string
+    - jsonPath: .status.username
+      name: Username
+      type: string
+    - jsonPath: .status.secret
+      name: Secret
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: A client of a Cluster, with its credentials, ACLs and quotas.
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: The desired state of the user.
+            properties:
+              authentication:
+                description: Selects the login method. Changing the type or the user
+                  name revokes the previous credentials.
+                properties:
+                  passwordSecret:
+                    description: The source of the password for `scram`. If omitted,
+                      the operator generates one.
+                    properties:
+                      key:
+                        default: password
+                        description: The key that holds the password.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      name:
+                        description: 'The name of a Secret in the same namespace.
+                          It must have the label `dohle.dev/user-password: "true"`.'
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  type:
+                    description: With `tls`, the operator issues a certificate. With
+                      `scram`, it stores a password for SCRAM-SHA-512. With `tls-external`,
+                      the client brings its own certificate. With `oauth`, the client
+                      brings a token, or logs in on a `custom` listener.
+                    enum:
+                    - tls
+                    - tls-external
+                    - scram
+                    - oauth
+                    type: string
+                  username:
+                    description: The name in the token for `oauth`, or the certificate's
+                      subject for `tls-external`. If omitted, it is the name of this
+                      resource, with the prefix `CN=` for a certificate.
+                    maxLength: 512
+                    minLength: 1
+                    type: string
+                required:
+                - type
+                type: object
+                x-kubernetes-validations:
+                - message: username applies only to the types tls-external and oauth.
+                    Remove it.
+                  rule: '!has(self.username) || self.type in [''tls-external'', ''oauth'']'
+                - message: passwordSecret applies only to the type scram. Remove it.
+                  rule: '!has(self.passwordSecret) || self.type in [''scram'']'
+              authorization:
+                description: The permissions. The Cluster must have `spec.authorization`.
+                properties:
+                  acls:
+                    description: All ACLs of the user. The operator deletes any other
+                      ACL of this principal.
+                    items:
+                      properties:
+                        host:
+                          default: '*'
+                          description: The client's IP address, or `*` for all addresses.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        operations:
+                          description: The operations, such as `Read`, `Write`, `Describe`
+                            or `All`.
+                          items:
+                            type: string
+                          maxItems: 11
+                          type: array
+                          x-kubernetes-list-type: atomic
+                          x-kubernetes-validations:
+                          - message: 'List at least one operation, and only these:
+                              All, Read, Write, Create, Delete, Alter, Describe, ClusterAction,
+                              DescribeConfigs, AlterConfigs, IdempotentWrite.'
+                            rule: size(self) > 0 && self.all(o, o in ['All', 'Read',
+                              'Write', 'Create', 'Delete', 'Alter', 'Describe', 'ClusterAction',
+                              'DescribeConfigs', 'AlterConfigs', 'IdempotentWrite'])
+                        resource:
+                          description: The resources to which the ACL applies.
+                          properties:
+                            name:
+                              description: The name or the prefix. The literal name
+                                `*` matches all resources of the type. Omit it for
+                                the type `cluster`.
+                              maxLength: 255
+                              minLength: 1
+                              type: string
+                            patternType:
+                              default: literal
+                              description: Whether `name` is a whole name or a prefix.
+                              enum:
+                              - literal
+                              - prefix
+                              type: string
+                            type:
+                              description: The type of the resource.
+                              enum:
+                              - topic
+                              - group
+                              - cluster
+                              - transactionalId
+                              type: string
+                          required:
+                          - type
+                          type: object
+                          x-kubernetes-validations:
+                          - message: An ACL's resource needs a name, unless its type
+                              is cluster, which must not have one.
+                            rule: has(self.name) != (self.type in ['cluster'])
+                        type:
+                          default: allow
+                          description: Whether the ACL allows or denies the operations.
+                            A denial always wins.
+                          enum:
+                          - allow
+                          - deny
+                          type: string
+                      required:
+                      - resource
+                      - operations
+                      type: object
+                    maxItems: 500
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
+              cluster:
+                description: The name of the Cluster in the same namespace. It cannot
+                  be changed.
+                maxLength: 40
+                type: string
+                x-kubernetes-validations:
+                - message: must consist of lower case letters, digits and dashes,
+                    begin with a letter and not end with a dash
+                  rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                - message: The cluster of a User cannot be changed. Create another
+                    User.
+                  rule: self == oldSelf
+              quotas:
+                description: The quotas. For an omitted one, the default for all users
+                  applies.
+                properties:
+                  consumerByteRate:
+                    description: The bytes per second that the user may read from
+                      each broker.
+                    maxLength: 32
+                    maximum: 999999999999999
+                    minimum: 1
+                    pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: must be a size such as 10Gi or 500M
+                      rule: type(self) in [type(0)] || isQuantity(self)
+                  controllerMutationRate:
+                    description: The number of partitions per second that the user
+                      may create or delete.
+                    type: number
+                  producerByteRate:
+                    description: The bytes per second that the user may write to each
+                      broker.
+                    maxLength: 32
+                    maximum: 999999999999999
+                    minimum: 1
+                    pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: must be a size such as 10Gi or 500M
+                      rule: type(self) in [type(0)] || isQuantity(self)
+                  requestPercentage:
+                    description: The percentage of one thread's time that the user
+                      may take on each broker.
+                    format: int32
+                    minimum: 1
+                    type: integer
+                type: object
+              secretName:
+                description: The name of the Secret that the operator writes for `tls`
+                  and `scram`. If omitted, it is the name of this resource. It cannot
+                  be changed.
+                maxLength: 253
+                minLength: 1
+                type: string
+              secretTemplate:
+                description: Additional metadata for that Secret.
+                properties:
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: The annotations of the Secret.
+                    maxProperties: 32
+                    type: object
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: The labels of the Secret.
+                    maxProperties: 32
+                    type: object
+                type: object
+            required:
+            - cluster
+            - authentication
+            type: object
+            x-kubernetes-validations:
+            - message: secretName cannot be changed. Restore the previous value, or
+                create another User.
+              rule: 'has(self.secretName) ? has(oldSelf.secretName) && self.secretName
+                == oldSelf.secretName : !has(oldSelf.secretName)'
+          status:
+            default:
+              observedGeneration: 0
+            description: The observed state of the user. The operator writes it.
+            properties:
+              certificateExpiry:
+                description: The time at which the certificate in that Secret expires.
+                format: date-time
+                type: string
+              conditions:
+                description: The conditions of the resource, such as `Ready` and `Progressing`.
+                items:
+                  properties:
+                    lastTransitionTime:
+                      description: The time at which the condition's status last changed.
+                      format: date-time
+                      type: string
+                    message:
+                      description: An explanation for people, with the remedy if there
+                        is one.
+                      type: string
+                    observedGeneration:
+                      description: The generation of the spec that the condition describes.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: The reason as one CamelCase word, for use by programs.
+                      type: string
+                    status:
+                      description: Whether the condition is true.
+                      type: string
+                    type:
+                      description: The type of the condition, such as `Ready`.
+                      type: string
+                  required:
+                  - type
+                  - status
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              observedGeneration:
+                description: The generation of the spec that this status describes.
+                format: int64
+                type: integer
+              secret:
+                description: The name of the Secret with the credentials.
+                type: string
+              username:
+                description: The name in Kafka. ACLs write it with the prefix `User:`.
+                type: string
+            type: object
+        required:
+        - spec
+        type: object
+        x-kubernetes-validations:
+        - message: The name of a User of the type tls must have at most 64 characters.
+            Choose a shorter name.
+          rule: '!(self.spec.authentication.type in [''tls'']) || size(self.metadata.name)
+            <= 64'
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
 apiVersion: v1
 automountServiceAccountToken: false
 kind: ServiceAccount
@@ -2078,8 +2752,13 @@ rules:
   resources:
   - leases
   verbs:
-  - get
   - create
+- apiGroups:
+  - coordination.k8s.io
+  resources:
+  - leases
+  verbs:
+  - get
   - update
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -2099,6 +2778,7 @@ rules:
   resources:
   - clusters
   - topics
+  - users
   verbs:
   - get
   - list
@@ -2110,6 +2790,7 @@ rules:
   resources:
   - clusters/status
   - topics/status
+  - users/status
   - clusters/scale
   verbs:
   - get
@@ -2136,6 +2817,27 @@ rules:
   - watch
   - create
   - update
+  - patch
+  - delete
+- apiGroups:
+  - ""
+  resources:
+  - secrets
+  verbs:
+  - get
+  - create
+  - update
+  - patch
+  - delete
+- apiGroups:
+  - networking.k8s.io
+  resources:
+  - networkpolicies
+  verbs:
+  - get
+  - list
+  - watch
+  - create
   - patch
   - delete
 - apiGroups:
@@ -2194,6 +2896,7 @@ rules:
   resources:
   - clusters
   - topics
+  - users
   verbs:
   - get
   - list
@@ -2252,8 +2955,10 @@ rules:
   resources:
   - clusters
   - topics
+  - users
   - clusters/status
   - topics/status
+  - users/status
   - clusters/scale
   verbs:
   - get
@@ -2387,6 +3092,7 @@ spec:
       - args:
         - --broker-image=localhost/dohle-broker:0.1.0
         - --metrics-port=9404
+        - --own-pod-label=app.kubernetes.io/name=dohle-operator
         command:
         - /dohle-operator
         env:

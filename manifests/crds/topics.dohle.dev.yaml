@@ -83,6 +83,28 @@ spec:
                     - Adopt
                     - Refuse
                   type: string
+                authentication:
+                  description: The operator's credentials for `bootstrapServers`. If omitted, it presents none.
+                  properties:
+                    secretName:
+                      description: A Secret in this namespace with the keys `tls.crt` and `tls.key`, or `username` and `password`. The Secret of a User works too. Its annotation `dohle.dev/bootstrap-servers` must list all addresses in `bootstrapServers`.
+                      maxLength: 253
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                          rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                    type:
+                      description: A client certificate (`tls`), or a SASL mechanism. `tls` and `plain` require `spec.tls`.
+                      enum:
+                        - tls
+                        - plain
+                        - scram-sha-256
+                        - scram-sha-512
+                      type: string
+                  required:
+                    - type
+                    - secretName
+                  type: object
                 autoscaling:
                   description: Lets the operator add partitions when the load needs them. The operator never removes partitions. If omitted, the topic keeps the partitions that it has.
                   properties:
@@ -122,7 +144,7 @@ spec:
                     - message: Autoscaling needs a target. Set targetBytesPerSecondPerPartition, targetLagSeconds, or both.
                       rule: has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)
                 bootstrapServers:
-                  description: The addresses of any Kafka cluster, as `host:port,host:port`. Omit it if you set `cluster`. It cannot be changed or removed.
+                  description: The addresses of any Kafka cluster, as `host:port,host:port`. Omit it if you set `cluster`. It cannot be changed or removed. On Kubernetes, an administrator must allow this field for the namespace.
                   maxLength: 1024
                   type: string
                   x-kubernetes-validations:
@@ -161,6 +183,17 @@ spec:
                   maximum: 1000
                   minimum: 1
                   type: integer
+                tls:
+                  description: Encrypts the connections to `bootstrapServers`. If omitted, they are plaintext.
+                  properties:
+                    caSecretName:
+                      description: A Secret in this namespace whose key `ca.crt` holds the authorities of the brokers' certificates. If omitted, the authorities in the operator's image are trusted.
+                      maxLength: 253
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                          rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                  type: object
                 topicName:
                   description: The name of the topic in Kafka. If omitted, it is the name of this resource. It cannot be changed or removed.
                   maxLength: 249
@@ -182,6 +215,10 @@ spec:
                   rule: "has(self.bootstrapServers) == has(oldSelf.bootstrapServers) && (!has(self.bootstrapServers) || self.bootstrapServers == oldSelf.bootstrapServers)"
                 - message: topicName cannot be changed, because Kafka cannot rename topics. Restore the previous value, or create another Topic.
                   rule: "has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName) || self.topicName == oldSelf.topicName)"
+                - message: tls and authentication apply only to bootstrapServers. Remove them, because the operator has its own credentials for a Cluster.
+                  rule: "has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))"
+                - message: "The authentication types tls and plain require encryption. Add tls: {}."
+                  rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['tls', 'plain'])
                 - message: autoscaling.maxPartitions is less than partitions. Raise maxPartitions.
                   rule: "!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions"
             status:

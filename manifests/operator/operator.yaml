@@ -29,10 +29,10 @@ metadata:
     app.kubernetes.io/managed-by: Helm
 rules:
   - apiGroups: [dohle.dev]
-    resources: [clusters, topics]
+    resources: [clusters, topics, users]
     verbs: [get, list, watch, update, patch]
   - apiGroups: [dohle.dev]
-    resources: [clusters/status, topics/status, clusters/scale]
+    resources: [clusters/status, topics/status, users/status, clusters/scale]
     verbs: [get, update, patch]
   - apiGroups: [dohle.dev]
     resources: [clusters/finalizers, topics/finalizers]
@@ -40,6 +40,12 @@ rules:
   - apiGroups: [""]
     resources: [pods, persistentvolumeclaims, services, configmaps, serviceaccounts]
     verbs: [get, list, watch, create, update, patch, delete]
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, create, update, patch, delete]
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
@@ -87,7 +93,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [dohle.dev]
-    resources: [clusters, topics, clusters/status, topics/status, clusters/scale]
+    resources: [clusters, topics, users, clusters/status, topics/status, users/status, clusters/scale]
     verbs: [get, list, watch]
 ---
 # Source: dohle/templates/user-roles.yaml
@@ -106,7 +112,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [dohle.dev]
-    resources: [clusters, topics]
+    resources: [clusters, topics, users]
     verbs: [get, list, watch, create, update, patch, delete, deletecollection]
   - apiGroups: [dohle.dev]
     resources: [clusters/scale]
@@ -170,7 +176,10 @@ metadata:
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    verbs: [get, create, update]
+    verbs: [create]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [get, update]
 ---
 # Source: dohle/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -260,6 +269,7 @@ spec:
           args:
             - --broker-image=localhost/dohle-broker:0.1.0
             - --metrics-port=9404
+            - --own-pod-label=app.kubernetes.io/name=dohle-operator
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}

@@ -63,6 +63,17 @@ spec:
                   description: The affinity of the Pods (core/v1 Affinity). If omitted, brokers prefer nodes that run no other broker of the cluster.
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                authorization:
+                  description: "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It requires internal TLS. If omitted, every client may do everything."
+                  properties:
+                    superUsers:
+                      description: The user names that may do everything, such as `CN=admin` for a certificate or `admin` for a password. If omitted, only the nodes and the operator may.
+                      items:
+                        type: string
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  type: object
                 autoscaling:
                   description: Lets the operator change `brokers` to match the load. Leave `brokers` out of your manifest, because every apply would reset the number. If omitted, the number of brokers stays as it is.
                   properties:
@@ -190,6 +201,70 @@ spec:
                   maximum: 100
                   minimum: 1
                   type: integer
+                certificates:
+                  default: {}
+                  description: Configures the certificates that the operator issues.
+                  properties:
+                    clientGraceSeconds:
+                      default: 1209600
+                      description: The time that clients get to load a new cluster CA before the brokers use it, and to load their new certificates before the brokers stop trusting the old clients CA.
+                      format: int32
+                      maximum: 946080000
+                      minimum: 0
+                      type: integer
+                    clientsCa:
+                      default: {}
+                      description: The authority that signs the certificates of Users.
+                      properties:
+                        secretName:
+                          description: A Secret with the certificate (`tls.crt`) and the key (`tls.key`) of your own authority. If omitted, the operator creates and replaces the authority.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                            - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                              rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                        validitySeconds:
+                          default: 157680000
+                          description: The lifetime of an authority that the operator creates.
+                          format: int32
+                          maximum: 946080000
+                          minimum: 10
+                          type: integer
+                      type: object
+                    clusterCa:
+                      default: {}
+                      description: The authority of the nodes, the listeners and the operator.
+                      properties:
+                        secretName:
+                          description: A Secret with the certificate (`tls.crt`) and the key (`tls.key`) of your own authority. If omitted, the operator creates and replaces the authority.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                            - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                              rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                        validitySeconds:
+                          default: 157680000
+                          description: The lifetime of an authority that the operator creates.
+                          format: int32
+                          maximum: 946080000
+                          minimum: 10
+                          type: integer
+                      type: object
+                    renewAtPercent:
+                      default: 67
+                      description: The operator renews a certificate or replaces an authority when this percentage of its lifetime has passed.
+                      format: int32
+                      maximum: 90
+                      minimum: 10
+                      type: integer
+                    validitySeconds:
+                      default: 7776000
+                      description: The lifetime of the certificates of the nodes, the listeners, the operator and Users.
+                      format: int32
+                      maximum: 946080000
+                      minimum: 10
+                      type: integer
+                  type: object
                 config:
                   description: Kafka's broker properties, as in `server.properties`. An unknown key causes the condition `UnknownConfig` and no restart. A key that you remove returns to its default, unless the default would reduce retention or replication. In that case the previous value stays in effect until you set another one, and the condition `ConfigKept` reports it.
                   maxProperties: 256
@@ -204,7 +279,7 @@ spec:
                       description: This key must not be set.
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
-                        - message: authorizer.class.name must not be set in spec.config. The operator cannot set up authorisation yet.
+                        - message: authorizer.class.name must not be set in spec.config. Use spec.authorization instead.
                           rule: "false"
                     broker.id:
                       description: This key must not be set.
@@ -222,7 +297,7 @@ spec:
                       description: This key must not be set.
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
-                        - message: config.providers must not be set in spec.config. The operator cannot set up config providers yet.
+                        - message: config.providers must not be set in spec.config. Use authentication.custom.secretNames of a listener instead.
                           rule: "false"
                     controller.listener.names:
                       description: This key must not be set.
@@ -453,6 +528,12 @@ spec:
                   maxItems: 16
                   type: array
                   x-kubernetes-list-type: atomic
+                internalTls:
+                  description: Selects whether the nodes and the operator connect to each other with mutual TLS. A change takes up to three rolling restarts. If omitted, a new cluster gets `Enabled`, and an existing cluster keeps what it has.
+                  enum:
+                    - Enabled
+                    - Disabled
+                  type: string
                 listeners:
                   default:
                     - name: internal
@@ -473,6 +554,83 @@ spec:
                         minimum: 1
                         pattern: "^([0-9]|[{]id[}]|[{]nodePort[}])+$"
                         x-kubernetes-int-or-string: true
+                      authentication:
+                        description: Requires clients to prove who they are. If omitted, every client is `ANONYMOUS`.
+                        properties:
+                          custom:
+                            description: The settings that the type `custom` requires.
+                            properties:
+                              config:
+                                description: Kafka's properties for this listener, without the prefix `listener.name.NAME.`. If omitted, there are none.
+                                maxProperties: 64
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              sasl:
+                                default: false
+                                description: If true, clients log in with SASL.
+                                type: boolean
+                              secretNames:
+                                description: The Secrets that the brokers mount at `/etc/dohle-secrets/NAME`. A value in `config` can read one with `${dir:/etc/dohle-secrets/NAME:KEY}`. If omitted, there are none.
+                                items:
+                                  type: string
+                                maxItems: 8
+                                type: array
+                                x-kubernetes-list-type: atomic
+                            type: object
+                          oauth:
+                            description: The settings that the type `oauth` requires.
+                            properties:
+                              audience:
+                                description: A comma-separated list of audiences. The claim `aud` must contain one of them.
+                                maxLength: 1024
+                                minLength: 1
+                                type: string
+                              caSecretName:
+                                description: A Secret whose key `ca.crt` holds the authorities of `jwksUrl`. If omitted, the brokers trust the public authorities.
+                                maxLength: 253
+                                type: string
+                                x-kubernetes-validations:
+                                  - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                                    rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                              issuer:
+                                description: The value that the claim `iss` of a token must have.
+                                maxLength: 1024
+                                minLength: 1
+                                type: string
+                              jwksUrl:
+                                description: The URL of the identity provider's public keys.
+                                maxLength: 1024
+                                type: string
+                                x-kubernetes-validations:
+                                  - message: must be a URL that begins with https:// or http://
+                                    rule: self.matches('^https?://[!-~]+$')
+                              userNameClaim:
+                                default: sub
+                                description: The claim that holds the name of the user. Users must not be able to edit it.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                            required:
+                              - issuer
+                              - audience
+                              - jwksUrl
+                            type: object
+                          type:
+                            description: "`tls` requires a certificate from the clients CA, `scram` a password (SCRAM-SHA-512), and `oauth` a token. With `custom`, you supply Kafka's properties."
+                            enum:
+                              - tls
+                              - scram
+                              - oauth
+                              - custom
+                            type: string
+                        required:
+                          - type
+                        type: object
+                        x-kubernetes-validations:
+                          - message: The type oauth requires the field oauth, and no other type accepts it.
+                            rule: has(self.oauth) == (self.type == 'oauth')
+                          - message: The type custom requires the field custom, and no other type accepts it.
+                            rule: has(self.custom) == (self.type == 'custom')
                       bootstrapService:
                         description: Metadata for the bootstrap Service of an external listener. It takes precedence over `serviceMetadata`. The values may contain `{cluster}` and `{namespace}`.
                         properties:
@@ -570,6 +728,14 @@ spec:
                             rule: self.matches('^[a-z][a-z0-9]*$')
                           - message: The listener names controller and metrics are reserved. Choose another name.
                             rule: "self != 'controller' && self != 'metrics'"
+                      networkPolicyPeers:
+                        description: The peers that may connect to the listener (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all peers may.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 32
+                        type: array
+                        x-kubernetes-list-type: atomic
                       nodePort:
                         description: The node port of the bootstrap Service of a listener of type `nodePort`. If omitted, Kubernetes chooses a port.
                         format: int32
@@ -578,7 +744,7 @@ spec:
                         type: integer
                       port:
                         default: 9092
-                        description: The port on each broker and on the bootstrap Service.
+                        description: The port on each broker and on the bootstrap Service. Internal TLS reserves port 9091.
                         format: int32
                         maximum: 65535
                         minimum: 1
@@ -586,6 +752,24 @@ spec:
                         x-kubernetes-validations:
                           - message: Port 9404 is reserved for metrics and port 9093 for the controller. Choose another port.
                             rule: "self != 9404 && self != 9093"
+                      tls:
+                        description: "Encrypts the listener. `tls: {}` is sufficient. If omitted, it does not encrypt."
+                        properties:
+                          alternativeNames:
+                            description: Further DNS names or IP addresses through which clients reach the listener. They do not apply to `secretName`. If omitted, the certificate names only the Services and the brokers.
+                            items:
+                              type: string
+                            maxItems: 32
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          secretName:
+                            description: A Secret of type `kubernetes.io/tls` with the certificate and the key of the listener. If omitted, the cluster CA issues the certificate.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                              - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                                rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                        type: object
                       type:
                         default: internal
                         description: Selects which clients can connect. `internal` serves clients in the Kubernetes cluster. `nodePort` also serves clients that can reach its nodes. `loadBalancer` serves clients through load balancers, and `gateway` through a Gateway (Gateway API).
@@ -601,6 +785,8 @@ spec:
                     x-kubernetes-validations:
                       - message: nodePort applies only to listeners of type nodePort. Remove it, or set type to nodePort.
                         rule: "!has(self.nodePort) || self.type == 'nodePort'"
+                      - message: "Authentication of type tls needs an encrypted listener. Add `tls: {}` to the listener."
+                        rule: has(self.tls) || !has(self.authentication) || self.authentication.type != 'tls'
                   maxItems: 8
                   minItems: 1
                   type: array
@@ -610,7 +796,7 @@ spec:
                       rule: self.all(l, self.exists_one(m, m.name == l.name))
                     - message: Two listeners have the same port. Give each listener a unique port.
                       rule: self.all(l, self.exists_one(m, m.port == l.port))
-                    - message: Add a listener of type internal, because the brokers and the operator connect through it.
+                    - message: Add a listener of type internal, because every Cluster needs one.
                       rule: self.exists(l, l.type == 'internal')
                 livenessProbe:
                   default: {}
@@ -691,6 +877,23 @@ spec:
                       x-kubernetes-list-type: atomic
                   required:
                     - windows
+                  type: object
+                networkPolicy:
+                  default: {}
+                  description: Configures the NetworkPolicy that protects the nodes.
+                  properties:
+                    enabled:
+                      default: true
+                      description: If false, the operator maintains no NetworkPolicy for the Cluster.
+                      type: boolean
+                    metricsPeers:
+                      description: The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all peers may.
+                      items:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
                   type: object
                 nodeSelector:
                   description: The labels that the node of a Pod must have. If omitted, any node qualifies.
@@ -1075,6 +1278,34 @@ spec:
                   x-kubernetes-list-map-keys:
                     - id
                   x-kubernetes-list-type: map
+                certificates:
+                  description: The authorities and the certificates.
+                  items:
+                    properties:
+                      name:
+                        description: The name of the authority or the certificate.
+                        type: string
+                      notAfter:
+                        description: The time at which the certificate expires.
+                        format: date-time
+                        type: string
+                      phase:
+                        description: The state of the certificate, or the step of its replacement.
+                        type: string
+                      renewalTime:
+                        description: The time at which the operator renews the certificate.
+                        format: date-time
+                        type: string
+                      secretName:
+                        description: The Secret that holds the certificate.
+                        type: string
+                    required:
+                      - name
+                    type: object
+                  type: array
+                  x-kubernetes-list-map-keys:
+                    - name
+                  x-kubernetes-list-type: map
                 clusterId:
                   description: Kafka's id of the cluster.
                   type: string
@@ -1168,6 +1399,9 @@ spec:
                       format: int64
                       type: integer
                   type: object
+                internalTls:
+                  description: "The lowest stage of internal TLS that a node is in: `Disabled`, `Allowed`, `Preferred` or `Required`. Only with `Required` do all nodes refuse plaintext."
+                  type: string
                 lastHeartbeatTime:
                   description: The time at which the operator last wrote this status. It writes an unchanged status again after a minute, so a time that is more than two minutes old means that it has stopped.
                   format: date-time
@@ -1181,6 +1415,9 @@ spec:
                         type: string
                       name:
                         description: The name of the listener in the spec.
+                        type: string
+                      protocol:
+                        description: The value that clients use as `security.protocol`.
                         type: string
                       type:
                         description: The type of the listener.

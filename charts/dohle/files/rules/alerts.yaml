@@ -78,6 +78,20 @@ groups:
           summary: Broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} damaged replicas that it has not repaired.
           description: Consumers cannot read the damaged records from this broker. Its log names the partitions and what prevents the repair.
           runbook: docs/runbooks/DohleDamagedReplicas.md
+      # The last stable offset is the high watermark minus the lag. Together with `for`, the wait is five minutes
+      # longer than the default of transaction.max.timeout.ms.
+      - alert: DohleLastStableOffsetStuck
+        expr: |-
+          max by (namespace, dohle_cluster, topic, partition) (
+            kafka_topic_partition_current_offset - (kafka_cluster_partition_laststableoffsetlag > 0))
+          == max by (namespace, dohle_cluster, topic, partition) (
+            kafka_topic_partition_current_offset offset 15m - (kafka_cluster_partition_laststableoffsetlag offset 15m > 0))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An open transaction has held partition {{ $labels.partition }} of {{ $labels.topic }} in {{ $labels.namespace }}/{{ $labels.dohle_cluster }} at the same offset for 20 minutes.
+          description: Consumers with read_committed cannot read past that offset, and compaction stops there.
+          runbook: docs/runbooks/DohleLastStableOffsetStuck.md
       - alert: DohleInvalidSettings
         expr: max by (namespace, dohle_cluster) (dohle_config_invalid_settings) > 0
         for: 5m
@@ -158,6 +172,27 @@ groups:
           summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is not Ready.
           description: Run `kubectl describe clusters.dohle.dev -n {{ $labels.namespace }} {{ $labels.dohle_cluster }}` to see the reason.
           runbook: docs/runbooks/DohleClusterNotReady.md
+      - alert: DohleCertificateExpiring
+        # A certificate with a short life is excluded until its renewal is due.
+        expr: >-
+          min by (namespace, dohle_cluster, certificate) (dohle_cluster_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+          unless on (namespace, dohle_cluster, certificate) dohle_cluster_certificate_renewal_timestamp_seconds > time()
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: The certificate {{ $labels.certificate }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} expires within seven days and has not been renewed.
+          description: New connections fail once it has expired. The Cluster's condition CertificatesReady and status.certificates show the details.
+          runbook: docs/runbooks/DohleCertificateExpiring.md
+      - alert: DohleCertificatesNotReady
+        expr: >-
+          max by (namespace, dohle_cluster) (dohle_cluster_condition{condition="CertificatesReady"}) < 1
+          or max by (namespace, dohle_cluster) (dohle_tls_reload_failing) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificates of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} need attention.
+          description: The operator cannot maintain them, or a broker rejects its new files. See the Cluster's condition CertificatesReady and the brokers' logs.
+          runbook: docs/runbooks/DohleCertificatesNotReady.md
       - alert: DohleTopicsAtRisk
         # A Cluster with a single broker cannot be fault tolerant, so it reports the risk only in its status.
         expr: >-
