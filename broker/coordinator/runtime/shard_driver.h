@@ -5,7 +5,7 @@
 // `Shard` is the state machine. It derives from ReplayTarget, and defines the type Response and the methods
 // StartLoading, OnLoaded, OnUnloaded, OnWritten, OnWriteFailed, OnWritesRefused, NextDeadline, Advance and
 // Summary. GroupShard documents their contracts. A shard with transactional writes also defines
-// OnTransactionalWrite, and a shard that needs the leader epoch defines SetLeaderEpoch.
+// OnTransactionalWrite, and a shard that needs the leader epoch defines SetLeadership.
 //
 // The methods may be called on any executor, but not from inside a lane. The driver must be owned by a
 // shared_ptr, because timers and appends can outlive the call that started them.
@@ -336,8 +336,8 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
   }
 
   void ReportEpoch() {
-    if constexpr (requires { &Shard::SetLeaderEpoch; }) {
-      if (shard_ != nullptr) shard_->SetLeaderEpoch(epoch_);
+    if constexpr (requires { &Shard::SetLeadership; }) {
+      if (shard_ != nullptr) shard_->SetLeadership(partition_, epoch_);
     }
   }
 

@@ -14,6 +14,9 @@ namespace dohle::coordinator {
 using UnloadedFlag = std::shared_ptr<const std::atomic<bool>>;
 
 struct MarkerJob {
+  // The partition of __transaction_state that stores the id. The id's hash can point to another one, because
+  // partitions may have been added to that topic.
+  PartitionIndex shard;
   std::string transactional_id;
   kafka::TransactionMarker marker;
   PartitionSet partitions;

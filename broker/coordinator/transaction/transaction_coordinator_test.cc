@@ -209,6 +209,21 @@ TEST_F(TransactionCoordinatorTest, DoesNotWriteAfterRecordsThatItHasNotRead) {
   EXPECT_EQ(StateAfter(absl::Seconds(2)), "CompleteCommit");
 }
 
+TEST_F(TransactionCoordinatorTest, CompletesATransactionAfterPartitionsWereAddedToItsTopic) {
+  Open({0});
+  markers_.errors[0] = ErrorCode::kNotEnoughReplicas;
+  EXPECT_EQ(End(true), ErrorCode::kNone);
+  coordinator_->OnDeleted(kShard);
+  world_.RunFor(absl::Seconds(1));
+  markers_.errors.clear();
+  coordinator_->OnTopicFound(2);
+  ASSERT_NE(coordinator_->PartitionFor("a"), kShard);
+  coordinator_->OnElected(PartitionIndex(1), LeaderEpoch(0));
+  Elect(2);
+  EXPECT_EQ(markers_.written, Names{"commit t-0 on 1 by 2"});
+  EXPECT_EQ(Do(coordinator_->Stats()).open_transactions, 0U);
+}
+
 TEST_F(TransactionCoordinatorTest, KeepsServingAfterTooFewReplicas) {
   Open({0});
   log_.failure = absl::UnavailableError("too few replicas");

@@ -103,16 +103,12 @@ env::Task<TransactionStats> TransactionRuntime::Stats() const {
   co_return stats;
 }
 
-size_t TransactionRuntime::MaxBatchBytes(std::string_view transactional_id) const {
-  return parts_.log.MaxBatchBytes(shards_.For(transactional_id).partition());
-}
-
 void TransactionRuntime::SendMarkers(MarkerJob job) {
   SpawnOutsideLane(RunMarkerJob(std::move(job), running_.Take()));
 }
 
-void TransactionRuntime::AbortWithProducerId(std::string transactional_id) {
-  SpawnOutsideLane(RunAbort(std::move(transactional_id), running_.Take()));
+void TransactionRuntime::AbortWithProducerId(PartitionIndex shard, std::string transactional_id) {
+  SpawnOutsideLane(RunAbort(shard, std::move(transactional_id), running_.Take()));
 }
 
 env::Task<void> TransactionRuntime::RunMarkerJob(MarkerJob job, env::RunningTasks::Hold) {
@@ -123,10 +119,11 @@ env::Task<void> TransactionRuntime::RunMarkerJob(MarkerJob job, env::RunningTask
     // A later shard has a job of its own, and may already be in the next transaction (KAFKA-16352).
     return *job.unloaded ? TransactionShard::Effects() : shard.OnMarkersWritten(job.transactional_id, now);
   };
-  co_await shards_.For(job.transactional_id).ExecuteWithoutResponse(std::move(operation));
+  if (Driver* driver = shards_.Find(job.shard)) co_await driver->ExecuteWithoutResponse(std::move(operation));
 }
 
-env::Task<void> TransactionRuntime::RunAbort(std::string transactional_id, env::RunningTasks::Hold) {
+env::Task<void> TransactionRuntime::RunAbort(PartitionIndex shard, std::string transactional_id,
+                                             env::RunningTasks::Hold) {
   if (stop_.stopped()) co_return;
   const StatusOr<ProducerId> id = co_await parts_.next_producer_id();
   // The next scan for timeouts tries again.
@@ -134,7 +131,7 @@ env::Task<void> TransactionRuntime::RunAbort(std::string transactional_id, env::
   Driver::Operation operation = [&transactional_id, &id](TransactionShard& shard, RequestId, Instant now) {
     return shard.AbortIfTimedOut(transactional_id, *id, now);
   };
-  co_await shards_.For(transactional_id).ExecuteWithoutResponse(std::move(operation));
+  if (Driver* driver = shards_.Find(shard)) co_await driver->ExecuteWithoutResponse(std::move(operation));
 }
 
 }  // namespace dohle::coordinator

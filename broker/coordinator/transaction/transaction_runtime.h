@@ -32,14 +32,14 @@ class TransactionRuntime final : public TransactionHost {
   const TransactionConfig& config() const { return config_; }
 
   int16_t TransactionVersion() const override { return parts_.transaction_version(); }
-  size_t MaxBatchBytes(std::string_view transactional_id) const override;
+  size_t MaxBatchBytes(PartitionIndex shard) const override { return parts_.log.MaxBatchBytes(shard); }
   void SendMarkers(MarkerJob job) override;
-  void AbortWithProducerId(std::string transactional_id) override;
+  void AbortWithProducerId(PartitionIndex shard, std::string transactional_id) override;
   void Count(Outcome outcome) override { ++outcomes_[static_cast<size_t>(outcome)]; }
 
  private:
   env::Task<void> RunMarkerJob(MarkerJob job, env::RunningTasks::Hold hold);
-  env::Task<void> RunAbort(std::string transactional_id, env::RunningTasks::Hold hold);
+  env::Task<void> RunAbort(PartitionIndex shard, std::string transactional_id, env::RunningTasks::Hold hold);
 
   const TransactionConfig config_;
   const TransactionCoordinator::Parts parts_;

@@ -125,7 +125,7 @@ ErrorCode TransactionShard::Store(std::string_view id, std::optional<Transaction
   const bool prepared = next && next->is_prepared();
   const size_t batch_bytes = kafka::kBatchHeaderSize + kafka::MaxRecordSize(record.key, record.value) +
                              (open && !prepared ? kDecisionReserveBytes : 0);
-  const size_t max_batch_bytes = host_.MaxBatchBytes(id);
+  const size_t max_batch_bytes = host_.MaxBatchBytes(partition_);
   if (record.encoding_failed || (max_batch_bytes > 0 && batch_bytes > max_batch_bytes)) {
     log::LimitedWarning(
         "coordinator",
@@ -165,7 +165,7 @@ void TransactionShard::StartMarkers(std::string_view id, Instant now) {
   const TransactionState* state = table_.Latest(id);
   DOHLE_CHECK(state != nullptr && state->is_prepared() && table_.UncommittedWrites(id) == 0);
   if (state->partitions.empty()) return Complete(id, now);
-  MarkerJob job{std::string(id), {}, state->partitions, unloaded_};
+  MarkerJob job{partition_, std::string(id), {}, state->partitions, unloaded_};
   job.marker.producer_id = state->producer_id;
   job.marker.producer_epoch = ProducerEpoch(state->epoch);
   job.marker.commit = state->status == TransactionStatus::kPrepareCommit;
@@ -259,7 +259,7 @@ void TransactionShard::AbortTimedOut(std::string_view id, ProducerId unused_prod
   if (state->start_ms >= now.wall_ms - state->timeout_ms && seen_for <= absl::Milliseconds(state->timeout_ms))
     return;
   Transition abort = AbortAndFence(*state, Context(unused_producer_id, now));
-  if (abort.result.needs_producer_id) return host_.AbortWithProducerId(std::string(id));
+  if (abort.result.needs_producer_id) return host_.AbortWithProducerId(partition_, std::string(id));
   log::LimitedWarning("coordinator",
                       "Aborting the transaction of {}, because it has been open for longer than its "
                       "transaction.timeout.ms of {}.",

@@ -37,12 +37,12 @@ class TransactionHost {
   virtual ~TransactionHost() = default;
   // Returns the finalized level of transaction.version.
   virtual int16_t TransactionVersion() const = 0;
-  // Returns the size of the largest batch that the id's partition accepts, or 0 if it is unknown.
-  virtual size_t MaxBatchBytes(std::string_view transactional_id) const = 0;
+  // Returns the size of the largest batch that the shard's partition accepts, or 0 if it is unknown.
+  virtual size_t MaxBatchBytes(PartitionIndex shard) const = 0;
   // Writes the markers in the background, and then calls OnMarkersWritten().
   virtual void SendMarkers(MarkerJob job) = 0;
   // Obtains a producer id in the background, and passes it to AbortIfTimedOut(). It may do nothing instead.
-  virtual void AbortWithProducerId(std::string transactional_id) = 0;
+  virtual void AbortWithProducerId(PartitionIndex shard, std::string transactional_id) = 0;
   // Counts a decision whose record is committed.
   virtual void Count(Outcome outcome) = 0;
 };
@@ -62,8 +62,11 @@ class TransactionShard final : public ReplayTarget {
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value) override;
   void EndTransaction(ProducerId, bool) override {}  // This topic has no transactional records.
-  // Sets the coordinator epoch of later markers, which is the leader epoch of the partition.
-  void SetLeaderEpoch(LeaderEpoch epoch) { coordinator_epoch_ = epoch; }
+  // Names the shard's partition and its leader epoch, which is the coordinator epoch of later markers.
+  void SetLeadership(PartitionIndex partition, LeaderEpoch epoch) {
+    partition_ = partition;
+    coordinator_epoch_ = epoch;
+  }
   // Sends the markers of all prepared transactions. Every record that was replayed must be committed.
   Effects OnLoaded(Instant now);
   Effects OnUnloaded();
@@ -121,6 +124,7 @@ class TransactionShard final : public ReplayTarget {
 
   const TransactionConfig config_;
   TransactionHost& host_;
+  PartitionIndex partition_;
   LeaderEpoch coordinator_epoch_ = kNoLeaderEpoch;
   env::MonotonicTime loaded_at_;
   const std::shared_ptr<std::atomic<bool>> unloaded_ = std::make_shared<std::atomic<bool>>(false);

@@ -55,7 +55,7 @@ class MarkerChannelTest : public testing::Test {
     co_return Error::kKafkaStorageError;
   }
   env::Task<Error> Write(int64_t producer, NodeId leader) {
-    coordinator::MarkerJob job{"a", {}, {}, unloaded_};
+    coordinator::MarkerJob job{PartitionIndex(0), "a", {}, {}, unloaded_};
     job.marker.producer_id = ProducerId(producer);
     std::vector<coordinator::MarkerTarget> targets(1, {"t", PartitionIndex(0), leader});
     co_await channel_.Write(job, targets);

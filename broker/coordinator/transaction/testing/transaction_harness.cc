@@ -239,7 +239,7 @@ void TransactionHarness::Move() {
   writes_.clear();
   hold_writes_ = false;
   shard_ = Load();
-  shard_->SetLeaderEpoch(LeaderEpoch(leader_epoch_++));
+  shard_->SetLeadership(PartitionIndex(0), LeaderEpoch(leader_epoch_++));
   Apply(shard_->OnLoaded(now_));
 }
 

@@ -49,9 +49,11 @@ class TransactionHarness : private TransactionHost {
   };
 
   int16_t TransactionVersion() const override { return transaction_version_; }
-  size_t MaxBatchBytes(std::string_view) const override { return max_batch_bytes_; }
+  size_t MaxBatchBytes(PartitionIndex) const override { return max_batch_bytes_; }
   void SendMarkers(MarkerJob job) override;
-  void AbortWithProducerId(std::string transactional_id) override { aborts_.push_back(transactional_id); }
+  void AbortWithProducerId(PartitionIndex, std::string transactional_id) override {
+    aborts_.push_back(transactional_id);
+  }
   void Count(Outcome) override {}
 
   bool RunRequest(const std::string& name, const Arguments& arguments);
