@@ -335,7 +335,7 @@ def test_the_kernel_encrypts_fetches(testbed, authority, suite):
     def kernel_sessions():
         return sum(int(line.split()[1]) for line in counters.read_text().splitlines() if line.startswith(("TlsTxSw", "TlsTxDevice")))
 
-    broker = _secure_broker(testbed, authority, **{"dohle.ssl.kernel.offload": "true", "ssl.cipher.suites": suite}).start()
+    broker = _secure_broker(testbed, authority, **{"ssl.cipher.suites": suite}).start()
     client, before = authority.issue("client"), kernel_sessions()
     records = "".join(f"{i}-{'x' * (i * 37 % 20_000)}\n" for i in range(3000))
     _kcat(broker.bootstrap, client, "-P", "-t", "kernel", "-p", 0, stdin=records)

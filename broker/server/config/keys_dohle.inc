@@ -34,7 +34,7 @@
 {"dohle.ssl.allow.authority.changes", kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "Whether a listener between nodes accepts new stores that its current stores would reject. Enable it if an "
  "operator coordinates the replacement of authorities, so that a node can catch up after it has missed a step."},
-{"dohle.ssl.kernel.offload", kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPublic,
+{"dohle.ssl.kernel.offload", kBoolean, "true", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "Whether the kernel encrypts the responses on TLS 1.3 connections, if its module tls is loaded."},
 {"dohle.ssl.mode", kString, "require", kLow, kReadOnly, OneOf("require,prefer,allow"), kHonoured, kPublic,
  "Whether a TLS listener also accepts plaintext. With prefer and allow, it does. With allow, this node also connects "
