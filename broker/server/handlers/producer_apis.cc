@@ -103,6 +103,11 @@ env::Task<ProducersResponse::PartitionResponse> DescribeProducersOf(const LocalP
     return OkStatus();
   };
   Status inspected = co_await partition->WithLog(inspect);
+  // Followers respond too, so that `kafka-transactions.sh describe-producers --broker-id` can compare replicas.
+  const auto inspect_follower = [&](const replica::ReplicaAccess& access) {
+    return inspect(access.log, access.high_watermark);
+  };
+  if (!inspected.ok()) inspected = co_await partition->Inspect(inspect_follower);
   if (!inspected.ok()) result.error_code = Code(PartitionError(inspected));
   co_return result;
 }
