@@ -70,6 +70,10 @@ class OptionalTlsStream final : public ForwardingConnection<SecureStream> {
     co_return co_await tls_->AwaitHandshake();
   }
 
+  std::optional<kafka::ClientCertificate> client_certificate() const override {
+    return tls_ != nullptr ? tls_->client_certificate() : std::nullopt;
+  }
+
   void OnUnsentBytes(std::function<void(int64_t)> observer) override {
     if (tls_ != nullptr) tls_->OnUnsentBytes(std::move(observer));
   }
