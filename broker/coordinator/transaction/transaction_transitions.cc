@@ -82,6 +82,8 @@ Transition DecideInit(const TransactionState* state, ProducerIdAndEpoch producer
   const bool replaced = producer.id != state->producer_id && IsReplacedProducer(*state, producer);
   if (continues && producer.id != state->producer_id && !replaced) return Refuse(ErrorCode::kProducerFenced);
   if (state->status == TransactionStatus::kOngoing) {
+    // The transaction belongs to a later instance, which a fenced producer must not disturb.
+    if (replaced || (continues && producer.epoch < state->epoch)) return Refuse(ErrorCode::kProducerFenced);
     Transition abort = AbortAndFence(*state, context);
     if (abort.next) abort.result = {.error = ErrorCode::kConcurrentTransactions};
     return abort;

@@ -4,6 +4,8 @@
 // The decisions are those of Apache Kafka 4.3.1, with these exceptions:
 // - A commit of a transaction that the coordinator has aborted gets PRODUCER_FENCED instead of
 //   INVALID_TXN_STATE, as in later versions of Apache Kafka (KAFKA-20785).
+// - InitProducerId with an old epoch gets PRODUCER_FENCED at once. Apache Kafka first aborts the open
+//   transaction, which fences the producer's successor too.
 // - At the end of the epochs, InitProducerId treats retries and old epochs as it does at any other epoch,
 //   instead of returning UNKNOWN_SERVER_ERROR.
 // - A producer can neither obtain nor use the epoch 32767, whatever state was loaded from the log.

@@ -55,8 +55,21 @@ def _announced(line):
     return line.replace("}, ]", "}]")
 
 
+def _without_abort_by_old_epoch(lines):
+    """Expects InitProducerId with an old epoch to be refused like one with another producer id.
+
+    Apache Kafka aborts the open transaction first, so that a fenced producer can stop its successor.
+    """
+    old, other = "> InitProducerId with ids, previous epoch", "> InitProducerId with ids, other producer id"
+    refusals = [text for i, line in enumerate(lines) if line.startswith(other) for text in (line.replace(other, old), lines[i + 1])]
+    [at] = [i for i, line in enumerate(lines) if line.startswith(old)]
+    return lines[:at] + refusals + lines[at + 2:]
+
+
 def expected(scenario, lines):
     """Returns the transcript that Dohle must produce, given the lines of Apache Kafka's transcript."""
+    if scenario.startswith("transactions/state_ongoing"):
+        lines = _without_abort_by_old_epoch(lines)
     result = []
     request = ""
     for line in lines:
