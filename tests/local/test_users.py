@@ -131,7 +131,12 @@ def test_user_certificate(site, world):
 
 @pytest.mark.parametrize("kind", ["tls", "scram", "oauth"])
 def test_user_revocation(site, world, kind):
+    def closed():
+        return [world.metric("dohle_connections_closed_total", f"{pod['status']['podIP']}:9404", reason="credential_revoked") or 0
+                for pod in world.objects("Pod")]
+    before = closed()
     site.check_revocation(kind)
+    equal([True] * 3, [after > earlier for after, earlier in zip(closed(), before)], "whether each broker has closed a revoked session")
     contains(world.event("main", "UsersRevoked"), "Revoked the access of", "the event")
 
 
