@@ -83,7 +83,7 @@ class ConfigPlanner {
     const std::string stem = for_users ? AddUsers(name, type, settings) : AddFiles(name, settings);
     std::string hint = fmt::format("Listener {} of Cluster {}", name, local::CommandLineName(name_));
     if (stem.empty()) {
-      hint += fmt::format(" needs a User with authentication.type {}.", type);
+      hint += fmt::format(" needs a ready User with authentication.type {}.", type);
     } else {
       hint += fmt::format(
           "{2}: kcat -F {0}.kcat -L, or kafka-topics.sh --bootstrap-server {1} --command-config "

@@ -63,8 +63,11 @@ def test_credentials_are_private_and_survive_a_restart(secured):
         for path in (secured.state / directory).rglob("*"):
             equal(0o700 if path.is_dir() else 0o600, stat.S_IMODE(path.stat().st_mode), f"the mode of {path}")
     public = secured.page("/objects") + secured.command("describe", "secret", "bob") + "\n".join(secured.operator.lines)
-    for value in (before["bob"]["password"], before["alice"]["user.key"], *filter(None, before["main-authorities"].values())):
+    authority_keys = [value for value in before["main-authorities"].values() if b"PRIVATE KEY" in value]
+    equal(2, len(authority_keys), "the number of the authorities' keys")
+    for value in (before["bob"]["password"], before["alice"]["user.key"], *authority_keys):
         check(value.decode() not in public and base64.b64encode(value).decode() not in public, "a secret is visible to other users")
+    check("PRIVATE KEY" not in public, "a key is visible to other users")
     secured.stop()
     secured.start_again()
     secured.ready("Cluster", "main", LONG)
