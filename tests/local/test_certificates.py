@@ -102,16 +102,16 @@ def test_own_authority_and_new_broker(rotation):
 def test_expiry_during_hibernation(rotation):
     """The authorities and all certificates expire while the Cluster is hibernated and the operator is down."""
     world = rotation.world
+    short = {"validitySeconds": 45}
+    rotation.edit({"dohle.dev/replace-clients-ca": "2"}, clusterCa=short, clientsCa=short, renewAtPercent=90)
+    rotation.await_message("All certificates are valid")
     rotation.edit({}, {"hibernated": True})
     cluster_until(world, lambda c: c["status"]["phase"] == "Hibernated", "Hibernated")
-    short = {"validitySeconds": 10}
-    rotation.edit({"dohle.dev/replace-clients-ca": "2"}, clusterCa=short, clientsCa=short)
-    rotation.await_message("All certificates are valid")
     world.stop()
     pem = replace_file(rotation.directory / "authorities.pem", *(text for key, text in rotation.secret("main-authorities").items() if key.endswith(".crt")))
     context = ssl.create_default_context(cafile=pem)
     expiry_s = max(ssl.cert_time_to_seconds(found["notAfter"]) for found in context.get_ca_certs())
-    eventually(lambda: time.time() > expiry_s, "all authorities have expired", SOON)
+    eventually(lambda: time.time() > expiry_s, "all authorities have expired", LONG)
     world.base_spec.update(hibernated=False, certificates={})
     world.write("cluster.yaml", world.cluster(**world.base_spec))
     world.start()

@@ -65,6 +65,7 @@ class CertificatesTest : public ApiFixture, public testing::TestWithParam<uint64
     k8s::Json pod = *reconcile::FindPod(cluster_, live_, id)->body;
     pod["status"]["podIP"] = std::to_string(id);
     pod["status"]["conditions"][0]["status"] = down ? "False" : "True";
+    pod["spec"]["volumes"][0]["secret"]["secretName"] = kNodeSecret;
     reconcile::Store(live_, k8s::kPods, pod);
   }
   env::Task<StatusOr<std::string>> PageOf(int id) {
@@ -91,7 +92,10 @@ class CertificatesTest : public ApiFixture, public testing::TestWithParam<uint64
     for (const auto& [key, content] : files) secret["data"][key] = absl::Base64Escape(content);
     ASSERT_TRUE(Await(store_->Create(k8s::kSecrets, secret)).ok());
   }
-  void Request(std::string_view annotation) { cluster_.meta.annotations.emplace_back(annotation, "1"); }
+  void Request(std::string_view annotation) {
+    cluster_.meta.annotations.emplace_back(annotation, "1");
+    std::ranges::sort(cluster_.meta.annotations);
+  }
 
   // Runs a pass, after which each running node may load its Secret.
   void Pass() {
@@ -219,7 +223,7 @@ TEST_P(CertificatesTest, WaitsForUsersAndThenForClients) {
   world_.RunFor(absl::Hours(13 * 24));
   RestartOperator();
   Pass();
-  EXPECT_THAT(report_.message, HasSubstr("clients have until"));
+  EXPECT_THAT(report_.message, HasSubstr("Clients have until"));
   world_.RunFor(absl::Hours(24));
   Settle();
   EXPECT_EQ(events_.Count("AuthorityReplaced"), 1);

@@ -12,6 +12,10 @@
 namespace dohle::reconcile {
 namespace {
 
+// A poll of the Secrets may be overdue by this much before its failure appears in the status.
+constexpr absl::Duration kFailedPollTolerance = absl::Minutes(1);
+constexpr int64_t kFailedPollRetryMs = 1000;
+
 bool IsReplacingAuthority(const Inventory& inventory) {
   return inventory.authorities && std::ranges::any_of(*inventory.authorities, &Authority::replacing);
 }
@@ -42,7 +46,7 @@ env::Task<void> CertificateKeeper::Load(std::shared_ptr<const ClusterResource> c
       inventory_ = TakeInventory(*cluster, secrets_.stored(), inventory_.value_or(Inventory()), now_ms);
       read_generation_ = cluster->meta.generation;
     }
-    next_read_ = dependencies_.clock.Now() + (changed.ok() ? kSecretPollInterval : absl::ZeroDuration());
+    if (changed.ok()) next_read_ = dependencies_.clock.Now() + kSecretPollInterval;
   }
   if (inventory_) Publish(*cluster);
 }
@@ -67,13 +71,19 @@ env::Task<CertificateReport> CertificateKeeper::Reconcile(std::shared_ptr<const 
   for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
     if (pods.emplace_back(ReadPodState(*pod)).ready) ready_pods_.insert(pod->meta.uid);
   }
-  pass.failure = read_failure_;
+  // One lost request must not change the phase of an idle Cluster. No Secret is written until a read succeeds.
+  const bool tolerated = absl::IsUnavailable(read_failure_) && inventory_ &&
+                         read_generation_ == cluster->meta.generation &&
+                         dependencies_.clock.Now() - next_read_ < kFailedPollTolerance;
+  if (!tolerated) pass.failure = read_failure_;
   // The invalid fields of a spec have their default values, which could start the replacement of an authority.
-  if (pass.failure.ok() && inventory_->frozen.ok() && cluster->errors.empty() && !cluster->spec.paused)
+  if (read_failure_.ok() && inventory_->frozen.ok() && cluster->errors.empty() && !cluster->spec.paused)
     pass.failure = co_await Update(cluster, std::move(pods), &pass);
   CertificateReport report = ReportCertificates(*cluster, inventory_ ? &*inventory_ : nullptr, pass);
   // A failed write may have taken effect, and Pods may be waiting for a Secret.
-  if (!pass.failure.ok() || !report.unusable_secrets.empty()) next_read_ = dependencies_.clock.Now();
+  if (read_failure_.ok() && (!pass.failure.ok() || !report.unusable_secrets.empty()))
+    next_read_ = dependencies_.clock.Now();
+  if (tolerated) report.next_pass_ms = std::min(report.next_pass_ms, pass.now_ms + kFailedPollRetryMs);
   co_return report;
 }
 
@@ -141,8 +151,11 @@ std::string CertificateKeeper::FindObstacle(const ClusterResource& cluster, Cert
   const CredentialStore& store = dependencies_.credentials;
   const std::optional<int64_t> users =
       store.CountOutdatedUsers(cluster.meta.name, store.Get(cluster.meta.name)->revision);
-  pass->awaits_users = users != 0;
-  return pass->awaits_users ? "the Secrets of the Users are being updated" : "";
+  if (users == 0) return "";
+  // The Secrets of Users depend on records in Kafka, so they cannot be updated during hibernation.
+  pass->awaits_users = !ready_pods_.empty();
+  return pass->awaits_users ? "the Secrets of the Users are being updated"
+                            : "the Secrets of the Users cannot be updated until a broker runs";
 }
 
 void CertificateKeeper::Publish(const ClusterResource& cluster) {
