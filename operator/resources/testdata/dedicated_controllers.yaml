@@ -31,6 +31,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 kind: ConfigMap
 metadata:
   labels:
@@ -62,6 +64,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 immutable: true
 kind: ConfigMap
 metadata:
@@ -72,7 +76,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-181940bb1df8de20
+  name: demo-config-45d6dbdcb2be2529
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -286,7 +290,7 @@ metadata:
   annotations:
     dohle.dev/asked: "7c08642ba2d4bd6d"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"1000,1001,1002\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null}"
-    dohle.dev/revision: "332fcd7292c274ec"
+    dohle.dev/revision: "6632ce3c17acccc7"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -425,7 +429,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-181940bb1df8de20
+        name: demo-config-45d6dbdcb2be2529
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -465,7 +469,7 @@ metadata:
   annotations:
     dohle.dev/asked: "6caa67a4666ffe65"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null}"
-    dohle.dev/revision: "382f2eb91a0519a3"
+    dohle.dev/revision: "236a60c1fd46c3aa"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -602,7 +606,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-181940bb1df8de20
+        name: demo-config-45d6dbdcb2be2529
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -670,7 +674,7 @@ metadata:
   annotations:
     dohle.dev/asked: "0a37c06441d88d46"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"broker\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "52d7be6deca302ca"
+    dohle.dev/revision: c590201753790d15
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -812,7 +816,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-181940bb1df8de20
+        name: demo-config-45d6dbdcb2be2529
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -31,6 +31,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 kind: ConfigMap
 metadata:
   labels:
@@ -62,6 +64,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 immutable: true
 kind: ConfigMap
 metadata:
@@ -72,7 +76,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-181940bb1df8de20
+  name: demo-config-45d6dbdcb2be2529
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -281,7 +285,7 @@ metadata:
   annotations:
     dohle.dev/asked: f27667e4fdfbb330
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null}"
-    dohle.dev/revision: a5b1e4fd674c6126
+    dohle.dev/revision: "1bd8240fa75d2c49"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -418,7 +422,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-181940bb1df8de20
+        name: demo-config-45d6dbdcb2be2529
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -457,7 +461,7 @@ metadata:
   annotations:
     dohle.dev/asked: "64c47120634a338f"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "19d1ef81da735cfb"
+    dohle.dev/revision: "71e82c558dee75ce"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -601,7 +605,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-181940bb1df8de20
+        name: demo-config-45d6dbdcb2be2529
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -31,6 +31,8 @@ data:
     min.insync.replicas=2
     offsets.topic.replication.factor=3
     process.roles=broker,controller
+    transaction.state.log.min.isr=2
+    transaction.state.log.replication.factor=3
 kind: ConfigMap
 metadata:
   labels:
@@ -62,6 +64,8 @@ data:
     min.insync.replicas=2
     offsets.topic.replication.factor=3
     process.roles=broker,controller
+    transaction.state.log.min.isr=2
+    transaction.state.log.replication.factor=3
 immutable: true
 kind: ConfigMap
 metadata:
@@ -72,7 +76,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-5b8493a940caf229
+  name: demo-config-5386dc4c19879e65
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -216,7 +220,7 @@ metadata:
   annotations:
     dohle.dev/asked: "64c47120634a338f"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0,1,2\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: b7e498893cd969ff
+    dohle.dev/revision: "13bbe80df3cdd4c1"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -358,7 +362,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-5b8493a940caf229
+        name: demo-config-5386dc4c19879e65
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -397,7 +401,7 @@ metadata:
   annotations:
     dohle.dev/asked: "92a58bda90113b61"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: ff71ab5a4459ee0d
+    dohle.dev/revision: "40761330dc4ab4cf"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -537,7 +541,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-5b8493a940caf229
+        name: demo-config-5386dc4c19879e65
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -31,6 +31,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 kind: ConfigMap
 metadata:
   labels:
@@ -62,6 +64,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 immutable: true
 kind: ConfigMap
 metadata:
@@ -72,7 +76,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-181940bb1df8de20
+  name: demo-config-45d6dbdcb2be2529
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -216,7 +220,7 @@ metadata:
   annotations:
     dohle.dev/asked: "64c47120634a338f"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "9bb1378640fa7ae1"
+    dohle.dev/revision: "780813370d8a2ce4"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -360,7 +364,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-181940bb1df8de20
+        name: demo-config-45d6dbdcb2be2529
       name: config
     - name: volume-data
       persistentVolumeClaim:

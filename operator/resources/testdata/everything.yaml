@@ -32,6 +32,8 @@ data:
     num.partitions=3
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 kind: ConfigMap
 metadata:
   labels:
@@ -64,6 +66,8 @@ data:
     num.partitions=3
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 immutable: true
 kind: ConfigMap
 metadata:
@@ -74,7 +78,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-46dc92337991ef6f
+  name: demo-config-2c75860c9294f570
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -239,7 +243,7 @@ metadata:
     a/b: c
     dohle.dev/asked: "8851047833bb58b1"
     dohle.dev/made-of: "{\"affinity\":{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{\"key\":\"disk\",\"operator\":\"Exists\"}]}]}}},\"config\":{\"default.replication.factor\":\"af63ac4c86019afc\",\"group.initial.rebalance.delay.ms\":\"af63ad4c86019caf\",\"log.retention.hours\":\"08030007b4c31813\",\"num.partitions\":\"af63ae4c86019e62\"},\"defaultReplicas\":1,\"image\":\"registry.example/dohle:1\",\"imagePullPolicy\":\"Always\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":11,\"timeout\":3},\"nodeSelector\":{\"disk\":\"ssd\"},\"priorityClassName\":\"high\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"example.com/rack\",\"readinessProbe\":{\"failures\":2,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"1Gi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":30,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null,\"volumes\":[\"data\",\"config\"]}"
-    dohle.dev/revision: aa7ff3127b09f7e1
+    dohle.dev/revision: "7c31fb4248f11971"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -406,7 +410,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-46dc92337991ef6f
+        name: demo-config-2c75860c9294f570
       name: config
     - name: volume-data
       persistentVolumeClaim:

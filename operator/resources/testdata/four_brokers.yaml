@@ -30,6 +30,8 @@ data:
     listener.security.protocol.map=INTERNAL:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
     offsets.topic.replication.factor=3
+    transaction.state.log.min.isr=2
+    transaction.state.log.replication.factor=3
 kind: ConfigMap
 metadata:
   labels:
@@ -60,6 +62,8 @@ data:
     listener.security.protocol.map=INTERNAL:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
     offsets.topic.replication.factor=3
+    transaction.state.log.min.isr=2
+    transaction.state.log.replication.factor=3
 immutable: true
 kind: ConfigMap
 metadata:
@@ -70,7 +74,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-a5cae2ad7b21362d
+  name: demo-config-87f49d88cd0676d1
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -393,7 +397,7 @@ metadata:
   annotations:
     dohle.dev/asked: "64c47120634a338f"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30000,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "56a3c604556235a7"
+    dohle.dev/revision: "141c7625110d893d"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -538,7 +542,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-a5cae2ad7b21362d
+        name: demo-config-87f49d88cd0676d1
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -575,7 +579,7 @@ metadata:
   annotations:
     dohle.dev/asked: "66126109ff16e2cd"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30001,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: a5562303b8725f16
+    dohle.dev/revision: "5c483bb4393a6c7a"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -720,7 +724,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-a5cae2ad7b21362d
+        name: demo-config-87f49d88cd0676d1
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -757,7 +761,7 @@ metadata:
   annotations:
     dohle.dev/asked: "732294a3b5cb59ef"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30002,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: b48dd8290169afa9
+    dohle.dev/revision: "681ec516fc1ddc63"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -902,7 +906,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-a5cae2ad7b21362d
+        name: demo-config-87f49d88cd0676d1
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -940,7 +944,7 @@ metadata:
   annotations:
     dohle.dev/asked: "92a58bda90113b61"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: c1219dcb4bb20ee0
+    dohle.dev/revision: "915cb471c4603278"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -1082,7 +1086,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-a5cae2ad7b21362d
+        name: demo-config-87f49d88cd0676d1
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -29,6 +29,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 kind: ConfigMap
 metadata:
   labels:
@@ -58,6 +60,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 immutable: true
 kind: ConfigMap
 metadata:
@@ -68,7 +72,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-8e1b41954d6a8014
+  name: demo-config-4e8772366a2601f5
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -350,7 +354,7 @@ metadata:
   annotations:
     dohle.dev/asked: "64c47120634a338f"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"balancer\":\"198.51.100.7\",\"name\":\"public\",\"port\":9094,\"type\":\"loadBalancer\"},{\"advertisedPort\":\"443\",\"host\":\"b{id}.{cluster}.example\",\"name\":\"named\",\"port\":9095,\"type\":\"loadBalancer\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: f2c8d01007e79fda
+    dohle.dev/revision: bd0f662c569921ab
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -491,7 +495,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-8e1b41954d6a8014
+        name: demo-config-4e8772366a2601f5
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -29,6 +29,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 kind: ConfigMap
 metadata:
   labels:
@@ -58,6 +60,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    transaction.state.log.min.isr=1
+    transaction.state.log.replication.factor=1
 immutable: true
 kind: ConfigMap
 metadata:
@@ -68,7 +72,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-46e81a77ba486a00
+  name: demo-config-b5c8fedf274edf89
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -282,7 +286,7 @@ metadata:
   annotations:
     dohle.dev/asked: "64c47120634a338f"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":31234,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "8309c70ab9d42fff"
+    dohle.dev/revision: "48751ac29c3d4fa9"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -420,7 +424,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-46e81a77ba486a00
+        name: demo-config-b5c8fedf274edf89
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -30,6 +30,8 @@ data:
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
     offsets.topic.replication.factor=3
+    transaction.state.log.min.isr=2
+    transaction.state.log.replication.factor=3
 kind: ConfigMap
 metadata:
   labels:
@@ -60,6 +62,8 @@ data:
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
     offsets.topic.replication.factor=3
+    transaction.state.log.min.isr=2
+    transaction.state.log.replication.factor=3
 immutable: true
 kind: ConfigMap
 metadata:
@@ -70,7 +74,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-10d07b6e4dc1f68f
+  name: demo-config-834be1dd2faac2a3
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -213,7 +217,7 @@ metadata:
   annotations:
     dohle.dev/asked: "64c47120634a338f"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "43faaa46ba51e32e"
+    dohle.dev/revision: "81db49d81da31d03"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -357,7 +361,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-10d07b6e4dc1f68f
+        name: demo-config-834be1dd2faac2a3
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -394,7 +398,7 @@ metadata:
   annotations:
     dohle.dev/asked: "66126109ff16e2cd"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "798dfc6fe430f3c8"
+    dohle.dev/revision: "3f6b086d9de6f42d"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -538,7 +542,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-10d07b6e4dc1f68f
+        name: demo-config-834be1dd2faac2a3
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -575,7 +579,7 @@ metadata:
   annotations:
     dohle.dev/asked: "732294a3b5cb59ef"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "581e2004e913e206"
+    dohle.dev/revision: "5328c23ba865aebb"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -719,7 +723,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-10d07b6e4dc1f68f
+        name: demo-config-834be1dd2faac2a3
       name: config
     - name: volume-data
       persistentVolumeClaim:
