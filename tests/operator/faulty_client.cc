@@ -7,6 +7,9 @@
 #include "lib/env/stop_signal.h"
 
 namespace dohle::tests {
+
+// The message of a request that has taken effect although it returns an error.
+constexpr std::string_view kAnswerLost = "the answer was lost";
 namespace {
 
 constexpr absl::Duration kCallTimeout = absl::Seconds(30);  // The request timeout of rest_client.h.
@@ -81,7 +84,7 @@ env::Task<Status> FaultyClient::Before(bool write) {
 Status FaultyClient::After(bool write) {
   if (write) ++writes_;
   if (!write && !faults_.reads) return OkStatus();
-  if (Happens(faults_.after)) return MakeStatus(StatusCode::kUnavailable, "the answer was lost");
+  if (Happens(faults_.after)) return MakeStatus(StatusCode::kUnavailable, "{}", kAnswerLost);
   return OkStatus();
 }
 
@@ -128,7 +131,7 @@ env::Task<StatusOr<k8s::Json>> FaultyClient::ApplyClusterStatus(k8s::Json object
   k8s::Json content = object;
   content["status"].erase("lastHeartbeatTime");
   StatusOr<k8s::Json> result = co_await WithFaults(true, inner_.Apply(k8s::kClusters, object, options));
-  if (!result.ok()) co_return result;
+  if (!result.ok() && Message(result.status()) != kAnswerLost) co_return result;
   const std::string text = k8s::WriteJson(content);
   if (std::exchange(statuses_[k8s::WriteJson(content["metadata"])], text) == text) ++heartbeats_;
   co_return result;

@@ -132,7 +132,8 @@ TEST(ServerPropertiesTest, EveryKindOfNodeLoadsEveryStageOfInternalTls) {
   for (const auto& [quorum, id] : nodes) {
     for (const api::InternalTlsStage stage : {kAllowed, kPreferred, kRequired}) {
       SCOPED_TRACE(fmt::format("node {} in stage {}", id, static_cast<int>(stage)));
-      const auto loaded = Load("{}", resources::Addressing::kDns, quorum, id, stage);
+      const char* spec = quorum.dedicated ? R"({"dedicatedControllers":{}})" : "{}";
+      const auto loaded = Load(spec, resources::Addressing::kDns, quorum, id, stage);
       ASSERT_TRUE(loaded.ok()) << loaded.status();
       EXPECT_THAT(loaded->warnings, IsEmpty());
       EXPECT_EQ(loaded->config.listeners.inter_broker_listener,
