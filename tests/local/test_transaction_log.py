@@ -33,7 +33,7 @@ os._exit(0)
 
 @pytest.fixture(scope="module")
 def world(module_world):
-    return module_world.up(topic("orders", partitions=3), brokers=1)
+    return module_world.up(topic("orders", partitions=3, replicas=1), brokers=1)
 
 
 def _transact(world, *transactions):
@@ -69,6 +69,8 @@ def test_the_transaction_log_grows_with_the_cluster(world):
     eventually(lambda: {3} == {len(r) for r in replicas_of(world, "__transaction_state")}, "the transaction log has three replicas", LONG)
     eventually(lambda: run_admin(world, "effective", "__transaction_state", "min.insync.replicas") == "2",
                "min.insync.replicas of the transaction log is 2", LONG)
+    steps = sum("AlterConfig Cluster/main: min.insync.replicas of __transaction_state" in line for line in world.operator.lines)
+    check(1 <= steps <= 3, f"the operator has changed the setting {steps} times")
     _await_total(world, "dohle_transaction_coordinator_open_transactions", 1)
     _await_total(world, "kafka_consumergroup_lag", 0, consumergroup="billing")
     # The new producer aborts the open transaction. Its record then follows three markers and two aborted records.

@@ -153,6 +153,8 @@ TEST_F(MetricsScraperTest, ServesTheWholeCatalogue) {
     if (info.name.starts_with("kafka_server_kafkaserver_linux_disk")) continue;  // Some kernels lack these.
     if (info.name.starts_with("dohle_authorizer_")) continue;              // NodeAuthorization adds these.
     if (info.labels == "user,client_id" || info.labels == "ip") continue;  // ClientQuotas adds these.
+    if (info.name.starts_with("kafka_server_addpartitionstotxn"))
+      continue;  // TransactionVerifier adds these.
     EXPECT_EQ(families.count(std::string(info.name)), 1u) << info.name;
     families.erase(std::string(info.name));
     if (info.type == MetricType::kQuantiles) {

@@ -216,7 +216,11 @@ env::Task<Status> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin
   const bool fresh = now - known.fetched_at < kTopicConfigCacheTtl;
   std::vector<std::string> unknown;
   for (const TopicInfo& topic : topology->topics) {
-    if (!fresh || !known.min_in_sync_replicas.contains(topic.name)) unknown.push_back(topic.name);
+    // The operator changes the value of the transaction log itself, and would repeat that step while the old
+    // value is cached.
+    const bool cacheable = topic.name != "__transaction_state";
+    if (!fresh || !cacheable || !known.min_in_sync_replicas.contains(topic.name))
+      unknown.push_back(topic.name);
   }
   const std::vector<std::string> names = unknown;
   const auto values = co_await admin.DescribeTopicConfig(std::move(unknown), kMinInSyncReplicas);

@@ -201,5 +201,13 @@ TEST_F(UpgradePlanTest, LimitsNumberOfRecordedImages) {
   EXPECT_EQ(before.images.front().image, status_.images.front().image);
 }
 
+TEST(LevelsOfNewClustersTest, EnableTransactionVersion2IfTheBrokersSupportIt) {
+  Features features;
+  features[kMetadataVersion].max = 30;
+  EXPECT_FALSE(LevelsOfNewClusters(features).contains("transaction.version"));
+  features["transaction.version"].max = 2;
+  EXPECT_EQ(LevelsOfNewClusters(features)["transaction.version"], 2);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile
