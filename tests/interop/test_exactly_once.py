@@ -168,5 +168,8 @@ def test_kafka_connect(testbed):
             _kill_in_turn(ground, instances, lambda what: _await_commits(ground, instances, topic, what, feed), worker_of_the_task)
             _await_commits(ground, instances, topic, "after the last kill", feed)
             expected = [f" {line}" for line in path.read_text().splitlines()]
+            # The connector returns the lines in its buffer only while the file has unread bytes. It never returns this incomplete line.
+            with path.open("a") as file:
+                file.write("x" * 10_000)
             equal(expected, _check_output(ground, instances, topic, expected), "the lines in their order")
         ground.cluster.check_alive()

@@ -64,8 +64,10 @@ def test_successor_fences_the_producer(ground, client):
         zombie.write("zombie", partitions)
         with Producer(ground, client, topic, topic, group=f"{topic}.successor") as successor:
             successor.write("successor", partitions)
-            _check_is_fenced(zombie, topic)
+            # The successor commits first, because kafka-python reacts to the error with InitProducerId. As in Apache
+            # Kafka, that request aborts the open transaction even if it has an old epoch.
             successor.do("commit")
+        _check_is_fenced(zombie, topic)
     _check_values(ground, partitions, ["successor"])
 
 

@@ -37,8 +37,9 @@ def _prepared(commit):
     """The partition has seen a newer coordinator, so it rejects the marker and the transaction cannot complete."""
     def reach(producer):
         _empty(producer)
+        producer.write(_PARTITION_OF_STUCK_MARKERS)
         producer.write_marker(False, _PARTITION_OF_STUCK_MARKERS, coordinator_epoch=1000, quiet=True)
-        producer.write(_PARTITION_OF_STUCK_MARKERS).end(commit, quiet=True)
+        producer.end(commit, quiet=True)
     return reach
 
 
@@ -85,7 +86,8 @@ def record_state(t, state):
     for name, versions, send, (id_difference, epoch_difference) in _cases():
         outcomes = collections.defaultdict(list)
         for version in versions:
-            if producer is None:
+            # Apache Kafka remembers the protocol of a refused Produce request, and would apply it to the newer one.
+            if producer is None or version == NEW["Produce"]:
                 producer = TransactionalProducer(t, f"{state}.{next(numbers)}", TOPIC, protocol_versions)
                 reach(producer)
                 before = producer.describe(quiet=True)

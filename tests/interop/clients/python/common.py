@@ -83,7 +83,7 @@ def serve_steps(**steps):
             steps[name](*(int(word) if word.isdigit() else word for word in words))
             say("ok")
         except Exception as error:  # The test decides whether it expected the error.
-            say("error", repr(error))
+            say("error", repr(error), "caused by", repr(error.__cause__))
 
 
 def main(create, delete, produce, member, transact=None):
