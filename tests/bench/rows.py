@@ -8,6 +8,7 @@ import json
 import subprocess
 import time
 
+import transaction_rows
 from servers import ROOT, Malfunction, load
 
 GB = 10**9
@@ -15,8 +16,6 @@ MIB = 2**20
 SETTLE_S = 3
 IMAGE_LOAD = ROOT / "build/bin/dohle-image-load"
 BALANCE_BENCH = ROOT / "build/bin/dohle-balance-bench"
-# Maps the name of each row about transactions to its producers and to the partitions of a transaction.
-TRANSACTIONS = {"commit-1": (1, 1), "commit-10": (1, 10), "commit-50": (1, 50), "commit-32": (32, 1), "commit-32-cpu": (32, 1)}
 
 
 class Row:
@@ -172,7 +171,7 @@ def measure_load(row, servers, sizes, say):
         for server in servers:
             if row.name == "topics" and server.name == "bare":
                 continue
-            if row.name in TRANSACTIONS and server.name not in ("dohle", "apache"):
+            if row.name in transaction_rows.SHAPES and server.name not in ("dohle", "apache"):
                 continue
             result = one_load(row, server, sizes, round_number, fetch_topics)
             results[server.name].append(result)
@@ -191,8 +190,8 @@ def one_load(row, server, sizes, round_number, fetch_topics):
     if row.name.startswith("fetch"):
         return load("fetch", server.port, topic=fetch_topics[server.name], bytes=sizes.window_bytes,
                     max_bytes=65536 if row.name == "fetch-64k" else MIB, **common)
-    if row.name in TRANSACTIONS:
-        return commit_load(server, *TRANSACTIONS[row.name], seconds=sizes.window_s, **common)
+    if row.name in transaction_rows.SHAPES:
+        return transaction_rows.measure(row.name, server, f"bench-{next(_numbers)}", seconds=sizes.window_s, **common)
     connections = {"single-64": 64, "single-1": 1}.get(row.name, 8)
     topic = new_topic(server, connections)
     try:
@@ -204,14 +203,6 @@ def one_load(row, server, sizes, round_number, fetch_topics):
                     **common)
     finally:
         drop_topic(server, topic)
-
-
-def commit_load(server, producers, partitions, **flags):
-    topic = new_topic(server, producers * partitions)
-    result = load("transact", server.port, topic=topic, connections=producers, partitions=partitions, **flags)
-    drop_topic(server, topic)
-    rate = result["requests"] / result["seconds"]
-    return {**result, "commits_per_s": rate, "ms_per_commit": 1000 / rate}
 
 
 # --- Rows that need a new server
