@@ -12,5 +12,5 @@ dohle_test(broker_controller_test
        active_controller_test.cc alter_partition_test.cc broker_sessions_test.cc brokers_test.cc client_quotas_test.cc
        controller_test.cc decision_runner_test.cc elections_test.cc features_test.cc kraft_version_test.cc partition_rules_test.cc
        periodic_tasks_test.cc placement_test.cc reassignments_test.cc request_limits_test.cc restart_permits_test.cc
-       scram_credentials_test.cc delegation_tokens_test.cc topics_test.cc
+       scram_credentials_test.cc delegation_tokens_test.cc topics_test.cc user_registry_rules_test.cc
   DEPS broker_controller env_posix env_sim rapidcheck)
