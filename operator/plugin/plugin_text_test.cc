@@ -57,6 +57,17 @@ TEST(PluginTextTest, Status) {
             "Plan: 1 step\n  1. A B: c\n");
 }
 
+TEST(PluginTextTest, StatusShowsProtocolsAndCertificates) {
+  Json cluster = k8s::ReadJson(kCluster);
+  cluster["status"].update(k8s::ReadJson(R"({"internalTls": "Required",
+      "listeners": [{"name": "internal", "bootstrap": "main:9092", "protocol": "SASL_SSL"}],
+      "certificates": [{"name": "nodes", "phase": "Valid", "notAfter": "2027-01-01T00:00:00Z"}]})"));
+  const std::string text = StatusText(cluster, 0);
+  for (const char* line : {"Listener internal  main:9092 (SASL_SSL)\n", "Internal TLS       Required\n",
+                           "Certificate nodes  Valid, expires 2027-01-01T00:00:00Z\n"})
+    EXPECT_NE(text.find(line), std::string::npos) << text;
+}
+
 TEST(PluginTextTest, ABrokerIsFencedWhileItsPodTerminates) {
   const Json cluster = k8s::ReadJson(R"({"metadata":{"name":"main","annotations":{"dohle.dev/fence":"2"}},
     "status":{"brokers":[{"id":2,"pod":"main-broker-2","node":"n2","ready":false}]}})");

@@ -69,7 +69,10 @@ def test_credentials_are_private_and_survive_a_restart(secured):
         check(value.decode() not in public and base64.b64encode(value).decode() not in public, "a secret is visible to other users")
     check("PRIVATE KEY" not in public, "a key is visible to other users")
     secured.stop()
+    log = secured.state / "objects/objects.log"
+    log.chmod(0o644)  # Earlier versions created the file with this mode.
     secured.start_again()
+    equal(0o600, stat.S_IMODE(log.stat().st_mode), "the mode of the stored objects")
     secured.ready("Cluster", "main", LONG)
     kcat = _printed_command(secured, "mutual")[0]
     eventually(lambda: "orders" in _kcat(kcat, "-L"), "the old certificate is accepted", SOON)
@@ -148,3 +151,9 @@ def test_namespace_that_is_not_allowed(secured, world):
     world.start("--bootstrap-servers-namespaces=another,default")
     status = world.ready("Topic", "stays")["status"]
     equal((managed, "Created", 2), (status["topicId"], status["origin"], status["partitions"]), "the topic after the permission has returned")
+
+    # A Topic in an allowed namespace would inherit the topic. This one must not prevent the deletion.
+    world.write("rival.yaml", {**guest("rival", topicName="stays"), "metadata": {"name": "rival", "namespace": "intruder"}})
+    world.not_ready("rival", "BootstrapServersNotAllowed")
+    world.command("delete", "topic", "stays")
+    eventually(lambda: '"stays"' not in _kcat(kcat, "-L"), "the topic is deleted", SOON)
