@@ -108,8 +108,6 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> InternalTopicLog::Read(Par
                                                                              Offset from, size_t max_bytes) {
   const auto partition = partitions_.Find(topic_, index);
   if (partition == nullptr) co_return NotLeader();
-  const Status verified = co_await replica::VerifyBeforeLoading(*partition, pool_, from, max_bytes);
-  if (!verified.ok()) co_return verified;
   env::FileSlice slice;
   Offset end;
   auto locate_batches = [&](storage::Log& log, Offset) -> Status {
@@ -122,7 +120,14 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> InternalTopicLog::Read(Par
     end = log.log_end_offset();
     return OkStatus();
   };
+  // A read ends with its segment. Verifying `max_bytes` each time would check the following segments again and
+  // again, so the first search only measures the read. Its failure may be due to damage, which is handled below.
   Status located = co_await partition->SearchLog(locate_batches);
+  const uint64_t bytes_to_verify = located.ok() && slice.length > 0 ? slice.length : max_bytes;
+  const Status verified = co_await replica::VerifyBeforeLoading(*partition, pool_, from, bytes_to_verify);
+  if (!verified.ok()) co_return verified;
+  // A repair or a compaction may have replaced the segment in the meantime.
+  located = co_await partition->SearchLog(locate_batches);
   if (!located.ok()) co_return located;
   Chunk chunk;
   chunk.next_offset = std::max(from, end);
