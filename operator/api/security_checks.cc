@@ -23,9 +23,10 @@ bool HasProperty(const StringPairs& config, std::string_view key) {
 // The properties of a listener become arguments of the container, which every reader of Pods can see.
 bool RevealsSecret(std::string_view key, std::string_view value) {
   static const RegularExpression kJaasSecret =
-      RegularExpression::Constant(R"((?i)(password|secret|\buser_[^\s=]*)\s*=\s*("[^$]|[^\s"$]))");
+      RegularExpression::Constant(R"((?i)(password|secret|\buser_[^\s=]*)\s*=\s*("?\$[^{]|"[^$]|[^\s"$]))");
   if (key.ends_with("sasl.jaas.config")) return kJaasSecret.MatchesPartOf(value);
-  const bool secret = IsSecretConfigKey(key) || key == "ssl.keystore.key" || key.ends_with("client.secret");
+  const bool secret = IsSecretConfigKey(key) || key == "ssl.keystore.key" || key.ends_with("client.secret") ||
+                      key.ends_with("passphrase");
   return secret && !value.starts_with("${");
 }
 
@@ -92,6 +93,27 @@ void CheckSuperUsers(const ClusterSpec& spec, std::vector<FieldError>& errors) {
         {"spec.config[\"super.users\"]", "must not be set. Use spec.authorization.superUsers instead"});
 }
 
+// The operator does not override these properties. The mode would open the internal ports to plaintext while the
+// status reports Required, and a node does not start if it has both an inline store and the operator's file.
+void CheckInternalTlsProperties(const StringPairs& config, std::vector<FieldError>& errors) {
+  for (const auto& property : config) {
+    const std::string key = absl::AsciiStrToLower(property.first);
+    const bool reaches_nodes = !key.starts_with("listener.name.") ||
+                               key.starts_with("listener.name.controller.") ||
+                               key.starts_with("listener.name.inter_broker.");
+    if (!reaches_nodes) continue;
+    const std::string path = fmt::format("spec.config[\"{}\"]", property.first);
+    if (key.ends_with("dohle.ssl.mode")) {
+      errors.push_back({path, "must not be set. Use spec.internalTls instead"});
+    } else if (key.ends_with("ssl.keystore.key") || key.ends_with("ssl.keystore.certificate.chain") ||
+               key.ends_with("ssl.truststore.certificates")) {
+      errors.push_back({path,
+                        "must not be set, because the operator provides the certificates of the nodes. Use "
+                        "spec.certificates, or the tls and authentication of a listener"});
+    }
+  }
+}
+
 }  // namespace
 
 const Listener* FirstPlaintextListener(const ClusterSpec& spec) {
@@ -123,6 +145,7 @@ std::vector<FieldError> CheckWithInternalTls(const ClusterSpec& spec) {
         {fmt::format("spec.listeners[{}].port", i),
          fmt::format("must not be {}, which internal TLS uses. Choose another port", kReplicationPort)});
   }
+  CheckInternalTlsProperties(spec.config, errors);
   if (!spec.pod_template) return errors;
   for (FieldError& error :
        CheckPodTemplate("spec.podTemplate", *spec.pod_template, {{"inter-broker", kReplicationPort}}))

@@ -21,7 +21,7 @@ inline std::string AuthoritiesSecretName(std::string_view cluster) {
 // Returns the name of the Secret that all nodes mount at kNodeSecretMountPath. All of its files are PEM.
 inline std::string NodeSecretName(std::string_view cluster) { return fmt::format("{}-node-certs", cluster); }
 inline constexpr std::string_view kNodeSecretMountPath = "/etc/dohle-tls";
-// The key store of the controller listener and of the replication listener. All nodes share it.
+// The key store of the controller listener and of the replication listener, which is named INTER_BROKER. All nodes share it.
 inline constexpr std::string_view kNodeKeyStore = "node.pem";
 // The key store of the TLS listeners for clients that name no Secret. It names the hosts of all brokers.
 inline constexpr std::string_view kListenerKeyStore = "listener.pem";

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <utility>
 
 #include "lib/base/check.h"
 #include "operator/api/security_fields.h"
@@ -83,10 +84,14 @@ ConfigValues ClientListenerProperties(const api::Listener& listener) {
   if (!listener.tls) return properties;
   const std::optional<std::string>& secret = listener.tls->secret_name;
   properties.merge(KeyStoreProperties(secret ? NamedSecretPath(*secret) : NodeSecretPath(kListenerKeyStore)));
+  // The broker refuses to start with both an inline key and a file.
+  if (properties.contains("ssl.keystore.key")) properties.erase("ssl.keystore.location");
   properties.emplace("ssl.client.auth", "none");
-  // A clients CA that the user manages could sign the subject of a node, which is a super user.
-  properties.emplace("ssl.principal.mapping.rules",
-                     fmt::format("RULE:^(.*,O={})$/client:$1/,DEFAULT", kInternalOrganization));
+  // An authority that the user manages could sign the subject of a node, which is a super user. The rule that
+  // renames such a client therefore precedes the rules of a custom listener.
+  std::string& rules = properties["ssl.principal.mapping.rules"];
+  if (rules.empty()) rules = "DEFAULT";
+  rules = fmt::format("RULE:^(.*,O={})$/client:$1/,{}", kInternalOrganization, rules);
   return properties;
 }
 
@@ -110,7 +115,12 @@ void AddAuthorizerProperties(const ClusterContext& subject, ConfigValues& proper
   std::vector<std::string> users = {NodePrincipal(subject.name(), subject.ns()),
                                     OperatorPrincipal(subject.name(), subject.ns())};
   // An identity provider could issue a token for one of these names.
-  properties["dohle.sasl.refused.users"] = fmt::format("{}", fmt::join(users, ";"));
+  std::string refused = fmt::format("{}", fmt::join(users, ";"));
+  // The argument takes precedence over the properties file, so it must repeat the names in spec.config.
+  for (const auto& [key, value] : subject.spec.config) {
+    if (key == "dohle.sasl.refused.users" && !value.empty()) refused += ";" + value;
+  }
+  properties["dohle.sasl.refused.users"] = std::move(refused);
   const std::vector<std::string>& stated = subject.spec.authorization->super_users;
   users.insert(users.end(), stated.begin(), stated.end());
   properties["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";

@@ -54,6 +54,17 @@ TEST_F(SecurityConfigTest, ClientsAndNodesHaveSeparateAuthorities) {
   EXPECT_EQ(properties["config.providers.dir.param.allowed.paths"], "/etc/dohle-secrets/logins");
 }
 
+TEST_F(SecurityConfigTest, CombinesThePropertiesOfTheUserWithItsOwn) {
+  const char* spec = R"json({"authorization":{},"config":{"dohle.sasl.refused.users":"mallory"},"listeners":[
+      {"name":"a","tls":{},"authentication":{"type":"custom","custom":{"config":{
+       "ssl.principal.mapping.rules":"RULE:^CN=(.*)$/$1/,DEFAULT","ssl.keystore.key":"${dir:/a:key}"}}}}]})json";
+  ConfigValues properties = SecurityProperties(Context(spec), Role::kBroker);
+  EXPECT_THAT(properties["dohle.sasl.refused.users"], testing::EndsWith(",O=dohle.dev;mallory"));
+  EXPECT_EQ(properties["listener.name.a.ssl.principal.mapping.rules"],
+            "RULE:^(.*,O=dohle.dev)$/client:$1/,RULE:^CN=(.*)$/$1/,DEFAULT");
+  EXPECT_FALSE(properties.contains("listener.name.a.ssl.keystore.location"));
+}
+
 TEST_F(SecurityConfigTest, OnlyBrokersMountTheSecretsOfListeners) {
   const ClusterContext context = Context(kSecured);
   EXPECT_EQ(SecretMounts(context, Role::kBroker).size(), 3u);

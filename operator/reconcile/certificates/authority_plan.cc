@@ -119,6 +119,9 @@ void TakeAuthorityStep(AuthorityAction action, const AuthorityFacts& facts,
     authority->current_named = true;
   } else if (action == AuthorityAction::kSwitch) {
     DOHLE_CHECK(authority->next.has_value());
+    // Finish never runs if each authority is already due for replacement when it starts to sign.
+    std::erase_if(authority->previous,
+                  [&](const pki::Identity& old) { return facts.now_ms >= old.certificate().not_after_ms; });
     authority->previous.push_back({"", std::move(authority->current.chain)});
     authority->current = *authority->next;
     authority->current_named = authority->next_named;

@@ -38,9 +38,9 @@ struct AuthorityStep {
   enum class Action {
     kNone,
     kBegin,
-    kCancel,  // Drops the successor, which has not signed anything yet.
-    kAdopt,   // Copies the key and the chain from the named Secret, which holds the current certificate.
-    kStartGrace,
+    kCancel,      // Drops the successor, which has not signed anything yet.
+    kAdopt,       // Copies the key and the chain from the named Secret, which holds the current certificate.
+    kStartGrace,  // Records that the latest step has reached everything, which starts the time that clients get.
     kSwitch,
     kFinish,
   };
@@ -54,7 +54,7 @@ struct AuthorityStep {
 
 AuthorityStep PlanAuthorityStep(const Authority& authority, const AuthorityFacts& facts);
 
-// Carries out `action`. For kBegin, `created` is the new authority if the spec names no Secret.
+// Carries out `action`, which must not be kNone. For kBegin, `created` is the new authority if the spec names no Secret.
 void TakeAuthorityStep(AuthorityStep::Action action, const AuthorityFacts& facts,
                        std::optional<pki::Identity> created, Authority* authority);
 

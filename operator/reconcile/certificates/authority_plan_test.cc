@@ -75,6 +75,20 @@ TEST_F(AuthorityPlanTest, DiscardsASuccessorThatHasExpiredToo) {
     EXPECT_EQ(Step(), action);
 }
 
+TEST_F(AuthorityPlanTest, PredecessorsDoNotAccumulateIfReplacementsOverlap) {
+  facts_.renew_at_percent = 30;
+  facts_.grace_before_switch_ms = 40 * kDayMs;
+  for (int64_t day = 30; day <= 300; day += 30) {
+    SetDay(day);
+    if (day > 30) {
+      ASSERT_EQ(Step(), Action::kSwitch);
+    }
+    ASSERT_EQ(Step(), Action::kBegin);
+    ASSERT_EQ(Step(), Action::kStartGrace);
+  }
+  EXPECT_EQ(authority_.previous.size(), 2u);
+}
+
 TEST_F(AuthorityPlanTest, HandlesEachRequestOnce) {
   facts_.request = "1";
   for (const Action action : {Action::kBegin, Action::kSwitch, Action::kFinish, Action::kNone})

@@ -29,7 +29,7 @@ void CredentialPublisher::Publish(const ClusterResource& cluster, const Inventor
   const std::shared_ptr<const ClusterCredentials> before = store_.Get(cluster.meta.name);
   ClusterCredentials now{.cluster_uid = cluster.meta.uid};
   if (const pki::Identity* identity = OperatorIdentity(cluster, inventory, now_ms)) {
-    // The operator dials the addresses of Pods, which no certificate names.
+    // All nodes share one certificate, so a host name would not distinguish them.
     ClientSecurity security{
         .tls = true,
         .trusted_certificates = pki::ToPem((*inventory.authorities)[kClusterCa].TrustStore()),

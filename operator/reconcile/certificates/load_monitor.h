@@ -34,7 +34,8 @@ CertificatesFetcher MakeHttpCertificatesFetcher(env::Transport& transport, env::
 using FileFingerprints = std::map<std::string, std::string, std::less<>>;
 FileFingerprints FingerprintsOf(const NodeFiles& files);
 
-// Returns true if `page` is well-formed, and shows the `expected` content for each of these files that it lists.
+// Returns true if `page` is well-formed, and no file on it differs from the file of that name in `expected`. A
+// node lists only the files that it uses, and it omits their directories.
 bool PageMatches(std::string_view page, const FileFingerprints& expected);
 
 struct LoadState {

@@ -129,7 +129,7 @@ StatusOr<KafkaAddress> ProbeAddress(const ClusterResource& cluster, const Intern
         StatusCode::kUnavailable,
         "the operator has no certificate for this Cluster; see the condition CertificatesReady");
   }
-  // On Kubernetes, the certificate of the nodes has their DNS names, but not the addresses of their Pods.
+  // This is the host that the broker advertises on the port. The operator does not check it in the certificate.
   const k8s::ObjectName& name = cluster.meta.name;
   const std::string host = addressing == resources::Addressing::kDns
                                ? resources::PodHost(name.name, name.ns, pod.id.value())
