@@ -199,7 +199,8 @@ struct Operator::Parts {
     const api::Certificates& settings = cluster->spec.certificates;
     return {cluster->meta,
             clusters.BrokerAddress(name),
-            {std::move(credentials), int64_t{settings.validity_seconds} * 1000, settings.renew_at_percent}};
+            {std::move(credentials), int64_t{settings.validity_seconds} * 1000, settings.renew_at_percent},
+            cluster->status.cluster_id};
   }
 
   std::vector<env::Endpoint> MetricsPages(const std::string& key) {

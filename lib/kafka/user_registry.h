@@ -4,7 +4,8 @@
 //
 // The registry is stored in the metadata log as the settings of one configuration resource, and it is read and
 // written with DescribeConfigs and IncrementalAlterConfigs. Each key is a user name without "User:", and each
-// value is a formatted UserRecord. It contains no secrets. All functions are pure.
+// value is a formatted UserRecord. It contains no secrets. Every client with AlterConfigs on the cluster may
+// change it. The free functions are pure.
 #pragma once
 
 #include <cstddef>

@@ -32,10 +32,13 @@ struct ClientSecurity {
 struct KafkaAddress {
   std::string bootstrap;                           // It has the form "host:port,host:port".
   std::shared_ptr<const ClientSecurity> security;  // Null for plaintext without authentication.
+  // The uid of the Cluster if `bootstrap` is a Pod's IP address, which a Pod of another Cluster may get next.
+  // A client remembers the brokers that it has discovered, so two Clusters must never share one.
+  std::string cluster_uid = {};
 
   // Compares the credentials by value, so reading an unchanged Secret again yields an equal address.
   bool operator==(const KafkaAddress& other) const {
-    if (bootstrap != other.bootstrap) return false;
+    if (bootstrap != other.bootstrap || cluster_uid != other.cluster_uid) return false;
     return security == other.security || (security && other.security && *security == *other.security);
   }
 };

@@ -33,6 +33,12 @@ TEST_F(KafkaClientsTest, CachesOneClientPerAddress) {
   EXPECT_EQ(clients_.Get({"nonsense"}).status().code(), StatusCode::kInvalidArgument);
 }
 
+TEST_F(KafkaClientsTest, DoesNotShareAClientWithAClusterThatInheritsAnIpAddress) {
+  const auto first = clients_.Get({"10.0.0.1:9092", nullptr, "first"}).value();
+  EXPECT_EQ(clients_.Get({"10.0.0.1:9092", nullptr, "first"}).value(), first);
+  EXPECT_NE(clients_.Get({"10.0.0.1:9092", nullptr, "second"}).value(), first);
+}
+
 TEST_F(KafkaClientsTest, SharesAClientOnlyBetweenEqualCredentials) {
   const auto with_password = [&](const std::string& password) {
     const ClientSecurity security{.sasl_mechanism = "PLAIN", .user_name = "alice", .password = password};

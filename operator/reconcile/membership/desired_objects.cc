@@ -122,7 +122,8 @@ StatusOr<KafkaAddress> ProbeAddress(const ClusterResource& cluster, const Intern
                                     std::shared_ptr<const ClientSecurity> security) {
   if (!internal_tls.OperatorUsesTls()) {
     const api::ClusterSpec spec = SpecInForce(cluster.spec, internal_tls, api::InternalTlsStage::kDisabled);
-    return KafkaAddress{fmt::format("{}:{}", pod.pod_ip, resources::InterBrokerListener(spec).port), nullptr};
+    return KafkaAddress{fmt::format("{}:{}", pod.pod_ip, resources::InterBrokerListener(spec).port), nullptr,
+                        cluster.meta.uid};
   }
   if (security == nullptr) {
     return MakeStatus(

@@ -44,7 +44,8 @@ class UserController {
   // Notifies the controller that a Cluster or its credentials have changed.
   void ClusterChanged(const k8s::ObjectName& cluster);
 
-  // Implements CredentialStore::OutdatedUsers.
+  // Returns the number of Users whose certificates have not been checked against the credentials with
+  // `revision`, or nothing until all Users have been listed. It implements CredentialStore::OutdatedUsers.
   std::optional<int64_t> CountOutdated(const k8s::ObjectName& cluster, const std::string& revision) const;
   // Writes the metrics about Users.
   void Collect(runtime::MetricSink& sink) const;

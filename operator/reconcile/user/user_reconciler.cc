@@ -24,6 +24,16 @@ constexpr size_t kMaxUsernamesInEvent = 10;
 // The limit for the status writes of one pass. Like kMaxUserSecretsPerPass, it keeps passes short.
 constexpr size_t kMaxUserStatusesPerPass = 200;
 
+// Without internal TLS, nothing proves who listens at a Pod's address. If that address has passed to another
+// Cluster, a pass would revoke all Users of that Cluster and give this Cluster's Users access to it.
+env::Task<Status> CheckUserClusterId(kafka::client::ClusterClient* client, std::string expected) {
+  if (expected.empty()) co_return OkStatus();
+  const StatusOr<kafka::client::ClusterView> view = co_await client->RefreshView();
+  if (!view.ok()) co_return view.status();
+  if (view->cluster_id == expected) co_return OkStatus();
+  co_return absl::UnavailableError("the broker at the Cluster's address belongs to another cluster");
+}
+
 }  // namespace
 
 UserReconciler::UserReconciler(env::Env& env, k8s::Client& api, KafkaClients& kafka, EventSink& events,
@@ -54,17 +64,24 @@ env::Task<runtime::Reconciled> UserReconciler::RunOnce(UserCluster cluster, std:
   if (!client.ok()) co_return client.status();
   SecurityAdmin admin((*client)->client);
   UserSnapshot snapshot;
-  auto records = co_await admin.DescribeUserRecords();
-  Status observed = records.status();
-  if (observed.ok()) snapshot.records = *std::move(records);
+  Status observed = co_await CheckUserClusterId(&(*client)->client, cluster.cluster_id);
+  if (observed.ok()) {
+    auto records = co_await admin.DescribeUserRecords();
+    observed = records.status();
+    if (observed.ok()) snapshot.records = *std::move(records);
+  }
   const auto is_revoked = [](const auto& entry) {
     return entry.second.state == kafka::UserRecord::State::kRevoked;
   };
   idle_ = users.empty() && (observed.ok() || absl::IsUnimplemented(observed)) &&
           std::ranges::all_of(snapshot.records, is_revoked);
   if (idle_) {
+    // A lagging broker may not show the record of a User that was deleted right after its creation. Nothing else
+    // would start another pass, so that User would keep its access.
+    const bool may_be_outdated = !owner_uids_.empty();
     owner_uids_.clear();
     pending_revocations_ = 0;
+    if (may_be_outdated) co_return absl::Milliseconds(kUserPollIntervalMs);
     co_return std::nullopt;
   }
   if (observed.ok()) observed = co_await ObserveAccess(&admin, &snapshot);

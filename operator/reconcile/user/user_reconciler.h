@@ -30,6 +30,7 @@ struct UserCluster {
   std::optional<k8s::ObjectMeta> meta;  // It is unset if the Cluster does not exist or is being deleted.
   std::optional<KafkaAddress> address;  // It is unset while no broker is ready.
   UserIssuer issuer;
+  std::string cluster_id;  // Kafka's id of the cluster, or "" if the Cluster's status has none yet.
 };
 
 class UserReconciler {
@@ -39,7 +40,8 @@ class UserReconciler {
   UserReconciler(env::Env& env, k8s::Client& api, KafkaClients& kafka, EventSink& events,
                  std::function<bool()> can_act);
 
-  // Runs one pass. `users` must be all Users of the Cluster, because the principals of all others are revoked.
+  // Runs one pass. `users` must be all Users of the Cluster, because every other principal that has a record in
+  // the user registry is revoked.
   env::Task<runtime::Reconciled> RunOnce(UserCluster cluster, std::vector<UserRef> users);
 
   // Returns true if the last pass found neither a User nor a principal to revoke.

@@ -39,8 +39,8 @@ class UserTracker {
 
   // Records that the operator does not maintain the Secret of `user` at present.
   void OnRefused(const UserResource& user) { entries_[user.meta.uid].refused = true; }
-  // Returns true if `user` may have a certificate that has not been checked against the credentials with
-  // `revision`, and if the operator is able to replace it.
+  // Returns true if the replacement of an authority must wait for `user`, because its certificate has not been
+  // checked against the credentials with `revision`. Invalid and refused Users never delay a replacement.
   bool IsOutdated(const UserResource& user, const std::string& revision) const;
 
   // Returns the status that `user` has on the API server, including writes that the informer has not seen yet.
