@@ -118,6 +118,25 @@ TEST_F(PendingOffsetsTest, RejectionAffectsNoOtherWrite) {
   EXPECT_EQ(Fetch(shard_, true), (std::vector<int64_t>{-1, 8}));
 }
 
+TEST_F(PendingOffsetsTest, WriteCanBeRejectedAfterItHasTimedOut) {
+  const RequestId commit = Commit(1, 0, 7);
+  Instant late;
+  late.monotonic = late.monotonic + absl::Milliseconds(config_.offsets_commit_timeout_ms + 1);
+  Hold(shard_.Advance(late));
+  EXPECT_EQ(ErrorOf(commit), Code(ErrorCode::kCoordinatorNotAvailable));
+
+  FetchGroupRequest request;
+  request.group_id = "g";
+  const RequestId fetch = ++last_id_;
+  Hold(shard_.Fetch({fetch, 7, {}, {}}, request, /*require_stable=*/true, late));
+  ASSERT_FALSE(replies_.contains(fetch)) << "the fetch waits for the write";
+
+  WriteOne(ErrorCode::kNotEnoughReplicas);
+  ASSERT_TRUE(replies_.contains(fetch));
+  EXPECT_EQ(std::get<FetchedGroup>(replies_.at(fetch)).error_code, 0);
+  EXPECT_EQ(Fetch(shard_, true), (std::vector<int64_t>{-1, -1}));
+}
+
 TEST_F(PendingOffsetsTest, LiveStateEqualsTheReplay) {
   const uint64_t seed = env::TestSeed();
   SCOPED_TRACE(testing::Message() << "DOHLE_SEED=" << seed);

@@ -143,7 +143,9 @@ void ShardCore::OnWritten(WritePosition position, int64_t base_offset, ErrorCode
   rejection_ = rejection;
   writes_.OnWritten(position, base_offset, [this](const Touched& touched, int64_t first_offset) {
     const bool accepted = rejection_ == ErrorCode::kNone;
-    DOHLE_CHECK(accepted || touched.transaction != nullptr);
+    // A rejection also reaches the empty entries that hold the responses which arrived after the write had
+    // timed out.
+    DOHLE_CHECK(accepted || touched.offsets.empty());
     // A group that a rejected write has created stays, because later writes may use it. It expires if it is unused.
     if (touched.transaction != nullptr)
       EndTransactionalWrite(touched, accepted ? std::optional(first_offset) : std::nullopt);
