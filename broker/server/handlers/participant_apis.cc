@@ -106,6 +106,9 @@ env::Task<ErrorCode> VerifyOffsetsPartition(TransactionVerifier& verifier, Trans
   const std::span<PendingAppend> appends(&append, 1);
   co_await verifier.Verify(producer, appends);
   *verification = std::move(append.verification);
+  // Only disabled verification lets such a producer pass. No marker could ever end its pending offsets.
+  if (append.error == ErrorCode::kNone && (producer.id.value() < 0 || producer.epoch.value() < 0))
+    co_return ErrorCode::kInvalidProducerIdMapping;
   // This code makes the client retry without looking for another group coordinator.
   co_return append.error == ErrorCode::kNetworkException ? ErrorCode::kCoordinatorLoadInProgress
                                                          : append.error;
