@@ -35,9 +35,9 @@ class LogLoader {
   LeaderEpochStore epochs_{*directory_};
   LoadFindings findings_;
   uint64_t scanned_bytes_ = 0;
-  std::optional<Offset>
-      first_unsynced_marker_;  // The first transaction marker that the recovery has scanned.
-  bool truncated_ = false;     // True if recovery has removed records.
+  // The first transaction marker that the recovery has found in the part of the log that was not synced.
+  std::optional<Offset> first_unsynced_marker_;
+  bool truncated_ = false;  // True if recovery has removed records.
 };
 
 StatusOr<LogState> LogLoader::Load() {

@@ -85,6 +85,10 @@ struct ShardParts {
   // If true, a shard never writes on the basis of a state that may differ from its log. It appends only at the
   // offset that follows the last record it knows. After an append that has failed for that or an unknown reason,
   // and may have reached the log, the shard is discarded and loaded again.
+  //
+  // It must be false for a shard with transactional writes, which AppendAt() cannot append. The group coordinator
+  // does not need it. If a batch reaches its log despite an error, the sender repeats the marker or the offsets,
+  // or aborts the transaction, so the state in memory catches up with the log.
   bool reload_on_divergence = false;
 };
 

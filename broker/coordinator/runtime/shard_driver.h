@@ -244,6 +244,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
       StatusOr<Offset> appended = kNoOffset;
       std::vector<PartitionLog::TransactionalResult> results;
       if (self->parts_.reload_on_divergence) {
+        DOHLE_CHECK(next->positions.empty());
         appended = co_await self->parts_.log.AppendAt(self->partition_, next->offset, std::move(next->bytes));
       } else if (next->positions.empty()) {
         appended = co_await self->parts_.log.Append(self->partition_, std::move(next->bytes));
@@ -411,8 +412,8 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
   std::unique_ptr<Shard> shard_;  // Set exactly in the state kActive.
   WriteQueue writes_{partition_, parts_};
   bool appending_ = false;
-  Offset
-      log_end_;  // The offset that follows the last record that was loaded or appended in an ordinary batch.
+  // The offset that follows the last record that was loaded or appended in an ordinary batch.
+  Offset log_end_;
   RequestId last_request_ = 0;
   absl::flat_hash_map<RequestId, Waiter> waiters_;
   // The deadline of the current timer. Timers with other deadlines are stale.

@@ -41,7 +41,8 @@ class TransactionHost {
   virtual size_t MaxBatchBytes(PartitionIndex shard) const = 0;
   // Writes the markers in the background, and then calls OnMarkersWritten().
   virtual void SendMarkers(MarkerJob job) = 0;
-  // Obtains a producer id in the background, and passes it to AbortIfTimedOut(). It may do nothing instead.
+  // Obtains a producer id in the background, and passes it to AbortIfTimedOut(). A transaction that times out in
+  // its producer's last epoch needs one. If none is available, it does nothing, and the next scan asks again.
   virtual void AbortWithProducerId(PartitionIndex shard, std::string transactional_id) = 0;
   // Counts a decision whose record is committed.
   virtual void Count(Outcome outcome) = 0;

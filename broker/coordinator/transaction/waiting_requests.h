@@ -18,6 +18,7 @@ struct TransactionCall {
   std::string transactional_id;
   TransactionRequest request;
   std::string client_address;  // The memory of a new id is charged to this address.
+  // A new producer id. It is set only when the call is repeated after TransactionResult::needs_producer_id.
   ProducerId unused_producer_id = kNoProducerId;
 };
 

@@ -70,8 +70,8 @@ class TransactionVerifier {
  private:
   struct Unverified {
     PendingAppend* append;
-    int32_t
-        marker_coordinator_epoch;  // The coordinator epoch of the producer's last marker in the partition.
+    // The coordinator epoch of the producer's last marker in the partition.
+    int32_t marker_coordinator_epoch;
   };
 
   // Obtains a guard for each append that needs one, and returns those whose guard is new.
