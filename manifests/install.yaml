@@ -2778,13 +2778,20 @@ rules:
   resources:
   - clusters
   - topics
-  - users
   verbs:
   - get
   - list
   - watch
   - update
   - patch
+- apiGroups:
+  - dohle.dev
+  resources:
+  - users
+  verbs:
+  - get
+  - list
+  - watch
 - apiGroups:
   - dohle.dev
   resources:

@@ -14,8 +14,11 @@ metadata:
   labels: {{- include "dohle.labels" . | nindent 4 }}
 rules:
   - apiGroups: [dohle.dev]
-    resources: [clusters, topics, users]
+    resources: [clusters, topics]
     verbs: [get, list, watch, update, patch]
+  - apiGroups: [dohle.dev]
+    resources: [users]
+    verbs: [get, list, watch]
   - apiGroups: [dohle.dev]
     resources: [clusters/status, topics/status, users/status, clusters/scale]
     verbs: [get, update, patch]
