@@ -101,9 +101,12 @@ def test_a_thousand_users(site, world):
 
     def total(name, **labels):
         return sum_of(world.scrape(address), name, **labels) or 0
+
+    def requests():
+        return [total("dohle_operator_api_requests_total", **labels) for labels in ({"resource": "users"}, {"resource": "secrets"}, {"resource": "secrets", "verb": "get"})]
     users = [user(f"many-{i}", ("tls", "scram")[i % 2], acl("private", "Write", "Read"), acl(f"many-{i}", "Read", kind="group"),
                   quotas={"producerByteRate": "1Mi"}) for i in range(MANY)]
-    ready_before, began = total("dohle_user_ready"), time.monotonic()
+    ready_before, before, began = total("dohle_user_ready"), requests(), time.monotonic()
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         list(pool.map(lambda i: world.kubectl("create", "-n", PLACE, "--validate=false", "-f", "-", timeout_s=deadlines.GONE,
                                               stdin="".join(f"---\n{json.dumps(u)}\n" for u in users[i::4])), range(4)))
@@ -111,12 +114,12 @@ def test_a_thousand_users(site, world):
     eventually(lambda: total("dohle_user_ready") == ready_before + MANY, "all Users are Ready", CONVERGED_WITHIN_S, 0.5)
     took_s = time.monotonic() - began
     world.note(f"Creating {MANY} Users took {created_s:.1f} s, and all were Ready after {took_s:.1f} s.")
+    sent = sum(requests()[:2]) - sum(before[:2])
+    check(sent < 3.5 * MANY, f"the operator sent {sent} requests, but each User needs only a read, a Secret and a status")
     equal({"True"}, {condition(u, "Ready")["status"] for u in world.api.list("users", PLACE)}, "the conditions")
     for i in (0, 1, MANY - 2, MANY - 1):
         site.await_result("ok", site.login(("tls", "scram")[i % 2], f"many-{i}"), "produce", "private")
 
-    def requests():
-        return [total("dohle_operator_api_requests_total", **labels) for labels in ({"resource": "users"}, {"resource": "secrets"}, {"resource": "secrets", "verb": "get"})]
     before, began = requests(), time.monotonic()
     eventually(lambda: time.monotonic() - began > 30 and requests()[2] > before[2], "the operator polls Secrets for 30 s", deadlines.DRIFT_MENDED, 5)
     of_users, of_secrets, reads = (after - earlier for after, earlier in zip(requests(), before))

@@ -119,6 +119,8 @@ WITHOUT_SERIES = {"kafka_server_fetcherlagmetrics_consumerlag", "kafka_server_fe
 # test_estimates.py, test_work_metrics.py and test_demo.py in tests/local check them.
 WITHOUT_SERIES |= {name for name in re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/metrics.md").read_text(), re.MULTILINE)
                    if re.search(r"_retention_\w+_records$|_autoscaler_|_remaining_seconds$", name)}
+# These families need a User. tests/local/test_users.py checks them.
+WITHOUT_SERIES |= {"dohle_user_ready", "dohle_user_certificate_expiry_timestamp_seconds", "dohle_cluster_pending_revocations"}
 RULES_WITHOUT_SERIES = {"dohle_broker:restarted:recent", "dohle_cluster:scaled:recent", "dohle_topic:grown:recent",
                         "dohle_consumergroup_partition:time_to_limit:seconds"}
 
