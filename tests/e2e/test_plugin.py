@@ -30,8 +30,8 @@ def test_plugin_report(world):
     """The report contains all objects that belong to the Cluster."""
     found = json.loads(world.dohle("report", "quickstart"))["items"]
     kinds = {thing["kind"] for thing in found}
-    equal({"Cluster", "Topic", "Pod", "PersistentVolumeClaim", "Service", "ConfigMap", "ServiceAccount", "PodDisruptionBudget", "Event"}, kinds,
-          "the kinds in the report")
+    equal({"Cluster", "Topic", "Pod", "PersistentVolumeClaim", "Service", "ConfigMap", "ServiceAccount", "PodDisruptionBudget", "NetworkPolicy",
+           "Event"}, kinds, "the kinds in the report")
     check({"orders", "clicks"} <= {thing["metadata"]["name"] for thing in found if thing["kind"] == "Topic"},
           "the report lacks a Topic")
 

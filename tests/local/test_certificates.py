@@ -1,5 +1,6 @@
 """Follows docs/how-to/certificates.md with three brokers and real clients."""
 
+import datetime
 import signal
 import ssl
 import time
@@ -69,6 +70,10 @@ def test_ready_brokers_name_their_addresses(rotation):
     check(all(rotation.presented(client, rotation.brokers(client))), "a client cannot verify a broker of a Ready Cluster")
     equal(["cluster-ca", "clients-ca", "nodes", "listeners"], [c["name"] for c in rotation.cluster()["status"]["certificates"]], "the status")
     check(rotation.world.metric("dohle_cluster_certificate_expiry_timestamp_seconds", certificate="nodes"), "the expiry has no metric")
+    nodes = rotation.cluster()["status"]["certificates"][2]
+    equal(("main-node-certs", "Valid"), (nodes["secretName"], nodes["phase"]), "the Secret and the phase of the nodes' certificate")
+    days_left = [round((datetime.datetime.fromisoformat(nodes[key]).timestamp() - time.time()) / 86_400) for key in ("renewalTime", "notAfter")]
+    equal([60, 90], days_left, "the days until the renewal and the expiry")
 
 
 def test_replacement_under_load(rotation):

@@ -46,7 +46,7 @@ def test_promises_status(world):
     cluster = cluster_ready(world)
     status = cluster["status"]
     equal((3, 3, "Ready"), (status["replicas"], status["readyReplicas"], status["phase"]), "replicas, ready replicas and phase")
-    equal([{"name": "internal", "type": "internal", "bootstrap": world.bootstrap}], status["listeners"], "status.listeners")
+    equal([{"name": "internal", "type": "internal", "protocol": "PLAINTEXT", "bootstrap": world.bootstrap}], status["listeners"], "status.listeners")
     equal((3, "1Gi"), (status["effective"]["brokers"], status["effective"]["storage"]["volumes"][0]["size"]), "status.effective")
     metadata = cluster_state(world).ask(BootstrapNode(world), "Metadata", 12, {"topics": None})
     equal(metadata["clusterId"], status["clusterId"], "the cluster id")

@@ -2,13 +2,14 @@
 
 import contextlib
 import json
+import socket
 import types
 
 import pytest
 
 from harness import oauth, packages
 from harness.broker import answers, free_port
-from harness.certificates import Authority
+from harness.certificates import Authority, client_context
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from local.clients import CLIENTS, finish_stream, start_stream
@@ -44,10 +45,11 @@ def _tls_secret(name, owner):
 
 def _apply(setup, super_users, internal=None, **spec):
     world, ports = setup.world, setup.ports
-    tokens = {"issuer": oauth.ISSUER, "audience": oauth.AUDIENCE, "jwksUrl": setup.provider.url, "caSecretName": "provider-ca"}
+    tokens = {"issuer": oauth.ISSUER, "audience": oauth.AUDIENCE, "jwksUrl": setup.provider.url, "caSecretName": "provider-ca",
+              "userNameClaim": "account"}
     legacy = {"sasl": True, "secretNames": ["logins"], "config": {"sasl.enabled.mechanisms": "PLAIN", "plain.sasl.jaas.config": PLAIN_JAAS}}
     listeners = [{"name": "internal", "port": world.port, **(internal or {})},
-                 {"name": "mtls", "port": ports["mtls"], "tls": {}, "authentication": {"type": "tls"}},
+                 {"name": "mtls", "port": ports["mtls"], "tls": {"alternativeNames": ["kafka.example.com"]}, "authentication": {"type": "tls"}},
                  {"name": "tokens", "port": ports["tokens"], "tls": {}, "authentication": {"type": "oauth", "oauth": tokens}},
                  {"name": "legacy", "port": ports["legacy"], "tls": {"secretName": "site"}, "authentication": {"type": "custom", "custom": legacy}}]
     generation = world.get("Cluster", "main")["metadata"]["generation"]
@@ -108,6 +110,13 @@ def test_certificates_of_clients(setup):
         equal(expected, _sees_orders(setup, "mtls", {**identity.librdkafka(), **trust}), f"the access of {identity.certificate}")
 
 
+def test_alternative_names(setup):
+    context = client_context(setup.world.secret_file("main-ca-bundle", "ca.crt"))
+    context.load_cert_chain(setup.clients.issue("admin").pem)
+    with context.wrap_socket(socket.create_connection(("localhost", setup.ports["mtls"])), server_hostname="kafka.example.com") as stream:
+        contains(stream.getpeercert()["subjectAltName"], ("DNS", "kafka.example.com"), "the names in the certificate")
+
+
 def test_custom_listener(setup):
     # The named certificate does not have the addresses of the Pods.
     base = {"security.protocol": "SASL_SSL", "ssl.ca.location": setup.site.certificate, "ssl.endpoint.identification.algorithm": "none",
@@ -121,7 +130,7 @@ def test_tokens(setup):
                              "sasl.mechanism": "OAUTHBEARER", "ssl.ca.location": str(setup.world.secret_file("main-ca-bundle", "ca.crt"))})
 
     def sees_orders(subject, **claims):
-        token = setup.provider.keys[0].sign(oauth.claims(subject, **claims))
+        token = setup.provider.keys[0].sign(oauth.claims("unused", account=subject, **claims))
         code, out, _ = run([packages.python_venv(CLIENTS / "requirements.txt"), "-c", LIST_WITH_TOKEN, properties, token], check=False)
         return "orders" in out.split() if code == 0 else None
     eventually(lambda: sees_orders("admin"), "a super user with a token sees the topic", LONG)
