@@ -52,7 +52,9 @@ env::Task<runtime::Reconciled> UserReconciler::RunOnce(UserCluster cluster, std:
     UserProblem problem = {user_reason::kClusterNotReady, "The Cluster has no ready broker."};
     if (!cluster.meta) {
       problem = {user_reason::kClusterNotFound,
-                 "The Cluster in spec.cluster does not exist in this namespace."};
+                 fmt::format("There is no Cluster {} in this namespace. Create it, or recreate the User with "
+                             "another spec.cluster.",
+                             users.empty() ? "" : users.front()->spec.cluster)};
       owner_uids_.clear();
       pending_revocations_ = 0;
     }
