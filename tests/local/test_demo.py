@@ -221,7 +221,8 @@ def test_dashboards_health(replay):
 
 def test_dashboards_retained_records(replay):
     """Leaders move and brokers restart, but the retained records of a topic only fall when retention deletes some."""
-    deleted = "sum by (topic) (max by (topic, partition) (kafka_log_log_logstartoffset))"
+    # Replicas delete segments at different moments, and the panel shows the replica that has deleted the least.
+    deleted = "sum by (topic) (min by (topic, partition) (kafka_log_log_logstartoffset))"
     series = history(replay, boards.load("topics"), f"({boards.query('topics', 'Retained records')}) + {deleted}")
     equal(3, len(series), "the number of topics")
     for labels, values in series:
