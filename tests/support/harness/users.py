@@ -10,7 +10,7 @@ from .scenario import equal, eventually
 
 CLIENT = pathlib.Path(__file__).resolve().parents[2] / "e2e/clients/user_client.py"
 REVOKED_WITHIN_S = 5
-PARTITIONS = 3  # Of the topic `public`, which every authenticated client may use.
+PARTITIONS = 3  # This is the number of partitions of the topic `public`, which every authenticated client may use.
 
 
 def acl(name, *operations, kind="topic", pattern="literal", **more):

@@ -11,7 +11,7 @@ _CA, _IDENTITY, _MECHANISM, _USER, _PASSWORD = (
 ISOLATION_LEVEL = os.environ.get("DRIVER_ISOLATION_LEVEL", "read_uncommitted")
 _PROTOCOL = ("SASL_" if _MECHANISM else "") + ("SSL" if _CA else "PLAINTEXT")
 if _MECHANISM == "GSSAPI":
-    sys.path.append("/usr/lib/python3/dist-packages")  # Debian's python3-gssapi is there. PyPI has only its sources.
+    sys.path.append("/usr/lib/python3/dist-packages")  # Debian installs python3-gssapi here, and it needs no compiler.
 
 
 def librdkafka_connection():
