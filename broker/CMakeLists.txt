@@ -1,6 +1,7 @@
 add_subdirectory(storage)
 add_subdirectory(raft)
 add_subdirectory(coordinator)
+add_subdirectory(coordinator/assignors)
 add_subdirectory(coordinator/transaction)
 
 set(DOHLE_PROFILE broker)
