@@ -3,7 +3,11 @@ dohle_library(broker_coordinator
     group_filter.cc group_offsets.cc group_records.cc group_replay.cc group_shard.cc growth_announcements.cc offset_requests.cc
     offset_store.cc pending_offsets.cc txn_offset_commit.cc
     responses.cc runtime/shard_loader.cc runtime/write_queue.cc shard_core.cc subscribed_topics.cc timer_queue.cc
-  DEPS kafka env base)
+    consumer/consumer_commits.cc consumer/consumer_describe.cc consumer/consumer_group.cc
+    consumer/consumer_group_writer.cc consumer/consumer_heartbeat.cc consumer/consumer_member.cc
+    consumer/consumer_membership.cc consumer/heartbeat_interval.cc consumer/reconciliation.cc
+    consumer/regex_subscriptions.cc consumer/target_assignment.cc
+  DEPS broker_assignors kafka regex env base)
 
 dohle_test(broker_coordinator_test
   SRCS classic_membership_test.cc group_budget_test.cc group_coordinator_test.cc growth_announcements_test.cc

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/coordinator/consumer/consumer_group.h"
 #include "broker/coordinator/shrink_table.h"
 #include "lib/base/check.h"
 
@@ -19,7 +20,7 @@ bool IsLegalTransition(GroupState from, GroupState to) {
 
 std::string_view ToString(GroupState state) {
   constexpr std::string_view kNames[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable",
-                                         "Dead"};
+                                         "Dead",  "Assigning",          "Reconciling"};
   return kNames[static_cast<size_t>(state)];
 }
 
@@ -66,7 +67,23 @@ size_t Group::BytesOf(const Member& member) const {
          ProtocolBytes(member.protocols) + member.assignment.size();
 }
 
+Group::Group(std::string id, int64_t now_ms) : id_(std::move(id)), state_timestamp_ms_(now_ms) {}
+
+Group::~Group() = default;
+
+ConsumerGroup& Group::MakeConsumerGroup() {
+  DOHLE_CHECK(IsSimple());
+  type = GroupType::kConsumer;
+  consumer_ = std::make_unique<ConsumerGroup>(id_);
+  return *consumer_;
+}
+
+GroupState Group::ConsumerState() const { return consumer_->state(); }
+
+size_t Group::member_count() const { return consumer_ == nullptr ? members_.size() : consumer_->size(); }
+
 size_t Group::member_bytes() const {
+  if (consumer_ != nullptr) return sizeof(ConsumerGroup) + consumer_->memory_bytes();
   return joined_bytes_ + pending_bytes_ + (protocol_type_ ? ProtocolTypeBytes(protocol_type_->size()) : 0) +
          (subscribed_topics_ ? subscribed_topics_->memory_bytes() : 0);
 }
@@ -303,6 +320,7 @@ void Group::ComputeSubscriptions() {
 }
 
 bool Group::IsSubscribedTo(std::string_view topic) const {
+  if (consumer_ != nullptr) return consumer_->subscribed_topics().contains(topic);
   if (!subscribed_topics_) return UsesConsumerProtocol();
   return subscribed_topics_->Contains(topic);
 }

@@ -1,5 +1,6 @@
-// The state of a consumer group and its members, modeled on Kafka's ClassicGroup. Group only keeps the books.
-// The rebalance protocol, with its timers, records and responses, is in the classic_*.h files.
+// The state of a group and its classic members, modeled on Kafka's ClassicGroup. Group only keeps the books.
+// The rebalance protocol, with its timers, records and responses, is in the classic_*.h files. A group that uses
+// the consumer protocol (KIP-848) has no classic state, and keeps its members in a ConsumerGroup.
 //
 // The classes are part of a shard's state machine and are not thread-safe.
 #pragma once
@@ -7,6 +8,7 @@
 #include <cstdint>
 #include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -24,12 +26,22 @@ namespace dohle::coordinator {
 
 using kafka::ErrorCode;
 
-enum class GroupState : uint8_t { kEmpty, kPreparingRebalance, kCompletingRebalance, kStable, kDead };
+class ConsumerGroup;
+
+enum class GroupState : uint8_t {
+  kEmpty,
+  kPreparingRebalance,   // Only for classic groups.
+  kCompletingRebalance,  // Only for classic groups.
+  kStable,
+  kDead,
+  kAssigning,    // Only for consumer groups: the target assignment is outdated.
+  kReconciling,  // Only for consumer groups: a member has not reached the target assignment.
+};
 // Returns the name that DescribeGroups reports, such as "PreparingRebalance".
 std::string_view ToString(GroupState state);
 
-// Only classic groups are served. Groups of the other types can exist in logs that Apache Kafka wrote. The
-// keys of their records are kept, so that these groups can be deleted.
+// Only classic and consumer groups are served. Groups of the other types can exist in logs that Apache Kafka
+// wrote. The keys of their records are kept, so that these groups can be deleted.
 enum class GroupType : uint8_t { kClassic, kConsumer, kShare, kStreams };
 std::string_view ToString(GroupType type);
 
@@ -75,12 +87,21 @@ size_t MemberBytes(size_t group_id_size, size_t member_id_size, size_t client_si
 
 class Group {
  public:
-  Group(std::string id, int64_t now_ms) : id_(std::move(id)), state_timestamp_ms_(now_ms) {}
+  Group(std::string id, int64_t now_ms);
+  ~Group();
+
+  // Turns a new group into an empty consumer group, and sets `type` accordingly.
+  ConsumerGroup& MakeConsumerGroup();
+  // Returns null unless this is a consumer group.
+  ConsumerGroup* consumer() { return consumer_.get(); }
+  const ConsumerGroup* consumer() const { return consumer_.get(); }
+  // Returns the number of members of a classic group or a consumer group.
+  size_t member_count() const;
 
   const std::string& id() const { return id_; }
-  GroupState state() const { return state_; }
+  GroupState state() const { return consumer_ == nullptr ? state_ : ConsumerState(); }
   GroupState previous_state() const { return previous_state_; }
-  bool Is(GroupState state) const { return state_ == state; }
+  bool Is(GroupState wanted) const { return state() == wanted; }
   int32_t generation() const { return generation_; }
   const std::optional<std::string>& protocol_type() const { return protocol_type_; }
   const std::optional<std::string>& protocol_name() const { return protocol_name_; }
@@ -91,7 +112,9 @@ class Group {
   int64_t state_timestamp_ms() const { return state_timestamp_ms_; }
   bool UsesConsumerProtocol() const { return protocol_type_ && *protocol_type_ == "consumer"; }
   // Returns whether the group only stores committed offsets, which means that it has never had members.
-  bool IsSimple() const { return !protocol_type_ && Is(GroupState::kEmpty) && pending_joins_.empty(); }
+  bool IsSimple() const {
+    return consumer_ == nullptr && !protocol_type_ && Is(GroupState::kEmpty) && pending_joins_.empty();
+  }
 
   // Restores the state from a GroupMetadataValue. The caller then adds the members with AddMember() and calls
   // ComputeSubscriptions().
@@ -99,7 +122,7 @@ class Group {
                std::optional<std::string> protocol_name, std::optional<std::string> leader,
                int64_t state_timestamp_ms, GroupState state);
 
-  // Returns the members in the order in which they joined.
+  // Returns the members of a classic group in the order in which they joined.
   std::list<Member>& members() { return members_; }
   const std::list<Member>& members() const { return members_; }
   Member* FindMember(std::string_view id);
@@ -174,11 +197,13 @@ class Group {
   bool new_member_added = false;
   TimerId join_timer = kNoTimer;
   TimerId sync_timer = kNoTimer;
+  env::MonotonicTime rebalancing_since;  // The time at which the classic group last left Stable or Empty.
 
   GroupType type = GroupType::kClassic;
   std::set<std::string> non_classic_record_keys;  // The keys of the live records of another group type.
 
  private:
+  GroupState ConsumerState() const;
   void CountProtocols(const Member& member, int change);
   void RemovePendingMember(std::string_view id);
   size_t BytesOf(const Member& member) const;
@@ -203,6 +228,7 @@ class Group {
   std::optional<TopicSet> subscribed_topics_;
   size_t joined_bytes_ = 0;  // The sum of BytesOf() over `members_`.
   size_t pending_bytes_ = 0;
+  std::unique_ptr<ConsumerGroup> consumer_;
 };
 
 }  // namespace dohle::coordinator

@@ -3,11 +3,35 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
 
 #include "broker/coordinator/transaction_rules.h"
 #include "lib/kafka/compression.h"
 
 namespace dohle::coordinator {
+
+// The settings of the consumer protocol (KIP-848) that the configuration of a group can override.
+struct ConsumerGroupSettings {
+  int32_t session_timeout_ms = 45'000;    // group.consumer.session.timeout.ms
+  int32_t heartbeat_interval_ms = 5'000;  // group.consumer.heartbeat.interval.ms
+  // group.consumer.assignment.interval.ms, the least time between two target assignments. It is nullopt unless
+  // the user has set it. The coordinator then chooses between 0 and 1,000 ms, depending on the size of the group.
+  std::optional<int32_t> assignment_interval_ms;
+};
+
+// Simulations disable these rules of the consumer protocol to show that their checkers detect the consequences.
+struct ConsumerGroupRules {
+  bool wait_for_revocation = true;   // A member receives a partition only when no other member owns it.
+  bool validate_commits = true;      // A commit needs a known member and a valid member epoch.
+  bool expire_sessions = true;       // The session timer removes a silent member.
+  bool expire_revocations = true;    // The rebalance timer removes a member that does not revoke.
+  bool notice_topic_changes = true;  // A changed metadata hash raises the group epoch.
+};
+
+// The directions in which a group that has members may be converted. An upgrade leads to the consumer protocol.
+enum class MigrationPolicy : uint8_t { kBidirectional, kUpgrade, kDowngrade, kDisabled };
 
 struct GroupConfig {
   // offsets.topic.num.partitions. It applies only until the topic exists.
@@ -26,6 +50,12 @@ struct GroupConfig {
   int32_t group_initial_rebalance_delay_ms = 3'000;  // group.initial.rebalance.delay.ms
   int32_t group_max_size = INT32_MAX;                // group.max.size
 
+  int32_t consumer_max_size = INT32_MAX;  // group.consumer.max.size
+  // group.consumer.assignors. The list must not be empty, and its first entry is the default.
+  std::vector<std::string> consumer_assignors = {"uniform", "range"};
+  // group.consumer.migration.policy
+  MigrationPolicy consumer_migration_policy = MigrationPolicy::kBidirectional;
+
   // The following limits on memory have no counterpart in Kafka and no configuration key. They apply to new
   // state only. State that is loaded from the log is always accepted.
   size_t max_bytes = size_t{1} << 30;                    // For all groups of the broker.
@@ -33,7 +63,9 @@ struct GroupConfig {
   size_t max_member_bytes_per_group = size_t{64} << 20;  // For members, subscriptions and assignments.
   size_t max_offset_bytes_per_group = size_t{64} << 20;  // For committed offsets and their metadata.
 
-  TransactionRules transaction_rules;  // Only tests change these switches.
+  // Only tests change these switches.
+  TransactionRules transaction_rules;
+  ConsumerGroupRules consumer_rules;
 };
 
 }  // namespace dohle::coordinator

@@ -1,6 +1,6 @@
 // GroupCoordinator serves the consumer groups of a broker. Each partition of __consumer_offsets that the
 // broker leads is a shard (see group_shard.h). The responses match those of GroupCoordinatorService in Apache
-// Kafka 4.3.1 for the classic group protocol.
+// Kafka 4.3.1 for the classic protocol and the consumer protocol (KIP-848).
 //
 // Each shard has its own lane, so requests for different shards run concurrently. JoinGroup and SyncGroup
 // wait for other members outside the lane. A shard has at most one append in progress, and the records that
@@ -28,6 +28,9 @@
 #include "lib/env/task.h"
 
 namespace dohle::kafka {
+struct ConsumerGroupDescribeResponse;
+struct ConsumerGroupHeartbeatRequest;
+struct ConsumerGroupHeartbeatResponse;
 struct DeleteGroupsResponse;
 struct DescribeGroupsResponse;
 struct HeartbeatRequest;
@@ -53,6 +56,8 @@ struct TxnOffsetCommitResponse;
 
 namespace dohle::coordinator {
 
+enum class GroupType : uint8_t;
+class ConsumerMetadata;
 class GroupBudget;
 class GroupShard;
 class PartitionLog;
@@ -81,6 +86,10 @@ class GroupCoordinator {
     const TopicLookup& topics;
     // The timers of shard i run on executors[i % executors.size()]. The list must not be empty.
     std::vector<env::Executor*> executors;
+    const ConsumerMetadata* consumer_metadata = nullptr;  // If it is null, consumer groups see no topics.
+    // If this is set, it is called in a shard's lane whenever a group has become stable after a rebalance. It
+    // receives the time since the group was last stable or empty, and must be thread-safe.
+    std::function<void(GroupType, absl::Duration)> on_rebalance = nullptr;
   };
   GroupCoordinator(const GroupConfig& config, Parts parts);
   // No task of the coordinator may be in progress. The destructor does not answer waiting requests, so call
@@ -123,6 +132,12 @@ class GroupCoordinator {
                                                 RequestOrigin origin = {});
   env::Task<kafka::HeartbeatResponse> Heartbeat(const kafka::HeartbeatRequest& request, int16_t version);
   env::Task<kafka::LeaveGroupResponse> LeaveGroup(const kafka::LeaveGroupRequest& request, int16_t version);
+  // The caller must check that the consumer protocol is enabled, and that the client may describe the topics that
+  // it names. `may_describe` selects the topics that a regular expression may match. It is called outside the
+  // lane, on the caller's executor, and only until the task has ended.
+  env::Task<kafka::ConsumerGroupHeartbeatResponse> ConsumerGroupHeartbeat(
+      RequestOrigin origin, const kafka::ConsumerGroupHeartbeatRequest& request, int16_t version,
+      TopicFilter may_describe);
   env::Task<kafka::OffsetCommitResponse> OffsetCommit(const kafka::OffsetCommitRequest& request,
                                                       int16_t version, TopicFilter may_read,
                                                       RequestOrigin origin = {});
@@ -144,6 +159,9 @@ class GroupCoordinator {
   // COORDINATOR_LOAD_IN_PROGRESS, so that the client requests them again.
   env::Task<kafka::DescribeGroupsResponse> DescribeGroups(std::vector<std::string_view> group_ids,
                                                           int16_t version, ResponseGate may_hold = nullptr);
+  // Works like DescribeGroups(). The caller must also check that the client may describe the assigned topics.
+  env::Task<kafka::ConsumerGroupDescribeResponse> ConsumerGroupDescribe(
+      std::vector<std::string_view> group_ids, ResponseGate may_hold = nullptr);
   env::Task<kafka::ListGroupsResponse> ListGroups(const kafka::ListGroupsRequest& request,
                                                   ResponseGate may_hold = nullptr);
   env::Task<kafka::DeleteGroupsResponse> DeleteGroups(std::vector<std::string_view> group_ids);

@@ -28,9 +28,10 @@ uint32_t MaskOf(const std::vector<kafka::Text>& names, std::initializer_list<Enu
 }  // namespace
 
 GroupFilter::GroupFilter(const kafka::ListGroupsRequest& request)
-    : state_mask_(MaskOf(request.states_filter,
-                         {GroupState::kEmpty, GroupState::kPreparingRebalance,
-                          GroupState::kCompletingRebalance, GroupState::kStable, GroupState::kDead})),
+    : state_mask_(
+          MaskOf(request.states_filter,
+                 {GroupState::kEmpty, GroupState::kPreparingRebalance, GroupState::kCompletingRebalance,
+                  GroupState::kStable, GroupState::kDead, GroupState::kAssigning, GroupState::kReconciling})),
       type_mask_(MaskOf(request.types_filter, {GroupType::kClassic, GroupType::kConsumer, GroupType::kShare,
                                                GroupType::kStreams})) {}
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/coordinator/consumer/consumer_describe.h"
 #include "broker/coordinator/group_limits.h"
 #include "broker/coordinator/group_replay.h"
 
@@ -22,12 +23,13 @@ std::string_view ListedProtocolType(const Group& group) {
 }  // namespace
 
 GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics,
-                       std::shared_ptr<GroupBudget> budget)
+                       std::shared_ptr<GroupBudget> budget, const ConsumerMetadata* metadata)
     : core_(config, random,
             budget != nullptr
                 ? std::move(budget)
                 : std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
-      growth_(core_, topics) {}
+      growth_(core_, topics),
+      consumers_(core_, metadata) {}
 
 Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
   core_.SettleGroup(group_id);
@@ -58,6 +60,21 @@ Effects GroupShard::Leave(const Call& call, const kafka::LeaveGroupRequest& requ
   core_.now = now;
   membership_.Leave(call, request);
   return SettleAndTakeEffects(request.group_id);
+}
+
+Effects GroupShard::ConsumerHeartbeat(const Call& call, const kafka::ConsumerGroupHeartbeatRequest& request,
+                                      Instant now, std::optional<RegexJob>* job) {
+  core_.now = now;
+  std::optional<RegexJob> claimed = heartbeats_.Heartbeat(call, request);
+  if (job != nullptr) *job = std::move(claimed);
+  return core_.appended_bytes() == 0 ? core_.TakeEffects() : SettleAndTakeEffects(request.group_id);
+}
+
+Effects GroupShard::OnRegexResolved(RegexJob job, std::string_view address, Instant now) {
+  core_.now = now;
+  const std::string group_id = job.group_id;
+  FinishRegexJob(core_, consumers_, std::move(job), address);
+  return SettleAndTakeEffects(group_id);
 }
 
 Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now,
@@ -128,7 +145,12 @@ Effects GroupShard::OnTransactionalWrite(WritePosition position, PartitionLog::T
 
 Effects GroupShard::OnWritesRefused(WritePosition first, ErrorCode error, Instant now) {
   core_.now = now;
-  core_.OnWritesFailed(first, error);
+  for (const std::string& id : core_.OnWritesFailed(first, error)) {
+    Group* group = core_.FindGroup(id);
+    if (group == nullptr) continue;
+    if (group->consumer() != nullptr) consumers_.StartMissingTimers(*group);
+    core_.admission.Settle(*group);
+  }
   return core_.TakeEffects();
 }
 
@@ -146,6 +168,11 @@ Effects GroupShard::Advance(Instant now) {
     }
     Group* group = core_.FindGroup(due->timer.group);
     if (group == nullptr) continue;
+    if (due->timer.kind == TimerKind::kConsumerSession || due->timer.kind == TimerKind::kConsumerRebalance) {
+      consumers_.OnTimer(*group, *due);
+      core_.SettleGroup(due->timer.group);
+      continue;
+    }
     const int32_t generation = group->generation();
     membership_.OnTimer(*group, *due);
     // Starting a generation reads the metadata of all members.
@@ -175,6 +202,9 @@ Effects GroupShard::OnLoaded(Instant now) {
   if (!core_.config.transaction_rules.load_pending_offsets) core_.offsets.pending() = PendingOffsets();
   for (const auto& [id, slot] : core_.groups()) core_.SettleGroup(id);
   membership_.OnLoaded();
+  for (const std::string& id : core_.GroupIds()) {
+    if (Group* group = core_.FindConsumerGroup(id)) consumers_.StartMissingTimers(*group);
+  }
   growth_.OnLoaded();
   ScheduleExpiry(absl::Milliseconds(core_.config.offsets_retention_check_interval_ms));
   return core_.TakeEffects();
@@ -220,6 +250,11 @@ kafka::DescribeGroupsResponse::DescribedGroup GroupShard::Describe(std::string_v
     if (metadata != nullptr) listed.member_metadata = Own(*metadata);
   }
   return described;
+}
+
+kafka::ConsumerGroupDescribeResponse::DescribedGroup GroupShard::DescribeConsumerGroup(
+    std::string_view group_id) const {
+  return DescribeConsumers(group_id, core_.FindCommittedGroup(group_id), *consumers_.Topics(), core_.config);
 }
 
 void GroupShard::List(const GroupFilter& filter,

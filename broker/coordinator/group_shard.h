@@ -22,16 +22,19 @@
 
 #include "broker/coordinator/classic_join.h"
 #include "broker/coordinator/classic_sync.h"
+#include "broker/coordinator/consumer/consumer_heartbeat.h"
 #include "broker/coordinator/group_filter.h"
 #include "broker/coordinator/group_offsets.h"
 #include "broker/coordinator/runtime/shard_loader.h"
 #include "lib/kafka/growth_announcement.h"
+#include "lib/kafka/messages/consumer_group_describe_response.h"
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/list_groups_response.h"
 
 namespace dohle::coordinator {
 
-// A read-only view of a group for metrics and tools. It is only valid during the visit.
+// A read-only view of a group for metrics and tools. It is only valid during the visit. The members of a
+// consumer group are in `group.consumer()`.
 struct GroupView {
   struct Offset {
     std::string_view topic;
@@ -47,9 +50,15 @@ class GroupShard final : public ReplayTarget {
   using Response = coordinator::Response;
 
   // `config`, `random` and `topics` must outlive the shard. `topics` is only needed for growth announcements.
-  // If `budget` is null, the shard has a budget of its own.
+  // If `budget` is null, the shard has a budget of its own. `metadata` must outlive the shard too. If it is null,
+  // consumer groups see no topics.
   GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics = nullptr,
-             std::shared_ptr<GroupBudget> budget = nullptr);
+             std::shared_ptr<GroupBudget> budget = nullptr, const ConsumerMetadata* metadata = nullptr);
+
+  // `observer` receives the duration of each completed rebalance.
+  void set_rebalance_observer(std::function<void(GroupType, absl::Duration)> observer) {
+    core_.on_rebalance = std::move(observer);
+  }
 
   // To load the shard, call StartLoading(), then Replay() for every record of the partition in order, and
   // then OnLoaded() once. group_replay.h describes what happens to unreadable records. The offsets of
@@ -67,6 +76,11 @@ class GroupShard final : public ReplayTarget {
   Effects Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Instant now);
   // The caller must fill in `request.members`, even for versions that lack this field.
   Effects Leave(const Call& call, const kafka::LeaveGroupRequest& request, Instant now);
+  // `request` must have passed ValidateConsumerHeartbeat(). If the method sets `job`, the caller should run it
+  // with RunRegexJob() and pass it to OnRegexResolved(). `address` is the client that is charged for the result.
+  Effects ConsumerHeartbeat(const Call& call, const kafka::ConsumerGroupHeartbeatRequest& request,
+                            Instant now, std::optional<RegexJob>* job = nullptr);
+  Effects OnRegexResolved(RegexJob job, std::string_view address, Instant now);
   // Topics carry both their name and their id in every version. A commit for a reserved group is a growth
   // announcement (growth_announcements.h). With `transaction`, the offsets stay pending until its marker is
   // written, and the group must not be reserved.
@@ -87,6 +101,7 @@ class GroupShard final : public ReplayTarget {
   // These methods report only groups whose creation is committed. List() appends to `groups` in the order of
   // the group IDs, and omits the groups that are reserved for growth announcements.
   kafka::DescribeGroupsResponse::DescribedGroup Describe(std::string_view group_id, int16_t version) const;
+  kafka::ConsumerGroupDescribeResponse::DescribedGroup DescribeConsumerGroup(std::string_view group_id) const;
   void List(const GroupFilter& filter, std::vector<kafka::ListGroupsResponse::ListedGroup>* groups) const;
 
   // Commits or aborts the offsets of `producer`, because the replay has found its marker.
@@ -142,6 +157,8 @@ class GroupShard final : public ReplayTarget {
   ClassicSync sync_{core_, membership_};
   GrowthAnnouncements growth_;
   GroupOffsets offsets_{core_, membership_, growth_};
+  ConsumerMembership consumers_;
+  ConsumerHeartbeats heartbeats_{core_, consumers_, growth_};
 };
 
 }  // namespace dohle::coordinator

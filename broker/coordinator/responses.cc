@@ -40,6 +40,10 @@ struct ErrorMaker {
   void operator()(kafka::DeleteGroupsResponse& response) const {
     for (auto& result : response.results) result.error_code = Code(error);
   }
+  void operator()(kafka::ConsumerGroupHeartbeatResponse& response) const {
+    response = {};
+    response.error_code = Code(error);
+  }
   void operator()(MarkerResponse& response) const { response.error = append_error; }
 };
 

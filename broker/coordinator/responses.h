@@ -5,6 +5,7 @@
 
 #include "broker/coordinator/runtime/effects.h"
 #include "lib/kafka/error_code.h"
+#include "lib/kafka/messages/consumer_group_heartbeat_response.h"
 #include "lib/kafka/messages/delete_groups_response.h"
 #include "lib/kafka/messages/heartbeat_response.h"
 #include "lib/kafka/messages/join_group_response.h"
@@ -28,7 +29,8 @@ struct MarkerResponse {
 
 using Response = std::variant<kafka::JoinGroupResponse, kafka::SyncGroupResponse, kafka::HeartbeatResponse,
                               kafka::LeaveGroupResponse, kafka::OffsetCommitResponse, FetchedGroup,
-                              kafka::OffsetDeleteResponse, kafka::DeleteGroupsResponse, MarkerResponse>;
+                              kafka::OffsetDeleteResponse, kafka::DeleteGroupsResponse, MarkerResponse,
+                              kafka::ConsumerGroupHeartbeatResponse>;
 
 using Reply = BasicReply<Response>;
 using Effects = BasicEffects<Response>;

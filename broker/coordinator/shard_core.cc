@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/coordinator/consumer/consumer_group.h"
+
 namespace dohle::coordinator {
 
 Group* ShardCore::FindGroup(std::string_view id) {
@@ -24,6 +26,11 @@ Group* ShardCore::FindClassicGroup(std::string_view id) {
   return group != nullptr && group->type == GroupType::kClassic ? group : nullptr;
 }
 
+Group* ShardCore::FindConsumerGroup(std::string_view id) {
+  Group* group = FindGroup(id);
+  return group != nullptr && group->consumer() != nullptr ? group : nullptr;
+}
+
 const Group* ShardCore::FindCommittedGroup(std::string_view id) const {
   const auto found = groups_.find(id);
   if (found == groups_.end()) return nullptr;
@@ -38,7 +45,7 @@ Group& ShardCore::CreateGroup(std::string_view id) {
 
 ErrorCode ShardCore::TryCreateGroup(std::string_view id, const GroupGrowth& growth) {
   // Replacing a group with members would leave their waiting requests without a response.
-  DOHLE_CHECK(FindGroup(id) == nullptr || FindGroup(id)->members().empty());
+  DOHLE_CHECK(FindGroup(id) == nullptr || FindGroup(id)->member_count() == 0);
   auto group = std::make_unique<Group>(std::string(id), now.wall_ms);
   const ErrorCode error = admission.Reserve(*group, growth);
   if (error == ErrorCode::kNone) PutGroup(std::move(group));
@@ -62,6 +69,12 @@ Group& ShardCore::PutGroup(std::unique_ptr<Group> group) {
   return added;
 }
 
+void ShardCore::BeginConsumerWrite(Group& group) {
+  DOHLE_CHECK(!loading_);
+  group.consumer()->BeginWrite(next_position());
+  touched_.groups.push_back(group.id());
+}
+
 void ShardCore::RemoveGroup(std::string_view id) {
   const auto found = groups_.find(id);
   if (found == groups_.end() || found->second.Latest() == nullptr) return;
@@ -69,7 +82,7 @@ void ShardCore::RemoveGroup(std::string_view id) {
     groups_.erase(found);
     return;
   }
-  DOHLE_CHECK((*found->second.Latest())->members().empty());
+  DOHLE_CHECK((*found->second.Latest())->member_count() == 0);
   found->second.Set(std::nullopt, next_position());
   touched_.groups.emplace_back(id);
 }
@@ -156,6 +169,9 @@ void ShardCore::OnWritten(WritePosition position, int64_t base_offset, ErrorCode
       const auto found = groups_.find(id);
       if (found == groups_.end()) continue;
       found->second.Commit(committed());
+      // The oldest version is the one that this write has changed, even if a later write replaces it.
+      const std::optional<std::unique_ptr<Group>>& group = found->second.Oldest();
+      if (group && (*group)->consumer() != nullptr) (*group)->consumer()->Commit(committed());
       if (found->second.vacant()) groups_.erase(found);
     }
     SettleGroupsOf(touched.offsets);
@@ -163,8 +179,9 @@ void ShardCore::OnWritten(WritePosition position, int64_t base_offset, ErrorCode
   rejection_ = ErrorCode::kNone;
 }
 
-void ShardCore::OnWritesFailed(WritePosition first, ErrorCode error) {
+std::set<std::string> ShardCore::OnWritesFailed(WritePosition first, ErrorCode error) {
   const WritePosition last = first - 1;
+  std::set<std::string> reverted;
   writes_.Fail(first, error, [&](const Touched& touched) {
     if (touched.transaction != nullptr) EndTransactionalWrite(touched, std::nullopt);
     for (const TouchedOffset& offset : touched.offsets) offsets.Revert(offset.key, last);
@@ -174,9 +191,12 @@ void ShardCore::OnWritesFailed(WritePosition first, ErrorCode error) {
       found->second.Revert(
           last, [this, error](std::unique_ptr<Group>& group) { DropGroup(*group, ToGroupError(error)); });
       if (found->second.vacant()) groups_.erase(found);
+      if (Group* group = FindConsumerGroup(id)) group->consumer()->Revert(last);
+      reverted.insert(id);
     }
     SettleGroupsOf(touched.offsets);
   });
+  return reverted;
 }
 
 void ShardCore::DropGroup(Group& group, ErrorCode error) {

@@ -5,6 +5,7 @@
 // runtime/pending_writes.h). This class is not thread-safe.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -37,11 +38,14 @@ class ShardCore {
   TimerQueue timers;
   OffsetStore offsets;
   GroupAdmission admission;
+  // Receives the duration of each completed rebalance. It may be empty.
+  std::function<void(GroupType, absl::Duration)> on_rebalance;
 
   // These methods return the newest version of a group, or null. A group's address is stable until its
   // removal is committed.
   Group* FindGroup(std::string_view id);
   Group* FindClassicGroup(std::string_view id);
+  Group* FindConsumerGroup(std::string_view id);
   // Returns the group as of the last committed write, or null. It does not find a group whose creation is
   // uncommitted, and it still finds a group whose removal is uncommitted.
   const Group* FindCommittedGroup(std::string_view id) const;
@@ -54,6 +58,8 @@ class ShardCore {
   void SettleGroup(std::string_view id);
   // Inserts `group`, and replaces any group with the same ID.
   Group& PutGroup(std::unique_ptr<Group> group);
+  // Makes the following changes of the consumer `group` part of the next AppendRecords() call.
+  void BeginConsumerWrite(Group& group);
   // Removes a group as part of the next AppendRecords() call. Except while loading, it must have no members.
   void RemoveGroup(std::string_view id);
   const StringMap<Versioned<std::unique_ptr<Group>>>& groups() const { return groups_; }
@@ -92,7 +98,9 @@ class ShardCore {
   // These methods commit the writes up to `position`, or revert and fail those from `first` onwards.
   // `rejection` is the reason why the log has rejected the write, which must then be a single transactional one.
   void OnWritten(WritePosition position, int64_t base_offset, ErrorCode rejection = ErrorCode::kNone);
-  void OnWritesFailed(WritePosition first, ErrorCode error);
+  // Returns the IDs of the groups that the failed writes had created, replaced, removed or, in the case of consumer
+  // groups, changed. Their timers may be missing.
+  std::set<std::string> OnWritesFailed(WritePosition first, ErrorCode error);
   void ExpireWrites() { writes_.Expire(now.monotonic); }
   env::MonotonicTime NextDeadline() const { return std::min(timers.Next(), writes_.NextDeadline()); }
 
