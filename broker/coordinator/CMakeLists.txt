@@ -5,8 +5,8 @@ dohle_library(broker_coordinator
     responses.cc runtime/shard_loader.cc runtime/write_queue.cc shard_core.cc subscribed_topics.cc timer_queue.cc
     consumer/consumer_commits.cc consumer/consumer_describe.cc consumer/consumer_group.cc
     consumer/consumer_group_writer.cc consumer/consumer_heartbeat.cc consumer/consumer_member.cc
-    consumer/consumer_membership.cc consumer/heartbeat_interval.cc consumer/reconciliation.cc
-    consumer/regex_subscriptions.cc consumer/target_assignment.cc
+    consumer/consumer_membership.cc consumer/heartbeat_interval.cc consumer/heartbeat_request.cc
+    consumer/reconciliation.cc consumer/regex_subscriptions.cc consumer/target_assignment.cc offset_fetch_requests.cc
   DEPS broker_assignors kafka regex env base)
 
 dohle_test(broker_coordinator_test

@@ -43,6 +43,7 @@ void ClassicMembership::PrepareRebalance(Group& group, std::string_view reason) 
   group.pending_syncs().clear();
   core_.timers.Cancel(std::exchange(group.sync_timer, kNoTimer));
   const bool is_initial = group.Is(GroupState::kEmpty);
+  if (!group.Is(GroupState::kCompletingRebalance)) group.rebalancing_since = core_.now.monotonic;
   group.TransitionTo(GroupState::kPreparingRebalance, core_.now.wall_ms);
   log::LimitedInfo("coordinator", "Preparing to rebalance group {} in generation {}: {}", group.id(),
                    group.generation(), reason);

@@ -85,6 +85,8 @@ void ClassicSync::StoreAssignment(Group& group, const Call& call, const kafka::S
     } else {
       PropagateAssignment(*stored, assignments);
       stored->TransitionTo(GroupState::kStable, core_.now.wall_ms);
+      if (core_.on_rebalance)
+        core_.on_rebalance(GroupType::kClassic, core_.now.monotonic - stored->rebalancing_since);
     }
     core_.admission.Settle(*stored);
   });

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "absl/container/flat_hash_set.h"
+#include "broker/coordinator/consumer/heartbeat_interval.h"
 #include "broker/coordinator/group_limits.h"
 #include "broker/coordinator/offset_requests.h"
 #include "lib/env/yield.h"
@@ -45,10 +46,69 @@ size_t DescribedMemberBytes(const kafka::DescribeGroupsResponse::DescribedGroup&
   return bytes;
 }
 
-void AddDescribeError(std::string_view group_id, ErrorCode error, kafka::DescribeGroupsResponse* response) {
+size_t DescribedMemberBytes(const kafka::ConsumerGroupDescribeResponse::DescribedGroup& group) {
+  size_t bytes = 0;
+  for (const auto& member : group.members) {
+    bytes += sizeof(member) + member.member_id.size() + member.client_id.size();
+    for (const auto* text : {&member.instance_id, &member.rack_id, &member.subscribed_topic_regex})
+      bytes += *text ? (*text)->size() : 0;
+    for (const kafka::Text& topic : member.subscribed_topic_names) bytes += sizeof(topic) + topic.size();
+    for (const auto* assignment : {&member.assignment, &member.target_assignment}) {
+      for (const auto& topic : assignment->topic_partitions)
+        bytes += sizeof(topic) + topic.topic_name.size() + topic.partitions.size() * sizeof(int32_t);
+    }
+  }
+  return bytes;
+}
+
+template <typename R>
+void AddDescribeError(std::string_view group_id, ErrorCode error, R* response) {
   auto& described = response->groups.emplace_back();
   described.group_id = Own(group_id);
   described.error_code = Code(error);
+}
+
+// Serves DescribeGroups or ConsumerGroupDescribe. `describe_one` returns the entry of one group.
+template <typename R>
+env::Task<R> DescribeAll(
+    const GroupShards& shards, std::vector<std::string_view> group_ids, ResponseGate may_hold,
+    std::function<typename R::DescribedGroup(const GroupShard&, std::string_view)> describe_one) {
+  R response;
+  if (group_ids.size() > kMaxGroupRequestElements) {
+    AddDescribeError(group_ids.front(), ErrorCode::kInvalidRequest, &response);
+    co_return response;
+  }
+  const auto partitions = static_cast<int32_t>(shards.All()->size());
+  const GroupsByPartition by_partition = co_await DistinctByPartition(std::move(group_ids), partitions);
+  // The vector must not grow later, because that would happen in the lane of a shard.
+  size_t group_count = 0;
+  for (const auto& entry : by_partition) group_count += entry.second.size();
+  response.groups.reserve(group_count);
+  size_t member_bytes = 0;
+  for (const auto& entry : by_partition) {
+    const std::vector<std::string_view>& ids = entry.second;
+    size_t next = 0;
+    ErrorCode error = ErrorCode::kNone;
+    while (next < ids.size() && error == ErrorCode::kNone && member_bytes < kMaxGroupResponseBytes) {
+      const size_t response_bytes =
+          member_bytes + response.groups.size() * sizeof(typename R::DescribedGroup);
+      if (may_hold && !may_hold(response_bytes)) co_return R();
+      if (next > 0) co_await env::Yield();
+      absl::AnyInvocable<void(const GroupShard&)> describe = [&](const GroupShard& shard) {
+        for (size_t work_bytes = 0; next < ids.size() && work_bytes < kMaxBytesPerTurn; ++next) {
+          response.groups.push_back(describe_one(shard, ids[next]));
+          const size_t bytes = DescribedMemberBytes(response.groups.back());
+          member_bytes += bytes;
+          work_bytes += kWorkBytesPerGroup + bytes;
+        }
+      };
+      error = co_await shards.For(ids.front()).Inspect(std::move(describe));
+    }
+    if (error == ErrorCode::kNone) error = ErrorCode::kCoordinatorLoadInProgress;
+    for (; next < ids.size(); ++next) AddDescribeError(ids[next], error, &response);
+  }
+  DOHLE_CHECK(response.groups.size() == group_count);
+  co_return response;
 }
 
 // Returns the response in `outcome`. If the operation failed, returns `otherwise` with the error filled in.
@@ -90,8 +150,11 @@ GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
                      static_cast<size_t>(config.offsets_load_buffer_size)},
           std::move(parts.executors),
           // A driver can outlive the coordinator, so it has its own copy of the configuration.
-          [config, &random = parts.random, topics = &topics_, budget = budget_] {
-            return std::make_unique<GroupShard>(config, random, topics, budget);
+          [config, &random = parts.random, topics = &topics_, budget = budget_,
+           metadata = parts.consumer_metadata, observer = parts.on_rebalance] {
+            auto shard = std::make_unique<GroupShard>(config, random, topics, budget, metadata);
+            shard->set_rebalance_observer(observer);
+            return shard;
           })) {
   shards_->Resize(config.offsets_topic_num_partitions);
 }
@@ -232,6 +295,32 @@ env::Task<kafka::LeaveGroupResponse> GroupCoordinator::LeaveGroup(const kafka::L
   co_return response;
 }
 
+env::Task<kafka::ConsumerGroupHeartbeatResponse> GroupCoordinator::ConsumerGroupHeartbeat(
+    RequestOrigin origin, const kafka::ConsumerGroupHeartbeatRequest& request, int16_t version,
+    TopicFilter may_describe) {
+  if (const auto error = ValidateConsumerHeartbeat(request, version, config_))
+    co_return ConsumerHeartbeatError(*error);
+  GroupDriver& driver = shards_->For(request.group_id);
+  std::optional<RegexJob> job;
+  const auto heartbeat = [&](GroupShard& shard, RequestId id, Instant now) {
+    return shard.ConsumerHeartbeat({id, version, origin.client_id, origin.client_host}, request, now, &job);
+  };
+  GroupDriver::Operation operation = std::cref(heartbeat);  // A reference needs no allocation.
+  auto outcome = co_await driver.Execute(std::move(operation), /*writes=*/true);
+  auto response = Unwrap(std::move(outcome), kafka::ConsumerGroupHeartbeatResponse());
+  if (!job || response.error_code != 0) co_return response;
+  co_await RunRegexJob(&*job, &may_describe);
+  bool changed = false;
+  GroupDriver::Operation store = [&job, &origin, &changed](GroupShard& shard, RequestId, Instant now) {
+    return shard.OnRegexResolved(*std::move(job), origin.client_host, now, &changed);
+  };
+  co_await driver.ExecuteWithoutResponse(std::move(store));
+  // The member's next heartbeat computes the target for the new topics.
+  if (changed)
+    response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, kShortHeartbeatIntervalMs);
+  co_return response;
+}
+
 env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
     const kafka::OffsetCommitRequest& request, int16_t version, TopicFilter may_read, RequestOrigin origin) {
   return ServeOffsetCommit(*shards_, topics_, request, version, std::move(may_read), origin);
@@ -260,42 +349,16 @@ env::Task<kafka::OffsetDeleteResponse> GroupCoordinator::OffsetDelete(
 
 env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(
     std::vector<std::string_view> group_ids, int16_t version, ResponseGate may_hold) {
-  kafka::DescribeGroupsResponse response;
-  if (group_ids.size() > kMaxGroupRequestElements) {
-    AddDescribeError(group_ids.front(), ErrorCode::kInvalidRequest, &response);
-    co_return response;
-  }
-  const GroupsByPartition by_partition =
-      co_await DistinctByPartition(std::move(group_ids), partition_count());
-  // The vector must not grow later, because that would happen in the lane of a shard.
-  size_t group_count = 0;
-  for (const auto& entry : by_partition) group_count += entry.second.size();
-  response.groups.reserve(group_count);
-  size_t member_bytes = 0;
-  for (const auto& entry : by_partition) {
-    const std::vector<std::string_view>& ids = entry.second;
-    size_t next = 0;
-    ErrorCode error = ErrorCode::kNone;
-    while (next < ids.size() && error == ErrorCode::kNone && member_bytes < kMaxGroupResponseBytes) {
-      const size_t response_bytes =
-          member_bytes + response.groups.size() * sizeof(kafka::DescribeGroupsResponse::DescribedGroup);
-      if (may_hold && !may_hold(response_bytes)) co_return kafka::DescribeGroupsResponse();
-      if (next > 0) co_await env::Yield();
-      absl::AnyInvocable<void(const GroupShard&)> describe = [&](const GroupShard& shard) {
-        for (size_t work_bytes = 0; next < ids.size() && work_bytes < kMaxBytesPerTurn; ++next) {
-          response.groups.push_back(shard.Describe(ids[next], version));
-          const size_t bytes = DescribedMemberBytes(response.groups.back());
-          member_bytes += bytes;
-          work_bytes += kWorkBytesPerGroup + bytes;
-        }
-      };
-      error = co_await shards_->For(ids.front()).Inspect(std::move(describe));
-    }
-    if (error == ErrorCode::kNone) error = ErrorCode::kCoordinatorLoadInProgress;
-    for (; next < ids.size(); ++next) AddDescribeError(ids[next], error, &response);
-  }
-  DOHLE_CHECK(response.groups.size() == group_count);
-  co_return response;
+  return DescribeAll<kafka::DescribeGroupsResponse>(
+      *shards_, std::move(group_ids), std::move(may_hold),
+      [version](const GroupShard& shard, std::string_view id) { return shard.Describe(id, version); });
+}
+
+env::Task<kafka::ConsumerGroupDescribeResponse> GroupCoordinator::ConsumerGroupDescribe(
+    std::vector<std::string_view> group_ids, ResponseGate may_hold) {
+  return DescribeAll<kafka::ConsumerGroupDescribeResponse>(
+      *shards_, std::move(group_ids), std::move(may_hold),
+      [](const GroupShard& shard, std::string_view id) { return shard.DescribeConsumerGroup(id); });
 }
 
 env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::ListGroupsRequest& request,

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/coordinator/consumer/consumer_commits.h"
 #include "broker/coordinator/group_limits.h"
 #include "lib/env/limited_log.h"
 
@@ -82,6 +83,10 @@ size_t GroupOffsets::CommitGrowthBytes(const kafka::OffsetCommitRequest& request
 ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
                                        const GroupGrowth& growth, bool transactional) {
   if (Group* group = core_.FindGroup(request.group_id)) {
+    if (const ConsumerGroup* consumers = group->consumer()) {
+      if (!core_.config.consumer_rules.validate_commits) return ErrorCode::kNone;
+      return ValidateConsumerCommit(*consumers, request, call.version, transactional);
+    }
     return transactional ? ClassicMembership::AcceptTransactionalCommit(*group, request)
                          : membership_.AcceptCommit(*group, request);
   }
@@ -169,6 +174,10 @@ void GroupOffsets::Fetch(const Call& call, const FetchGroupRequest& request, boo
   require_stable = require_stable && core_.config.transaction_rules.require_stable_offsets;
   FetchedGroup fetched_group;
   fetched_group.group_id = Own(request.group_id);
+  if (const Group* group = core_.FindConsumerGroup(request.group_id)) {
+    fetched_group.error_code = Code(ValidateConsumerFetch(*group->consumer(), request));
+    if (fetched_group.error_code != 0) return core_.Respond(call.id, std::move(fetched_group));
+  }
   const bool exists = require_stable ? core_.FindGroup(request.group_id) != nullptr
                                      : core_.FindCommittedGroup(request.group_id) != nullptr;
   const OffsetStore::Topics* offsets = exists ? core_.offsets.Find(request.group_id) : nullptr;

@@ -67,13 +67,15 @@ Effects GroupShard::ConsumerHeartbeat(const Call& call, const kafka::ConsumerGro
   core_.now = now;
   std::optional<RegexJob> claimed = heartbeats_.Heartbeat(call, request);
   if (job != nullptr) *job = std::move(claimed);
+  // Most heartbeats change nothing.
   return core_.appended_bytes() == 0 ? core_.TakeEffects() : SettleAndTakeEffects(request.group_id);
 }
 
-Effects GroupShard::OnRegexResolved(RegexJob job, std::string_view address, Instant now) {
+Effects GroupShard::OnRegexResolved(RegexJob job, std::string_view address, Instant now, bool* changed) {
   core_.now = now;
   const std::string group_id = job.group_id;
-  FinishRegexJob(core_, consumers_, std::move(job), address);
+  const bool stored = FinishRegexJob(core_, consumers_, std::move(job), address);
+  if (changed != nullptr) *changed = stored;
   return SettleAndTakeEffects(group_id);
 }
 
@@ -169,6 +171,8 @@ Effects GroupShard::Advance(Instant now) {
     Group* group = core_.FindGroup(due->timer.group);
     if (group == nullptr) continue;
     if (due->timer.kind == TimerKind::kConsumerSession || due->timer.kind == TimerKind::kConsumerRebalance) {
+      // A removal can convert the group or look up all of its topics.
+      work_bytes += group->member_bytes() / 64;
       consumers_.OnTimer(*group, *due);
       core_.SettleGroup(due->timer.group);
       continue;

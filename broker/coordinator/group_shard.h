@@ -78,9 +78,10 @@ class GroupShard final : public ReplayTarget {
   Effects Leave(const Call& call, const kafka::LeaveGroupRequest& request, Instant now);
   // `request` must have passed ValidateConsumerHeartbeat(). If the method sets `job`, the caller should run it
   // with RunRegexJob() and pass it to OnRegexResolved(). `address` is the client that is charged for the result.
+  // `changed` is set to whether the topics of the expression have changed.
   Effects ConsumerHeartbeat(const Call& call, const kafka::ConsumerGroupHeartbeatRequest& request,
                             Instant now, std::optional<RegexJob>* job = nullptr);
-  Effects OnRegexResolved(RegexJob job, std::string_view address, Instant now);
+  Effects OnRegexResolved(RegexJob job, std::string_view address, Instant now, bool* changed = nullptr);
   // Topics carry both their name and their id in every version. A commit for a reserved group is a growth
   // announcement (growth_announcements.h). With `transaction`, the offsets stay pending until its marker is
   // written, and the group must not be reserved.

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/coordinator/consumer/consumer_group.h"
 #include "broker/coordinator/group_limits.h"
 #include "lib/kafka/growth_announcement.h"
 
@@ -137,6 +138,18 @@ void GrowthAnnouncements::OnCommit(const Call& call, const kafka::OffsetCommitRe
   for (const std::string_view topic : topics) AddStartOffsets(call, request.group_id, topic);
 }
 
+void GrowthAnnouncements::OnAssignment(const Call& call, const Group& group) {
+  std::set<std::string> topics;
+  for (const std::string& reserved : reserved_groups_) {
+    const OffsetStore::Topics* announced = core_.offsets.Find(reserved);
+    if (announced == nullptr) continue;
+    for (const auto& [topic, partitions] : *announced) {
+      if (group.IsSubscribedTo(topic)) topics.insert(topic);
+    }
+  }
+  for (const std::string& topic : topics) AddStartOffsets(call, group.id(), topic);
+}
+
 void GrowthAnnouncements::RemoveCompleted() {
   std::vector<OffsetKey> completed;
   for (auto group = reserved_groups_.begin(); group != reserved_groups_.end();) {
@@ -188,6 +201,11 @@ bool GrowthAnnouncements::AddStartOffsetsToAllGroups(const Call& call, const Top
     const std::vector<std::string_view> subscribed =
         SubscriptionsOfMembers(*group, SubscriptionParser(is_growing));
     TopicNames consumed(subscribed.begin(), subscribed.end());
+    if (const ConsumerGroup* consumers = group->consumer()) {
+      for (const auto& [topic, count] : consumers->subscribed_topics()) {
+        if (is_growing(topic)) consumed.insert(topic);
+      }
+    }
     if (const OffsetStore::Topics* offsets = core_.offsets.Find(group_id)) {
       for (const auto& [topic, partitions] : *offsets) {
         const auto name = growing.find(topic);

@@ -50,6 +50,9 @@ class GrowthAnnouncements {
   void OnJoin(const Call& call, const kafka::JoinGroupRequest& request);
   void OnSync(const Call& call, const kafka::SyncGroupRequest& request);
   void OnCommit(const Call& call, const kafka::OffsetCommitRequest& request);
+  // Does the same for a consumer group (KIP-848). Call it before a response with an assignment is held until
+  // the shard's writes are committed.
+  void OnAssignment(const Call& call, const Group& group);
 
   // Deletes the announcements of topics that have reached the announced number of partitions or no longer
   // exist.

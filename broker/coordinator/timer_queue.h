@@ -42,6 +42,7 @@ class TimerQueue {
   // These methods reschedule or cancel a timer. They do nothing if it has fired, is cancelled or is kNoTimer.
   void Move(TimerId id, env::MonotonicTime deadline);
   void Cancel(TimerId id);
+  bool IsArmed(TimerId id) const { return timers_.contains(id); }
 
   // Returns the time at which PopDue() should be called next, or MonotonicTime::Max() if the queue is empty.
   // The time may be too early, because it can belong to a timer that was postponed or cancelled.

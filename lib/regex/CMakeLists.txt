@@ -1,2 +1,2 @@
-# Java's regular expressions, as far as principal mapping rules use them.
+# Java's regular expressions, as far as principal mapping rules and subscriptions use them.
 dohle_library(regex SRCS java_pattern.cc DEPS base PkgConfig::RE2)

@@ -94,6 +94,22 @@ StatusOr<JavaPattern> JavaPattern::Compile(std::string_view pattern) {
                     compiled->error());
 }
 
+StatusOr<JavaPattern> JavaPattern::CompileUntrusted(std::string_view pattern) {
+  RE2::Options options = QuietRe2Options();
+  options.set_max_mem(int64_t{512} * 1024);
+  options.set_never_capture(true);
+  auto compiled = std::make_shared<const RE2>(ToRe2Syntax(pattern), options);
+  if (compiled->ok()) return JavaPattern(std::move(compiled));
+  // RE2 appends the offending part of the pattern after a colon.
+  std::string reason = compiled->error().substr(0, compiled->error().find(':'));
+  if (compiled->error_code() == RE2::ErrorMissingBracket) reason = "missing closing ]";
+  if (compiled->error_code() == RE2::ErrorMissingParen) reason = "missing closing )";
+  if (compiled->error_code() == RE2::ErrorBadPerlOp) reason = "invalid or unsupported Perl syntax";
+  return MakeStatus(StatusCode::kInvalidArgument, "{}", reason);
+}
+
+size_t JavaPattern::program_size() const { return static_cast<size_t>(compiled_->ProgramSize()); }
+
 bool JavaPattern::Matches(std::string_view text) const {
   return RE2::FullMatch({text.data(), text.size()}, *compiled_);
 }

@@ -1,4 +1,5 @@
-// The text operations of Java that Apache Kafka's principal mapping rules are defined with.
+// The text operations of Java that Apache Kafka's principal mapping rules are defined with. Consumer groups
+// also use the patterns for their subscriptions.
 //
 // Patterns are compiled with RE2, so matching takes linear time. RE2 has no lookaround, no backreferences
 // within a pattern and no possessive quantifiers.
@@ -22,6 +23,12 @@ class JavaPattern {
  public:
   // Returns kInvalidArgument if RE2 cannot compile the pattern.
   static StatusOr<JavaPattern> Compile(std::string_view pattern);
+  // Does the same for a pattern from a client, whose compiled form may use only 512 KiB. The message of an error is
+  // a short phrase, in the words of RE2/J where they are known.
+  static StatusOr<JavaPattern> CompileUntrusted(std::string_view pattern);
+
+  // Returns the number of instructions. A match takes at most this many steps for each byte of the text.
+  size_t program_size() const;
 
   // Returns whether the whole text matches.
   bool Matches(std::string_view text) const;

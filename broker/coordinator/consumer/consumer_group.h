@@ -6,6 +6,8 @@
 // reverted without a copy of the group. The class is not thread-safe.
 #pragma once
 
+#include <algorithm>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -83,6 +85,8 @@ class ConsumerGroup {
   const ConsumerMember* OwnerOf(const AssignedPartition& partition) const;
   // Returns all members in the order of their IDs. It takes O(n log n) time.
   std::vector<const ConsumerMember*> SortedMembers() const;
+  // Returns them in an order that differs from process to process, so no result may depend on it.
+  std::vector<const ConsumerMember*> UnorderedMembers() const;
 
   // The keys are all topics that members name or that a resolved expression matches.
   const Counts& subscribed_topics() const { return topic_counts_; }
@@ -99,9 +103,11 @@ class ConsumerGroup {
   size_t memory_bytes() const { return bytes_ + partition_count() * kBytesPerPartition; }
   // Returns the number of partitions that memory_bytes() includes.
   size_t partition_count() const { return std::max(target_partition_count_, owners_.size()); }
+  // Returns the memory that the group needs for those of `topics` that it does not subscribe to yet.
+  size_t NewTopicBytes(const std::vector<std::string>& topics) const;
 
   // The three setters for a member create the member if it does not exist. If two members claim the same
-  // partition or instance ID, which compaction can cause during a replay, the last claim wins.
+  // partition or instance ID, the last claim wins.
   const ConsumerMember& SetMetadata(std::string_view member_id, ConsumerMemberMetadata metadata);
   const ConsumerMember& SetCurrent(std::string_view member_id, CurrentAssignment current);
   const ConsumerMember& SetTarget(std::string_view member_id, AssignedPartitions target);
@@ -133,7 +139,7 @@ class ConsumerGroup {
   void Remember(Restore restore);
   ConsumerMember& FindOrAddMember(std::string_view member_id);
   // These methods add a member to the indexes and counters if `add` is true, and otherwise remove it.
-  void IndexMetadata(const ConsumerMember& member, bool add);
+  void IndexMetadata(const ConsumerMember& member, const ConsumerMemberMetadata& metadata, bool add);
   void IndexCurrent(const ConsumerMember& member, bool add);
   void CountTopics(const std::vector<std::string>& topics, bool add);
 
@@ -159,7 +165,7 @@ class ConsumerGroup {
   size_t bytes_ = 0;
 
   WritePosition position_ = kLoaded;
-  std::vector<Undo> undo_;  // In the order of the changes.
+  std::list<Undo> undo_;  // In the order of the changes.
 };
 
 }  // namespace dohle::coordinator

@@ -7,41 +7,40 @@
 #include <optional>
 
 #include "broker/coordinator/consumer/consumer_membership.h"
+#include "broker/coordinator/consumer/heartbeat_request.h"
 #include "broker/coordinator/consumer/regex_subscriptions.h"
 #include "broker/coordinator/growth_announcements.h"
-#include "lib/kafka/messages/consumer_group_heartbeat_request.h"
 
 namespace dohle::coordinator {
 
-// Returns the error for a request that is invalid whatever the state of its group is. The function is pure. It may
-// compile a regular expression, so it should be called outside the shard's lane.
-std::optional<ConsumerError> ValidateConsumerHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request,
-                                                       int16_t version, const GroupConfig& config);
-
-kafka::ConsumerGroupHeartbeatResponse ConsumerHeartbeatError(const ConsumerError& error);
-
 class ConsumerHeartbeats {
  public:
+  using Request = kafka::ConsumerGroupHeartbeatRequest;
+
   // All arguments must outlive this object.
   ConsumerHeartbeats(ShardCore& core, ConsumerMembership& membership, GrowthAnnouncements& growth)
       : core_(core), membership_(membership), growth_(growth) {}
 
   // Handles a request that has passed ValidateConsumerHeartbeat(). Returns a job if the member's regular
   // expression must be matched against the topics.
-  std::optional<RegexJob> Heartbeat(const Call& call, const kafka::ConsumerGroupHeartbeatRequest& request);
+  std::optional<RegexJob> Heartbeat(const Call& call, const Request& request);
 
  private:
-  using Request = kafka::ConsumerGroupHeartbeatRequest;
+  // These methods respond to the request. Those with a result return the member, or null after an error.
+  const ConsumerMember* Join(const Call& call, const Request& request);
+  const ConsumerMember* JoinNewGroup(const Call& call, const Request& request, std::string_view member_id);
+  const ConsumerMember* JoinExistingGroup(const Call& call, const Request& request, Group& group,
+                                          std::string_view member_id);
+  const ConsumerMember* ServeMember(const Call& call, const Request& request, Group& group,
+                                    const ConsumerMember& member);
+  void Leave(const Call& call, const Request& request, Group& group, const ConsumerMember& member);
+  const ConsumerMember* Refuse(const Call& call, const ConsumerError& error);
 
-  // Returns the consumer group for a join, which it creates or converts if necessary. The records that must
-  // precede those of the member are added to `records`. Returns null after it has responded with an error.
-  Group* GroupForJoin(const Call& call, const Request& request, std::vector<Record>& records);
-  // Adds or updates the member and responds. `existing` is null for a new member. Returns the member, or null
-  // after an error.
-  const ConsumerMember* Serve(const Call& call, const Request& request, ConsumerGroupWriter& writer,
-                              const ConsumerMember* existing);
-  void Leave(const Call& call, const Request& request);
-  void Refuse(const Call& call, const ConsumerError& error);
+  // Reconciles a member that has joined, and responds with its assignment.
+  const ConsumerMember* CompleteJoin(const Call& call, ConsumerGroupWriter& writer,
+                                     const MemberUpdate& update);
+  // Renews the member's session, and responds once the state that the response reports is committed.
+  void Accept(const Call& call, Group& group, const ConsumerMember& member, bool with_assignment);
 
   ShardCore& core_;
   ConsumerMembership& membership_;

@@ -76,7 +76,10 @@ struct MemberSession {
   env::MonotonicTime expires_at;
   env::MonotonicTime heartbeat_due;   // The time at which the next heartbeat is expected.
   env::MonotonicTime revoking_since;  // The start of the current revocation.
-  bool awaits_target = false;         // The member has made a change that the target does not reflect yet.
+  // If this is set, the member has not reported its latest assignment, and gets it again after this time.
+  std::optional<env::MonotonicTime> repeat_assignment_at;
+  int32_t confirmed_epoch = 0;  // The last epoch that the member has used while it was the current one.
+  bool awaits_target = false;   // The member has made a change that the target does not reflect yet.
 };
 
 struct ConsumerMember {

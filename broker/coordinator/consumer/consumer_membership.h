@@ -66,6 +66,8 @@ class ConsumerMembership {
   // COORDINATOR_NOT_AVAILABLE otherwise.
   std::optional<ConsumerError> Admit(const Call& call, Group& group, const ConsumerMember* existing,
                                      std::string_view member_id, const ConsumerMemberMetadata& metadata);
+  // Reports that GroupAdmission has refused a member with `error`, and returns the error for the client.
+  ConsumerError RefuseForMemory(const Call& call, std::string_view group_id, ErrorCode error);
   // Adds the member or changes its metadata. It writes nothing if the metadata is unchanged.
   MemberUpdate UpdateMember(ConsumerGroupWriter& writer, std::string_view member_id,
                             ConsumerMemberMetadata metadata);
@@ -82,6 +84,9 @@ class ConsumerMembership {
                std::string_view address, std::optional<int32_t> reported_epoch = std::nullopt);
   // Raises the group epoch if `force` is true or if the subscribed topics have changed.
   void UpdateEpoch(ConsumerGroupWriter& writer, bool force);
+  // Computes the target if it is outdated and the pause after the last computation has ended. Call UpdateEpoch()
+  // first. The memory of the target is charged to `address`. A very large target is appended in parts.
+  void UpdateTarget(ConsumerGroupWriter& writer, std::string_view address);
 
   // Removes the distinct `members`, raises the group epoch, appends the records and logs `reason`, which completes
   // the sentence "... because". This can convert the group, so the caller must look it up again.
@@ -101,7 +106,10 @@ class ConsumerMembership {
   void RemoveUnusedRegex(ConsumerGroupWriter& writer, const std::string& regex);
   // Brings the group's cached topics up to date, and returns their hash.
   int64_t RefreshTopics(ConsumerGroup& group) const;
-  void UpdateTarget(ConsumerGroupWriter& writer, std::string_view address);
+  bool IsTargetDue(Group& group) const;
+  env::MonotonicTime After(int64_t delay_ms) const {
+    return core_.now.monotonic + absl::Milliseconds(delay_ms);
+  }
   // Measures the time from a new group epoch until the group is stable or empty.
   void TrackRebalance(ConsumerGroup& group);
 

@@ -13,6 +13,7 @@
 
 #include "broker/coordinator/consumer/consumer_membership.h"
 #include "broker/coordinator/request_origin.h"
+#include "lib/env/task.h"
 
 namespace dohle::coordinator {
 
@@ -34,7 +35,7 @@ std::optional<RegexJob> ClaimRegexJob(const ShardCore& core, const ConsumerMembe
 env::Task<void> RunRegexJob(RegexJob* job, const TopicFilter* may_describe);
 
 // Stores the result and raises the group epoch if the topics have changed. The memory is charged to `address`.
-// Does nothing if no member uses the expression any more. Call it in the lane.
-void FinishRegexJob(ShardCore& core, ConsumerMembership& membership, RegexJob job, std::string_view address);
+// Does nothing if no member uses the expression any more. Returns whether the topics have changed. Call it in the lane.
+bool FinishRegexJob(ShardCore& core, ConsumerMembership& membership, RegexJob job, std::string_view address);
 
 }  // namespace dohle::coordinator

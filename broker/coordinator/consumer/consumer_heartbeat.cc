@@ -1,0 +1,274 @@
+#include "broker/coordinator/consumer/consumer_heartbeat.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/coordinator/consumer/heartbeat_interval.h"
+#include "lib/env/limited_log.h"
+
+namespace dohle::coordinator {
+namespace {
+
+// A member that has not reported a changed assignment after this time receives it again.
+constexpr absl::Duration kRepeatAssignmentDelay = absl::Seconds(2);
+
+ConsumerError NoConsumerGroupError(const Group* group, const ConsumerHeartbeats::Request& request) {
+  const std::string_view id = request.group_id;
+  if (group != nullptr)
+    return {ErrorCode::kGroupIdNotFound, fmt::format("Group {:.256} is not a consumer group.", id)};
+  return {ErrorCode::kGroupIdNotFound,
+          fmt::format("{} {:.256} not found.", request.member_epoch < 0 ? "Group" : "Consumer group", id)};
+}
+
+// Returns the member that has sent a request other than a join. Otherwise returns null and sets `error`.
+const ConsumerMember* FindSender(const ConsumerGroup& group, const ConsumerHeartbeats::Request& request,
+                                 ConsumerError* error) {
+  const std::string_view member_id = request.member_id;
+  if (!request.instance_id) {
+    if (const ConsumerMember* member = group.FindMember(member_id)) return member;
+    *error = {ErrorCode::kUnknownMemberId,
+              fmt::format("Member {:.256} is not a member of group {:.256}.", member_id, group.id())};
+    return nullptr;
+  }
+  const std::string_view instance_id = *request.instance_id;
+  const ConsumerMember* member = group.FindStaticMember(instance_id);
+  if (member == nullptr) {
+    *error = {ErrorCode::kUnknownMemberId, fmt::format("Instance id {:.256} is unknown.", instance_id)};
+  } else if (member->id != member_id) {
+    *error = {ErrorCode::kFencedInstanceId,
+              fmt::format("Static member {:.256} with instance id {:.256} was fenced by member {:.256}.",
+                          member_id, instance_id, member->id)};
+    return nullptr;
+  }
+  return member;
+}
+
+// A request with the previous epoch is valid, because the response with the current epoch may have been lost.
+std::optional<ConsumerError> CheckMemberEpoch(const CurrentAssignment& current, int32_t epoch,
+                                              const std::optional<AssignedPartitions>& owned) {
+  if (current.state == ReconciliationState::kUnknown && (!owned || !owned->empty())) {
+    return ConsumerError{ErrorCode::kFencedMemberEpoch,
+                         "The consumer group member is in an unknown state. The member must abandon all its "
+                         "partitions and rejoin."};
+  }
+  if (epoch == current.epoch) return std::nullopt;
+  const auto is_owner = [&current](const AssignedPartition& partition) {
+    return FindOwned(current.assigned, partition) != nullptr ||
+           FindOwned(current.revoking, partition) != nullptr;
+  };
+  if (epoch == current.previous_epoch && current.epoch > 0 &&
+      (!owned || std::ranges::all_of(*owned, is_owner)))
+    return std::nullopt;
+  return ConsumerError{
+      ErrorCode::kFencedMemberEpoch,
+      fmt::format("The consumer group member has a {} member epoch ({}) than the one known by the group "
+                  "coordinator ({}). The member must abandon all its partitions and rejoin.",
+                  epoch > current.epoch ? "greater" : "smaller", epoch, current.epoch)};
+}
+
+kafka::ConsumerGroupHeartbeatResponse::Assignment ToResponseAssignment(const OwnedPartitions& assigned) {
+  kafka::ConsumerGroupHeartbeatResponse::Assignment assignment;
+  auto& topics = assignment.topic_partitions;
+  for (const OwnedPartition& owned : assigned) {
+    if (topics.empty() || topics.back().topic_id != owned.id.topic)
+      topics.emplace_back().topic_id = owned.id.topic;
+    topics.back().partitions.push_back(owned.id.partition);
+  }
+  return assignment;
+}
+
+}  // namespace
+
+std::optional<RegexJob> ConsumerHeartbeats::Heartbeat(const Call& call, const Request& request) {
+  const ConsumerMember* member = nullptr;
+  if (request.member_epoch == kJoinEpoch) {
+    member = Join(call, request);
+  } else if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+    ConsumerError error;
+    const ConsumerMember* sender = FindSender(*group->consumer(), request, &error);
+    if (sender == nullptr) {
+      Refuse(call, error);
+    } else if (request.member_epoch < 0) {
+      Leave(call, request, *group, *sender);
+    } else {
+      member = ServeMember(call, request, *group, *sender);
+    }
+  } else {
+    Refuse(call, NoConsumerGroupError(core_.FindGroup(request.group_id), request));
+  }
+  if (member == nullptr || member->metadata.regex.empty()) return std::nullopt;
+  return ClaimRegexJob(core_, membership_, *core_.FindGroup(request.group_id)->consumer(), *member);
+}
+
+const ConsumerMember* ConsumerHeartbeats::Join(const Call& call, const Request& request) {
+  // In version 0, a client may leave the choice of its ID to the coordinator.
+  const std::string member_id =
+      request.member_id.empty() ? ToString(core_.random.NextUuid()) : std::string(request.member_id.view());
+  Group* group = core_.FindGroup(request.group_id);
+  if (group == nullptr || (group->type == GroupType::kClassic && group->Is(GroupState::kEmpty)))
+    return JoinNewGroup(call, request, member_id);
+  if (group->consumer() != nullptr) return JoinExistingGroup(call, request, *group, member_id);
+  GroupConversion* conversion = membership_.conversion();
+  if (group->type != GroupType::kClassic || conversion == nullptr)
+    return Refuse(call, NoConsumerGroupError(group, request));
+  // A classic group stays in PreparingRebalance for a while after it has lost its last member.
+  if (group->members().empty()) return JoinNewGroup(call, request, member_id);
+  if (const std::optional<ConsumerError> error = conversion->Upgrade(call, *group))
+    return Refuse(call, *error);
+  group = core_.FindConsumerGroup(request.group_id);
+  const ConsumerMember* member = JoinExistingGroup(call, request, *group, member_id);
+  if (member == nullptr) conversion->TryDowngrade(*group, {});
+  return member;
+}
+
+const ConsumerMember* ConsumerHeartbeats::JoinNewGroup(const Call& call, const Request& request,
+                                                       std::string_view member_id) {
+  const std::string_view group_id = request.group_id;
+  ConsumerMemberMetadata metadata = UpdatedMetadata({}, call, request).value_or(ConsumerMemberMetadata());
+  const Group* classic = core_.FindGroup(group_id);
+  std::vector<Record> records;
+  if (classic != nullptr) records.push_back(GroupTombstone(group_id));
+  const size_t bytes = sizeof(ConsumerGroup) +
+                       ConsumerMemberBytes(group_id.size(), member_id.size(), metadata) +
+                       ConsumerGroup("").NewTopicBytes(metadata.topics);
+  const ErrorCode error =
+      core_.TryCreateGroup(group_id, {.address = call.client_host, .member_bytes = bytes});
+  if (error != ErrorCode::kNone) return Refuse(call, membership_.RefuseForMemory(call, group_id, error));
+  Group& group = *core_.FindGroup(group_id);
+  group.MakeConsumerGroup();
+  ConsumerGroupWriter writer(core_, group, std::move(records));
+  return CompleteJoin(call, writer, membership_.UpdateMember(writer, member_id, std::move(metadata)));
+}
+
+const ConsumerMember* ConsumerHeartbeats::JoinExistingGroup(const Call& call, const Request& request,
+                                                            Group& group, std::string_view member_id) {
+  const ConsumerMember* same_id = group.consumer()->FindMember(member_id);
+  const ConsumerMember* holder =
+      request.instance_id ? group.consumer()->FindStaticMember(*request.instance_id) : nullptr;
+  const bool replaces = holder != nullptr && holder != same_id;
+  // A classic member cannot release its instance ID, so its successor replaces it at once.
+  if (replaces &&
+      (same_id != nullptr || (holder->current.epoch != kStaticLeaveEpoch && !holder->is_classic()))) {
+    return Refuse(
+        call, {ErrorCode::kUnreleasedInstanceId,
+               fmt::format("Static member {:.256} with instance id {:.256} cannot join the group because the "
+                           "instance id is owned by {:.256} member.",
+                           member_id, request.instance_id->view(), holder->id)});
+  }
+  const ConsumerMember* existing = replaces ? holder : same_id;
+  ConsumerMemberMetadata metadata = existing != nullptr ? existing->metadata : ConsumerMemberMetadata();
+  // A join states the whole subscription. A restarted static member must not inherit a part of the old one.
+  metadata.topics.clear();
+  metadata.regex.clear();
+  if (std::optional<ConsumerMemberMetadata> updated = UpdatedMetadata(metadata, call, request))
+    metadata = *std::move(updated);
+  if (const auto error = membership_.Admit(call, group, existing, member_id, metadata))
+    return Refuse(call, *error);
+  ConsumerGroupWriter writer(core_, group);
+  if (replaces) membership_.ReplaceStaticMember(writer, *holder, member_id);
+  return CompleteJoin(call, writer, membership_.UpdateMember(writer, member_id, std::move(metadata)));
+}
+
+const ConsumerMember* ConsumerHeartbeats::CompleteJoin(const Call& call, ConsumerGroupWriter& writer,
+                                                       const MemberUpdate& update) {
+  const AssignedPartitions nothing;
+  membership_.Advance(writer, update, &nothing, call.client_host);
+  writer.Append();
+  const ConsumerMember& member = *update.member;
+  log::LimitedInfo("coordinator", "Member {1:.256} has joined group {0:.256} in epoch {2}.",
+                   writer.group().id(), member.id, member.current.epoch);
+  Accept(call, writer.group(), member, /*with_assignment=*/true);
+  return &member;
+}
+
+const ConsumerMember* ConsumerHeartbeats::ServeMember(const Call& call, const Request& request, Group& group,
+                                                      const ConsumerMember& member) {
+  const std::optional<AssignedPartitions> owned = ReportedPartitions(request);
+  if (const auto error = CheckMemberEpoch(member.current, request.member_epoch, owned))
+    return Refuse(call, *error);
+  std::optional<int32_t> older_epoch;
+  if (request.member_epoch == member.current.epoch) {
+    member.session.confirmed_epoch = request.member_epoch;
+  } else if (member.session.confirmed_epoch == member.current.epoch) {
+    // The member has used its current epoch already, so this request was delayed on an old connection. Its list of
+    // partitions is outdated, and must not confirm a later revocation.
+    Accept(call, group, member, /*with_assignment=*/true);
+    return &member;
+  } else {
+    older_epoch = request.member_epoch;
+  }
+  ConsumerGroupWriter writer(core_, group);
+  MemberUpdate update{.member = &member};
+  if (std::optional<ConsumerMemberMetadata> metadata = UpdatedMetadata(member.metadata, call, request)) {
+    if (const auto error = membership_.Admit(call, group, &member, member.id, *metadata))
+      return Refuse(call, *error);
+    update = membership_.UpdateMember(writer, member.id, *std::move(metadata));
+  }
+  const int32_t epoch_before = member.current.epoch;
+  const bool changed =
+      membership_.Advance(writer, update, owned ? &*owned : nullptr, call.client_host, older_epoch);
+  writer.Append();
+  const bool reported =
+      owned && std::ranges::equal(*owned, member.current.assigned, {}, {}, &OwnedPartition::id);
+  // A lost response may have carried an assignment. If it carried no new epoch, only the member's silence shows that.
+  std::optional<env::MonotonicTime>& repeat_at = member.session.repeat_assignment_at;
+  const bool overdue = repeat_at && core_.now.monotonic >= *repeat_at;
+  if (reported) {
+    repeat_at.reset();
+  } else if (overdue || (changed && member.current.epoch == epoch_before)) {
+    repeat_at = core_.now.monotonic + kRepeatAssignmentDelay;
+  }
+  const bool missed = !reported && (older_epoch || overdue);
+  Accept(call, group, member, changed || missed || IsFullHeartbeat(request));
+  return &member;
+}
+
+void ConsumerHeartbeats::Accept(const Call& call, Group& group, const ConsumerMember& member,
+                                bool with_assignment) {
+  const ConsumerGroup& state = *group.consumer();
+  membership_.RenewSession(group, member);
+  kafka::ConsumerGroupHeartbeatResponse response;
+  response.member_id = Own(member.id);
+  response.member_epoch = member.current.epoch;
+  response.heartbeat_interval_ms = NextHeartbeatIntervalMs(
+      state, member, core_.now.monotonic, membership_.SettingsOf(group).heartbeat_interval_ms);
+  member.session.heartbeat_due = core_.now.monotonic + absl::Milliseconds(response.heartbeat_interval_ms);
+  if (with_assignment) {
+    response.assignment = ToResponseAssignment(member.current.assigned);
+    growth_.OnAssignment(call, group);
+  } else if (!state.HasUncommittedChanges() && core_.FindCommittedGroup(group.id()) == &group) {
+    // The response does not depend on the writes of other groups or on offset commits.
+    return core_.Respond(call.id, std::move(response));
+  }
+  core_.RespondWhenCommitted(call.id, std::move(response));
+}
+
+void ConsumerHeartbeats::Leave(const Call& call, const Request& request, Group& group,
+                               const ConsumerMember& member) {
+  kafka::ConsumerGroupHeartbeatResponse response;
+  response.member_id = Own(member.id);
+  response.member_epoch = request.member_epoch;
+  if (request.member_epoch == kLeaveEpoch) {
+    membership_.Remove(group, {&member}, "it has left");
+    return core_.RespondWhenCommitted(call.id, std::move(response));
+  }
+  // The member keeps its partitions for its successor until its session ends. The successor starts at the epoch 0,
+  // and must be able to commit their offsets.
+  CurrentAssignment away = member.current;
+  away.epoch = kStaticLeaveEpoch;
+  away.revoking.clear();
+  if (away.state == ReconciliationState::kUnrevokedPartitions) away.state = ReconciliationState::kStable;
+  for (OwnedPartition& owned : away.assigned) owned.epoch = kJoinEpoch;
+  ConsumerGroupWriter writer(core_, group);
+  if (away != member.current) writer.SetCurrent(member, std::move(away));
+  writer.Append();
+  membership_.CancelRebalanceTimer(member);
+  core_.RespondWhenCommitted(call.id, std::move(response));
+}
+
+const ConsumerMember* ConsumerHeartbeats::Refuse(const Call& call, const ConsumerError& error) {
+  core_.Respond(call.id, ConsumerHeartbeatError(error));
+  return nullptr;
+}
+
+}  // namespace dohle::coordinator

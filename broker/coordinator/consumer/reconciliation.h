@@ -1,0 +1,25 @@
+// Moves one member of a consumer group towards its target (KIP-848), like Kafka's CurrentAssignmentBuilder. A
+// member first gives up the partitions that are not in its target. It then moves to the epoch of the target, and
+// receives each new partition as soon as no other member owns it. The function is pure.
+#pragma once
+
+#include <optional>
+
+#include "broker/coordinator/consumer/consumer_group.h"
+
+namespace dohle::coordinator {
+
+struct MemberReport {
+  // The partitions that the member says it owns. Null means "unchanged", which never confirms a revocation.
+  const AssignedPartitions* owned = nullptr;
+  bool subscription_changed = false;
+  // The epoch in the member's request, if that is older than its current epoch.
+  std::optional<int32_t> older_epoch;
+};
+
+// Returns the next state of `member`, or nullopt if it stays the same. The cached topics of `group` must be up to
+// date. For a member that has reached its target, the function takes constant time.
+std::optional<CurrentAssignment> Reconcile(const ConsumerGroup& group, const ConsumerMember& member,
+                                           const MemberReport& report, const ConsumerGroupRules& rules);
+
+}  // namespace dohle::coordinator
