@@ -1,5 +1,7 @@
 #include "broker/coordinator/consumer/consumer_describe.h"
 
+#include <algorithm>
+
 #include "broker/coordinator/consumer/target_assignment.h"
 #include "broker/coordinator/responses.h"
 #include "fmt/format.h"
@@ -39,6 +41,9 @@ kafka::ConsumerGroupDescribeResponse::Member DescribeConsumerMember(const Consum
   described.subscribed_topic_regex = Own(metadata.regex);
   AssignedPartitions assigned;
   for (const OwnedPartition& owned : member.current.assigned) assigned.push_back(owned.id);
+  // The member owns these partitions until it has confirmed their revocation.
+  for (const OwnedPartition& owned : member.current.revoking) assigned.push_back(owned.id);
+  std::ranges::sort(assigned);
   described.assignment = DescribePartitions(assigned, topics);
   described.target_assignment = DescribePartitions(member.target, topics);
   described.member_type = member.is_classic() ? kClassicMemberType : kConsumerMemberType;
