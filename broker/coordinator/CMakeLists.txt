@@ -2,6 +2,8 @@ dohle_library(broker_coordinator
   SRCS classic_join.cc classic_membership.cc classic_sync.cc group.cc group_admission.cc group_budget.cc group_coordinator.cc
     group_filter.cc group_offsets.cc group_records.cc group_replay.cc group_shard.cc growth_announcements.cc offset_requests.cc
     offset_store.cc pending_offsets.cc txn_offset_commit.cc
+    consumer/consumer_records.cc consumer/consumer_restore.cc consumer/embedded_protocol.cc
+    consumer/group_converter.cc consumer/mixed_membership.cc
     responses.cc runtime/shard_loader.cc runtime/write_queue.cc shard_core.cc subscribed_topics.cc timer_queue.cc
     consumer/consumer_commits.cc consumer/consumer_describe.cc consumer/consumer_group.cc
     consumer/consumer_group_writer.cc consumer/consumer_heartbeat.cc consumer/consumer_member.cc

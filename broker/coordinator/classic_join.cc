@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/container/flat_hash_set.h"
 #include "broker/coordinator/group_limits.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/writer.h"
@@ -10,7 +9,6 @@
 namespace dohle::coordinator {
 namespace {
 
-constexpr int16_t kFirstVersionWithKnownIds = 4;        // KIP-394
 constexpr int16_t kFirstVersionWithSkipAssignment = 9;  // KIP-814
 
 // The time that a new member may wait in JoinGroup before it is removed. Kafka has no property for it either.
@@ -44,7 +42,7 @@ size_t JoinGrowthBytes(Group* group, const Call& call, const kafka::JoinGroupReq
   if (existing != nullptr)
     return protocol_bytes - std::min(protocol_bytes, ProtocolBytes(existing->protocols));
   const size_t id_size = has_id ? request.member_id.size() : NewMemberIdSize(call, request);
-  if (!has_id && !request.group_instance_id && call.version >= kFirstVersionWithKnownIds) {
+  if (!has_id && !request.group_instance_id && call.version >= kFirstJoinVersionWithKnownIds) {
     return PendingMemberBytes(request.group_id.size(), id_size);
   }
   const bool is_first_member = group == nullptr || group->members().empty();
@@ -52,32 +50,8 @@ size_t JoinGrowthBytes(Group* group, const Call& call, const kafka::JoinGroupReq
          protocol_bytes + (is_first_member ? ProtocolTypeBytes(request.protocol_type.size()) : 0);
 }
 
-// If the request names a protocol more than once, only the first entry counts.
-std::vector<MemberProtocol> ToProtocols(const kafka::JoinGroupRequest& request) {
-  std::vector<MemberProtocol> protocols;
-  absl::flat_hash_set<kafka::Text> names;
-  for (const auto& protocol : request.protocols) {
-    if (!names.insert(kafka::Text(protocol.name.view())).second) continue;
-    protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view())});
-  }
-  protocols.shrink_to_fit();
-  return protocols;
-}
-
 std::string_view Reason(const kafka::JoinGroupRequest& request) {
   return request.reason && !request.reason->empty() ? request.reason->view() : "not provided";
-}
-
-// Returns `prefix`, a dash and a random UUID in the format of java.util.UUID.
-std::string NewMemberId(env::Random& random, std::string_view prefix) {
-  const Uuid id = random.NextUuid();
-  std::string text(prefix);
-  for (size_t i = 0; i < id.bytes().size(); ++i) {
-    if (i == 0 || i == 4 || i == 6 || i == 8 || i == 10) text.push_back('-');
-    text.append(fmt::format("{:02x}", id.bytes()[i]));
-  }
-  DOHLE_CHECK(text.size() == prefix.size() + kMemberIdSuffixBytes);
-  return text;
 }
 
 // Returns whether group.max.size leaves room for the member.
@@ -93,6 +67,17 @@ bool HasRoomFor(Group& group, std::string_view member_id, size_t max_size) {
 
 }  // namespace
 
+std::string NewClassicMemberId(env::Random& random, std::string_view prefix) {
+  const Uuid id = random.NextUuid();
+  std::string text(prefix);
+  for (size_t i = 0; i < id.bytes().size(); ++i) {
+    if (i == 0 || i == 4 || i == 6 || i == 8 || i == 10) text.push_back('-');
+    text.append(fmt::format("{:02x}", id.bytes()[i]));
+  }
+  DOHLE_CHECK(text.size() == prefix.size() + kMemberIdSuffixBytes);
+  return text;
+}
+
 void ClassicJoin::Join(const Call& call, const kafka::JoinGroupRequest& request) {
   const std::string_view group_id = request.group_id;
   const bool is_new_member = request.member_id.empty();
@@ -104,10 +89,11 @@ void ClassicJoin::Join(const Call& call, const kafka::JoinGroupRequest& request)
   std::vector<Record> records;
   Group* group = core_.FindGroup(group_id);
   if (group != nullptr && group->type != GroupType::kClassic) {
-    if (group->type == GroupType::kShare) return Refuse(call, "", ErrorCode::kInconsistentGroupProtocol);
-    // The members of this group used a protocol that Dohle does not serve, so none of them can be active. The
-    // group is converted to a classic group.
-    for (const std::string& key : group->non_classic_record_keys) records.push_back({key, std::nullopt});
+    if (group->type == GroupType::kShare || HasUnservedMembers(*group, core_.now.wall_ms))
+      return Refuse(call, "", ErrorCode::kInconsistentGroupProtocol);
+    if (!is_new_member) return Refuse(call, request.member_id, ErrorCode::kUnknownMemberId);
+    // A consumer group or a streams group without members becomes a classic group and keeps its offsets.
+    records = TombstonesOf(*group);
     log::LimitedInfo("coordinator", "Converting group {} to a classic group.", group_id);
     group = nullptr;
   }
@@ -146,7 +132,7 @@ void ClassicJoin::ReserveAndJoin(Group& group, const Call& call, const kafka::Jo
   }
   if (error != ErrorCode::kNone) return RefuseForMemory(call, request, error);
   // Version 0 has no rebalance timeout and uses the session timeout instead.
-  Joining joining{call, request, ToProtocols(request),
+  Joining joining{call, request, DistinctProtocols(request.protocols),
                   call.version == 0 ? request.session_timeout_ms : request.rebalance_timeout_ms};
   request.member_id.empty() ? JoinAsNew(group, joining) : JoinAgain(group, joining);
 }
@@ -175,8 +161,8 @@ void ClassicJoin::JoinAsNew(Group& group, Joining& joining) {
     return Refuse(joining.call, "", ErrorCode::kInconsistentGroupProtocol);
   }
   if (!request.group_instance_id) {
-    std::string member_id = NewMemberId(core_.random, joining.call.client_id);
-    if (joining.call.version < kFirstVersionWithKnownIds)
+    std::string member_id = NewClassicMemberId(core_.random, joining.call.client_id);
+    if (joining.call.version < kFirstJoinVersionWithKnownIds)
       return AddMember(group, joining, std::move(member_id));
     if (group.pending_joins().size() >= kMaxPendingMembers) EvictPendingMembers(group, 1, "");
     Refuse(joining.call, member_id, ErrorCode::kMemberIdRequired);
@@ -184,7 +170,7 @@ void ClassicJoin::JoinAsNew(Group& group, Joining& joining) {
     DOHLE_CHECK(group.pending_joins().size() <= kMaxPendingMembers);
     return;
   }
-  std::string member_id = NewMemberId(core_.random, *request.group_instance_id);
+  std::string member_id = NewClassicMemberId(core_.random, *request.group_instance_id);
   const std::string* existing = group.StaticMemberId(*request.group_instance_id);
   if (existing == nullptr) return AddMember(group, joining, std::move(member_id));
   log::LimitedInfo("coordinator", "Static member {1} has rejoined group {0}. Member {2} replaces member {3}.",

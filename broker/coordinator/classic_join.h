@@ -10,13 +10,19 @@
 
 namespace dohle::coordinator {
 
+// From this version of JoinGroup on, a new dynamic member must first request a member ID (KIP-394).
+inline constexpr int16_t kFirstJoinVersionWithKnownIds = 4;
+
+// Returns `prefix`, a dash and a random UUID in the format of java.util.UUID.
+std::string NewClassicMemberId(env::Random& random, std::string_view prefix);
+
 class ClassicJoin {
  public:
   // Both arguments must outlive this object, and this object must outlive the writes that it starts.
   ClassicJoin(ShardCore& core, ClassicMembership& membership) : core_(core), membership_(membership) {}
 
   // Responds immediately if the request fails or needs no rebalance, and otherwise when the next generation
-  // starts.
+  // starts. The group must not be a consumer group that has members.
   void Join(const Call& call, const kafka::JoinGroupRequest& request);
 
  private:

@@ -165,12 +165,8 @@ void ClassicMembership::Leave(const Call& call, const kafka::LeaveGroupRequest& 
   Group* group = core_.FindClassicGroup(request.group_id);
   size_t left_count = 0;
   for (const auto& identity : request.members) {
-    auto& result = response.members.emplace_back();
-    result.member_id = Own(identity.member_id);
-    result.group_instance_id.reset();
-    if (identity.group_instance_id) result.group_instance_id = Own(*identity.group_instance_id);
     const ErrorCode error = group == nullptr ? ErrorCode::kUnknownMemberId : LeaveOne(*group, identity);
-    result.error_code = Code(error);
+    response.members.push_back(LeaveResult(identity.member_id, View(identity.group_instance_id), error));
     if (error == ErrorCode::kNone) ++left_count;
   }
   if (group == nullptr) return core_.Respond(call.id, std::move(response));
@@ -290,6 +286,25 @@ void ClassicMembership::OnLoaded() {
   }
   for (Group* group : oversized)
     PrepareRebalance(*group, "the group has more members than group.max.size allows");
+}
+
+void ClassicMembership::OnRestored(Group& group) {
+  while (!group.pending_joins().empty()) Remove(group, std::string(group.pending_joins_by_age().begin()->second));
+  for (Member& member : group.members()) {
+    core_.timers.Cancel(std::exchange(member.heartbeat_timer, kNoTimer));
+    RenewSession(group, member);
+  }
+  group.pending_syncs().clear();
+  core_.timers.Cancel(std::exchange(group.sync_timer, kNoTimer));
+  core_.timers.Cancel(std::exchange(group.join_timer, kNoTimer));
+  if (group.Is(GroupState::kCompletingRebalance)) {
+    PrepareRebalance(group, "the conversion to a consumer group could not be stored");
+  } else if (group.Is(GroupState::kPreparingRebalance)) {
+    // The first rebalance does not end when all members have joined, but only with its timer.
+    const bool is_initial = group.previous_state() == GroupState::kEmpty;
+    ArmJoin(group, {TimerKind::kJoin, group.id(), ""},
+            is_initial ? core_.config.group_initial_rebalance_delay_ms : group.RebalanceTimeoutMs());
+  }
 }
 
 void ClassicMembership::RenewSession(Group& group, Member& member, int32_t timeout_ms) {

@@ -35,6 +35,9 @@ class ClassicMembership {
   void OnTimer(Group& group, const TimerQueue::Due& due);
   // Starts the session timers of all members after the shard has been loaded.
   void OnLoaded();
+  // Restarts the timers of a group that a failed write has brought back. They may have fired while a consumer
+  // group had its place.
+  void OnRestored(Group& group);
 
   // Restarts the session timer of `member`, with its own session timeout or with `timeout_ms`.
   void RenewSession(Group& group, Member& member) { RenewSession(group, member, member.session_timeout_ms); }

@@ -83,7 +83,7 @@ GroupState Group::ConsumerState() const { return consumer_->state(); }
 size_t Group::member_count() const { return consumer_ == nullptr ? members_.size() : consumer_->size(); }
 
 size_t Group::member_bytes() const {
-  if (consumer_ != nullptr) return sizeof(ConsumerGroup) + consumer_->memory_bytes();
+  if (consumer_ != nullptr) return sizeof(ConsumerGroup) + consumer_->memory_bytes() + pending_bytes_;
   return joined_bytes_ + pending_bytes_ + (protocol_type_ ? ProtocolTypeBytes(protocol_type_->size()) : 0) +
          (subscribed_topics_ ? subscribed_topics_->memory_bytes() : 0);
 }
@@ -274,6 +274,13 @@ std::string Group::SelectProtocol() const {
   const auto winner = std::max_element(votes.begin(), votes.end(),
                                        [](const auto& a, const auto& b) { return a.second < b.second; });
   return winner == votes.end() ? std::string() : std::string(winner->first);
+}
+
+bool Group::AdoptCommonProtocol() {
+  protocol_name_ = SelectProtocol();
+  ComputeSubscriptions();
+  const auto count = protocol_counts_.find(*protocol_name_);
+  return count != protocol_counts_.end() && count->second == members_.size();
 }
 
 bool Group::ElectJoinedLeader() {

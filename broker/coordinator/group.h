@@ -51,6 +51,19 @@ struct MemberProtocol {
   friend bool operator==(const MemberProtocol&, const MemberProtocol&) = default;
 };
 
+// Copies the protocols of a request or a record. If a name occurs more than once, only its first entry counts.
+template <typename Protocols>
+std::vector<MemberProtocol> DistinctProtocols(const Protocols& offered) {
+  std::vector<MemberProtocol> protocols;
+  std::set<std::string_view> names;
+  for (const auto& protocol : offered) {
+    if (!names.insert(protocol.name.view()).second) continue;
+    protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view())});
+  }
+  protocols.shrink_to_fit();
+  return protocols;
+}
+
 struct Member {
   std::string id;
   std::optional<std::string> instance_id;  // Set only for static members (KIP-345).
@@ -168,6 +181,8 @@ class Group {
   // Returns the protocol that most members prefer among those that all members support. The group must have
   // members.
   std::string SelectProtocol() const;
+  // Makes the result of SelectProtocol() the protocol of a restored group. Returns false if there is none.
+  bool AdoptCommonProtocol();
   // Keeps the leader if it has rejoined, and otherwise elects a member that has. Returns false if no member
   // has rejoined.
   bool ElectJoinedLeader();
@@ -200,7 +215,11 @@ class Group {
   env::MonotonicTime rebalancing_since;  // The time at which the classic group last left Stable or Empty.
 
   GroupType type = GroupType::kClassic;
-  std::set<std::string> non_classic_record_keys;  // The keys of the live records of another group type.
+  // The keys of records in the log that the state above does not describe. These are all records of a share or
+  // streams group, and records that remain from an earlier type of the group.
+  std::set<std::string> other_record_keys;
+  // True if the log has records of an unknown type for this group. A newer broker may need its offsets.
+  bool has_unknown_records = false;
 
  private:
   GroupState ConsumerState() const;

@@ -97,6 +97,12 @@ void GroupReservation::Settle(GroupBudget& budget, size_t used_bytes) {
   DOHLE_CHECK(bytes_ >= used_bytes);
 }
 
+void GroupReservation::Swap(GroupReservation& other) {
+  std::swap(budget_, other.budget_);
+  std::swap(shares_, other.shares_);
+  std::swap(bytes_, other.bytes_);
+}
+
 void GroupReservation::AddShare(std::string_view address, size_t bytes) {
   if (shares_.empty() || shares_.back().address != address) shares_.push_back({std::string(address), 0});
   shares_.back().bytes += bytes;

@@ -78,6 +78,9 @@ class GroupReservation {
   // last. A reservation that exceeds `used_bytes` by more than a quarter plus 64 KiB releases the excess.
   void Settle(GroupBudget& budget, size_t used_bytes);
 
+  // Exchanges the reserved bytes with `other`, so that a converted group can take over those of its predecessor.
+  void Swap(GroupReservation& other);
+
   size_t bytes() const { return bytes_; }
 
  private:

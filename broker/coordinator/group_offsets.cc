@@ -294,17 +294,13 @@ void GroupOffsets::DeleteGroups(const Call& call, const std::vector<std::string_
     auto& result = response.results.emplace_back();
     result.group_id = Own(id);
     const Group* group = core_.FindGroup(id);
-    if (group == nullptr || !group->Is(GroupState::kEmpty)) {
+    if (group == nullptr || !group->Is(GroupState::kEmpty) || HasUnservedMembers(*group, core_.now.wall_ms)) {
       result.error_code = Code(group == nullptr ? ErrorCode::kGroupIdNotFound : ErrorCode::kNonEmptyGroup);
       continue;
     }
     log::LimitedInfo(kModule, "Deleted group {} at the request of a client.", id);
     EraseAll(id, tombstones);
-    // These records must be in the same write as the removal of the group.
-    for (const std::string& key : group->non_classic_record_keys)
-      tombstones.records.push_back({key, std::nullopt});
-    if (group->type == GroupType::kClassic) tombstones.records.push_back(GroupTombstone(id));
-    core_.RemoveGroup(id);
+    RemoveGroup(*group, tombstones);
     Flush(tombstones);
   }
   core_.RespondWhenCommitted(call.id, std::move(response));
@@ -356,6 +352,15 @@ void GroupOffsets::Erase(const OffsetKey& key, Tombstones& tombstones) {
   Add(OffsetTombstone(key.group, key.topic, key.partition), tombstones);
 }
 
+void GroupOffsets::RemoveGroup(const Group& group, Tombstones& tombstones) {
+  // These records must be in the same write as the removal of the group.
+  for (Record& tombstone : TombstonesOf(group)) {
+    tombstones.bytes += tombstone.size();
+    tombstones.records.push_back(std::move(tombstone));
+  }
+  core_.RemoveGroup(std::string(group.id()));
+}
+
 void GroupOffsets::Add(Record tombstone, Tombstones& tombstones) {
   tombstones.bytes += tombstone.size();
   tombstones.records.push_back(std::move(tombstone));
@@ -376,13 +381,12 @@ bool GroupOffsets::Expire() {
       return false;
     }
     Group& group = *core_.FindGroup(id);
-    // Share groups keep no offsets here, and the share coordinator also has state for them.
-    if (group.type == GroupType::kShare) continue;
-    if (!ExpireGroup(group, tombstones) || group.type != GroupType::kClassic || !group.Is(GroupState::kEmpty))
-      continue;
+    // Dohle cannot tell whether a group that it does not serve is in use, and the user may return to Apache Kafka.
+    if (group.type == GroupType::kShare || group.type == GroupType::kStreams || group.has_unknown_records) continue;
+    if (!ExpireGroup(group, tombstones) || !group.Is(GroupState::kEmpty)) continue;
     log::LimitedInfo(kModule, "Removed group {} because it is empty and its offsets have expired.", id);
-    core_.RemoveGroup(id);
-    Add(GroupTombstone(id), tombstones);
+    RemoveGroup(group, tombstones);
+    if (tombstones.bytes >= kSplitWriteBytes) Flush(tombstones);
   }
   Flush(tombstones);
   return true;

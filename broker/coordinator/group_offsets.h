@@ -76,6 +76,7 @@ class GroupOffsets {
   void Erase(const OffsetKey& key, Tombstones& tombstones);
   // Adds a record whose change has been applied, and starts a write when kSplitWriteBytes have been
   // collected.
+  void RemoveGroup(const Group& group, Tombstones& tombstones);
   void Add(Record tombstone, Tombstones& tombstones);
   void Flush(Tombstones& tombstones);
 

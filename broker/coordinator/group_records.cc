@@ -1,7 +1,9 @@
 #include "broker/coordinator/group_records.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "lib/base/status.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/group_metadata_key.h"
@@ -16,15 +18,12 @@ constexpr int16_t kGroupValueVersion = 3;
 constexpr int16_t kOffsetValueVersion = 4;
 constexpr int16_t kOffsetValueVersionWithExpiry = 1;  // Only this version has an expiry time.
 
-Record MakeTombstone(StatusOr<std::string> key) {
-  if (!key.ok()) return {"", std::nullopt, /*encoding_failed=*/true};
-  return {*std::move(key), std::nullopt};
-}
-
-Record MakeRecord(StatusOr<std::string> key, StatusOr<std::string> value) {
-  if (!key.ok() || !value.ok()) return {"", std::nullopt, /*encoding_failed=*/true};
-  return {*std::move(key), *std::move(value)};
-}
+// The record types in the order in which Apache Kafka deletes them, for consumer, share, streams and classic groups.
+constexpr int16_t kTombstoneOrder[] = {8, 7, 6, 5, 16, 4, 3, 14, 13, 12, 10, 15, 11, 22, 21, 20, 19, 17, 23, 2};
+constexpr int16_t kShareMemberRecordType = 10;
+constexpr int16_t kStreamsMemberRecordType = 19;
+// The longest session timeout that Apache Kafka allows for share and streams groups by default.
+constexpr int64_t kUnservedSessionTimeoutMs = 60'000;
 
 StatusOr<std::string> GroupKey(std::string_view group_id) {
   kafka::GroupMetadataKey key;
@@ -46,6 +45,16 @@ std::optional<kafka::Text> Borrow(const std::optional<std::string>& text) {
 }
 
 }  // namespace
+
+Record MakeTombstone(StatusOr<std::string> key) {
+  if (!key.ok()) return {"", std::nullopt, /*encoding_failed=*/true};
+  return {*std::move(key), std::nullopt};
+}
+
+Record MakeRecord(StatusOr<std::string> key, StatusOr<std::string> value) {
+  if (!key.ok() || !value.ok()) return {"", std::nullopt, /*encoding_failed=*/true};
+  return {*std::move(key), *std::move(value)};
+}
 
 Record GroupRecord(const Group& group, const StringMap<std::string>& assignments) {
   kafka::GroupMetadataValue value;
@@ -102,7 +111,31 @@ Record OffsetTombstone(std::string_view group_id, std::string_view topic, int32_
   return MakeTombstone(OffsetKeyBytes(group_id, topic, partition));
 }
 
-std::optional<GroupType> TypeOfForeignRecord(int16_t record_type) {
+std::vector<Record> TombstonesOf(const Group& group) {
+  std::vector<Record> tombstones;
+  for (const std::string& key : group.other_record_keys) tombstones.push_back({key, std::nullopt});
+  if (group.consumer() != nullptr) AppendGroupTombstones(*group.consumer(), &tombstones);
+  if (group.type == GroupType::kClassic) tombstones.push_back(GroupTombstone(group.id()));
+  SortTombstones(tombstones);
+  return tombstones;
+}
+
+void SortTombstones(std::span<Record> tombstones) {
+  std::ranges::stable_sort(tombstones, {}, [](const Record& record) {
+    return std::ranges::find(kTombstoneOrder, kafka::CoordinatorRecordType(record.key));
+  });
+}
+
+bool HasUnservedMembers(const Group& group, int64_t now_ms) {
+  if (group.type != GroupType::kShare && group.type != GroupType::kStreams) return false;
+  if (now_ms - group.state_timestamp_ms() >= kUnservedSessionTimeoutMs) return false;
+  return std::ranges::any_of(group.other_record_keys, [](const std::string& key) {
+    const int16_t type = kafka::CoordinatorRecordType(key);
+    return type == kShareMemberRecordType || type == kStreamsMemberRecordType;
+  });
+}
+
+std::optional<GroupType> GroupTypeOfRecord(int16_t record_type) {
   if ((record_type >= 3 && record_type <= 8) || record_type == 16) return GroupType::kConsumer;
   if (record_type >= 10 && record_type <= 15) return GroupType::kShare;
   if (record_type == 17 || (record_type >= 19 && record_type <= 23)) return GroupType::kStreams;

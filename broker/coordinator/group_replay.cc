@@ -1,5 +1,6 @@
 #include "broker/coordinator/group_replay.h"
 
+#include "lib/env/limited_log.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/group_metadata_key.h"
 #include "lib/kafka/messages/group_metadata_value.h"
@@ -11,15 +12,10 @@
 namespace dohle::coordinator {
 namespace {
 
-std::optional<std::string> Keep(const std::optional<kafka::Text>& text) {
-  if (!text) return std::nullopt;
-  return std::string(text->view());
-}
-
 Member ToMember(const kafka::GroupMetadataValue::MemberMetadata& written, std::string_view protocol) {
   Member member;
   member.id = written.member_id.view();
-  member.instance_id = Keep(written.group_instance_id);
+  member.instance_id = CopyOptional(written.group_instance_id);
   member.client_id = written.client_id.view();
   member.client_host = written.client_host.view();
   member.session_timeout_ms = written.session_timeout;
@@ -44,7 +40,7 @@ Status RestoreGroup(std::string_view value_bytes, Group* group) {
   }
   std::optional<std::string> protocol_type;
   if (!value.protocol_type.empty()) protocol_type.emplace(value.protocol_type.view());
-  group->Restore(value.generation, std::move(protocol_type), Keep(value.protocol), Keep(value.leader),
+  group->Restore(value.generation, std::move(protocol_type), CopyOptional(value.protocol), CopyOptional(value.leader),
                  value.current_state_timestamp,
                  value.members.empty() ? GroupState::kEmpty : GroupState::kStable);
   for (const auto& written : value.members) {
@@ -67,7 +63,6 @@ void ResetUnreadableGroup(ShardCore& core, std::string_view group_id) {
   if (Group* existing = core.FindGroup(group_id)) {
     generation = existing->generation();
     protocol_type = existing->protocol_type().value_or(protocol_type);
-    group->non_classic_record_keys = std::move(existing->non_classic_record_keys);
   }
   // With a protocol type and a timestamp, the retention period of the offsets starts now and not at their
   // commit. The members therefore have time to join again.
@@ -76,45 +71,13 @@ void ResetUnreadableGroup(ShardCore& core, std::string_view group_id) {
   core.PutGroup(std::move(group));
 }
 
-Status ReplayGroup(ShardCore& core, std::string_view key_bytes, std::optional<std::string_view> value_bytes) {
-  kafka::GroupMetadataKey key;
-  DOHLE_RETURN_IF_ERROR(kafka::DecodeCoordinatorKey(key_bytes, &key));
-  Group* existing = core.FindGroup(key.group);
-  if (!value_bytes) {
-    if (existing != nullptr && existing->non_classic_record_keys.empty()) core.RemoveGroup(key.group);
-    return OkStatus();
-  }
-  auto group = std::make_unique<Group>(std::string(key.group.view()), core.now.wall_ms);
-  if (const Status restored = RestoreGroup(*value_bytes, group.get()); !restored.ok()) {
-    ResetUnreadableGroup(core, key.group);
-    return InGroup(key.group, restored);
-  }
-  if (existing != nullptr) group->non_classic_record_keys = std::move(existing->non_classic_record_keys);
-  core.PutGroup(std::move(group));
-  return OkStatus();
-}
-
-// The keys of all other group types start with the group ID, encoded as a non-flexible string.
-Status ReplayForeign(ShardCore& core, GroupType type, std::string_view key, bool tombstone) {
+// The keys of all record types start with the group ID, encoded as a non-flexible string.
+StatusOr<std::string_view> GroupIdInKey(std::string_view key) {
   kafka::Reader reader(key);
   reader.Int16();
-  const kafka::Text group_id = reader.String(/*flexible=*/false);
-  if (!reader.ok()) return reader.status();
-  Group* group = core.FindGroup(group_id);
-  if (!tombstone) {
-    if (group == nullptr) group = &core.CreateGroup(group_id);
-    if (group->IsSimple()) group->type = type;
-    group->non_classic_record_keys.emplace(key);
-    return OkStatus();
-  }
-  if (group == nullptr) return OkStatus();
-  group->non_classic_record_keys.erase(std::string(key));
-  if (!group->non_classic_record_keys.empty() || group->type == GroupType::kClassic) return OkStatus();
-  // Any remaining offsets now belong to a classic group without members.
-  group->type = GroupType::kClassic;
-  if (!core.offsets.HasAny(group_id) && !core.offsets.pending().HasGroup(group_id))
-    core.RemoveGroup(group_id);
-  return OkStatus();
+  const std::string_view group_id = reader.String(/*flexible=*/false).view();
+  DOHLE_RETURN_IF_ERROR(reader.status());
+  return group_id;
 }
 
 template <typename Key, typename Value>
@@ -151,24 +114,119 @@ Status ReplayOffset(ShardCore& core, Offset offset, ProducerId producer, std::st
 
 }  // namespace
 
-Status ReplayGroupRecord(ShardCore& core, Offset offset, ProducerId producer, std::string_view key,
+Status GroupReplay::Replay(Offset offset, ProducerId producer, std::string_view key,
                          std::optional<std::string_view> value) {
   const int16_t type = kafka::CoordinatorRecordType(key);
   switch (type) {
     case kafka::OffsetCommitKey::kCoordinatorRecordType:
-      return ReplayOffset<kafka::OffsetCommitKey, kafka::OffsetCommitValue>(core, offset, producer, key,
+      return ReplayOffset<kafka::OffsetCommitKey, kafka::OffsetCommitValue>(core_, offset, producer, key,
                                                                             value);
     case kafka::GroupMetadataKey::kCoordinatorRecordType:
-      return ReplayGroup(core, key, value);
+      return ReplayClassicGroup(offset, key, value);
     case kafka::LegacyOffsetCommitKey::kCoordinatorRecordType:
-      return ReplayOffset<kafka::LegacyOffsetCommitKey, kafka::LegacyOffsetCommitValue>(core, offset,
+      return ReplayOffset<kafka::LegacyOffsetCommitKey, kafka::LegacyOffsetCommitValue>(core_, offset,
                                                                                         producer, key, value);
     default:
       break;
   }
-  if (const auto foreign = TypeOfForeignRecord(type))
-    return ReplayForeign(core, *foreign, key, !value.has_value());
+  if (const auto group_type = GroupTypeOfRecord(type)) return Collect(offset, *group_type, key, value);
+  if (const StatusOr<std::string_view> group_id = GroupIdInKey(key); group_id.ok() && value)
+    groups_with_unknown_records_.emplace(*group_id);
   return MakeStatus(StatusCode::kUnimplemented, "the record type {} is unknown", type);
+}
+
+Status GroupReplay::ReplayClassicGroup(Offset offset, std::string_view key,
+                                       std::optional<std::string_view> value) {
+  kafka::GroupMetadataKey decoded;
+  DOHLE_RETURN_IF_ERROR(kafka::DecodeCoordinatorKey(key, &decoded));
+  const std::string_view group_id = decoded.group;
+  if (!value) {
+    core_.RemoveGroup(group_id);
+    return OkStatus();
+  }
+  if (const auto found = collected_.find(group_id); found != collected_.end())
+    found->second.classic_offset = offset.value();
+  auto group = std::make_unique<Group>(std::string(group_id), core_.now.wall_ms);
+  if (const Status restored = RestoreGroup(*value, group.get()); !restored.ok()) {
+    ResetUnreadableGroup(core_, group_id);
+    return InGroup(group_id, restored);
+  }
+  core_.PutGroup(std::move(group));
+  return OkStatus();
+}
+
+Status GroupReplay::Collect(Offset offset, GroupType type, std::string_view key,
+                            std::optional<std::string_view> value) {
+  DOHLE_ASSIGN_OR_RETURN(const std::string_view group_id, GroupIdInKey(key));
+  auto found = collected_.find(group_id);
+  if (value) {
+    if (found == collected_.end()) found = collected_.try_emplace(std::string(group_id)).first;
+    const bool is_served = type == GroupType::kConsumer;
+    found->second.records.insert_or_assign(
+        std::string(key), NewestRecord{offset.value(), std::string(is_served ? *value : std::string_view())});
+    const Status checked = is_served ? CheckConsumerRecord(key, *value) : OkStatus();
+    return checked.ok() ? checked : InGroup(group_id, checked);
+  }
+  if (found != collected_.end()) {
+    found->second.records.erase(std::string(key));
+    if (!found->second.records.empty()) return OkStatus();
+    collected_.erase(found);
+  }
+  // The commits of the deleted group have created a classic group, which must not outlive them.
+  const Group* group = core_.FindGroup(group_id);
+  if (group != nullptr && group->IsSimple() && !core_.offsets.HasAny(group_id) &&
+      !core_.offsets.pending().HasGroup(group_id)) {
+    core_.RemoveGroup(group_id);
+  }
+  return OkStatus();
+}
+
+std::vector<Record> GroupReplay::Build(const std::string& group_id, CollectedGroup& collected) {
+  const auto type_of = [](std::string_view key) { return *GroupTypeOfRecord(kafka::CoordinatorRecordType(key)); };
+  GroupType type = GroupType::kClassic;
+  int64_t newest_offset = collected.classic_offset;
+  for (const auto& [key, record] : collected.records) {
+    if (record.offset > newest_offset) type = type_of(key);
+    newest_offset = std::max(newest_offset, record.offset);
+  }
+  Group* group = core_.FindGroup(group_id);
+  const bool has_classic_record = group != nullptr && !group->IsSimple();
+  if (group == nullptr || type != GroupType::kClassic) group = &core_.CreateGroup(group_id);
+  if (has_classic_record && type != GroupType::kClassic)
+    group->other_record_keys.insert(GroupTombstone(group_id).key);
+  for (auto entry = collected.records.begin(); entry != collected.records.end();) {
+    if (type == GroupType::kConsumer && type_of(entry->first) == type &&
+        entry->second.offset > collected.classic_offset) {
+      ++entry;
+      continue;
+    }
+    group->other_record_keys.insert(entry->first);
+    entry = collected.records.erase(entry);
+  }
+  if (type == GroupType::kConsumer) return RestoreConsumerGroup(collected.records, group->MakeConsumerGroup());
+  group->type = type;
+  return {};
+}
+
+std::vector<std::vector<Record>> GroupReplay::Finish() {
+  std::vector<std::vector<Record>> repairs;
+  for (auto entry = collected_.begin(); entry != collected_.end(); entry = collected_.erase(entry)) {
+    std::vector<Record> records = Build(entry->first, entry->second);
+    if (records.empty()) continue;
+    log::LimitedInfo("coordinator",
+                     "Repairing consumer group {:.256}, whose records are incomplete or unreadable. Some of its "
+                     "members may have to join again. Its offsets are not affected.",
+                     entry->first);
+    repairs.push_back(std::move(records));
+  }
+  // Offsets without a group could be neither deleted nor expired.
+  for (const auto& [group_id, stored] : core_.offsets.groups()) {
+    if (core_.FindGroup(group_id) == nullptr && core_.offsets.HasAny(group_id)) core_.CreateGroup(group_id);
+  }
+  for (const std::string& group_id : std::exchange(groups_with_unknown_records_, {})) {
+    if (Group* group = core_.FindGroup(group_id)) group->has_unknown_records = true;
+  }
+  return repairs;
 }
 
 }  // namespace dohle::coordinator

@@ -5,7 +5,6 @@
 
 #include "broker/coordinator/consumer/consumer_describe.h"
 #include "broker/coordinator/group_limits.h"
-#include "broker/coordinator/group_replay.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -38,27 +37,45 @@ Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
 
 Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now) {
   core_.now = now;
-  join_.Join(call, request);
-  growth_.OnJoin(call, request);
+  if (Group* group = core_.FindConsumerGroup(request.group_id); group != nullptr && group->member_count() > 0) {
+    // The start offsets come first, so that the join fails if their write fails.
+    growth_.OnJoin(call, request);
+    mixed_.Join(call, request, *group);
+  } else {
+    join_.Join(call, request);
+    growth_.OnJoin(call, request);
+  }
   return SettleAndTakeEffects(request.group_id);
 }
 
 Effects GroupShard::Sync(const Call& call, const kafka::SyncGroupRequest& request, Instant now) {
   core_.now = now;
-  growth_.OnSync(call, request);
-  sync_.Sync(call, request);
+  if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+    mixed_.Sync(call, request, *group);
+  } else {
+    growth_.OnSync(call, request);
+    sync_.Sync(call, request);
+  }
   return SettleAndTakeEffects(request.group_id);
 }
 
 Effects GroupShard::Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Instant now) {
   core_.now = now;
+  if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+    mixed_.Heartbeat(call, request, *group);
+    return SettleAndTakeEffects(request.group_id);
+  }
   membership_.Heartbeat(call, request);
   return core_.TakeEffects();
 }
 
 Effects GroupShard::Leave(const Call& call, const kafka::LeaveGroupRequest& request, Instant now) {
   core_.now = now;
-  membership_.Leave(call, request);
+  if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+    mixed_.Leave(call, request, *group);
+  } else {
+    membership_.Leave(call, request);
+  }
   return SettleAndTakeEffects(request.group_id);
 }
 
@@ -149,6 +166,7 @@ Effects GroupShard::OnWritesRefused(WritePosition first, ErrorCode error, Instan
     Group* group = core_.FindGroup(id);
     if (group == nullptr) continue;
     if (group->consumer() != nullptr) consumers_.StartMissingTimers(*group);
+    if (group->type == GroupType::kClassic) membership_.OnRestored(*group);
     core_.admission.Settle(*group);
   }
   return core_.TakeEffects();
@@ -193,12 +211,14 @@ void GroupShard::StartLoading(Instant now) {
 
 Status GroupShard::Replay(Offset offset, ProducerId producer, std::string_view key,
                           std::optional<std::string_view> value) {
-  return ReplayGroupRecord(core_, offset, producer, key, value);
+  return replay_.Replay(offset, producer, key, value);
 }
 
 Effects GroupShard::OnLoaded(Instant now) {
   core_.now = now;
+  std::vector<std::vector<Record>> repairs = replay_.Finish();
   core_.set_loading(false);
+  for (std::vector<Record>& records : repairs) core_.AppendRecords(std::move(records));
   if (!core_.config.transaction_rules.load_pending_offsets) core_.offsets.pending() = PendingOffsets();
   for (const auto& [id, slot] : core_.groups()) core_.SettleGroup(id);
   membership_.OnLoaded();

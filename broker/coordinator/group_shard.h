@@ -23,8 +23,11 @@
 #include "broker/coordinator/classic_join.h"
 #include "broker/coordinator/classic_sync.h"
 #include "broker/coordinator/consumer/consumer_heartbeat.h"
+#include "broker/coordinator/consumer/group_converter.h"
+#include "broker/coordinator/consumer/mixed_membership.h"
 #include "broker/coordinator/group_filter.h"
 #include "broker/coordinator/group_offsets.h"
+#include "broker/coordinator/group_replay.h"
 #include "broker/coordinator/runtime/shard_loader.h"
 #include "lib/kafka/growth_announcement.h"
 #include "lib/kafka/messages/consumer_group_describe_response.h"
@@ -159,6 +162,9 @@ class GroupShard final : public ReplayTarget {
   GroupOffsets offsets_{core_, membership_, growth_};
   ConsumerMembership consumers_;
   ConsumerHeartbeats heartbeats_{core_, consumers_, growth_};
+  MixedMembership mixed_{core_, membership_, consumers_};
+  GroupConverter converter_{core_, membership_, consumers_};
+  GroupReplay replay_{core_};
 };
 
 }  // namespace dohle::coordinator

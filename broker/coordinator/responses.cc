@@ -80,6 +80,17 @@ kafka::SyncGroupResponse SyncError(ErrorCode error) {
   return response;
 }
 
+kafka::LeaveGroupResponse::MemberResponse LeaveResult(std::string_view member_id,
+                                                      std::optional<std::string_view> instance_id,
+                                                      ErrorCode error) {
+  kafka::LeaveGroupResponse::MemberResponse result;
+  result.member_id = Own(member_id);
+  result.group_instance_id.reset();
+  if (instance_id) result.group_instance_id = Own(*instance_id);
+  result.error_code = Code(error);
+  return result;
+}
+
 void MakeError(Response& response, ErrorCode append_error) {
   std::visit(ErrorMaker{append_error, ToGroupError(append_error)}, response);
 }

@@ -41,6 +41,10 @@ inline std::optional<kafka::Text> OwnOptional(const std::optional<std::string>& 
   if (!text) return std::nullopt;
   return kafka::Text::Copy(*text);
 }
+inline std::optional<std::string> CopyOptional(const std::optional<kafka::Text>& text) {
+  if (!text) return std::nullopt;
+  return std::string(text->view());
+}
 inline std::optional<std::string_view> View(const std::optional<kafka::Text>& text) { return text; }
 
 // Returns the error that members receive when a write failed with `append_error`. The mapping is that of
@@ -49,6 +53,8 @@ ErrorCode ToGroupError(ErrorCode append_error);
 
 kafka::JoinGroupResponse JoinError(std::string_view member_id, ErrorCode error);
 kafka::SyncGroupResponse SyncError(ErrorCode error);
+kafka::LeaveGroupResponse::MemberResponse LeaveResult(std::string_view member_id,
+                                                      std::optional<std::string_view> instance_id, ErrorCode error);
 
 // Turns a prepared `response` into an error response after its write failed with `append_error`. The error is
 // mapped with ToGroupError(), except that OffsetFetch gets NOT_COORDINATOR instead of

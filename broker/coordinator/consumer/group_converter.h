@@ -1,0 +1,35 @@
+// GroupConverter converts groups that have members between the classic protocol and the consumer protocol
+// (KIP-848), as far as group.consumer.migration.policy allows. The members keep their partitions.
+//
+// A conversion replaces the Group object and writes one atomic batch. If that write fails, ShardCore restores the
+// previous object. The class is part of a shard's state machine: it performs no I/O and is not thread-safe.
+#pragma once
+
+#include "broker/coordinator/classic_membership.h"
+#include "broker/coordinator/consumer/consumer_membership.h"
+
+namespace dohle::coordinator {
+
+class GroupConverter final : public GroupConversion {
+ public:
+  // Registers itself with `consumers`. All arguments must outlive this object.
+  GroupConverter(ShardCore& core, ClassicMembership& classic, ConsumerMembership& consumers)
+      : core_(core), classic_(classic), consumers_(consumers) {
+    consumers_.set_conversion(this);
+  }
+  GroupConverter(const GroupConverter&) = delete;
+  GroupConverter& operator=(const GroupConverter&) = delete;
+
+  // Fails with GROUP_ID_NOT_FOUND if the policy forbids an upgrade, if the members are not consumers or use a
+  // custom assignor, or if there are too many of them. Waiting requests receive REBALANCE_IN_PROGRESS.
+  std::optional<ConsumerError> Upgrade(const Call& call, Group& group) override;
+  // Converts the group if members remain and all of them are classic members. They are then asked to rejoin.
+  bool TryDowngrade(Group& group, const std::vector<const ConsumerMember*>& leaving) override;
+
+ private:
+  ShardCore& core_;
+  ClassicMembership& classic_;
+  ConsumerMembership& consumers_;
+};
+
+}  // namespace dohle::coordinator
