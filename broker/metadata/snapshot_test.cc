@@ -90,6 +90,7 @@ TEST_F(SnapshotTest, FormatsOnce) {
       "Bootstrap metadata: BootstrapMetadata(records=[ApiMessageAndVersion(FeatureLevelRecord(name="
       "'metadata.version', featureLevel=30) at version 0), ApiMessageAndVersion(FeatureLevelRecord(name="
       "'eligible.leader.replicas.version', featureLevel=1) at version 0), ApiMessageAndVersion("
+      "FeatureLevelRecord(name='group.version', featureLevel=1) at version 0), ApiMessageAndVersion("
       "FeatureLevelRecord(name='transaction.version', featureLevel=2) at version 0)], "
       "metadataVersionLevel=30, "
       "source=format command)");

@@ -39,6 +39,7 @@ def _causes():
     committed = f"max by ({GROUP_AND_TOPIC}) (clamp_min(deriv(kafka_consumergroup_current_offset_sum{{{GROUP}}}[$__rate_interval]), 0))"
     written = f"{q.rate(q.RECORDS_IN, q.TOPIC, 'topic')} or {largest('dohle_topic_records_in_per_second', q.TOPIC, 'topic')}"
     members = largest("kafka_consumergroup_members", f'{CLUSTER}, consumergroup=~"$group"', "consumergroup")
+    idle = largest("dohle_consumergroup_idle_members", f'{CLUSTER}, consumergroup=~"$group"', "consumergroup")
     by = "consumergroup, topic, partition"
     return [
         "Why is a group behind?",
@@ -47,7 +48,9 @@ def _causes():
               Series(f"{committed} and on ({GROUP_AND_TOPIC}) ({lagging})", BY_GROUP),
               Series(f"({written}) and on (topic) ({lagging})", "Produced to {{topic}}", dashed=True), link="topic", width=12),
         graph("Members", "The consumers in the groups with the largest lags. A group without members reads nothing, and a number that keeps "
-              "changing causes rebalances.", styles.COUNT, Series(f"{members} and on (consumergroup) ({lagging})", "{{consumergroup}}"),
+              "changing causes rebalances. The dashed lines show idle members, which have no partition, so more consumers would not help.",
+              styles.COUNT, Series(f"{members} and on (consumergroup) ({lagging})", "{{consumergroup}}"),
+              Series(f"{idle} and on (consumergroup) ({lagging})", "Idle in {{consumergroup}}", dashed=True),
               link="consumergroup", bridged=True, width=12),
         table("Partitions with the largest lag", "The 50 partitions with the most unread records. Lag in a single partition points to a stuck "
               "consumer or a dominant key. Lag in all partitions means that the group is too slow.", ["consumergroup", "topic", "partition"],
@@ -57,6 +60,22 @@ def _causes():
               sort_by="Unread records", limit=50, height=9)]
 
 
+def _rebalances():
+    duration = "dohle_group_coordinator_rebalance_duration_seconds"
+    slowest = largest(duration, f'{CLUSTER}, quantile="0.99"', "protocol")
+    count, seconds = (q.rate(f"{duration}_{suffix}", by="protocol") for suffix in ("count", "sum"))
+    return [
+        "Are the groups of the cluster rebalancing?",
+        graph("Rebalances per minute", "The completed rebalances of all groups in the cluster, by group protocol. Rebalances without a "
+              "deployment point to consumers that crash, or that exceed max.poll.interval.ms.", styles.RECORDS,
+              Series(f"60 * {count}", "{{protocol}}"), width=12),
+        graph("Duration of rebalances", "The time from a change of a group until every member has its new partitions. A classic group with an "
+              "eager assignor reads nothing during this time. With the consumer protocol, only the moving partitions pause, and the duration "
+              "includes the wait for each member's next heartbeat.", styles.SECONDS,
+              Series(f"{seconds} / ({count} > 0) or 0 * {count}", "Mean, {{protocol}}"),
+              Series(slowest, "99th percentile, {{protocol}}", dashed=True), width=12)]
+
+
 def build():
     return board("dohle-consumer-lag", "Consumer groups", "Shows how far the selected groups are behind, and when they will catch up or lose records.",
-                 [GROUPS, TOPICS], _state(), [shared.group_table(GROUP, height=6)], _trend(), _causes())
+                 [GROUPS, TOPICS], _state(), [shared.group_table(GROUP, height=6)], _trend(), _causes(), _rebalances())

@@ -79,6 +79,8 @@ struct TopicLag {
   std::string group;
   int64_t records = 0;
   double seconds = 0;
+  int32_t members = 0;
+  int32_t idle_members = 0;  // The members that have no partition of any topic.
 };
 
 struct TopicStatus {

@@ -205,6 +205,10 @@ void DescribeLag(FieldVisitor& v, TopicLag& lag) {
   v.PlainText({.name = "group", .doc = "The name of the consumer group."}, lag.group);
   v.Integer64({.name = "records", .doc = "The number of records that the group has not read."}, lag.records);
   v.Number({.name = "seconds", .doc = "The age of the oldest unread record in seconds."}, lag.seconds);
+  v.Integer32({.name = "members", .doc = "The number of members of the group."}, lag.members);
+  v.Integer32({.name = "idleMembers",
+             .doc = "The number of members of the group that have no partition of any topic."},
+            lag.idle_members);
 }
 
 void DescribeOwnership(FieldVisitor& v, TopicStatus& s) {

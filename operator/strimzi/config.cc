@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/numbers.h"
+#include "lib/base/text_list.h"
 #include "operator/api/config_keys.h"
 #include "operator/api/owned_config.h"
 #include "operator/k8s/object.h"
@@ -17,8 +18,7 @@ namespace {
 
 // The following lists hold prefixes of keys.
 constexpr std::string_view kTwoPhaseCommit[] = {"transaction.two.phase."};
-constexpr std::string_view kGroupProtocols[] = {"group.consumer.", "group.coordinator.rebalance.protocols",
-                                                "group.share.", "group.streams.", "share."};
+constexpr std::string_view kGroupProtocols[] = {"group.share.", "group.streams.", "share."};
 constexpr std::string_view kTieredStorage[] = {"remote.", "local.retention.", "log.local.retention.",
                                                "follower.fetch.last.tiered."};
 constexpr std::string_view kPlugins[] = {"alter.config.policy.", "client.quota.callback.",
@@ -74,7 +74,7 @@ constexpr Gap kGaps[] = {
     {kTwoPhaseCommit, Outcome::kNotConverted,
      "Dohle does not support two-phase commit. Check that no client uses it."},
     {kGroupProtocols, Outcome::kNotConverted,
-     "Dohle supports only the classic group protocol. Set group.protocol=classic in your consumers."},
+     "Dohle has no share groups and no streams groups. Check that no client uses them."},
     {kTieredStorage, Outcome::kNotConverted,
      "Dohle has no tiered storage. Make the volumes large enough for all retained records."},
     {kPlugins, Outcome::kNotConverted,
@@ -85,6 +85,17 @@ constexpr Gap kGaps[] = {
 
 constexpr std::string_view kReplicaSelectors[] = {"org.apache.kafka.common.replica.RackAwareReplicaSelector",
                                                   "org.apache.kafka.common.replica.LeaderSelector"};
+
+// Returns whether a value of group.consumer.assignors names a Java class that is not one of Kafka's own.
+bool NamesCustomAssignor(const Json& value) {
+  const std::string text = value.dump();
+  for (const std::string_view entry : NonEmptyParts(text, ',')) {
+    const bool is_class = entry.find('.') != std::string_view::npos;
+    if (is_class && entry.find("org.apache.kafka.coordinator.group.assignor.") == std::string_view::npos)
+      return true;
+  }
+  return false;
+}
 
 const Gap* FindGap(std::string_view key) {
   const auto* gap = std::ranges::find_if(kGaps, [&](const Gap& g) { return StartsWithAny(key, g.prefixes); });
@@ -116,6 +127,8 @@ void ConvertBrokerProperty(const Field& property, std::span<const std::string> l
              std::ranges::count(kReplicaSelectors, property.PeekString()) == 0) {
     property.Report(Outcome::kNotConverted,
                     fmt::format("Dohle cannot load Java plugins. Use {} instead.", kReplicaSelectors[0]));
+  } else if (key == "group.consumer.assignors" && NamesCustomAssignor(property.Peek())) {
+    property.Report(Outcome::kNotConverted, "Dohle cannot load Java plugins. Use uniform or range instead.");
   } else if (!api::IsKnownBrokerKey(key, listeners)) {
     property.Report(Outcome::kNotConverted, api::ExplainUnknownBrokerKey(key, listeners));
   } else if (property.PeekString().find("${") != std::string::npos) {

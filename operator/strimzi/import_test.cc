@@ -249,6 +249,18 @@ TEST(ImportTest, ThePartsOfAPoolTemplateReplaceThoseOfTheKafka) {
               ElementsAre("spec.template.pod.topologySpreadConstraints[1]"));
 }
 
+TEST(ImportTest, KeepsTheSettingsOfConsumerGroupsExceptForCustomAssignors) {
+  const auto config_of = [](const std::string& config) {
+    return SpecOf(Import({OldKafka("{config: " + config + "}")}, {}))["config"];
+  };
+  Json config = config_of("{group.consumer.max.size: 5, group.consumer.assignors: [range, uniform]}");
+  EXPECT_TRUE(config.contains("group.consumer.max.size"));
+  EXPECT_EQ(config["group.consumer.assignors"], "range,uniform");
+  config = config_of("{group.share.max.size: 5, group.consumer.assignors: 'range,com.example.Mine'}");
+  EXPECT_FALSE(config.contains("group.share.max.size"));
+  EXPECT_FALSE(config.contains("group.consumer.assignors"));
+}
+
 TEST(ImportTest, ConvertsAClusterWithoutNodePools) {
   const Json kafka = OldKafka("{storage: {type: ephemeral, sizeLimit: 2Gi}, resources: {limits: {cpu: 1}}}");
   Json spec = SpecOf(Import({kafka}, {}));

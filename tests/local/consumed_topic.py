@@ -3,6 +3,7 @@
 import collections
 import itertools
 import json
+import os
 
 from harness import packages
 from harness.process import Child, run
@@ -25,9 +26,9 @@ class ConsumedTopic:
         for consumer in itertools.chain(*self._members.values()):
             consumer.kill()
 
-    def start(self, group, mode="subscribe"):
+    def start(self, group, mode="subscribe", protocol="classic"):
         argv = [packages.python_venv(CLIENTS / "requirements.txt"), CLIENTS / "default_consumer.py", self.bootstrap, self.name, group, mode]
-        self._members[group].append(Child(argv, self.world.log.parent / f"{self.name}.{group}.err"))
+        self._members[group].append(Child(argv, self.world.log.parent / f"{self.name}.{group}.err", env={**os.environ, "GROUP_PROTOCOL": protocol}))
 
     def start_java(self, group):
         argv = ["java", *JAVA_OPTIONS, "-cp", f"{packages.kafka_jars()}/*", "org.apache.kafka.tools.consumer.ConsoleConsumer",

@@ -40,26 +40,16 @@ def _transact(world, *transactions):
     run([packages.python_venv(CLIENTS / "requirements.txt"), "-c", PRODUCER, world.bootstrap, *transactions], timeout_s=LONG)
 
 
-def _total(world, name, **labels):
-    """Returns the sum of a metric over all brokers, or None if no broker has it."""
-    values = [world.metric(name, pod["status"]["podIP"] + ":9404", **labels) for pod in world.objects("Pod")]
-    return sum(v for v in values if v is not None) if any(v is not None for v in values) else None
-
-
-def _await_total(world, name, expected, **labels):
-    eventually(lambda: _total(world, name, **labels) == expected, f"{name} is {expected}", LONG)
-
-
 def test_one_broker_serves_transactions(world):
     """A caught-up group has no lag, although a marker, an aborted transaction and an open one follow its offset."""
     await_topic_on_all_brokers(world, "orders", 3)
     _transact(world, "commit:first:1", "abort:aborted:0", "leave:open:0")
     world.await_records("orders", ["first"] * 3)
     for name in ("commits_total", "aborts_total", "open_transactions"):
-        _await_total(world, f"dohle_transaction_coordinator_{name}", 1)
-    check(_total(world, "dohle_transaction_coordinator_oldest_transaction_age_seconds") > 0, "the open transaction has no age")
-    equal(3, _total(world, "kafka_cluster_partition_laststableoffsetlag", topic="orders"), "the records of the open transaction")
-    _await_total(world, "kafka_consumergroup_lag", 0, consumergroup="billing")
+        world.await_broker_total(f"dohle_transaction_coordinator_{name}", 1)
+    check(world.broker_total("dohle_transaction_coordinator_oldest_transaction_age_seconds") > 0, "the open transaction has no age")
+    equal(3, world.broker_total("kafka_cluster_partition_laststableoffsetlag", topic="orders"), "the records of the open transaction")
+    world.await_broker_total("kafka_consumergroup_lag", 0, consumergroup="billing")
 
 
 def test_the_transaction_log_grows_with_the_cluster(world):
@@ -71,15 +61,15 @@ def test_the_transaction_log_grows_with_the_cluster(world):
                "min.insync.replicas of the transaction log is 2", LONG)
     steps = sum("AlterConfig Cluster/main: min.insync.replicas of __transaction_state" in line for line in world.operator.lines)
     check(1 <= steps <= 3, f"the operator has changed the setting {steps} times")
-    _await_total(world, "dohle_transaction_coordinator_open_transactions", 1)
-    _await_total(world, "kafka_consumergroup_lag", 0, consumergroup="billing")
+    world.await_broker_total("dohle_transaction_coordinator_open_transactions", 1)
+    world.await_broker_total("kafka_consumergroup_lag", 0, consumergroup="billing")
     # The new producer aborts the open transaction. Its record then follows three markers and two aborted records.
     _transact(world, "commit:second:1")
     world.await_records("orders", ["first", "second"] * 3)
-    _await_total(world, "kafka_consumergroup_lag", 3 * 2, consumergroup="billing")
+    world.await_broker_total("kafka_consumergroup_lag", 3 * 2, consumergroup="billing")
     _transact(world, "commit:third:9")
-    _await_total(world, "kafka_consumergroup_lag", 0, consumergroup="billing")
-    check(_total(world, "kafka_server_addpartitionstotxnmanager_verificationtimems_count") > 0, "no verification was counted")
+    world.await_broker_total("kafka_consumergroup_lag", 0, consumergroup="billing")
+    check(world.broker_total("kafka_server_addpartitionstotxnmanager_verificationtimems_count") > 0, "no verification was counted")
 
 
 def test_two_brokers_can_lose_one_replica(world):

@@ -199,6 +199,14 @@ class World:
                 found.append(float(match.group(2)))
         return sum(found) if found else None
 
+    def broker_total(self, name, **labels):
+        """Returns the sum of a metric over all brokers, or None if no broker has it."""
+        values = [self.metric(name, pod["status"]["podIP"] + ":9404", **labels) for pod in self.objects("Pod")]
+        return sum(v for v in values if v is not None) if any(v is not None for v in values) else None
+
+    def await_broker_total(self, name, expected, **labels):
+        eventually(lambda: equal(expected, self.broker_total(name, **labels), name) or True, f"{name} {labels} is {expected}", LONG)
+
     # The following methods act as Kafka clients.
 
     @property

@@ -279,6 +279,7 @@ BrokerConfig ReadBrokerConfig(const EffectiveValues& values, ConfigIssues& error
   config.metadata_log = internal::ReadMetadataLog(values, config.logs);
   config.controller = internal::ReadController(values);
   config.groups = internal::ReadGroups(values);
+  config.consumer_groups = ReadConsumerGroups(values, errors);
   config.transactions = internal::ReadTransactions(values);
   config.quotas = internal::ReadQuotas(values);
   config.dohle = internal::ReadDohle(values);

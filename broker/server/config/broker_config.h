@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/server/config/consumer_group_config.h"
 #include "broker/server/config/effective_values.h"
 #include "broker/server/config/listener_config.h"
 #include "broker/server/config/topic_config.h"
@@ -180,6 +181,7 @@ struct BrokerConfig {
   MetadataLogConfig metadata_log;
   ControllerConfig controller;
   GroupsConfig groups;
+  ConsumerGroupsConfig consumer_groups;
   TransactionsConfig transactions;
   QuotasConfig quotas;
   DohleConfig dohle;

@@ -1,11 +1,11 @@
 // Apache Kafka's configuration keys for individual groups.
 // This file is included by config_def.cc, whose struct Line defines the columns.
-{"consumer.assignment.interval.ms", kInt, "1000", kMedium, kDynamic, AtLeast("0"), kAccepted, kPublic,
- "This setting has no effect, because Dohle supports only the classic group protocol."},
-{"consumer.heartbeat.interval.ms", kInt, "5000", kMedium, kDynamic, AtLeast("1"), kAccepted, kPublic,
- "This setting has no effect, because Dohle supports only the classic group protocol."},
-{"consumer.session.timeout.ms", kInt, "45000", kMedium, kDynamic, AtLeast("1"), kAccepted, kPublic,
- "This setting has no effect, because Dohle supports only the classic group protocol."},
+{"consumer.assignment.interval.ms", kInt, "1000", kMedium, kDynamic, AtLeast("0"), kHonoured, kPublic,
+ "The shortest time between two target assignments. Unless it is set, it applies only to a burst of changes."},
+{"consumer.heartbeat.interval.ms", kInt, "5000", kMedium, kDynamic, AtLeast("1"), kHonoured, kPublic,
+ "The heartbeat interval that is sent to members. Members whose partitions are moving get a shorter one."},
+{"consumer.session.timeout.ms", kInt, "45000", kMedium, kDynamic, AtLeast("1"), kHonoured, kPublic,
+ "The time without a heartbeat after which a member is removed."},
 {"share.assignment.interval.ms", kInt, "1000", kMedium, kDynamic, AtLeast("0"), kAccepted, kPublic,
  "The shortest time between two assignments."},
 {"share.auto.offset.reset", kString, "latest", kMedium, kDynamic, OffsetReset(), kAccepted, kPublic,

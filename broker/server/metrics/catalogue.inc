@@ -10,6 +10,7 @@
 {"dohle_cluster_lags_left_out", kGauge, "", "The number of pairs of group and partition that exceed the limit on series."},
 {"dohle_config_invalid_settings", kGauge, "", "The number of stored settings that this node cannot use. If one of them concerns retention, the affected topics keep all records."},
 {"dohle_connections_closed_total", kCounter, "listener,reason", "Connections that were closed or refused, by reason."},
+{"dohle_consumergroup_idle_members", kGauge, "consumergroup", "The number of members of the group that have no partition and wait for none."},
 {"dohle_consumergroup_stale_partitions", kGauge, "consumergroup,topic", "The number of partitions whose lag is unknown or comes from an earlier measurement."},
 {"dohle_group_coordinator_memory_bytes", kGauge, "", "The memory that groups have reserved for their members and offsets."},
 {"dohle_group_coordinator_memory_limit_bytes", kGauge, "", "The limit on the memory of all groups that this broker coordinates."},

@@ -124,6 +124,8 @@ env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeGroups(
           for (const auto& member : group.members) {
             AddMemberTopics(member.member_metadata.view(), member.member_assignment.view(),
                             &description.topics);
+            description.idle_members +=
+                description.state == "Stable" && IsEmptyAssignment(member.member_assignment.view());
           }
         }
         found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(description)) : status);
@@ -152,9 +154,15 @@ env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeConsumerG
                                      static_cast<int>(group.members.size())};
         for (const auto& member : group.members) {
           for (const Text& topic : member.subscribed_topic_names) description.topics.emplace(topic.view());
-          for (const auto& assigned : member.assignment.topic_partitions) {
-            description.topics.emplace(assigned.topic_name.view());
+          // The target also reveals the topics of a regular expression that are not assigned yet.
+          bool idle = true;
+          for (const auto* assignment : {&member.assignment, &member.target_assignment}) {
+            for (const auto& assigned : assignment->topic_partitions) {
+              description.topics.emplace(assigned.topic_name.view());
+              idle = idle && assigned.partitions.empty();
+            }
           }
+          description.idle_members += idle;
         }
         found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(description)) : status);
       }

@@ -28,6 +28,8 @@ struct GroupDescription {
   int members = 0;
   // The topics to which a member is subscribed or assigned. A classic group reports none while it rebalances.
   std::set<std::string, std::less<>> topics = {};
+  // The members that have no partition and wait for none. A classic group reports 0 while it rebalances.
+  int idle_members = 0;
 };
 
 struct CommittedOffset {

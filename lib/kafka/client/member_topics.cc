@@ -34,4 +34,16 @@ void AddMemberTopics(std::string_view subscription, std::string_view assignment,
   AddLeadingTopics(assignment, /*with_partitions=*/true, topics);
 }
 
+bool IsEmptyAssignment(std::string_view assignment) {
+  if (assignment.empty()) return true;
+  Reader reader(assignment);
+  reader.Int16();
+  const int64_t count = reader.ArrayLength(/*flexible=*/false, /*nullable=*/false, sizeof(int16_t));
+  for (int64_t i = 0; i < count && reader.ok(); ++i) {
+    reader.String(/*flexible=*/false);
+    if (reader.Int32() > 0) return false;
+  }
+  return true;
+}
+
 }  // namespace dohle::kafka::client

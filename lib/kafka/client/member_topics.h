@@ -15,4 +15,7 @@ namespace dohle::kafka::client {
 void AddMemberTopics(std::string_view subscription, std::string_view assignment,
                      std::set<std::string, std::less<>>* topics);
 
+// Returns whether a ConsumerProtocolAssignment has no partition. A malformed assignment may count as empty.
+bool IsEmptyAssignment(std::string_view assignment);
+
 }  // namespace dohle::kafka::client

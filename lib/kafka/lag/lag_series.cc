@@ -20,6 +20,8 @@ constexpr LagFamily kLagFamilies[] = {
      "The age of the oldest record that the group has not read."},
     {LagSeries::kLagSum, "kafka_consumergroup_lag_sum", "The group's lag in all partitions of the topic."},
     {LagSeries::kMembers, "kafka_consumergroup_members", "The number of members of the group."},
+    {LagSeries::kIdleMembers, "dohle_consumergroup_idle_members",
+     "The number of members of the group that have no partition and wait for none."},
     {LagSeries::kStalePartitions, "dohle_consumergroup_stale_partitions",
      "The number of partitions whose lag is unknown or comes from an earlier measurement."},
     {LagSeries::kLeftOut, "dohle_cluster_lags_left_out",
@@ -83,12 +85,12 @@ void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels la
                   const SampleVisitor& visit) {
   const size_t common = labels.size();
   LabelBudget group_labels;
-  if (series == LagSeries::kMembers) {
+  if (series == LagSeries::kMembers || series == LagSeries::kIdleMembers) {
     for (const GroupSize& group : snapshot.groups) {
       if (!group_labels.Take(group.group, "", 1)) continue;
       labels.resize(common);
       labels.emplace_back("consumergroup", group.group);
-      visit(labels, group.members);
+      visit(labels, series == LagSeries::kMembers ? group.members : group.idle_members);
     }
     return;
   }

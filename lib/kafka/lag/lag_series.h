@@ -24,6 +24,7 @@ enum class LagSeries {
   kLagSeconds,        // The age of the oldest unread record, for each group and partition.
   kLagSum,            // The number of unread records, for each group and topic.
   kMembers,           // The number of members, for each group.
+  kIdleMembers,       // The number of members without partitions, for each group.
   kStalePartitions,   // The number of partitions whose lag is stale, for each group and topic.
   kLeftOut,           // One sample with the number of pairs of group and partition that have no series.
 };

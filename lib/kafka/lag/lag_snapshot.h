@@ -74,6 +74,7 @@ struct TopicLag {
 struct GroupSize {
   std::string group;
   int32_t members = 0;
+  int32_t idle_members = 0;  // See ConsumerGroup::idle_members.
 };
 
 // The last known bounds of each partition of a topic. An entry is empty if no leader has ever responded.

@@ -199,7 +199,7 @@ std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
   snapshot->time_ms = now_ms;
   snapshot->unmeasured_partitions = unmeasured_partitions_;
   for (const ConsumerGroup& group : groups_) {
-    snapshot->groups.push_back({group.id, group.members});
+    snapshot->groups.push_back({group.id, group.members, group.idle_members});
     for (const auto& [name, offsets] : group.topics) {
       const auto topic = topics_.find(name);
       if (topic == topics_.end()) continue;

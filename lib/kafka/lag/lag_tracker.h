@@ -30,6 +30,8 @@ struct ConsumerGroup {
   std::map<std::string, std::map<int32_t, int64_t>, std::less<>> topics;
   // True if the coordinator did not respond, so that these values come from an earlier response.
   bool stale = false;
+  // The members that have no partition and wait for none. It is 0 while a classic group rebalances.
+  int32_t idle_members = 0;
 };
 
 // The search for the oldest record that a group has not read.

@@ -1,5 +1,6 @@
 #include "operator/reconcile/topic/consumer_lag.h"
 
+#include <algorithm>
 #include <tuple>
 #include <utility>
 
@@ -18,6 +19,14 @@ StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapsho
         std::tie(candidate->records, candidate->seconds) > std::tie(known->records, known->seconds)) {
       known = std::move(candidate);
     }
+  }
+  for (auto& [topic, lag] : largest) {
+    if (!lag) continue;
+    const auto size =
+        std::ranges::lower_bound(snapshot.groups, lag->group, {}, &kafka::lag::GroupSize::group);
+    if (size == snapshot.groups.end() || size->group != lag->group) continue;
+    lag->members = size->members;
+    lag->idle_members = size->idle_members;
   }
   return largest;
 }

@@ -82,6 +82,7 @@ std::vector<kafka::lag::ConsumerGroup> GroupCollector::groups() const {
     kafka::lag::ConsumerGroup& group = groups.emplace_back();
     group.id = id;
     group.members = known.description.members;
+    group.idle_members = known.description.idle_members;
     group.stale = known.stale;
     for (const std::string& topic : known.description.topics) group.topics.try_emplace(topic);
     for (const kafka::client::CommittedOffset& committed : known.offsets) {

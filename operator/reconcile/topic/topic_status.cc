@@ -64,6 +64,8 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
   if (a.largest_lag.has_value() != b.largest_lag.has_value()) return false;
   return !a.largest_lag ||
          (a.largest_lag->group == b.largest_lag->group && a.largest_lag->records == b.largest_lag->records &&
+          a.largest_lag->members == b.largest_lag->members &&
+          a.largest_lag->idle_members == b.largest_lag->idle_members &&
           !DiffersByOverTenPercent(a.largest_lag->seconds, b.largest_lag->seconds));
 }
 

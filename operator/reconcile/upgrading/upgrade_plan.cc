@@ -15,12 +15,17 @@
 namespace dohle::reconcile {
 namespace {
 
-constexpr const char* kEligibleLeaders = "eligible.leader.replicas.version";
-// The metadata.version (4.1-IV0) from which new clusters enable eligible leader replicas.
-constexpr int16_t kEligibleLeadersByDefault = 26;
-constexpr const char* kTransactionVersion = "transaction.version";
-// The metadata.version (4.0-IV2) from which new clusters use version 2 of the transaction protocol (KIP-890).
-constexpr int16_t kTransactionsByDefault = 24;
+// A new cluster has `feature` at `level` if its metadata.version is at least `min_metadata_version`.
+struct DefaultLevel {
+  const char* feature;
+  int16_t level;
+  int16_t min_metadata_version;
+};
+constexpr DefaultLevel kDefaultLevels[] = {
+    {"group.version", 1, 22},                     // KIP-848, from 4.0-IV0 on.
+    {"transaction.version", 2, 24},               // KIP-890, from 4.0-IV2 on.
+    {"eligible.leader.replicas.version", 1, 26},  // KIP-966, from 4.1-IV0 on.
+};
 
 int16_t LevelIn(const api::StringPairs& levels, std::string_view feature) {
   int16_t level = 0;
@@ -112,15 +117,13 @@ FeatureLevels LevelsOfNewClusters(const Features& features) {
   const auto metadata = features.find(kMetadataVersion);
   if (metadata == features.end()) return levels;
   levels[kMetadataVersion] = metadata->second.max;
-  const auto eligible = features.find(kEligibleLeaders);
-  if (eligible != features.end() && eligible->second.max >= 1 &&
-      metadata->second.max >= kEligibleLeadersByDefault) {
-    levels[kEligibleLeaders] = 1;
+  for (const DefaultLevel& wanted : kDefaultLevels) {
+    const auto supported = features.find(wanted.feature);
+    if (supported != features.end() && supported->second.max >= wanted.level &&
+        metadata->second.max >= wanted.min_metadata_version) {
+      levels[wanted.feature] = wanted.level;
+    }
   }
-  const auto transactions = features.find(kTransactionVersion);
-  if (transactions != features.end() && transactions->second.max >= 2 &&
-      metadata->second.max >= kTransactionsByDefault)
-    levels[kTransactionVersion] = 2;
   return levels;
 }
 

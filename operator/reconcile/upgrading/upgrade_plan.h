@@ -55,7 +55,7 @@ struct UpgradePlan {
 UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& before);
 
 // Returns the levels that a new cluster would get from the broker version that reported `features`. Only
-// metadata.version, eligible.leader.replicas.version and transaction.version are covered.
+// metadata.version, eligible.leader.replicas.version, group.version and transaction.version are covered.
 FeatureLevels LevelsOfNewClusters(const Features& features);
 
 // Checks whether `image` is known not to support the finalized feature levels. Returns a sentence that

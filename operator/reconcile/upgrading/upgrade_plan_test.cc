@@ -209,5 +209,14 @@ TEST(LevelsOfNewClustersTest, EnableTransactionVersion2IfTheBrokersSupportIt) {
   EXPECT_EQ(LevelsOfNewClusters(features)["transaction.version"], 2);
 }
 
+TEST(LevelsOfNewClustersTest, EnableConsumerGroupsFromKafka4On) {
+  Features features;
+  features["group.version"].max = 1;
+  features[kMetadataVersion].max = 21;
+  EXPECT_FALSE(LevelsOfNewClusters(features).contains("group.version"));
+  features[kMetadataVersion].max = 22;
+  EXPECT_EQ(LevelsOfNewClusters(features)["group.version"], 1);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile
