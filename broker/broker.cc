@@ -225,8 +225,9 @@ void Broker::Parts::MakeComponents() {
       incarnation_id, rules.replication);
 
   const metadata::MetadataCache& cache = metadata_log->cache();
-  group_plane = std::make_unique<GroupPlane>(env, config(), cache, data->partitions(), topic_metrics,
-                                             incarnation_id, rules.transactions);
+  group_plane = std::make_unique<GroupPlane>(
+      env, GroupPlane::Components{live_config, cache, data->partitions(), topic_metrics, server_metrics},
+      incarnation_id, rules);
   transactions = std::make_unique<TransactionPlane>(
       security.inter_broker_env(),
       TransactionPlane::Components{config(), cache, data->partitions(), topic_metrics, control->producer_ids,
@@ -260,7 +261,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddTransactionApis(table, transactions->coordinator(), group_plane->groups, cache);
   server::AddFindCoordinatorApi(table, {group_plane->groups, transactions->coordinator(), cache,
                                         data->partitions(), startup_config, control->channel});
-  server::AddGroupApis(table, group_plane->groups, env.clock);
+  server::AddGroupApis(table, group_plane->groups, config(), cache, env.clock);
   server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
                                  departed_brokers, suspected_brokers});
   server::AddClusterApis(table, config(), cluster_id, *metadata_log);
@@ -287,6 +288,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   metadata_log->AddPublisher(&live_config);
   metadata_log->AddPublisher(&quotas);
   if (config().broker_role) {
+    metadata_log->AddPublisher(&group_plane->consumer_metadata);
     metadata_log->AddPublisher(&data->replicas());
     metadata_log->AddPublisher(&group_plane->publisher);
     metadata_log->AddPublisher(&transactions->publisher());

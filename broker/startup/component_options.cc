@@ -99,6 +99,15 @@ coordinator::GroupConfig ToGroupConfig(const server::BrokerConfig& config) {
   groups.group_max_session_timeout_ms = config.groups.max_session_timeout_ms;
   groups.group_initial_rebalance_delay_ms = config.groups.initial_rebalance_delay_ms;
   groups.group_max_size = config.groups.max_size;
+  const server::ConsumerGroupsConfig& consumer = config.consumer_groups;
+  groups.consumer_max_size = consumer.max_size;
+  groups.consumer_assignors = consumer.assignors;
+  using enum coordinator::MigrationPolicy;
+  if (consumer.may_upgrade) {
+    groups.consumer_migration_policy = consumer.may_downgrade ? kBidirectional : kUpgrade;
+  } else {
+    groups.consumer_migration_policy = consumer.may_downgrade ? kDowngrade : kDisabled;
+  }
   return groups;
 }
 

@@ -38,5 +38,21 @@ TEST(PartOptions, ConnectionLimitsFollowCurrentConfig) {
               ElementsAre(20));
 }
 
+TEST(PartOptions, GroupConfigHasTheSettingsOfConsumerGroups) {
+  using enum coordinator::MigrationPolicy;
+  for (const auto& [text, policy] :
+       {std::pair("bidirectional", kBidirectional), std::pair("upgrade", kUpgrade),
+        std::pair("DOWNGRADE", kDowngrade), std::pair("disabled", kDisabled)}) {
+    const auto loaded = server::LoadBrokerConfig({{"group.consumer.migration.policy", text},
+                                                  {"group.consumer.assignors", "range"},
+                                                  {"group.consumer.max.size", "7"}});
+    ASSERT_TRUE(loaded.ok()) << loaded.status();
+    const coordinator::GroupConfig config = ToGroupConfig(loaded->config);
+    EXPECT_EQ(config.consumer_migration_policy, policy) << text;
+    EXPECT_THAT(config.consumer_assignors, ElementsAre("range"));
+    EXPECT_EQ(config.consumer_max_size, 7);
+  }
+}
+
 }  // namespace
 }  // namespace dohle

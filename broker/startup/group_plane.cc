@@ -1,27 +1,46 @@
 #include "broker/startup/group_plane.h"
 
+#include "broker/coordinator/group.h"
 #include "broker/startup/component_options.h"
 
 namespace dohle {
 namespace {
 
-coordinator::GroupConfig WithRules(coordinator::GroupConfig config, coordinator::TransactionRules rules) {
-  config.transaction_rules = rules;
+const server::BrokerConfig& StartupConfigOf(const GroupPlane::Components& components) {
+  return components.live_config.startup_config().config;
+}
+
+coordinator::GroupConfig WithRules(coordinator::GroupConfig config, const SafetyRules& rules) {
+  config.transaction_rules = rules.transactions;
+  config.consumer_rules = rules.consumer_groups;
   return config;
+}
+
+std::function<void(coordinator::GroupType, absl::Duration)> RebalanceRecorder(
+    const server::ServerMetrics& metrics) {
+  return [classic = metrics.classic_rebalance_time_us, consumer = metrics.consumer_rebalance_time_us](
+             coordinator::GroupType type, absl::Duration duration) {
+    (type == coordinator::GroupType::kClassic ? classic : consumer)
+        .Record(absl::ToInt64Microseconds(duration));
+  };
 }
 
 }  // namespace
 
-GroupPlane::GroupPlane(env::Env& env, const server::BrokerConfig& config,
-                       const metadata::MetadataCache& cache, const replica::PartitionRegistry& partitions,
-                       server::TopicMetricsTable& topic_metrics, const Uuid& incarnation_id,
-                       coordinator::TransactionRules rules)
-    : log(partitions, topic_metrics, env.clock, env.blocking_pool, server::kConsumerOffsetsTopic),
-      topics(cache),
-      groups(WithRules(ToGroupConfig(config), rules),
-             {env.clock, env.random, env.blocking_pool, log, topics, env.executors}),
-      publisher(config.node_id, incarnation_id, groups),
-      marker_writer(server::LocalPartitions(config.node_id, partitions, cache), groups, env.clock,
-                    absl::Milliseconds(config.network.request_timeout_ms)) {}
+GroupPlane::GroupPlane(env::Env& env, Components components, const Uuid& incarnation_id,
+                       const SafetyRules& rules)
+    : log(components.partitions, components.topic_metrics, env.clock, env.blocking_pool,
+          server::kConsumerOffsetsTopic),
+      topics(components.cache),
+      consumer_metadata(components.cache,
+                        [live = &components.live_config] { return live->Current()->config.consumer_groups; }),
+      groups(WithRules(ToGroupConfig(StartupConfigOf(components)), rules),
+             {env.clock, env.random, env.blocking_pool, log, topics, env.executors, &consumer_metadata,
+              RebalanceRecorder(components.server_metrics)}),
+      publisher(StartupConfigOf(components).node_id, incarnation_id, groups),
+      marker_writer(server::LocalPartitions(StartupConfigOf(components).node_id, components.partitions,
+                                            components.cache),
+                    groups, env.clock,
+                    absl::Milliseconds(StartupConfigOf(components).network.request_timeout_ms)) {}
 
 }  // namespace dohle

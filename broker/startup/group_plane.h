@@ -3,22 +3,32 @@
 #pragma once
 
 #include "broker/coordinator/group_coordinator.h"
+#include "broker/server/adapters/consumer_group_metadata.h"
 #include "broker/server/adapters/group_partitions.h"
 #include "broker/server/adapters/internal_topic_log.h"
-#include "broker/server/config/broker_config.h"
+#include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/participant/marker_writer.h"
+#include "broker/startup/safety_rules.h"
 #include "lib/env/env.h"
 
 namespace dohle {
 
 struct GroupPlane {
-  // `incarnation_id` is the id with which this process registers. The other references must outlive this object.
-  GroupPlane(env::Env& env, const server::BrokerConfig& config, const metadata::MetadataCache& cache,
-             const replica::PartitionRegistry& partitions, server::TopicMetricsTable& topic_metrics,
-             const Uuid& incarnation_id, coordinator::TransactionRules rules);
+  // These components must outlive the plane.
+  struct Components {
+    const server::LiveConfig& live_config;
+    const metadata::MetadataCache& cache;
+    const replica::PartitionRegistry& partitions;
+    server::TopicMetricsTable& topic_metrics;
+    const server::ServerMetrics& server_metrics;
+  };
+
+  // `incarnation_id` is the id with which this process registers. `env` must outlive this object.
+  GroupPlane(env::Env& env, Components components, const Uuid& incarnation_id, const SafetyRules& rules);
 
   server::InternalTopicLog log;
   server::ImageTopicLookup topics;
+  server::ImageConsumerMetadata consumer_metadata;  // It must be added after the live configuration.
   coordinator::GroupCoordinator groups;
   server::GroupPublisher publisher;    // It must be added after the publisher that updates the replicas.
   server::MarkerWriter marker_writer;  // The markers for __consumer_offsets pass through `groups`.

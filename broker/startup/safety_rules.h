@@ -4,6 +4,7 @@
 #pragma once
 
 #include "broker/controller/rules.h"
+#include "broker/coordinator/group_config.h"
 #include "broker/coordinator/transaction_rules.h"
 #include "broker/raft/rules.h"
 #include "broker/replica/rules.h"
@@ -15,6 +16,7 @@ struct SafetyRules {
   controller::ControllerRules controller;
   replica::ReplicationRules replication;
   coordinator::TransactionRules transactions;
+  coordinator::ConsumerGroupRules consumer_groups;
 };
 
 }  // namespace dohle

@@ -282,7 +282,8 @@ TEST(DecodeTest, TopicStatusRoundTrips) {
   EXPECT_FALSE(EncodeStatus(status).contains("largestLag"));
   status.largest_lag = TopicLag{"g", 12, 0.25, 3, 1};
   const Json json = EncodeStatus(status);
-  EXPECT_EQ(json["largestLag"], Json::parse(R"({"group":"g","records":12,"seconds":0.25,"members":3,"idleMembers":1})"));
+  EXPECT_EQ(json["largestLag"],
+            Json::parse(R"({"group":"g","records":12,"seconds":0.25,"members":3,"idleMembers":1})"));
   EXPECT_EQ(EncodeStatus(DecodeTopicStatus({{"status", json}})), json);
 }
 

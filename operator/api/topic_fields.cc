@@ -207,8 +207,8 @@ void DescribeLag(FieldVisitor& v, TopicLag& lag) {
   v.Number({.name = "seconds", .doc = "The age of the oldest unread record in seconds."}, lag.seconds);
   v.Integer32({.name = "members", .doc = "The number of members of the group."}, lag.members);
   v.Integer32({.name = "idleMembers",
-             .doc = "The number of members of the group that have no partition of any topic."},
-            lag.idle_members);
+               .doc = "The number of members of the group that have no partition of any topic."},
+              lag.idle_members);
 }
 
 void DescribeOwnership(FieldVisitor& v, TopicStatus& s) {

@@ -57,7 +57,7 @@ def test_members_and_lag(shared_world, protocol):
         world.await_broker_total("kafka_consumergroup_members", 3, consumergroup=name)
         world.await_broker_total("dohle_consumergroup_idle_members", 1, consumergroup=name)
         world.await_broker_total("kafka_consumergroup_lag_sum", 0, consumergroup=name, topic=name)
-        world.await_broker_total("kafka_server_group_coordinator_metrics_consumer_group_count", int(protocol == "consumer"), state="stable")
+        world.await_broker_total("kafka_server_group_coordinator_metrics_consumer_group_count", int(protocol == "consumer"), state="Stable")
         _await_largest_lag(world, name, group=name, records=0, members=3, idleMembers=1)
         check(world.broker_total(f"{REBALANCES}_count", protocol=protocol) > rebalances, "no rebalance was counted")
         check(0 < world.broker_total(f"{REBALANCES}_sum", protocol=protocol) < LONG, "the rebalances have no plausible duration")

@@ -49,7 +49,8 @@ std::optional<int32_t> ClampedOverride(const ConfigMap& overrides, std::string_v
 std::optional<std::string_view> ServerAssignorName(std::string_view entry) {
   if (entry == "uniform" || entry == "org.apache.kafka.coordinator.group.assignor.UniformAssignor")
     return "uniform";
-  if (entry == "range" || entry == "org.apache.kafka.coordinator.group.assignor.RangeAssignor") return "range";
+  if (entry == "range" || entry == "org.apache.kafka.coordinator.group.assignor.RangeAssignor")
+    return "range";
   return std::nullopt;
 }
 
@@ -60,7 +61,6 @@ ConsumerGroupsConfig ReadConsumerGroups(const EffectiveValues& values, std::vect
   config.heartbeat_interval_ms = ReadBounded(values, "heartbeat.interval.ms");
   config.assignment_interval_ms = ReadBounded(values, "assignment.interval.ms");
   config.assignment_interval_is_set = values.Set("group.consumer.assignment.interval.ms") != nullptr;
-  config.regex_refresh_interval_ms = values.Int32("group.consumer.regex.refresh.interval.ms");
   config.max_size = values.Int32("group.consumer.max.size");
   config.assignors = ReadAssignors(values, errors);
   const std::string policy = values.String("group.consumer.migration.policy");

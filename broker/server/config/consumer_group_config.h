@@ -21,6 +21,8 @@ struct ConsumerGroupsConfig {
     int32_t value = 0;
     int32_t min = 0;
     int32_t max = 0;
+
+    friend bool operator==(const Bounded&, const Bounded&) = default;
   };
 
   bool enabled = false;  // True if group.coordinator.rebalance.protocols lists "consumer".
@@ -28,12 +30,13 @@ struct ConsumerGroupsConfig {
   Bounded heartbeat_interval_ms;
   Bounded assignment_interval_ms;
   bool assignment_interval_is_set = false;  // False if the interval has Kafka's default.
-  int32_t regex_refresh_interval_ms = 0;
   int32_t max_size = 0;
   std::vector<std::string> assignors;  // Distinct results of ServerAssignorName(). The first is the default.
   // These fields hold group.consumer.migration.policy.
   bool may_upgrade = false;
   bool may_downgrade = false;
+
+  friend bool operator==(const ConsumerGroupsConfig&, const ConsumerGroupsConfig&) = default;
 };
 
 // Reads the settings. Appends to `errors` if they name an unknown assignor, or if the heartbeat interval is not

@@ -12,8 +12,13 @@
 #include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"
 #include "lib/base/string_map.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/growth_announcement.h"
+#include "lib/kafka/messages/consumer_group_describe_request.h"
+#include "lib/kafka/messages/consumer_group_describe_response.h"
+#include "lib/kafka/messages/consumer_group_heartbeat_request.h"
+#include "lib/kafka/messages/consumer_group_heartbeat_response.h"
 #include "lib/kafka/messages/delete_groups_request.h"
 #include "lib/kafka/messages/delete_groups_response.h"
 #include "lib/kafka/messages/describe_groups_request.h"
@@ -106,10 +111,11 @@ env::Task<kafka::LeaveGroupResponse> HandleLeaveGroup(RequestContext& context,
 
 // Returns a filter that accepts the names of the resources on which the client may perform `operation`.
 coordinator::TopicFilter NamesAllowing(const RequestContext& context, AclOperation operation,
-                                       kafka::AclResourceType type = kafka::AclResourceType::kTopic) {
+                                       kafka::AclResourceType type = kafka::AclResourceType::kTopic,
+                                       Audit audit = Audit::kAlways) {
   if (context.authorizer == nullptr) return nullptr;
-  return [&context, operation, type](std::string_view name) {
-    return IsAllowed(context, operation, {type, name});
+  return [&context, operation, type, audit](std::string_view name) {
+    return IsAllowed(context, operation, {type, name}, audit);
   };
 }
 
@@ -230,9 +236,118 @@ env::Task<kafka::DeleteGroupsResponse> HandleDeleteGroups(RequestContext& contex
   co_return response;
 }
 
+bool IsConsumerProtocolEnabled(const BrokerConfig& config, const metadata::MetadataCache& metadata) {
+  return config.consumer_groups.enabled && metadata.Current()->features.Level(metadata::kGroupVersion) >= 1;
+}
+
+// Returns the error for the first topic that the client may not describe, or kNone.
+env::Task<ErrorCode> AuthorizeSubscription(RequestContext& context, const std::vector<kafka::Text>& topics) {
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const kafka::Text& topic : topics) {
+    if (slice.IsOver()) co_await slice.Pause();
+    const ErrorCode refusal = Authorize(context, AclOperation::kDescribe, AclResource::Topic(topic));
+    if (refusal != ErrorCode::kNone) co_return refusal;
+  }
+  co_return ErrorCode::kNone;
+}
+
+// Serves ConsumerGroupHeartbeat (key 68), with which a member joins a consumer group, receives its partitions,
+// renews its session and leaves (KIP-848).
+env::Task<kafka::ConsumerGroupHeartbeatResponse> HandleConsumerGroupHeartbeat(
+    RequestContext& context, const kafka::ConsumerGroupHeartbeatRequest& request,
+    coordinator::GroupCoordinator& groups, const BrokerConfig& config,
+    const metadata::MetadataCache& metadata) {
+  ErrorCode refusal = ErrorCode::kUnsupportedVersion;
+  if (IsConsumerProtocolEnabled(config, metadata)) {
+    refusal = Authorize(context, AclOperation::kRead, AclResource::Group(request.group_id));
+  } else {
+    log::LimitedWarning(
+        "server",
+        "Refused a consumer with group.protocol=consumer from {}. The protocol needs the feature "
+        "group.version=1, and group.coordinator.rebalance.protocols must list it.",
+        context.connection.client_host);
+  }
+  if (refusal == ErrorCode::kNone && context.authorizer != nullptr && request.subscribed_topic_names)
+    refusal = co_await AuthorizeSubscription(context, *request.subscribed_topic_names);
+  if (refusal != ErrorCode::kNone) {
+    kafka::ConsumerGroupHeartbeatResponse refused;
+    refused.error_code = Code(refusal);
+    co_return refused;
+  }
+  // A regular expression silently skips the topics that the client may not describe.
+  const coordinator::TopicFilter may_describe =
+      NamesAllowing(context, AclOperation::kDescribe, kafka::AclResourceType::kTopic, Audit::kIfAllowed);
+  const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
+  co_return co_await groups.ConsumerGroupHeartbeat(origin, request, context.api_version, may_describe);
+}
+
+using DescribedConsumerGroup = kafka::ConsumerGroupDescribeResponse::DescribedGroup;
+
+// Returns whether the client may describe every topic in the current and the target assignment of `member`.
+bool MayDescribeAssignedTopics(const RequestContext& context,
+                               const kafka::ConsumerGroupDescribeResponse::Member& member) {
+  for (const auto* assignment : {&member.assignment, &member.target_assignment}) {
+    for (const auto& topic : assignment->topic_partitions) {
+      if (!IsAllowed(context, AclOperation::kDescribe, AclResource::Topic(topic.topic_name))) return false;
+    }
+  }
+  return true;
+}
+
+// Replaces the description of each group that would reveal a forbidden topic with an error.
+env::Task<void> HideForbiddenAssignments(RequestContext& context,
+                                         std::vector<DescribedConsumerGroup>* groups) {
+  env::TimeSlice slice;
+  for (DescribedConsumerGroup& group : *groups) {
+    bool allowed = true;
+    for (size_t i = 0; allowed && i < group.members.size(); ++i) {
+      if (slice.IsOver()) co_await slice.Pause();
+      allowed = MayDescribeAssignedTopics(context, group.members[i]);
+    }
+    if (allowed) continue;
+    DescribedConsumerGroup hidden;
+    hidden.group_id = std::move(group.group_id);
+    hidden.error_code = Code(ErrorCode::kTopicAuthorizationFailed);
+    hidden.error_message = "The group has described topic(s) that the client is not authorized to describe.";
+    group = std::move(hidden);
+  }
+}
+
+// Serves ConsumerGroupDescribe (key 69), which returns the state and the members of consumer groups (KIP-848).
+env::Task<kafka::ConsumerGroupDescribeResponse> HandleConsumerGroupDescribe(
+    RequestContext& context, const kafka::ConsumerGroupDescribeRequest& request,
+    coordinator::GroupCoordinator& groups, const BrokerConfig& config,
+    const metadata::MetadataCache& metadata) {
+  kafka::ConsumerGroupDescribeResponse response;
+  if (!AdmitEntries(context, request.group_ids.size())) co_return response;
+  if (!IsConsumerProtocolEnabled(config, metadata)) {
+    // Admin clients then send DescribeGroups instead.
+    for (const kafka::Text& id : request.group_ids) {
+      DescribedConsumerGroup& group = response.groups.emplace_back();
+      group.group_id = id;
+      group.error_code = Code(ErrorCode::kUnsupportedVersion);
+    }
+    co_return response;
+  }
+  std::vector<DescribedConsumerGroup> refused;
+  std::vector<std::string_view> names =
+      PermittedGroups(context, AclOperation::kDescribe, request.group_ids, &refused);
+  ResponseCharge charge(context);
+  const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
+  response = co_await groups.ConsumerGroupDescribe(std::move(names), may_hold);
+  if (context.authorizer != nullptr) co_await HideForbiddenAssignments(context, &response.groups);
+  for (DescribedConsumerGroup& group : response.groups) {
+    if (request.include_authorized_operations && group.error_code == 0)
+      group.authorized_operations = AuthorizedOperations(context, AclResource::Group(group.group_id));
+  }
+  response.groups.insert(response.groups.begin(), refused.begin(), refused.end());
+  co_return response;
+}
+
 }  // namespace
 
-void AddGroupApis(ApiTable& table, coordinator::GroupCoordinator& groups, const env::Clock& clock) {
+void AddGroupApis(ApiTable& table, coordinator::GroupCoordinator& groups, const BrokerConfig& config,
+                  const metadata::MetadataCache& metadata, const env::Clock& clock) {
   const OnGroup read(AclOperation::kRead);
   table.Add(Route::kLocal, {0, 9}, {read, &RefuseJoinGroup}, &HandleJoinGroup, groups, clock);
   table.Add(Route::kLocal, {0, 5}, read, &HandleSyncGroup, groups, clock);
@@ -244,6 +359,11 @@ void AddGroupApis(ApiTable& table, coordinator::GroupCoordinator& groups, const 
   table.Add(Route::kLocal, {0, 6}, CheckedByHandler(), &HandleDescribeGroups, groups);
   table.Add(Route::kLocal, {0, 5}, CheckedByHandler(), &HandleListGroups, groups);
   table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleDeleteGroups, groups);
+  // As in Apache Kafka, the next two handlers check that the protocol is enabled before any permission.
+  table.Add(Route::kLocal, {0, 1}, CheckedByHandler(), &HandleConsumerGroupHeartbeat, groups, config,
+            metadata);
+  table.Add(Route::kLocal, {0, 1}, CheckedByHandler(), &HandleConsumerGroupDescribe, groups, config,
+            metadata);
 }
 
 }  // namespace dohle::server

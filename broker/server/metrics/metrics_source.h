@@ -54,6 +54,8 @@ struct GroupCounts {
   int64_t groups = 0, stable = 0, empty = 0, dead = 0, preparing_rebalance = 0, completing_rebalance = 0;
   int64_t offsets = 0;
   int64_t classic = 0, consumer = 0;  // The number of groups that use each protocol.
+  // The number of groups of the consumer protocol in each state.
+  int64_t consumer_empty = 0, consumer_assigning = 0, consumer_reconciling = 0, consumer_stable = 0;
 };
 
 // The groups that this broker coordinates.

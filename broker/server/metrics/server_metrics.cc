@@ -21,6 +21,12 @@ std::string TopicCounter(std::string_view name) {
 
 metrics::Labels Request(std::string_view request) { return {{"request", std::string(request)}}; }
 
+metrics::Histogram AddRebalanceTime(metrics::Registry& registry, const char* protocol) {
+  constexpr double kSecondsOfUs = 1e-6;
+  return AddQuantiles(registry, "dohle_group_coordinator_rebalance_duration_seconds",
+                      {{"protocol", protocol}}, kSecondsOfUs);
+}
+
 }  // namespace
 
 ServerMetrics::ServerMetrics(metrics::Registry& r)
@@ -57,8 +63,10 @@ ServerMetrics::ServerMetrics(metrics::Registry& r)
       log_flush_time_us(AddQuantiles(r, "kafka_log_logflushstats_logflushrateandtimems", {}, kMsOfUs)),
       controller_queue_time_us(
           AddQuantiles(r, "kafka_controller_controllereventmanager_eventqueuetimems", {}, kMsOfUs)),
-      controller_processing_time_us(AddQuantiles(
-          r, "kafka_controller_controllereventmanager_eventqueueprocessingtimems", {}, kMsOfUs)) {
+      controller_processing_time_us(
+          AddQuantiles(r, "kafka_controller_controllereventmanager_eventqueueprocessingtimems", {}, kMsOfUs)),
+      classic_rebalance_time_us(AddRebalanceTime(r, "classic")),
+      consumer_rebalance_time_us(AddRebalanceTime(r, "consumer")) {
   for (const std::string_view name : kTopicCounters) totals_.push_back(AddCounter(r, TopicCounter(name)));
 }
 

@@ -125,6 +125,8 @@ struct ServerMetrics {
   metrics::Histogram log_flush_time_us;
   metrics::Histogram controller_queue_time_us;
   metrics::Histogram controller_processing_time_us;
+  metrics::Histogram classic_rebalance_time_us;
+  metrics::Histogram consumer_rebalance_time_us;
 
  private:
   TopicMetrics::Pair OfTopic(std::string_view name, std::string_view topic) const;

@@ -164,6 +164,11 @@ void WriteGroupCounts(const GroupCounts& counts, Exposition& out) {
   BeginFamily(out, "kafka_server_group_coordinator_metrics_group_count");
   out.Sample({{"protocol", "classic"}}, counts.classic);
   out.Sample({{"protocol", "consumer"}}, counts.consumer);
+  BeginFamily(out, "kafka_server_group_coordinator_metrics_consumer_group_count");
+  out.Sample({{"state", "Assigning"}}, counts.consumer_assigning);
+  out.Sample({{"state", "Empty"}}, counts.consumer_empty);
+  out.Sample({{"state", "Reconciling"}}, counts.consumer_reconciling);
+  out.Sample({{"state", "Stable"}}, counts.consumer_stable);
 }
 
 void WriteGroupLimits(const GroupsSample& groups, Exposition& out) {

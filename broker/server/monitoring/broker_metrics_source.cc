@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "broker/controller/controller.h"
+#include "broker/coordinator/consumer/consumer_group.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_shard.h"
 #include "broker/coordinator/subscribed_topics.h"
@@ -22,6 +23,7 @@
 #include "broker/server/network/kafka_server.h"
 #include "lib/base/java_text.h"
 #include "lib/env/env.h"
+#include "lib/kafka/client/member_topics.h"
 
 namespace dohle::server {
 namespace {
@@ -41,18 +43,37 @@ void CountGroup(const coordinator::GroupView& view, GroupCounts* counts) {
   counts->classic += view.group.type == coordinator::GroupType::kClassic;
   counts->consumer += view.group.type == coordinator::GroupType::kConsumer;
   counts->offsets += static_cast<int64_t>(view.offsets.size());
+  if (view.group.consumer() == nullptr) return;
+  counts->consumer_empty += view.group.Is(GroupState::kEmpty);
+  counts->consumer_assigning += view.group.Is(GroupState::kAssigning);
+  counts->consumer_reconciling += view.group.Is(GroupState::kReconciling);
+  counts->consumer_stable += view.group.Is(GroupState::kStable);
+}
+
+// Adds the subscribed topics and the idle members of a group of the consumer protocol (KIP-848).
+void AddConsumerMembers(const coordinator::ConsumerGroup& source, const metadata::MetadataImage& image,
+                        kafka::lag::ConsumerGroup* group) {
+  for (const auto& [topic, subscribers] : source.subscribed_topics()) {
+    if (image.topics.Find(topic) != nullptr) group->topics.try_emplace(topic);
+  }
+  for (const coordinator::ConsumerMember* member : source.SortedMembers())
+    group->idle_members += member->current.assigned.empty() && member->target.empty();
 }
 
 kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
                                           const metadata::MetadataImage& image) {
   kafka::lag::ConsumerGroup group;
   group.id = view.group.id();
-  group.members = static_cast<int32_t>(view.group.members().size());
+  group.members = static_cast<int32_t>(view.group.member_count());
   for (const coordinator::GroupView::Offset& offset : view.offsets) {
     if (offset.committed->offset < 0) continue;  // A negative offset means that none is committed.
     auto topic = group.topics.find(offset.topic);
     if (topic == group.topics.end()) topic = group.topics.try_emplace(std::string(offset.topic)).first;
     topic->second[offset.partition] = offset.committed->offset;
+  }
+  if (view.group.consumer() != nullptr) {
+    AddConsumerMembers(*view.group.consumer(), image, &group);
+    return group;
   }
   if (!view.group.UsesConsumerProtocol()) return group;
   // Members can name any number of topics, but only those that exist have a lag.
@@ -62,6 +83,8 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
     // A member subscribes to the same topics in each of its protocols.
     if (!member.protocols.empty()) parser.AddSubscription(member.protocols.front().metadata);
     parser.AddAssignment(member.assignment);
+    group.idle_members += view.group.Is(coordinator::GroupState::kStable) &&
+                          kafka::client::IsEmptyAssignment(member.assignment);
   }
   for (const std::string_view topic : parser.TakeTopics()) group.topics.try_emplace(std::string(topic));
   return group;

@@ -1,0 +1,105 @@
+#include "broker/server/adapters/consumer_group_metadata.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "broker/coordinator/assignors/metadata_hash.h"
+#include "lib/base/check.h"
+
+namespace dohle::server {
+namespace {
+
+class ImageTopicSnapshot : public coordinator::TopicSnapshot {
+ public:
+  explicit ImageTopicSnapshot(metadata::ImagePtr image) : image_(std::move(image)) {}
+
+  std::optional<Topic> Find(std::string_view name) const override {
+    const metadata::TopicImage* topic = image_->topics.Find(name);
+    return topic == nullptr ? std::nullopt : std::optional(Topic{topic->id, topic->partition_count()});
+  }
+
+  std::optional<std::string> NameOf(const Uuid& id) const override {
+    const metadata::TopicImage* topic = image_->topics.Find(id);
+    return topic == nullptr ? std::nullopt : std::optional(topic->name);
+  }
+
+  int64_t offset() const override { return image_->provenance.last_contained_offset.value(); }
+
+  std::vector<std::string_view> Names() const override {
+    std::vector<std::string_view> names;
+    names.reserve(image_->topics.by_id.size());
+    for (const auto& [id, topic] : image_->topics.by_id) names.push_back(topic.name);
+    return names;
+  }
+
+  int64_t TopicHash(std::string_view name) const override {
+    const metadata::TopicImage* topic = image_->topics.Find(name);
+    DOHLE_CHECK(topic != nullptr);
+    const auto append_racks = [&](int32_t index, std::vector<std::string_view>& racks) {
+      const metadata::PartitionRegistration* partition = topic->Partition(PartitionIndex(index));
+      if (partition == nullptr) return;
+      for (const NodeId replica : partition->replicas) {
+        const metadata::BrokerRegistration* broker = image_->cluster.brokers.Find(replica);
+        if (broker != nullptr && broker->rack) racks.push_back(*broker->rack);
+      }
+    };
+    return coordinator::HashTopic(topic->id, name, topic->partition_count(), append_racks);
+  }
+
+ private:
+  const metadata::ImagePtr image_;
+};
+
+bool AddsOrRemovesPartitions(const metadata::MetadataUpdate& update) {
+  if (!update.changes.created_topics.empty() || !update.changes.deleted_topics.empty()) return true;
+  return std::ranges::any_of(update.changes.partitions, [&](const auto& changed) {
+    const metadata::TopicImage* before = update.before->topics.Find(changed.first);
+    const metadata::TopicImage* after = update.after->topics.Find(changed.first);
+    return before == nullptr || after == nullptr || before->partition_count() != after->partition_count();
+  });
+}
+
+bool ChangesSettingsOf(const metadata::ImageChanges& changes, metadata::ConfigResourceType type) {
+  return std::ranges::any_of(
+      changes.configs, [type](const metadata::ConfigResource& changed) { return changed.type == type; });
+}
+
+}  // namespace
+
+ImageConsumerMetadata::ImageConsumerMetadata(const metadata::MetadataCache& metadata,
+                                             std::function<ConsumerGroupsConfig()> current_config)
+    : metadata_(metadata), current_config_(std::move(current_config)) {
+  config_.Set(std::make_shared<const ConsumerGroupsConfig>(current_config_()));
+}
+
+std::shared_ptr<const coordinator::TopicSnapshot> ImageConsumerMetadata::Topics() const {
+  return std::make_shared<const ImageTopicSnapshot>(metadata_.Current());
+}
+
+coordinator::ConsumerGroupSettings ImageConsumerMetadata::SettingsOf(std::string_view group_id) const {
+  const metadata::ImagePtr image = metadata_.Current();
+  const ConsumerGroupTimes times =
+      TimesOfGroup(*config_.Current(), image->configs.Find(metadata::ConfigResourceType::kGroup, group_id));
+  coordinator::ConsumerGroupSettings settings;
+  settings.session_timeout_ms = times.session_timeout_ms;
+  settings.heartbeat_interval_ms = times.heartbeat_interval_ms;
+  if (times.assignment_interval_is_set) settings.assignment_interval_ms = times.assignment_interval_ms;
+  return settings;
+}
+
+env::Task<void> ImageConsumerMetadata::Publish(const metadata::MetadataUpdate& update) {
+  const metadata::ImageChanges& changes = update.changes;
+  bool changed = changes.everything || changes.acls || AddsOrRemovesPartitions(update) ||
+                 ChangesSettingsOf(changes, metadata::ConfigResourceType::kGroup);
+  if (changes.everything || ChangesSettingsOf(changes, metadata::ConfigResourceType::kBroker)) {
+    // The operator often changes throttles and restart permits, which do not concern any group.
+    auto config = std::make_shared<const ConsumerGroupsConfig>(current_config_());
+    changed = changed || *config != *config_.Current();
+    config_.Set(std::move(config));
+  }
+  if (changed) version_.fetch_add(1, std::memory_order_release);
+  co_return;
+}
+
+}  // namespace dohle::server
