@@ -34,7 +34,7 @@ struct AssignedPartition {
 using AssignedPartitions = std::vector<AssignedPartition>;
 
 enum class Assignor : uint8_t {
-  // Gives all members about the same number of partitions, and moves as few partitions as it can. If all members
+  // Gives all members about the same number of partitions, and moves few partitions. If all members
   // subscribe to the same topics, the numbers differ by at most one, and the number of moves is the minimum.
   kUniform,
   // Splits each topic into consecutive ranges, exactly as Apache Kafka does. Members with equal subscriptions get the
@@ -86,7 +86,7 @@ struct ChangedTarget {
 // The result does not depend on the order of the topics, the subscriptions or the members in `input`.
 //
 // The time is O(n log n), where n counts the members, the partitions, and the entries of the subscriptions and the
-// previous targets. The function allocates about 50 bytes for each partition of `input.topics`.
+// previous targets. The function allocates less than 100 bytes for each partition of `input.topics`.
 std::vector<ChangedTarget> Assign(Assignor assignor, const AssignorInput& input);
 
 }  // namespace dohle::coordinator
