@@ -1,5 +1,5 @@
 // Checks that the simulation can detect bugs. Each test disables one safety rule of replication, of the
-// quorum or of transactions, and the simulation must then find a violation.
+// quorum, of transactions or of consumer groups, and the simulation must then find a violation.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -11,6 +11,7 @@
 #include "broker/startup/safety_rules.h"
 #include "lib/base/log.h"
 #include "lib/base/testing/test_sanitized.h"
+#include "tests/sim/groups/scenario.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/transactions/scenario.h"
 #include "tests/support/processor_time.h"
@@ -94,6 +95,18 @@ INSTANTIATE_TEST_SUITE_P(
                         {.replication = {.read_below_last_stable_offset = false}}),
         TransactionRule("ListAbortedTransactions", {.replication = {.list_aborted_transactions = false}})),
     NameOf);
+
+DisabledRule GroupRule(const char* name, coordinator::ConsumerGroupRules rules) {
+  return {name, 1, {.consumer_groups = rules}, &RunGroupSeed};
+}
+
+INSTANTIATE_TEST_SUITE_P(Groups, MutationTest,
+                         testing::Values(GroupRule("WaitForRevocation", {.wait_for_revocation = false}),
+                                         GroupRule("ValidateCommits", {.validate_commits = false}),
+                                         GroupRule("ExpireSessions", {.expire_sessions = false}),
+                                         GroupRule("ExpireRevocations", {.expire_revocations = false}),
+                                         GroupRule("NoticeTopicChanges", {.notice_topic_changes = false})),
+                         NameOf);
 
 // The simulation has not detected the absence of these rules yet, so the search runs only on request.
 class UndetectedMutationTest : public MutationTest {};

@@ -3,7 +3,7 @@
 //  - DOHLE_SIM_SEEDS=n runs n seeds for each cluster size.
 //  - DOHLE_SIM_SECONDS=s runs as many seeds as fit into s seconds.
 //  - DOHLE_SIM_HOURS=h runs seeds until they have covered h simulated hours.
-//  - DOHLE_SIM_TRANSACTIONS=1 runs only the transactional workload, and =0 only the other one.
+//  - DOHLE_SIM_WORKLOAD=w runs only one workload: replication, transactions or groups.
 //  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
 //  - DOHLE_SIM_NODES=n runs only clusters of n nodes.
 //  - DOHLE_SIM_JOBS=n runs n seeds in parallel, in separate processes.
@@ -26,11 +26,13 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "tests/sim/groups/scenario.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/transactions/scenario.h"
 #include "tests/support/processor_time.h"
@@ -40,6 +42,28 @@ namespace dohle::sim {
 namespace {
 
 using Clock = std::chrono::steady_clock;
+
+struct SimulatedWorkload {
+  std::string_view name;
+  decltype(&RunSeed) run;
+  const char* setting;  // Selects the workload in the command that repeats a seed.
+};
+constexpr SimulatedWorkload kReplication{"replication", &RunSeed, ""};
+constexpr SimulatedWorkload kTransactions{"transactions", &RunTransactionSeed,
+                                          "DOHLE_SIM_WORKLOAD=transactions "};
+constexpr SimulatedWorkload kGroups{"groups", &RunGroupSeed, "DOHLE_SIM_WORKLOAD=groups "};
+constexpr std::array kWorkloads{kReplication, kTransactions, kGroups};
+
+// Returns the name of the only workload to run, or an empty string if all of them run.
+std::string_view SelectedWorkload() {
+  const char* name = std::getenv("DOHLE_SIM_WORKLOAD");
+  if (name != nullptr && *name != '\0') return name;
+  return NumberFromEnvironment("DOHLE_SEED") ? kReplication.name : "";
+}
+
+bool IsSelected(const SimulatedWorkload& workload) {
+  return SelectedWorkload().empty() || SelectedWorkload() == workload.name;
+}
 
 uint64_t g_seed = 0;
 int g_nodes = 1;
@@ -58,18 +82,18 @@ struct Size {
   uint64_t quick_seeds = 0;
   uint64_t full_seeds = 0;
   double part_of_time = 0;  // The parts of all sizes of one workload add up to 1.
-  bool transactions = false;
+  const SimulatedWorkload* workload = &kReplication;
 };
 
 RunResult RunOne(uint64_t seed, const Size& size, QuietPeriods quiet = QuietPeriods::kNowAndThen) {
   g_seed = seed;
   g_nodes = size.nodes;
-  g_workload_setting = size.transactions ? "DOHLE_SIM_TRANSACTIONS=1 " : "";
+  g_workload_setting = size.workload->setting;
   if (NumberFromEnvironment("DOHLE_SIM_NO_CALM").value_or(0) != 0) quiet = QuietPeriods::kNever;
   g_calm_setting = quiet == QuietPeriods::kNever ? "DOHLE_SIM_NO_CALM=1 " : "";
   ClusterOptions options;
   options.nodes = size.nodes;
-  return size.transactions ? RunTransactionSeed(seed, options, quiet) : RunSeed(seed, options, quiet);
+  return size.workload->run(seed, options, quiet);
 }
 
 void SetUpLog() {
@@ -86,11 +110,9 @@ class SimTest : public testing::TestWithParam<Size> {
     const uint64_t every = NumberFromEnvironment("DOHLE_SEED") ? 1 : static_cast<uint64_t>(GetParam().nodes);
     if (NumberFromEnvironment("DOHLE_SIM_NODES").value_or(every) != static_cast<uint64_t>(GetParam().nodes))
       GTEST_SKIP();
-    // Likewise, it runs the transactional workload only on request.
-    const bool by_default = GetParam().transactions && !NumberFromEnvironment("DOHLE_SEED");
-    if ((NumberFromEnvironment("DOHLE_SIM_TRANSACTIONS").value_or(by_default) != 0) !=
-        GetParam().transactions)
-      GTEST_SKIP();
+    ASSERT_TRUE(std::ranges::any_of(kWorkloads, &IsSelected))
+        << "DOHLE_SIM_WORKLOAD must be replication, transactions or groups.";
+    if (!IsSelected(*GetParam().workload)) GTEST_SKIP();
   }
 };
 
@@ -109,7 +131,7 @@ Extent ExtentOf(const Size& size) {
   extent.first = NumberFromEnvironment("DOHLE_SIM_FIRST").value_or(1);
   extent.seeds = NumberFromEnvironment("DOHLE_SIM_SEEDS").value_or(Scaled(size.quick_seeds, size.full_seeds));
   double part = NumberFromEnvironment("DOHLE_SIM_NODES") ? 1 : size.part_of_time;
-  if (!NumberFromEnvironment("DOHLE_SIM_TRANSACTIONS")) part /= 2;  // The two workloads share the time.
+  if (SelectedWorkload().empty()) part /= kWorkloads.size();
   if (const auto hours = NumberFromEnvironment("DOHLE_SIM_HOURS")) {
     extent.seeds = UINT64_MAX - extent.first;
     extent.simulated_s = static_cast<double>(*hours) * 3600 * part;
@@ -240,7 +262,7 @@ TEST_P(SimTest, ASeedIsARun) {
 // Each of these seeds has revealed a bug in the past.
 TEST(RegressionSeedsTest, FindNoViolations) {
   if (NumberFromEnvironment("DOHLE_SEED") || NumberFromEnvironment("DOHLE_SIM_NODES")) GTEST_SKIP();
-  if (NumberFromEnvironment("DOHLE_SIM_TRANSACTIONS").value_or(0) != 0) GTEST_SKIP();
+  if (!IsSelected(kReplication)) GTEST_SKIP();
   SetUpLog();
   struct Found {
     int nodes;
@@ -283,8 +305,12 @@ INSTANTIATE_TEST_SUITE_P(Nodes, SimTest,
                                          Size{7, 1, 2, 0.1}),
                          NameOfSize);
 INSTANTIATE_TEST_SUITE_P(Transactions, SimTest,
-                         testing::Values(Size{1, 2, 20, 0.2, true}, Size{3, 2, 20, 0.65, true},
-                                         Size{5, 1, 3, 0.15, true}),
+                         testing::Values(Size{1, 2, 20, 0.2, &kTransactions},
+                                         Size{3, 2, 20, 0.65, &kTransactions},
+                                         Size{5, 1, 3, 0.15, &kTransactions}),
+                         NameOfSize);
+INSTANTIATE_TEST_SUITE_P(Groups, SimTest,
+                         testing::Values(Size{1, 2, 20, 0.4, &kGroups}, Size{3, 2, 20, 0.6, &kGroups}),
                          NameOfSize);
 
 }  // namespace

@@ -1,0 +1,5 @@
+dohle_library(sim_groups
+  SRCS application.cc checkers.cc classic_membership.cc consumer_membership.cc member.cc scenario.cc topics.cc
+  DEPS sim_workload)
+
+dohle_test(sim_group_checkers_test SRCS checkers_test.cc DEPS sim_groups)
