@@ -2,8 +2,8 @@
 // responses in detail.
 #include <gtest/gtest.h>
 
-#include "broker/coordinator/classic_join.h"
-#include "broker/coordinator/classic_sync.h"
+#include "broker/coordinator/classic/classic_join.h"
+#include "broker/coordinator/classic/classic_sync.h"
 #include "broker/coordinator/testing/shard_harness.h"
 
 namespace dohle::coordinator {

@@ -1,5 +1,5 @@
 // Tests the memory limits on a shard whose writes succeed or fail at once.
-#include "broker/coordinator/group_budget.h"
+#include "broker/coordinator/state/group_budget.h"
 
 #include <gtest/gtest.h>
 

@@ -6,8 +6,8 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "broker/coordinator/consumer/heartbeat_interval.h"
-#include "broker/coordinator/group_limits.h"
 #include "broker/coordinator/offset_requests.h"
+#include "broker/coordinator/state/group_limits.h"
 #include "lib/env/yield.h"
 
 namespace dohle::coordinator {

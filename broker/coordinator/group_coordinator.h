@@ -18,8 +18,8 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/group_config.h"
-#include "broker/coordinator/request_origin.h"
+#include "broker/coordinator/state/group_config.h"
+#include "broker/coordinator/state/request_origin.h"
 #include "lib/base/ids.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/clock.h"

@@ -1,7 +1,7 @@
 // Tests the group requests of the coordinator in the simulator.
 #include <gtest/gtest.h>
 
-#include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/state/group_limits.h"
 #include "broker/coordinator/testing/coordinator_fixture.h"
 #include "lib/kafka/group_partition.h"
 

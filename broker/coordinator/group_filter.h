@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "broker/coordinator/group.h"
+#include "broker/coordinator/state/group.h"
 #include "lib/kafka/messages/list_groups_request.h"
 
 namespace dohle::coordinator {

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/classic_membership.h"
-#include "broker/coordinator/growth_announcements.h"
+#include "broker/coordinator/classic/classic_membership.h"
+#include "broker/coordinator/state/growth_announcements.h"
 #include "lib/base/uuid.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_delete_request.h"

@@ -20,8 +20,8 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/classic_join.h"
-#include "broker/coordinator/classic_sync.h"
+#include "broker/coordinator/classic/classic_join.h"
+#include "broker/coordinator/classic/classic_sync.h"
 #include "broker/coordinator/consumer/consumer_heartbeat.h"
 #include "broker/coordinator/consumer/group_converter.h"
 #include "broker/coordinator/consumer/mixed_membership.h"

@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "absl/container/flat_hash_set.h"
-#include "broker/coordinator/group_limits.h"
 #include "broker/coordinator/offset_request_topics.h"
 #include "broker/coordinator/offset_requests.h"
+#include "broker/coordinator/state/group_limits.h"
 #include "lib/env/yield.h"
 
 namespace dohle::coordinator {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/coordinator/request_origin.h"
-#include "broker/coordinator/responses.h"
+#include "broker/coordinator/state/request_origin.h"
+#include "broker/coordinator/state/responses.h"
 
 namespace dohle::coordinator {
 

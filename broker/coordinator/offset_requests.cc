@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "broker/coordinator/group_limits.h"
 #include "broker/coordinator/offset_request_topics.h"
+#include "broker/coordinator/state/group_limits.h"
 #include "broker/coordinator/txn_offset_commit.h"
 #include "lib/env/yield.h"
 

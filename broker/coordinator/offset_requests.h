@@ -7,8 +7,8 @@
 #pragma once
 
 #include "broker/coordinator/group_shard.h"
-#include "broker/coordinator/request_origin.h"
 #include "broker/coordinator/runtime/shard_set.h"
+#include "broker/coordinator/state/request_origin.h"
 #include "lib/kafka/messages/txn_offset_commit_request.h"
 #include "lib/kafka/messages/txn_offset_commit_response.h"
 

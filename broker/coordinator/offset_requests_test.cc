@@ -1,7 +1,7 @@
 // Tests how offset requests are converted, checked and merged outside of the shards.
 #include <gtest/gtest.h>
 
-#include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/state/group_limits.h"
 #include "broker/coordinator/testing/coordinator_fixture.h"
 
 namespace dohle::coordinator {

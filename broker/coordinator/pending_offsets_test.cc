@@ -1,5 +1,5 @@
 // Tests that transactional offsets have the same effect in a running shard as in one that replays its log.
-#include "broker/coordinator/pending_offsets.h"
+#include "broker/coordinator/state/pending_offsets.h"
 
 #include <gtest/gtest.h>
 

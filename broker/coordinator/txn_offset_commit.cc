@@ -1,6 +1,6 @@
 #include "broker/coordinator/txn_offset_commit.h"
 
-#include "broker/coordinator/responses.h"
+#include "broker/coordinator/state/responses.h"
 
 namespace dohle::coordinator {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/controller/controller.h"
-#include "broker/coordinator/group_config.h"
+#include "broker/coordinator/state/group_config.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/replica/maintenance.h"
 #include "broker/replica/replica_fetcher.h"

@@ -1,6 +1,6 @@
 #include "broker/startup/group_plane.h"
 
-#include "broker/coordinator/group.h"
+#include "broker/coordinator/state/group.h"
 #include "broker/startup/component_options.h"
 
 namespace dohle {

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "broker/controller/rules.h"
-#include "broker/coordinator/group_config.h"
-#include "broker/coordinator/transaction_rules.h"
+#include "broker/coordinator/state/group_config.h"
+#include "broker/coordinator/state/transaction_rules.h"
 #include "broker/raft/rules.h"
 #include "broker/replica/rules.h"
 

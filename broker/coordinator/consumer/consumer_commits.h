@@ -2,7 +2,7 @@
 // are pure, and return kNone or the error for all partitions of the request.
 #pragma once
 
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/state/consumer_group.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_fetch_request.h"
 

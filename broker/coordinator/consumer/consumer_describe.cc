@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "broker/coordinator/consumer/target_assignment.h"
-#include "broker/coordinator/responses.h"
+#include "broker/coordinator/state/responses.h"
 #include "fmt/format.h"
 
 namespace dohle::coordinator {
@@ -58,6 +58,10 @@ kafka::ConsumerGroupDescribeResponse::DescribedGroup DescribeConsumers(std::stri
                                                                        const GroupConfig& config) {
   kafka::ConsumerGroupDescribeResponse::DescribedGroup described;
   described.group_id = Own(group_id);
+  if (group_id.empty()) {
+    described.error_code = Code(ErrorCode::kInvalidGroupId);
+    return described;
+  }
   if (group == nullptr || group->consumer() == nullptr) {
     described.error_code = Code(ErrorCode::kGroupIdNotFound);
     described.error_message = kafka::Text(fmt::format(

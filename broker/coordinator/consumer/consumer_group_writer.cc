@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "broker/coordinator/consumer/consumer_records.h"
+#include "broker/coordinator/state/consumer_records.h"
 
 namespace dohle::coordinator {
 

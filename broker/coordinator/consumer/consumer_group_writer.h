@@ -7,8 +7,8 @@
 
 #include <vector>
 
-#include "broker/coordinator/consumer/consumer_group.h"
-#include "broker/coordinator/shard_core.h"
+#include "broker/coordinator/state/consumer_group.h"
+#include "broker/coordinator/state/shard_core.h"
 
 namespace dohle::coordinator {
 

@@ -9,7 +9,7 @@
 #include "broker/coordinator/consumer/consumer_membership.h"
 #include "broker/coordinator/consumer/heartbeat_request.h"
 #include "broker/coordinator/consumer/regex_subscriptions.h"
-#include "broker/coordinator/growth_announcements.h"
+#include "broker/coordinator/state/growth_announcements.h"
 
 namespace dohle::coordinator {
 

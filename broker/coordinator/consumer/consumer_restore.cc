@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/coordinator/consumer/consumer_records.h"
+#include "broker/coordinator/state/consumer_records.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/consumer_group_metadata_value.h"
 #include "lib/kafka/messages/consumer_group_target_assignment_metadata_value.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/state/consumer_group.h"
 #include "lib/base/status.h"
 
 namespace dohle::coordinator {

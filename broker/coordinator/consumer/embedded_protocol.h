@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/consumer/consumer_member.h"
-#include "broker/coordinator/partition_log.h"
+#include "broker/coordinator/state/consumer_member.h"
+#include "broker/coordinator/state/partition_log.h"
 
 namespace dohle::coordinator {
 
@@ -30,7 +30,8 @@ struct EmbeddedAssignment {
 };
 
 // These functions return nullopt if `bytes` is malformed. An assignment may be empty.
-std::optional<EmbeddedSubscription> ReadEmbeddedSubscription(std::string_view bytes, const TopicLookup& topics);
+std::optional<EmbeddedSubscription> ReadEmbeddedSubscription(std::string_view bytes,
+                                                             const TopicLookup& topics);
 std::optional<EmbeddedAssignment> ReadEmbeddedAssignment(std::string_view bytes, const TopicLookup& topics);
 
 // Encodes the assigned partitions of the classic `member`, in the version of its subscription.

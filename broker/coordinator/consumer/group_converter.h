@@ -5,7 +5,7 @@
 // previous object. The class is part of a shard's state machine: it performs no I/O and is not thread-safe.
 #pragma once
 
-#include "broker/coordinator/classic_membership.h"
+#include "broker/coordinator/classic/classic_membership.h"
 #include "broker/coordinator/consumer/consumer_membership.h"
 
 namespace dohle::coordinator {

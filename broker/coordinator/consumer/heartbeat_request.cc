@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/state/group_limits.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
 #include "lib/kafka/growth_announcement.h"

@@ -19,7 +19,7 @@ kafka::ConsumerGroupHeartbeatResponse ConsumerHeartbeatError(const ConsumerError
 // Returns whether the request has all fields, which clients send when they join and after an error.
 bool IsFullHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request);
 
-// Returns the partitions that the member says it owns, or nullopt if the request does not list them.
+// Returns the partitions that the member reports as owned, or nullopt if the request does not list them.
 std::optional<AssignedPartitions> ReportedPartitions(const kafka::ConsumerGroupHeartbeatRequest& request);
 
 // Returns `old` with the fields that the request sets. Returns nullopt without allocating if the request sets no

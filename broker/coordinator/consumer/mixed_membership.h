@@ -8,7 +8,7 @@
 // The class is part of a shard's state machine: it acts on a ShardCore, performs no I/O and is not thread-safe.
 #pragma once
 
-#include "broker/coordinator/classic_membership.h"
+#include "broker/coordinator/classic/classic_membership.h"
 #include "broker/coordinator/consumer/consumer_membership.h"
 #include "lib/kafka/messages/heartbeat_request.h"
 #include "lib/kafka/messages/join_group_request.h"

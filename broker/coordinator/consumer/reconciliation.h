@@ -5,12 +5,12 @@
 
 #include <optional>
 
-#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/state/consumer_group.h"
 
 namespace dohle::coordinator {
 
 struct MemberReport {
-  // The partitions that the member says it owns. Null means "unchanged", which never confirms a revocation.
+  // The partitions that the member reports as owned. Null means "unchanged", which never confirms a revocation.
   const AssignedPartitions* owned = nullptr;
   bool subscription_changed = false;
   // The epoch in the member's request, if that is older than its current epoch.

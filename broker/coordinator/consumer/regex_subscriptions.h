@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "broker/coordinator/consumer/consumer_membership.h"
-#include "broker/coordinator/request_origin.h"
+#include "broker/coordinator/state/request_origin.h"
 #include "lib/env/task.h"
 
 namespace dohle::coordinator {

@@ -7,7 +7,7 @@
 #include <regex>
 #include <set>
 
-#include "broker/coordinator/group_records.h"
+#include "broker/coordinator/state/group_records.h"
 #include "lib/base/check.h"
 #include "lib/base/text_list.h"
 #include "lib/kafka/codec.h"

@@ -5,8 +5,8 @@
 #include <span>
 #include <string_view>
 
+#include "broker/coordinator/state/transaction_rules.h"
 #include "broker/coordinator/transaction/marker_job.h"
-#include "broker/coordinator/transaction_rules.h"
 #include "lib/env/stop_signal.h"
 #include "lib/env/task.h"
 #include "lib/kafka/error_code.h"

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/coordinator/transaction_rules.h"
+#include "broker/coordinator/state/transaction_rules.h"
 
 namespace dohle::coordinator {
 

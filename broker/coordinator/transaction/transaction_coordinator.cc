@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/coordinator/partition_log.h"
+#include "broker/coordinator/state/partition_log.h"
 #include "broker/coordinator/transaction/transaction_runtime.h"
 #include "lib/env/yield.h"
 #include "lib/kafka/messages/add_offsets_to_txn_request.h"

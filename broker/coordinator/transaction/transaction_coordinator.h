@@ -22,7 +22,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/request_origin.h"
+#include "broker/coordinator/state/request_origin.h"
 #include "broker/coordinator/transaction/transaction_config.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"

@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "broker/coordinator/group_budget.h"
 #include "broker/coordinator/runtime/versioned.h"
+#include "broker/coordinator/state/group_budget.h"
 #include "broker/coordinator/transaction/transaction_state.h"
 
 namespace dohle::coordinator {

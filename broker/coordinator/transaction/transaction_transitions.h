@@ -15,8 +15,8 @@
 #include <optional>
 #include <variant>
 
+#include "broker/coordinator/state/transaction_rules.h"
 #include "broker/coordinator/transaction/transaction_state.h"
-#include "broker/coordinator/transaction_rules.h"
 #include "lib/kafka/error_code.h"
 
 namespace dohle::coordinator {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string_view>
 
-#include "broker/coordinator/consumer/consumer_metadata.h"
+#include "broker/coordinator/state/consumer_metadata.h"
 #include "broker/metadata/publisher.h"
 #include "broker/server/config/consumer_group_config.h"
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "broker/coordinator/partition_log.h"
+#include "broker/coordinator/state/partition_log.h"
 #include "broker/metadata/publisher.h"
 #include "broker/server/adapters/coordinator_leadership.h"
 #include "broker/server/config/internal_topics.h"

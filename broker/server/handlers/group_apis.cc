@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/state/group_limits.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"

@@ -7,10 +7,10 @@
 #include <limits>
 
 #include "broker/controller/controller.h"
-#include "broker/coordinator/consumer/consumer_group.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_shard.h"
-#include "broker/coordinator/subscribed_topics.h"
+#include "broker/coordinator/state/consumer_group.h"
+#include "broker/coordinator/state/subscribed_topics.h"
 #include "broker/coordinator/transaction/transaction_coordinator.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/replica/partition_registry.h"

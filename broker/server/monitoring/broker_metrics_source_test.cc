@@ -11,7 +11,7 @@
 
 #include "broker/controller/controller.h"
 #include "broker/coordinator/group_coordinator.h"
-#include "broker/coordinator/partition_log.h"
+#include "broker/coordinator/state/partition_log.h"
 #include "broker/metadata/testing/fake_metadata_log.h"
 #include "broker/replica/partition_registry.h"
 #include "broker/replica/replica_set.h"

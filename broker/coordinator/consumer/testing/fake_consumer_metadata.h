@@ -7,7 +7,7 @@
 #include <string>
 
 #include "broker/coordinator/assignors/metadata_hash.h"
-#include "broker/coordinator/consumer/consumer_metadata.h"
+#include "broker/coordinator/state/consumer_metadata.h"
 
 namespace dohle::coordinator {
 

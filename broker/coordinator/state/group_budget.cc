@@ -1,0 +1,125 @@
+#include "broker/coordinator/state/group_budget.h"
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+
+namespace dohle::coordinator {
+namespace {
+
+// A reservation grows by at least this much, so that few requests need the budget's lock.
+constexpr size_t kMinReservationStepBytes = 512;
+
+size_t WithHeadroom(size_t bytes) { return bytes + bytes / 8 + 6 * 1024; }
+
+// A group keeps part of its unused reservation, because members that have left often come back.
+size_t LargestReservationFor(size_t bytes) { return bytes + bytes / 4 + 64 * 1024; }
+
+size_t UsablePart(size_t limit_bytes, BudgetPriority priority) {
+  switch (priority) {
+    case BudgetPriority::kLargeRequest:
+      return limit_bytes / 8 * 6;
+    case BudgetPriority::kNewGroup:
+      return limit_bytes / 8 * 7;
+    case BudgetPriority::kExistingGroup:
+      break;
+  }
+  return limit_bytes;
+}
+
+}  // namespace
+
+bool GroupBudget::TryCharge(std::string_view address, size_t bytes, BudgetPriority priority) {
+  const std::lock_guard lock(mutex_);
+  if (used_bytes_ + bytes > UsablePart(max_bytes_, priority)) return false;
+  if (!address.empty()) {
+    const auto found = bytes_by_address_.find(address);
+    const size_t charged_bytes = found == bytes_by_address_.end() ? 0 : found->second;
+    if (charged_bytes + bytes > UsablePart(max_bytes_per_address_, priority)) return false;
+  }
+  ChargeLocked(address, bytes);
+  return true;
+}
+
+void GroupBudget::Charge(std::string_view address, size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  ChargeLocked(address, bytes);
+}
+
+void GroupBudget::ChargeLocked(std::string_view address, size_t bytes) {
+  used_bytes_ += bytes;
+  if (!address.empty() && bytes > 0) bytes_by_address_[std::string(address)] += bytes;
+}
+
+void GroupBudget::Release(std::string_view address, size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  DOHLE_CHECK(bytes > 0 && bytes <= used_bytes_);
+  used_bytes_ -= bytes;
+  if (address.empty()) return;
+  const auto found = bytes_by_address_.find(address);
+  DOHLE_CHECK(found != bytes_by_address_.end() && bytes <= found->second);
+  found->second -= bytes;
+  if (found->second == 0) bytes_by_address_.erase(found);
+  DOHLE_CHECK(used_bytes_ > 0 || bytes_by_address_.empty());
+}
+
+size_t GroupBudget::used_bytes() const {
+  const std::lock_guard lock(mutex_);
+  return used_bytes_;
+}
+
+bool GroupReservation::TryGrow(GroupBudget& budget, size_t needed_bytes, std::string_view address,
+                               BudgetPriority priority) {
+  DOHLE_CHECK(budget_ == nullptr || budget_ == &budget);
+  budget_ = &budget;
+  const size_t wanted_bytes = WithHeadroom(needed_bytes);
+  if (wanted_bytes <= bytes_) return true;
+  const size_t step_bytes = std::max(wanted_bytes - bytes_, kMinReservationStepBytes);
+  if (!budget.TryCharge(address, step_bytes, priority)) return false;
+  AddShare(address, step_bytes);
+  return true;
+}
+
+void GroupReservation::Settle(GroupBudget& budget, size_t used_bytes) {
+  DOHLE_CHECK(budget_ == nullptr || budget_ == &budget);
+  budget_ = &budget;
+  if (used_bytes <= bytes_) {
+    ShrinkTo(LargestReservationFor(used_bytes));
+    return;
+  }
+  // Only a group that was loaded from the log has no share yet. Other groups get no new headroom here,
+  // because a client could use that to grow past the limits step by step.
+  const bool loaded = shares_.empty();
+  const std::string address = loaded ? std::string() : shares_.back().address;
+  const size_t step_bytes = (loaded ? WithHeadroom(used_bytes) : used_bytes) - bytes_;
+  budget.Charge(address, step_bytes);
+  AddShare(address, step_bytes);
+  DOHLE_CHECK(bytes_ >= used_bytes);
+}
+
+void GroupReservation::Swap(GroupReservation& other) {
+  std::swap(budget_, other.budget_);
+  std::swap(shares_, other.shares_);
+  std::swap(bytes_, other.bytes_);
+}
+
+void GroupReservation::AddShare(std::string_view address, size_t bytes) {
+  if (shares_.empty() || shares_.back().address != address) shares_.push_back({std::string(address), 0});
+  shares_.back().bytes += bytes;
+  bytes_ += bytes;
+}
+
+void GroupReservation::ShrinkTo(size_t bytes) {
+  while (bytes_ > bytes) {
+    DOHLE_CHECK(!shares_.empty());
+    Share& last = shares_.back();
+    const size_t released_bytes = std::min(last.bytes, bytes_ - bytes);
+    budget_->Release(last.address, released_bytes);
+    last.bytes -= released_bytes;
+    bytes_ -= released_bytes;
+    if (last.bytes == 0) shares_.pop_back();
+  }
+  DOHLE_CHECK(shares_.empty() == (bytes_ == 0));
+}
+
+}  // namespace dohle::coordinator

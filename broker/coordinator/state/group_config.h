@@ -1,0 +1,71 @@
+// The broker properties for consumer groups, with the defaults of GroupCoordinatorConfig in Kafka 4.3.1.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/coordinator/state/transaction_rules.h"
+#include "lib/kafka/compression.h"
+
+namespace dohle::coordinator {
+
+// The settings of the consumer protocol (KIP-848) that the configuration of a group can override.
+struct ConsumerGroupSettings {
+  int32_t session_timeout_ms = 45'000;    // group.consumer.session.timeout.ms
+  int32_t heartbeat_interval_ms = 5'000;  // group.consumer.heartbeat.interval.ms
+  // group.consumer.assignment.interval.ms, the least time between two target assignments. It is nullopt unless
+  // the user has set it. The coordinator then chooses between 0 and 1,000 ms, depending on the size of the group.
+  std::optional<int32_t> assignment_interval_ms;
+};
+
+// Simulations disable these rules of the consumer protocol to show that their checkers detect the consequences.
+struct ConsumerGroupRules {
+  bool wait_for_revocation = true;   // A member receives a partition only when no other member owns it.
+  bool validate_commits = true;      // A commit needs a known member and a valid member epoch.
+  bool expire_sessions = true;       // The session timer removes a silent member.
+  bool expire_revocations = true;    // The rebalance timer removes a member that does not revoke.
+  bool notice_topic_changes = true;  // A changed metadata hash raises the group epoch.
+};
+
+// The directions in which a group that has members may be converted. An upgrade leads to the consumer protocol.
+enum class MigrationPolicy : uint8_t { kBidirectional, kUpgrade, kDowngrade, kDisabled };
+
+struct GroupConfig {
+  // offsets.topic.num.partitions. It applies only until the topic exists.
+  int32_t offsets_topic_num_partitions = 50;
+  kafka::Codec offsets_topic_compression_codec = kafka::Codec::kNone;  // offsets.topic.compression.codec
+  int32_t offset_metadata_max_bytes = 4096;                            // offset.metadata.max.bytes
+  int64_t offsets_retention_minutes = int64_t{7} * 24 * 60;            // offsets.retention.minutes
+  int64_t offsets_retention_check_interval_ms = 600'000;               // offsets.retention.check.interval.ms
+  // offsets.commit.timeout.ms, the longest time that a request waits for its write.
+  int32_t offsets_commit_timeout_ms = 5'000;
+  // offsets.load.buffer.size, the number of bytes per read while a partition is loaded. The broker accepts
+  // this property but does not apply it, so only tests change the value.
+  int32_t offsets_load_buffer_size = 5 * 1024 * 1024;
+  int32_t group_min_session_timeout_ms = 6'000;      // group.min.session.timeout.ms
+  int32_t group_max_session_timeout_ms = 1'800'000;  // group.max.session.timeout.ms
+  int32_t group_initial_rebalance_delay_ms = 3'000;  // group.initial.rebalance.delay.ms
+  int32_t group_max_size = INT32_MAX;                // group.max.size
+
+  int32_t consumer_max_size = INT32_MAX;  // group.consumer.max.size
+  // group.consumer.assignors. The list must not be empty, and its first entry is the default.
+  std::vector<std::string> consumer_assignors = {"uniform", "range"};
+  // group.consumer.migration.policy
+  MigrationPolicy consumer_migration_policy = MigrationPolicy::kBidirectional;
+
+  // The following limits on memory have no counterpart in Kafka and no configuration key. They apply to new
+  // state only. State that is loaded from the log is always accepted.
+  size_t max_bytes = size_t{1} << 30;                    // For all groups of the broker.
+  size_t max_bytes_per_address = size_t{512} << 20;      // For the state that one client address has added.
+  size_t max_member_bytes_per_group = size_t{64} << 20;  // For members, subscriptions and assignments.
+  size_t max_offset_bytes_per_group = size_t{64} << 20;  // For committed offsets and their metadata.
+
+  // Only tests change these switches.
+  TransactionRules transaction_rules;
+  ConsumerGroupRules consumer_rules;
+};
+
+}  // namespace dohle::coordinator
