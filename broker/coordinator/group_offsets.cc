@@ -4,7 +4,8 @@
 #include <map>
 #include <utility>
 
-#include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/consumer/consumer_commits.h"
+#include "broker/coordinator/state/group_limits.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {
@@ -82,6 +83,10 @@ size_t GroupOffsets::CommitGrowthBytes(const kafka::OffsetCommitRequest& request
 ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
                                        const GroupGrowth& growth, bool transactional) {
   if (Group* group = core_.FindGroup(request.group_id)) {
+    if (const ConsumerGroup* consumers = group->consumer()) {
+      if (!core_.config.consumer_rules.validate_commits) return ErrorCode::kNone;
+      return ValidateConsumerCommit(*consumers, request, call.version, transactional);
+    }
     return transactional ? ClassicMembership::AcceptTransactionalCommit(*group, request)
                          : membership_.AcceptCommit(*group, request);
   }
@@ -169,6 +174,10 @@ void GroupOffsets::Fetch(const Call& call, const FetchGroupRequest& request, boo
   require_stable = require_stable && core_.config.transaction_rules.require_stable_offsets;
   FetchedGroup fetched_group;
   fetched_group.group_id = Own(request.group_id);
+  if (const Group* group = core_.FindConsumerGroup(request.group_id)) {
+    fetched_group.error_code = Code(ValidateConsumerFetch(*group->consumer(), request));
+    if (fetched_group.error_code != 0) return core_.Respond(call.id, std::move(fetched_group));
+  }
   const bool exists = require_stable ? core_.FindGroup(request.group_id) != nullptr
                                      : core_.FindCommittedGroup(request.group_id) != nullptr;
   const OffsetStore::Topics* offsets = exists ? core_.offsets.Find(request.group_id) : nullptr;
@@ -294,17 +303,13 @@ void GroupOffsets::DeleteGroups(const Call& call, const std::vector<std::string_
     auto& result = response.results.emplace_back();
     result.group_id = Own(id);
     const Group* group = core_.FindGroup(id);
-    if (group == nullptr || !group->Is(GroupState::kEmpty)) {
+    if (group == nullptr || !group->Is(GroupState::kEmpty) || HasUnservedMembers(*group, core_.now.wall_ms)) {
       result.error_code = Code(group == nullptr ? ErrorCode::kGroupIdNotFound : ErrorCode::kNonEmptyGroup);
       continue;
     }
     log::LimitedInfo(kModule, "Deleted group {} at the request of a client.", id);
     EraseAll(id, tombstones);
-    // These records must be in the same write as the removal of the group.
-    for (const std::string& key : group->non_classic_record_keys)
-      tombstones.records.push_back({key, std::nullopt});
-    if (group->type == GroupType::kClassic) tombstones.records.push_back(GroupTombstone(id));
-    core_.RemoveGroup(id);
+    RemoveGroup(*group, tombstones);
     Flush(tombstones);
   }
   core_.RespondWhenCommitted(call.id, std::move(response));
@@ -356,6 +361,15 @@ void GroupOffsets::Erase(const OffsetKey& key, Tombstones& tombstones) {
   Add(OffsetTombstone(key.group, key.topic, key.partition), tombstones);
 }
 
+void GroupOffsets::RemoveGroup(const Group& group, Tombstones& tombstones) {
+  // These records must be in the same write as the removal of the group.
+  for (Record& tombstone : TombstonesOf(group)) {
+    tombstones.bytes += tombstone.size();
+    tombstones.records.push_back(std::move(tombstone));
+  }
+  core_.RemoveGroup(std::string(group.id()));
+}
+
 void GroupOffsets::Add(Record tombstone, Tombstones& tombstones) {
   tombstones.bytes += tombstone.size();
   tombstones.records.push_back(std::move(tombstone));
@@ -376,13 +390,13 @@ bool GroupOffsets::Expire() {
       return false;
     }
     Group& group = *core_.FindGroup(id);
-    // Share groups keep no offsets here, and the share coordinator also has state for them.
-    if (group.type == GroupType::kShare) continue;
-    if (!ExpireGroup(group, tombstones) || group.type != GroupType::kClassic || !group.Is(GroupState::kEmpty))
+    // Dohle cannot tell whether a group that it does not serve is in use, and the user may return to Apache Kafka.
+    if (group.type == GroupType::kShare || group.type == GroupType::kStreams || group.has_unknown_records)
       continue;
+    if (!ExpireGroup(group, tombstones) || !group.Is(GroupState::kEmpty)) continue;
     log::LimitedInfo(kModule, "Removed group {} because it is empty and its offsets have expired.", id);
-    core_.RemoveGroup(id);
-    Add(GroupTombstone(id), tombstones);
+    RemoveGroup(group, tombstones);
+    if (tombstones.bytes >= kSplitWriteBytes) Flush(tombstones);
   }
   Flush(tombstones);
   return true;

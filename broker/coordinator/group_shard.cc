@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/coordinator/group_limits.h"
-#include "broker/coordinator/group_replay.h"
+#include "broker/coordinator/consumer/consumer_describe.h"
+#include "broker/coordinator/state/group_limits.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -22,12 +22,13 @@ std::string_view ListedProtocolType(const Group& group) {
 }  // namespace
 
 GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics,
-                       std::shared_ptr<GroupBudget> budget)
+                       std::shared_ptr<GroupBudget> budget, const ConsumerMetadata* metadata)
     : core_(config, random,
             budget != nullptr
                 ? std::move(budget)
                 : std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
-      growth_(core_, topics) {}
+      growth_(core_, topics),
+      consumers_(core_, metadata) {}
 
 Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
   core_.SettleGroup(group_id);
@@ -36,28 +37,64 @@ Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
 
 Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now) {
   core_.now = now;
-  join_.Join(call, request);
-  growth_.OnJoin(call, request);
+  if (Group* group = core_.FindConsumerGroup(request.group_id);
+      group != nullptr && group->member_count() > 0) {
+    // The start offsets come first, so that the join fails if their write fails.
+    growth_.OnJoin(call, request);
+    mixed_.Join(call, request, *group);
+  } else {
+    join_.Join(call, request);
+    growth_.OnJoin(call, request);
+  }
   return SettleAndTakeEffects(request.group_id);
 }
 
 Effects GroupShard::Sync(const Call& call, const kafka::SyncGroupRequest& request, Instant now) {
   core_.now = now;
-  growth_.OnSync(call, request);
-  sync_.Sync(call, request);
+  if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+    mixed_.Sync(call, request, *group);
+  } else {
+    growth_.OnSync(call, request);
+    sync_.Sync(call, request);
+  }
   return SettleAndTakeEffects(request.group_id);
 }
 
 Effects GroupShard::Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Instant now) {
   core_.now = now;
+  if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+    mixed_.Heartbeat(call, request, *group);
+    return SettleAndTakeEffects(request.group_id);
+  }
   membership_.Heartbeat(call, request);
   return core_.TakeEffects();
 }
 
 Effects GroupShard::Leave(const Call& call, const kafka::LeaveGroupRequest& request, Instant now) {
   core_.now = now;
-  membership_.Leave(call, request);
+  if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+    mixed_.Leave(call, request, *group);
+  } else {
+    membership_.Leave(call, request);
+  }
   return SettleAndTakeEffects(request.group_id);
+}
+
+Effects GroupShard::ConsumerHeartbeat(const Call& call, const kafka::ConsumerGroupHeartbeatRequest& request,
+                                      Instant now, std::optional<RegexJob>* job) {
+  core_.now = now;
+  std::optional<RegexJob> claimed = heartbeats_.Heartbeat(call, request);
+  if (job != nullptr) *job = std::move(claimed);
+  // Most heartbeats change nothing.
+  return core_.appended_bytes() == 0 ? core_.TakeEffects() : SettleAndTakeEffects(request.group_id);
+}
+
+Effects GroupShard::OnRegexResolved(RegexJob job, std::string_view address, Instant now, bool* changed) {
+  core_.now = now;
+  const std::string group_id = job.group_id;
+  const bool stored = FinishRegexJob(core_, consumers_, std::move(job), address);
+  if (changed != nullptr) *changed = stored;
+  return SettleAndTakeEffects(group_id);
 }
 
 Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now,
@@ -128,7 +165,13 @@ Effects GroupShard::OnTransactionalWrite(WritePosition position, PartitionLog::T
 
 Effects GroupShard::OnWritesRefused(WritePosition first, ErrorCode error, Instant now) {
   core_.now = now;
-  core_.OnWritesFailed(first, error);
+  for (const std::string& id : core_.OnWritesFailed(first, error)) {
+    Group* group = core_.FindGroup(id);
+    if (group == nullptr) continue;
+    if (group->consumer() != nullptr) consumers_.StartMissingTimers(*group);
+    if (group->type == GroupType::kClassic) membership_.OnRestored(*group);
+    core_.admission.Settle(*group);
+  }
   return core_.TakeEffects();
 }
 
@@ -146,6 +189,13 @@ Effects GroupShard::Advance(Instant now) {
     }
     Group* group = core_.FindGroup(due->timer.group);
     if (group == nullptr) continue;
+    if (due->timer.kind == TimerKind::kConsumerSession || due->timer.kind == TimerKind::kConsumerRebalance) {
+      // A removal can convert the group or look up all of its topics.
+      work_bytes += group->member_bytes() / 64;
+      consumers_.OnTimer(*group, *due);
+      core_.SettleGroup(due->timer.group);
+      continue;
+    }
     const int32_t generation = group->generation();
     membership_.OnTimer(*group, *due);
     // Starting a generation reads the metadata of all members.
@@ -166,15 +216,20 @@ void GroupShard::StartLoading(Instant now) {
 
 Status GroupShard::Replay(Offset offset, ProducerId producer, std::string_view key,
                           std::optional<std::string_view> value) {
-  return ReplayGroupRecord(core_, offset, producer, key, value);
+  return replay_.Replay(offset, producer, key, value);
 }
 
 Effects GroupShard::OnLoaded(Instant now) {
   core_.now = now;
+  std::vector<std::vector<Record>> repairs = replay_.Finish();
   core_.set_loading(false);
+  for (std::vector<Record>& records : repairs) core_.AppendRecords(std::move(records));
   if (!core_.config.transaction_rules.load_pending_offsets) core_.offsets.pending() = PendingOffsets();
   for (const auto& [id, slot] : core_.groups()) core_.SettleGroup(id);
   membership_.OnLoaded();
+  for (const std::string& id : core_.GroupIds()) {
+    if (Group* group = core_.FindConsumerGroup(id)) consumers_.StartMissingTimers(*group);
+  }
   growth_.OnLoaded();
   ScheduleExpiry(absl::Milliseconds(core_.config.offsets_retention_check_interval_ms));
   return core_.TakeEffects();
@@ -220,6 +275,11 @@ kafka::DescribeGroupsResponse::DescribedGroup GroupShard::Describe(std::string_v
     if (metadata != nullptr) listed.member_metadata = Own(*metadata);
   }
   return described;
+}
+
+kafka::ConsumerGroupDescribeResponse::DescribedGroup GroupShard::DescribeConsumerGroup(
+    std::string_view group_id) const {
+  return DescribeConsumers(group_id, core_.FindCommittedGroup(group_id), *consumers_.Topics(), core_.config);
 }
 
 void GroupShard::List(const GroupFilter& filter,
