@@ -14,9 +14,10 @@ dohle_library(broker_coordinator
 dohle_test(broker_coordinator_test
   SRCS classic_membership_test.cc group_budget_test.cc group_coordinator_test.cc growth_announcements_test.cc
     offset_requests_test.cc pending_offsets_test.cc replay_test.cc runtime/pending_writes_test.cc runtime/write_queue_test.cc
-    scenario_test.cc shard_driver_test.cc testing/shard_harness.cc testing/shard_text.cc
+    consumer/compaction_test.cc consumer/consumer_records_test.cc consumer/consumer_replay_test.cc
+    scenario_test.cc shard_driver_test.cc testing/consumer_text.cc testing/shard_harness.cc testing/shard_text.cc
   DEPS broker_coordinator env_posix env_sim)
 
 dohle_program(broker_coordinator_bench ON_REQUEST
-  SRCS coordinator_bench.cc testing/shard_harness.cc testing/shard_text.cc
+  SRCS coordinator_bench.cc testing/consumer_text.cc testing/shard_harness.cc testing/shard_text.cc
   DEPS broker_coordinator benchmark benchmark_main)

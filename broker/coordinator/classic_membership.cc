@@ -290,7 +290,8 @@ void ClassicMembership::OnLoaded() {
 }
 
 void ClassicMembership::OnRestored(Group& group) {
-  while (!group.pending_joins().empty()) Remove(group, std::string(group.pending_joins_by_age().begin()->second));
+  while (!group.pending_joins().empty())
+    Remove(group, std::string(group.pending_joins_by_age().begin()->second));
   for (Member& member : group.members()) {
     core_.timers.Cancel(std::exchange(member.heartbeat_timer, kNoTimer));
     RenewSession(group, member);

@@ -391,7 +391,8 @@ bool GroupOffsets::Expire() {
     }
     Group& group = *core_.FindGroup(id);
     // Dohle cannot tell whether a group that it does not serve is in use, and the user may return to Apache Kafka.
-    if (group.type == GroupType::kShare || group.type == GroupType::kStreams || group.has_unknown_records) continue;
+    if (group.type == GroupType::kShare || group.type == GroupType::kStreams || group.has_unknown_records)
+      continue;
     if (!ExpireGroup(group, tombstones) || !group.Is(GroupState::kEmpty)) continue;
     log::LimitedInfo(kModule, "Removed group {} because it is empty and its offsets have expired.", id);
     RemoveGroup(group, tombstones);

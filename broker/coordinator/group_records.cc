@@ -19,7 +19,8 @@ constexpr int16_t kOffsetValueVersion = 4;
 constexpr int16_t kOffsetValueVersionWithExpiry = 1;  // Only this version has an expiry time.
 
 // The record types in the order in which Apache Kafka deletes them, for consumer, share, streams and classic groups.
-constexpr int16_t kTombstoneOrder[] = {8, 7, 6, 5, 16, 4, 3, 14, 13, 12, 10, 15, 11, 22, 21, 20, 19, 17, 23, 2};
+constexpr int16_t kTombstoneOrder[] = {8,  7,  6,  5,  16, 4,  3,  14, 13, 12,
+                                       10, 15, 11, 22, 21, 20, 19, 17, 23, 2};
 constexpr int16_t kShareMemberRecordType = 10;
 constexpr int16_t kStreamsMemberRecordType = 19;
 // The longest session timeout that Apache Kafka allows for share and streams groups by default.

@@ -27,7 +27,8 @@ class GroupReplay {
   // consistent. After an unreadable offset record, the previous offset of that partition stays in effect. After
   // an unreadable record of a classic group, the group has no members and keeps its offsets. consumer_restore.h
   // describes the effect on a consumer group. A record of an unknown type keeps its group from expiring.
-  Status Replay(Offset offset, ProducerId producer, std::string_view key, std::optional<std::string_view> value);
+  Status Replay(Offset offset, ProducerId producer, std::string_view key,
+                std::optional<std::string_view> value);
 
   // Builds the consumer, share and streams groups after the last record. If a group has records of several types,
   // the newest record decides. Returns the writes that the caller should append to repair damaged groups.
@@ -35,8 +36,9 @@ class GroupReplay {
 
  private:
   struct CollectedGroup {
-    NewestRecords records;        // Only the records of consumer groups have their values.
-    int64_t classic_offset = -1;  // The offset of a classic group's record that has followed one of `records`.
+    NewestRecords records;  // Only the records of consumer groups have their values.
+    int64_t classic_offset =
+        -1;  // The offset of a classic group's record that has followed one of `records`.
   };
 
   Status Collect(Offset offset, GroupType type, std::string_view key, std::optional<std::string_view> value);

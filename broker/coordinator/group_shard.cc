@@ -37,7 +37,8 @@ Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
 
 Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now) {
   core_.now = now;
-  if (Group* group = core_.FindConsumerGroup(request.group_id); group != nullptr && group->member_count() > 0) {
+  if (Group* group = core_.FindConsumerGroup(request.group_id);
+      group != nullptr && group->member_count() > 0) {
     // The start offsets come first, so that the join fails if their write fails.
     growth_.OnJoin(call, request);
     mixed_.Join(call, request, *group);

@@ -6,13 +6,13 @@
 #include <random>
 #include <sstream>
 
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/runtime/write_queue.h"
 #include "broker/coordinator/testing/shard_harness.h"
 #include "broker/coordinator/testing/shard_text.h"
 #include "lib/env/posix/testing/test_seed.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/control_record.h"
-#include "lib/kafka/messages/consumer_group_metadata_key.h"
 #include "lib/kafka/messages/group_metadata_key.h"
 #include "lib/kafka/messages/group_metadata_value.h"
 #include "lib/kafka/messages/offset_commit_key.h"
@@ -55,6 +55,7 @@ TEST(ApacheLog, RestoresGroups) {
             "  offset demo-2 = 3 epoch=-1 metadata='' committed=1795252193105 expires=-1 "
             "topic=vaWbT3zGTfOisj64KH-1cg at=19\n"
             "group g-new consumer\n"
+            "  Empty epoch=3 hash=0 target-epoch=2 computed=0\n"
             "  offset demo-0 = 5 epoch=0 metadata='' committed=1795252101833 expires=-1 "
             "topic=vaWbT3zGTfOisj64KH-1cg at=10\n"
             "  offset demo-1 = 21 epoch=0 metadata='' committed=1795252101833 expires=-1 "
@@ -114,6 +115,39 @@ TEST(ApacheLog, IsReproducedByteForByte) {
   EXPECT_GE(compared, 8);
 }
 
+TEST(ApacheLog, ConsumerRecordsAreReproducedByteForByte) {
+  const std::string log = ApacheLog();
+  std::set<int16_t> compared_types;
+  kafka::BatchCursor cursor(log);
+  while (const auto batch = cursor.Next()) {
+    auto reader = kafka::RecordReader::Open(*batch, 1 << 20);
+    for (kafka::Record record; reader->Next(&record);) {
+      kafka::Reader key(*record.key);
+      const int16_t type = key.Int16();
+      if (!record.value) continue;
+      const std::string_view group_id = key.String(false).view();
+      ConsumerMember member;
+      member.id = key.String(false).view();
+      Record ours;
+      if (type == kMemberRecordType) {
+        member.metadata = *DecodeMemberRecord(*record.value);
+        ours = MemberRecord(group_id, member);
+      } else if (type == kCurrentAssignmentRecordType) {
+        member.current = *DecodeCurrentAssignmentRecord(*record.value);
+        ours = CurrentAssignmentRecord(group_id, member);
+      } else if (type == kTargetRecordType) {
+        ours = TargetRecord(group_id, member.id, *DecodeTargetRecord(*record.value));
+      } else {
+        continue;
+      }
+      EXPECT_EQ(ours.key, *record.key);
+      EXPECT_EQ(*ours.value, *record.value) << "in a record of type " << type;
+      compared_types.insert(type);
+    }
+  }
+  EXPECT_EQ(compared_types.size(), 3u);
+}
+
 TEST(ApacheLog, ConsumerGroupBecomesClassicWhenMemberJoins) {
   GroupConfig config;
   CountingRandom random;
@@ -128,15 +162,14 @@ TEST(ApacheLog, ConsumerGroupBecomesClassicWhenMemberJoins) {
   const Effects effects = shard->Join({1, 9, "c", "/127.0.0.1"}, request, now);
   ASSERT_EQ(effects.writes.size(), 1u);
   const std::vector<Record>& records = effects.writes[0].records;
-  // The write has tombstones for Apache Kafka's two remaining records: the group epoch and the assignment
-  // epoch.
-  ASSERT_EQ(records.size(), 3u);
-  EXPECT_EQ(kafka::CoordinatorRecordType(records[0].key),
-            kafka::ConsumerGroupMetadataKey::kCoordinatorRecordType);
-  EXPECT_FALSE(records[0].value.has_value());
-  EXPECT_FALSE(records[1].value.has_value());
-  EXPECT_EQ(kafka::CoordinatorRecordType(records[2].key), kafka::GroupMetadataKey::kCoordinatorRecordType);
-  EXPECT_TRUE(records[2].value.has_value());
+  // Apache Kafka can replay the tombstones only in this order.
+  std::vector<std::string> texts;
+  for (const Record& record : records) texts.push_back(ShowRecord(record));
+  ASSERT_EQ(texts.size(), 4u);
+  EXPECT_EQ(texts[0], "target-epoch g-new tombstone");
+  EXPECT_EQ(texts[1], "partition-metadata g-new tombstone");
+  EXPECT_EQ(texts[2], "group-epoch g-new tombstone");
+  EXPECT_TRUE(texts[3].starts_with("group g-new v3 generation=0"));
   shard->OnWritten(effects.writes[0].position, Offset(100), now);
   EXPECT_NE(DumpDurable(*shard).find("group g-new classic\n  offset demo-0 = 5"), std::string::npos)
       << DumpDurable(*shard);

@@ -54,7 +54,8 @@ ErrorCode ToGroupError(ErrorCode append_error);
 kafka::JoinGroupResponse JoinError(std::string_view member_id, ErrorCode error);
 kafka::SyncGroupResponse SyncError(ErrorCode error);
 kafka::LeaveGroupResponse::MemberResponse LeaveResult(std::string_view member_id,
-                                                      std::optional<std::string_view> instance_id, ErrorCode error);
+                                                      std::optional<std::string_view> instance_id,
+                                                      ErrorCode error);
 
 // Turns a prepared `response` into an error response after its write failed with `append_error`. The error is
 // mapped with ToGroupError(), except that OffsetFetch gets NOT_COORDINATOR instead of

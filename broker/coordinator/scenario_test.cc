@@ -16,8 +16,16 @@ GroupConfig ConfigFrom(const std::string& line) {
     const size_t equals = word.find('=');
     if (equals == std::string::npos) continue;
     const std::string key = word.substr(0, equals);
+    if (key == "policy") {
+      const std::map<std::string, MigrationPolicy> policies = {{"upgrade", MigrationPolicy::kUpgrade},
+                                                               {"downgrade", MigrationPolicy::kDowngrade},
+                                                               {"disabled", MigrationPolicy::kDisabled}};
+      config.consumer_migration_policy = policies.at(word.substr(equals + 1));
+      continue;
+    }
     const int value = std::stoi(word.substr(equals + 1));
     if (key == "max-size") config.group_max_size = value;
+    if (key == "consumer-max-size") config.consumer_max_size = value;
     if (key == "delay") config.group_initial_rebalance_delay_ms = value;
     if (key == "retention-minutes") config.offsets_retention_minutes = value;
     if (key == "metadata-max") config.offset_metadata_max_bytes = value;

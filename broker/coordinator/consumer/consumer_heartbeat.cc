@@ -127,7 +127,7 @@ const ConsumerMember* ConsumerHeartbeats::JoinNewGroup(const Call& call, const R
   ConsumerMemberMetadata metadata = UpdatedMetadata({}, call, request).value_or(ConsumerMemberMetadata());
   const Group* classic = core_.FindGroup(group_id);
   std::vector<Record> records;
-  if (classic != nullptr) records.push_back(GroupTombstone(group_id));
+  if (classic != nullptr) records = TombstonesOf(*classic);
   const size_t bytes = sizeof(ConsumerGroup) +
                        ConsumerMemberBytes(group_id.size(), member_id.size(), metadata) +
                        ConsumerGroup("").NewTopicBytes(metadata.topics);

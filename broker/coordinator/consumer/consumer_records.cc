@@ -141,7 +141,8 @@ void AppendGroupRecords(const ConsumerGroup& group, std::vector<Record>* records
   const std::vector<const ConsumerMember*> members = group.SortedMembers();
   for (const ConsumerMember* member : members) records->push_back(MemberRecord(id, *member));
   records->push_back(GroupEpochRecord(id, group.epoch(), group.metadata_hash()));
-  for (const ConsumerMember* member : members) records->push_back(TargetRecord(id, member->id, member->target));
+  for (const ConsumerMember* member : members)
+    records->push_back(TargetRecord(id, member->id, member->target));
   records->push_back(TargetEpochRecord(id, group.assignment_epoch(), group.assignment_timestamp_ms()));
   for (const ConsumerMember* member : members) records->push_back(CurrentAssignmentRecord(id, *member));
 }
@@ -157,7 +158,8 @@ void AppendGroupTombstones(const ConsumerGroup& group, std::vector<Record>* reco
   const std::string_view id = group.id();
   const auto first = static_cast<ptrdiff_t>(records->size());
   for (const ConsumerMember* member : group.SortedMembers()) AppendMemberTombstones(id, member->id, records);
-  for (const auto& [regex, resolved] : group.resolved_regexes()) records->push_back(RegexTombstone(id, regex));
+  for (const auto& [regex, resolved] : group.resolved_regexes())
+    records->push_back(RegexTombstone(id, regex));
   records->push_back(EncodeConsumerTombstone(TargetEpochKey{id}));
   records->push_back(EncodeConsumerTombstone(kafka::ConsumerGroupPartitionMetadataKey{id}));
   records->push_back(EncodeConsumerTombstone(kafka::ConsumerGroupMetadataKey{id}));
@@ -179,8 +181,9 @@ StatusOr<ConsumerMemberMetadata> DecodeMemberRecord(std::string_view value) {
   // If the tagged field is absent, its value is not null, but a struct without protocols.
   if (!written.classic_member_metadata || written.classic_member_metadata->supported_protocols.empty())
     return metadata;
-  metadata.classic = ClassicMemberMetadata{written.classic_member_metadata->session_timeout_ms,
-                                           DistinctProtocols(written.classic_member_metadata->supported_protocols)};
+  metadata.classic =
+      ClassicMemberMetadata{written.classic_member_metadata->session_timeout_ms,
+                            DistinctProtocols(written.classic_member_metadata->supported_protocols)};
   return metadata;
 }
 

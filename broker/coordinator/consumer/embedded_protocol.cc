@@ -14,7 +14,8 @@ template <typename Message>
 bool DecodeEmbedded(std::string_view bytes, Message* message) {
   kafka::Reader reader(bytes);
   const int16_t version = reader.Int16();
-  return reader.ok() && version >= 0 && Decode(reader, std::min(version, Message::kVersions.max), message).ok();
+  return reader.ok() && version >= 0 &&
+         Decode(reader, std::min(version, Message::kVersions.max), message).ok();
 }
 
 template <typename NamedPartitions>

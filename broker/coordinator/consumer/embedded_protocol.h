@@ -30,7 +30,8 @@ struct EmbeddedAssignment {
 };
 
 // These functions return nullopt if `bytes` is malformed. An assignment may be empty.
-std::optional<EmbeddedSubscription> ReadEmbeddedSubscription(std::string_view bytes, const TopicLookup& topics);
+std::optional<EmbeddedSubscription> ReadEmbeddedSubscription(std::string_view bytes,
+                                                             const TopicLookup& topics);
 std::optional<EmbeddedAssignment> ReadEmbeddedAssignment(std::string_view bytes, const TopicLookup& topics);
 
 // Encodes the assigned partitions of the classic `member`, in the version of its subscription.

@@ -61,17 +61,19 @@ UpgradePlan PlanUpgrade(const Group& group, const TopicLookup& topics, const Gro
     }
     if (assignment->has_user_data) {
       plan.problem =
-          "an unsupported custom assignor is in use. Please refer to the documentation or switch to a default "
+          "an unsupported custom assignor is in use. Please refer to the documentation or switch to a "
+          "default "
           "assignor before re-attempting the upgrade.";
       break;
     }
-    ConsumerMemberMetadata metadata{.instance_id = member.instance_id,
-                                    .rack_id = std::move(subscription->rack_id),
-                                    .client_id = member.client_id,
-                                    .client_host = member.client_host,
-                                    .topics = std::move(subscription->topics),
-                                    .rebalance_timeout_ms = member.rebalance_timeout_ms,
-                                    .classic = ClassicMemberMetadata{member.session_timeout_ms, member.protocols}};
+    ConsumerMemberMetadata metadata{
+        .instance_id = member.instance_id,
+        .rack_id = std::move(subscription->rack_id),
+        .client_id = member.client_id,
+        .client_host = member.client_host,
+        .topics = std::move(subscription->topics),
+        .rebalance_timeout_ms = member.rebalance_timeout_ms,
+        .classic = ClassicMemberMetadata{member.session_timeout_ms, member.protocols}};
     plan.bytes += ConsumerMemberBytes(group.id().size(), member.id.size(), metadata) +
                   std::max(assignment->partitions.size(), subscription->owned.size()) *
                       ConsumerGroup::kBytesPerPartition;
@@ -146,8 +148,9 @@ Record DowngradedGroupRecord(Group& group) {
   std::string departed_id(kDepartedMemberId);
   for (size_t i = 1; group.FindMember(departed_id) != nullptr; ++i)
     departed_id = fmt::format("{}-{}", kDepartedMemberId, i);
-  group.AddMember({.id = departed_id, .session_timeout_ms = 1, .protocols = group.members().front().protocols},
-                  kConsumerProtocolType);
+  group.AddMember(
+      {.id = departed_id, .session_timeout_ms = 1, .protocols = group.members().front().protocols},
+      kConsumerProtocolType);
   Record record = GroupRecord(group, assignments);
   group.RemoveMember(departed_id);
   return record;
@@ -186,8 +189,8 @@ std::optional<ConsumerError> GroupConverter::Upgrade(const Call& call, Group& gr
   FillUpgradedGroup(std::move(plan.members), std::max(group.generation(), 1), state);
   std::vector<Record> records = TombstonesOf(group);
   AppendGroupRecords(state, &records);
-  log::LimitedInfo("coordinator", "Converting classic group {} with {} members to a consumer group.", group.id(),
-                   state.size());
+  log::LimitedInfo("coordinator", "Converting classic group {} with {} members to a consumer group.",
+                   group.id(), state.size());
   core_.DropGroup(group, ErrorCode::kRebalanceInProgress);
   Group& added = core_.PutGroup(std::move(upgraded));
   core_.AppendRecords(std::move(records));
@@ -200,12 +203,14 @@ bool GroupConverter::TryDowngrade(Group& group, const std::vector<const Consumer
   const MigrationPolicy policy = core_.config.consumer_migration_policy;
   if (policy != MigrationPolicy::kBidirectional && policy != MigrationPolicy::kDowngrade) return false;
   const size_t remaining = state.size() - leaving.size();
-  const auto leaving_classic = static_cast<size_t>(std::ranges::count_if(leaving, &ConsumerMember::is_classic));
+  const auto leaving_classic =
+      static_cast<size_t>(std::ranges::count_if(leaving, &ConsumerMember::is_classic));
   if (remaining == 0 || remaining != state.classic_member_count() - leaving_classic ||
       remaining > static_cast<size_t>(core_.config.group_max_size)) {
     return false;
   }
-  std::unique_ptr<Group> downgraded = MakeDowngradedGroup(state, leaving, *consumers_.Topics(), core_.now.wall_ms);
+  std::unique_ptr<Group> downgraded =
+      MakeDowngradedGroup(state, leaving, *consumers_.Topics(), core_.now.wall_ms);
   if (downgraded == nullptr) return false;
   std::vector<Record> records = TombstonesOf(group);
   records.push_back(DowngradedGroupRecord(*downgraded));
@@ -215,8 +220,8 @@ bool GroupConverter::TryDowngrade(Group& group, const std::vector<const Consumer
                      group.id());
     return false;
   }
-  log::LimitedInfo("coordinator", "Converting consumer group {} with {} members to a classic group.", group.id(),
-                   remaining);
+  log::LimitedInfo("coordinator", "Converting consumer group {} with {} members to a classic group.",
+                   group.id(), remaining);
   // If the write fails, the consumer group returns and gets new timers.
   for (const ConsumerMember* member : state.SortedMembers()) {
     core_.timers.Cancel(std::exchange(member->session.session_timer, kNoTimer));

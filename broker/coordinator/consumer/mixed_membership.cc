@@ -59,7 +59,8 @@ bool SharesClassicProtocol(const ConsumerGroup& group, const kafka::JoinGroupReq
 }
 
 ConsumerMemberMetadata ClassicJoinMetadata(const Call& call, const kafka::JoinGroupRequest& request,
-                                           const ConsumerMember* existing, EmbeddedSubscription& subscription) {
+                                           const ConsumerMember* existing,
+                                           EmbeddedSubscription& subscription) {
   ConsumerMemberMetadata metadata;
   metadata.instance_id =
       existing != nullptr ? existing->metadata.instance_id : CopyOptional(request.group_instance_id);
@@ -76,7 +77,8 @@ ConsumerMemberMetadata ClassicJoinMetadata(const Call& call, const kafka::JoinGr
 
 std::string JoiningMemberId(env::Random& random, const Call& call, const kafka::JoinGroupRequest& request) {
   if (!request.member_id.empty()) return std::string(request.member_id.view());
-  const std::string_view prefix = request.group_instance_id ? request.group_instance_id->view() : call.client_id;
+  const std::string_view prefix =
+      request.group_instance_id ? request.group_instance_id->view() : call.client_id;
   return NewClassicMemberId(random, prefix.size() <= kMaxMemberIdPrefixBytes ? prefix : "member");
 }
 
@@ -109,13 +111,15 @@ void MixedMembership::Join(const Call& call, const kafka::JoinGroupRequest& requ
   // A member that was removed must learn that it has lost its partitions. Otherwise it would commit their outdated
   // offsets with its new generation. Apache Kafka accepts such a join.
   const bool claims_partitions = existing.member == nullptr && !subscription->owned.empty();
-  if (claims_partitions && !request.member_id.empty() && !group.pending_joins().contains(request.member_id.view()))
+  if (claims_partitions && !request.member_id.empty() &&
+      !group.pending_joins().contains(request.member_id.view()))
     return refuse(ErrorCode::kUnknownMemberId);
   const std::string member_id = JoiningMemberId(core_.random, call, request);
   ConsumerMemberMetadata metadata = ClassicJoinMetadata(call, request, existing.member, *subscription);
   if (const auto refusal = consumers_.Admit(call, group, existing.member, member_id, metadata))
     return refuse(refusal->code);
-  if (request.member_id.empty() && !request.group_instance_id && call.version >= kFirstJoinVersionWithKnownIds) {
+  if (request.member_id.empty() && !request.group_instance_id &&
+      call.version >= kFirstJoinVersionWithKnownIds) {
     // Some clients still list their old partitions under a new ID. Only such IDs must be remembered.
     if (claims_partitions) {
       if (group.pending_joins().size() >= kMaxPendingMembers)
@@ -162,7 +166,9 @@ void MixedMembership::CompleteJoin(const Call& call, Group& group, const Consume
 
 void MixedMembership::Sync(const Call& call, const kafka::SyncGroupRequest& request, Group& group) {
   const ConsumerGroup& state = *group.consumer();
-  const auto refuse = [this, &call](ErrorCode error) { core_.RespondWhenCommitted(call.id, SyncError(error)); };
+  const auto refuse = [this, &call](ErrorCode error) {
+    core_.RespondWhenCommitted(call.id, SyncError(error));
+  };
   const MemberLookup found = LookUpClassicMember(state, request);
   if (found.member == nullptr) return refuse(found.error);
   const ConsumerMember& member = *found.member;
@@ -223,7 +229,8 @@ void MixedMembership::Leave(const Call& call, const kafka::LeaveGroupRequest& re
     // An administrator names a static member only by its instance ID.
     if (found.error == ErrorCode::kFencedInstanceId && identity.member_id.empty())
       found = {state.FindStaticMember(identity.group_instance_id->view())};
-    response.members.push_back(LeaveResult(identity.member_id, View(identity.group_instance_id), found.error));
+    response.members.push_back(
+        LeaveResult(identity.member_id, View(identity.group_instance_id), found.error));
     if (found.member != nullptr && seen.insert(found.member).second) leaving.push_back(found.member);
   }
   if (!leaving.empty()) consumers_.Remove(group, leaving, "a client has sent a LeaveGroup request");

@@ -4,6 +4,7 @@
 #include <regex>
 #include <utility>
 
+#include "broker/coordinator/testing/consumer_text.h"
 #include "broker/coordinator/testing/shard_text.h"
 #include "lib/base/check.h"
 
@@ -44,17 +45,20 @@ Place ParsePlace(std::string_view text) {
 }  // namespace
 
 ShardHarness::ShardHarness(const GroupConfig& with_config) : config_(with_config) {
+  metadata_.SetTopic("t1", 4);
+  metadata_.SetTopic("t2", 2);
   shard_ = Load();
   Apply(shard_->OnLoaded(now_));
 }
 
 std::unique_ptr<GroupShard> ShardHarness::Load() {
-  auto shard = std::make_unique<GroupShard>(config_, random_);
+  auto shard = std::make_unique<GroupShard>(config_, random_, nullptr, nullptr, &metadata_);
   shard->StartLoading(now_);
   for (const Logged& logged : log_) {
     std::optional<std::string_view> value;
     if (logged.record.value) value = *logged.record.value;
-    DOHLE_CHECK(shard->Replay(Offset(logged.offset), kNoProducerId, logged.record.key, value).ok());
+    const Status replayed = shard->Replay(Offset(logged.offset), kNoProducerId, logged.record.key, value);
+    DOHLE_CHECK(replayed.ok() || tolerates_unreadable_records_);
   }
   return shard;
 }
@@ -112,6 +116,10 @@ void ShardHarness::Dispatch(std::string_view name, const Arguments& arguments) {
   if (name == "sync") return Sync(arguments);
   if (name == "heartbeat") return Heartbeat(arguments);
   if (name == "leave") return Leave(arguments);
+  if (name == "consume") return Consume(arguments);
+  if (name == "topic")
+    return metadata_.SetTopic(Get(arguments, "name"),
+                              static_cast<int32_t>(Number(Get(arguments, "partitions"))));
   if (name == "commit") return CommitOffsets(arguments);
   if (name == "fetch") return Fetch(arguments);
   if (name == "delete-offsets") return DeleteOffsets(arguments);
@@ -167,7 +175,10 @@ void ShardHarness::Join(const Arguments& arguments) {
     const std::vector<std::string> parts = Split(protocol, ':');
     auto& offered = request.protocols.emplace_back();
     offered.name = Own(parts[0]);
-    offered.metadata = Own(Subscription(parts.size() > 1 ? parts[1] : ""));
+    const std::string topics = parts.size() > 1 ? parts[1] : "";
+    offered.metadata =
+        Own(arguments.contains("owned") ? CooperativeSubscription(topics, Get(arguments, "owned"))
+                                        : Subscription(topics));
   }
   Apply(shard_->Join(call, request, now_));
 }
@@ -185,7 +196,7 @@ void ShardHarness::Sync(const Arguments& arguments) {
     const std::vector<std::string> parts = Split(assignment, ':');
     auto& assigned = request.assignments.emplace_back();
     assigned.member_id = Own(parts[0]);
-    assigned.assignment = Own(parts[1]);
+    assigned.assignment = Own(ClassicAssignment(parts[1], Get(arguments, "user-data")));
   }
   Apply(shard_->Sync(call, request, now_));
 }
@@ -211,6 +222,30 @@ void ShardHarness::Leave(const Arguments& arguments) {
     request.members.emplace_back().group_instance_id = Own(instance);
   }
   Apply(shard_->Leave(call, request, now_));
+}
+
+void ShardHarness::Consume(const Arguments& arguments) {
+  const Call call = NewCall(arguments, "consume");
+  kafka::ConsumerGroupHeartbeatRequest request;
+  request.group_id = Own(Get(arguments, "group", "g"));
+  request.member_id = Own(Get(arguments, "member"));
+  request.member_epoch = static_cast<int32_t>(Number(Get(arguments, "epoch")));
+  if (arguments.contains("instance")) request.instance_id = Own(Get(arguments, "instance"));
+  if (arguments.contains("regex")) request.subscribed_topic_regex = Own(Get(arguments, "regex"));
+  if (request.member_epoch == kJoinEpoch) {
+    request.rebalance_timeout_ms = 60'000;
+    request.subscribed_topic_names.emplace();
+    for (const std::string& topic : Split(Get(arguments, "topics"), '+'))
+      request.subscribed_topic_names->push_back(Own(topic));
+  }
+  if (request.member_epoch == kJoinEpoch || arguments.contains("owned")) request.topic_partitions.emplace();
+  for (const AssignedPartition& owned : ParsePartitionSet(Get(arguments, "owned")))
+    request.topic_partitions->push_back({owned.topic, {owned.partition}});
+  std::optional<RegexJob> job;
+  Apply(shard_->ConsumerHeartbeat(call, request, now_, &job));
+  if (!job) return;
+  job->matches = {"t1", "t2"};  // Every expression matches all topics.
+  Apply(shard_->OnRegexResolved(*std::move(job), call.client_host, now_));
 }
 
 void ShardHarness::CommitOffsets(const Arguments& arguments) {
@@ -273,7 +308,7 @@ void ShardHarness::Describe(const Arguments& arguments) {
   for (const auto& member : group.members) {
     Line(fmt::format("  {} instance={} client={}@{} metadata={} assignment={}", member.member_id.view(),
                      Show(member.group_instance_id), member.client_id.view(), member.client_host.view(),
-                     ShowMetadata(member.member_metadata), member.member_assignment.view()));
+                     ShowMetadata(member.member_metadata), ShowClassicAssignment(member.member_assignment)));
   }
 }
 

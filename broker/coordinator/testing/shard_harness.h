@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/coordinator/consumer/testing/fake_consumer_metadata.h"
 #include "broker/coordinator/group_shard.h"
 #include "lib/env/random.h"
 
@@ -31,8 +32,10 @@ class ShardHarness {
 
   // Runs one command and returns the resulting records and responses, one per line. The commands join, sync,
   // heartbeat, leave, commit, fetch, delete-offsets, delete-groups, describe, list, expire and delete-topic
-  // take arguments of the form key=value. The other commands are:
+  // take arguments of the form key=value. So does consume, which sends a ConsumerGroupHeartbeat. Consumer groups
+  // see the topic t1 with four partitions and t2 with two. The other commands are:
   //
+  //   topic name=T partitions=N   Changes the size of one of these topics.
   //   advance ms=N         Advances the clock.
   //   hold                 Holds all further writes.
   //   commit-writes        Commits the held writes and stops holding.
@@ -53,6 +56,7 @@ class ShardHarness {
   };
   const std::vector<Logged>& log() const { return log_; }
   void AppendToLog(Record record) { log_.push_back({static_cast<int64_t>(log_.size()), std::move(record)}); }
+  void tolerate_unreadable_records() { tolerates_unreadable_records_ = true; }
   size_t waiting() const { return names_.size(); }
   bool settled() const { return held_.empty(); }
 
@@ -64,6 +68,7 @@ class ShardHarness {
   void Sync(const Arguments& arguments);
   void Heartbeat(const Arguments& arguments);
   void Leave(const Arguments& arguments);
+  void Consume(const Arguments& arguments);
   void CommitOffsets(const Arguments& arguments);
   void Fetch(const Arguments& arguments);
   void DeleteOffsets(const Arguments& arguments);
@@ -83,10 +88,12 @@ class ShardHarness {
 
   GroupConfig config_;
   CountingRandom random_;
+  FakeConsumerMetadata metadata_;
   Instant now_{1'000'000, env::MonotonicTime(0)};
   std::unique_ptr<GroupShard> shard_;
   std::deque<Write> held_;
   bool hold_ = false;
+  bool tolerates_unreadable_records_ = false;
   std::vector<Logged> log_;
   RequestId last_request_ = 0;
   std::map<RequestId, std::string> names_;

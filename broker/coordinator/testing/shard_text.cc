@@ -8,6 +8,7 @@
 #include <set>
 
 #include "broker/coordinator/group_records.h"
+#include "broker/coordinator/testing/consumer_text.h"
 #include "lib/base/check.h"
 #include "lib/base/text_list.h"
 #include "lib/kafka/codec.h"
@@ -119,7 +120,7 @@ std::string ShowRecord(const Record& record) {
     for (const auto& member : value.members) {
       if (text.back() != '[') text += " ";
       text += fmt::format("{}/{}={}", member.member_id.view(), ShowMetadata(member.subscription),
-                          member.assignment.view());
+                          ShowClassicAssignment(member.assignment));
     }
     return text + "]";
   }
@@ -136,6 +137,7 @@ std::string ShowRecord(const Record& record) {
                               value.leader_epoch, value.metadata.view(), value.commit_timestamp,
                               value.expire_timestamp);
   }
+  if (GroupTypeOfRecord(type) == GroupType::kConsumer) return ShowConsumerRecord(record);
   return fmt::format("record of type {}{}", type, record.value ? "" : " tombstone");
 }
 
@@ -156,9 +158,13 @@ struct ReplyText {
   }
   std::string operator()(const kafka::SyncGroupResponse& r) const {
     if (r.error_code != 0) return ErrorText(r.error_code);
-    return fmt::format("synced protocol={} assignment={}", Show(r.protocol_name), r.assignment.view());
+    return fmt::format("synced protocol={} assignment={}", Show(r.protocol_name),
+                       ShowClassicAssignment(r.assignment));
   }
   std::string operator()(const kafka::HeartbeatResponse& r) const { return ErrorText(r.error_code); }
+  std::string operator()(const kafka::ConsumerGroupHeartbeatResponse& r) const {
+    return ShowConsumerResponse(r);
+  }
   std::string operator()(const MarkerResponse& r) const { return ErrorText(Code(r.error)); }
   std::string operator()(const kafka::LeaveGroupResponse& r) const {
     std::string text = ErrorText(r.error_code);
@@ -220,13 +226,16 @@ std::string DumpMember(const Member& member, const Group& group) {
   return fmt::format(
       "  member {} instance={} client={}@{} rebalance={} session={} metadata={} assignment={}\n", member.id,
       member.instance_id.value_or("-"), member.client_id, member.client_host, member.rebalance_timeout_ms,
-      member.session_timeout_ms, metadata == nullptr ? "-" : *metadata, member.assignment);
+      member.session_timeout_ms, metadata == nullptr ? "-" : ShowMetadata(*metadata),
+      ShowClassicAssignment(member.assignment));
 }
 
 std::string DumpGroup(const GroupView& view) {
   const Group* group = &view.group;
   std::string text = fmt::format("group {} {}\n", group->id(), ToString(group->type));
-  if (group->Is(GroupState::kStable) || (group->Is(GroupState::kEmpty) && group->protocol_type())) {
+  if (group->consumer() != nullptr) {
+    text += DumpConsumers(*group->consumer());
+  } else if (group->Is(GroupState::kStable) || (group->Is(GroupState::kEmpty) && group->protocol_type())) {
     text += fmt::format("  {} generation={} type={} protocol={} leader={} since={}\n",
                         ToString(group->state()), group->generation(), group->protocol_type().value_or("-"),
                         group->protocol_name().value_or("-"), group->leader().value_or("-"),
