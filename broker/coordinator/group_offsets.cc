@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/coordinator/consumer/consumer_commits.h"
-#include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/state/group_limits.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {

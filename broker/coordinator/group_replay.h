@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "broker/coordinator/consumer/consumer_restore.h"
-#include "broker/coordinator/shard_core.h"
+#include "broker/coordinator/state/shard_core.h"
 #include "lib/base/status.h"
 
 namespace dohle::coordinator {

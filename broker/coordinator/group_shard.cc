@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "broker/coordinator/consumer/consumer_describe.h"
-#include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/state/group_limits.h"
 
 namespace dohle::coordinator {
 namespace {

@@ -6,8 +6,8 @@
 #include <random>
 #include <sstream>
 
-#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/runtime/write_queue.h"
+#include "broker/coordinator/state/consumer_records.h"
 #include "broker/coordinator/testing/shard_harness.h"
 #include "broker/coordinator/testing/shard_text.h"
 #include "lib/env/posix/testing/test_seed.h"

@@ -4,7 +4,8 @@
 #pragma once
 
 #include "broker/controller/rules.h"
-#include "broker/coordinator/transaction_rules.h"
+#include "broker/coordinator/state/group_config.h"
+#include "broker/coordinator/state/transaction_rules.h"
 #include "broker/raft/rules.h"
 #include "broker/replica/rules.h"
 
@@ -15,6 +16,7 @@ struct SafetyRules {
   controller::ControllerRules controller;
   replica::ReplicationRules replication;
   coordinator::TransactionRules transactions;
+  coordinator::ConsumerGroupRules consumer_groups;
 };
 
 }  // namespace dohle

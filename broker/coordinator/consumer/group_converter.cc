@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
-#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/consumer/embedded_protocol.h"
+#include "broker/coordinator/state/consumer_records.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {

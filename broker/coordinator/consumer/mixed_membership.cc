@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
-#include "broker/coordinator/classic_join.h"
+#include "broker/coordinator/classic/classic_join.h"
 #include "broker/coordinator/consumer/embedded_protocol.h"
-#include "broker/coordinator/group_limits.h"
+#include "broker/coordinator/state/group_limits.h"
 
 namespace dohle::coordinator {
 namespace {
