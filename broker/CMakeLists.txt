@@ -11,6 +11,7 @@ add_subdirectory(replica)
 add_subdirectory(server)
 add_subdirectory(format)
 add_subdirectory(startup)
+add_subdirectory(migrate)
 
 configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/broker/version.h @ONLY)
 
@@ -21,7 +22,9 @@ dohle_library(broker
 
 dohle_library(broker_command_line SRCS command_line.cc DEPS base_command_line)
 
-dohle_program(dohle-broker SRCS main.cc storage_command.cc DEPS broker broker_command_line env_posix)
+dohle_program(dohle-broker
+  SRCS main.cc migrate_command.cc storage_command.cc
+  DEPS broker broker_command_line broker_migrate env_posix)
 
 dohle_test(broker_command_line_test
   SRCS command_line_test.cc

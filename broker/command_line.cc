@@ -40,6 +40,12 @@ constexpr std::string_view kHelp =
   dohle-broker storage random-uuid
       Prints a new random id, which can be used as a cluster id or a directory id.
 
+  dohle-broker migrate check --bootstrap-server HOST:PORT [--command-config FILE] [-c SERVER.PROPERTIES]
+      Lists what Dohle cannot take over from a running Apache Kafka cluster, with the commands that resolve
+      it. It changes nothing, and it exits with code 0 only if it finds no problem.
+        --command-config FILE         Connect with the TLS and SASL settings in these client properties.
+        -c, --config FILE             Also check the properties, stores and logs of the node on this machine.
+
   dohle-broker await-file FILE
       Waits until FILE exists and is not empty. Use it in an init container to delay the start of a broker.
 
@@ -75,6 +81,12 @@ StatusOr<Command> TakeCommand(std::span<const char* const>& arguments) {
     arguments = arguments.subspan(1);
     return Command::kAwaitFile;
   }
+  if (first == "migrate") {
+    if (arguments.size() < 2 || std::string_view(arguments[1]) != "check")
+      return Usage("migrate requires the subcommand check");
+    arguments = arguments.subspan(2);
+    return Command::kMigrateCheck;
+  }
   if (first != "storage") return Command::kServe;
   if (arguments.size() < 2) return Usage("storage requires a subcommand: format, info or random-uuid");
   const std::string_view second = arguments[1];
@@ -90,6 +102,11 @@ std::vector<cli::Option> OptionsOf(CommandLine& line, std::vector<std::string>* 
                                    std::vector<std::string>* features) {
   if (line.command == Command::kStorageRandomUuid) return {};
   if (line.command == Command::kServe) return {{"--override", overrides}};
+  if (line.command == Command::kMigrateCheck) {
+    return {{"--bootstrap-server", &line.bootstrap_servers},
+            {"--command-config", &line.command_config},
+            {"-c,--config", &line.properties_file}};
+  }
   if (line.command == Command::kStorageInfo) {
     return {{"--override", overrides}, {"-c,--config", &line.properties_file}};
   }
@@ -131,6 +148,7 @@ StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
   if (parsed.help) return CommandLine{.command = Command::kHelp};
   if (parsed.version) return CommandLine{.command = Command::kVersion};
   for (const std::string& word : parsed.words) {
+    if (line.command == Command::kMigrateCheck) return Usage("migrate does not accept the argument " + word);
     if (line.command != Command::kServe) return Usage("storage does not accept the argument " + word);
     if (line.properties_file) {
       return Usage(fmt::format("only one properties file can be given, but found {} and {}",
@@ -143,6 +161,8 @@ StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
   }
   for (const std::string& text : features) DOHLE_RETURN_IF_ERROR(AddFeature(text, &line));
   if (line.command == Command::kStorageFormat) DOHLE_RETURN_IF_ERROR(CheckFormatOptions(line));
+  if (line.command == Command::kMigrateCheck && line.bootstrap_servers.empty())
+    return Usage("migrate check requires --bootstrap-server HOST:PORT");
   return line;
 }
 

@@ -19,6 +19,7 @@ struct CommandLine {
     kStorageInfo,
     kStorageRandomUuid,
     kAwaitFile,
+    kMigrateCheck,
     kHelp,
     kVersion
   };
@@ -28,6 +29,9 @@ struct CommandLine {
   // The argument of `await-file` (kAwaitFile). That command waits until the file exists and is not empty, so
   // that an init container can delay the start of a broker.
   std::string awaited_file;
+  // The options of `migrate check`, which also uses `properties_file`.
+  std::string bootstrap_servers;  // --bootstrap-server host:port,...
+  std::string command_config;     // The path of the client's properties. It is empty if there are none.
   // The remaining fields are the options of `storage format`.
   std::string cluster_id;
   bool ignore_formatted = false;

@@ -46,6 +46,18 @@ TEST(CommandLineTest, StorageFormatTakesVoters) {
   EXPECT_FALSE(Parse({"storage", "format", "-t", "abc", "-N", "-s"}).ok());
 }
 
+TEST(CommandLineTest, MigrateCheckNeedsABootstrapServer) {
+  const auto line = Parse({"migrate", "check", "--bootstrap-server", "a:1", "--command-config=c", "-c", "f"});
+  ASSERT_TRUE(line.ok()) << line.status();
+  EXPECT_EQ(line->command, Command::kMigrateCheck);
+  EXPECT_EQ(line->bootstrap_servers, "a:1");
+  EXPECT_EQ(line->command_config, "c");
+  EXPECT_EQ(line->properties_file, "f");
+  EXPECT_FALSE(Parse({"migrate"}).ok());
+  EXPECT_FALSE(Parse({"migrate", "check", "-c", "f"}).ok());
+  EXPECT_FALSE(Parse({"migrate", "check", "--bootstrap-server", "a:1", "f"}).ok());
+}
+
 TEST(CommandLineTest, OverridesMayPrecedeTheFile) {
   const auto line = Parse({"--override", "listeners=", "storage"});
   ASSERT_TRUE(line.ok()) << line.status();

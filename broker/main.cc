@@ -11,6 +11,7 @@
 #include "broker/broker.h"
 #include "broker/command_line.h"
 #include "broker/format/metadata_directory.h"
+#include "broker/migrate_command.h"
 #include "broker/server/config/config_sources.h"
 #include "broker/server/config/kafka_environment.h"
 #include "broker/storage/disk_diagnosis.h"
@@ -38,6 +39,17 @@ int Fail(const Status& status) {
 }
 
 // `variables` is the null-terminated array of NAME=VALUE strings that main() receives.
+server::Environment ReadEnvironment(char** variables) {
+  server::Environment environment;
+  for (; *variables != nullptr; ++variables) {
+    const std::string_view text = *variables;
+    const size_t equals = text.find('=');
+    if (equals != std::string_view::npos)
+      environment.emplace(text.substr(0, equals), text.substr(equals + 1));
+  }
+  return environment;
+}
+
 StatusOr<server::LoadedConfig> LoadConfig(env::FileSystem& file_system, const CommandLine& line,
                                           char** variables) {
   server::ConfigSources sources;
@@ -45,12 +57,7 @@ StatusOr<server::LoadedConfig> LoadConfig(env::FileSystem& file_system, const Co
     sources.file_name = *line.properties_file;
     DOHLE_ASSIGN_OR_RETURN(sources.file_text, file_system.ReadFileToString(*line.properties_file));
   }
-  for (; *variables != nullptr; ++variables) {
-    const std::string_view text = *variables;
-    const size_t equals = text.find('=');
-    if (equals != std::string_view::npos)
-      sources.environment.emplace(text.substr(0, equals), text.substr(equals + 1));
-  }
+  sources.environment = ReadEnvironment(variables);
   sources.overrides = line.overrides;
   sources.file_system = &file_system;
   return server::LoadConfigSources(sources);
@@ -168,6 +175,10 @@ int Main(int argc, char** argv, char** variables) {
   const bool serve = line->command == CommandLine::Command::kServe;
   if (!serve) log::LogToStderr();
   ExportKerberosConfig();
+  if (line->command == CommandLine::Command::kMigrateCheck) {
+    const StatusOr<bool> passed = RunMigrateCheck(*line, ReadEnvironment(variables));
+    return passed.ok() ? int{!*passed} : Fail(passed.status());
+  }
   // The configuration determines the number of threads, so a minimal environment is used to read it.
   env::PosixEnv for_files({.event_loops = 1, .io_threads = 1, .own_process = false});
   if (line->command == CommandLine::Command::kStorageRandomUuid) {

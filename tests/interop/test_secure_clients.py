@@ -24,7 +24,7 @@ PASSWORD = oauth.SECRET
 RECORDS = 30
 
 
-class _SecureGround(SaslGround):
+class SecureGround(SaslGround):
     """Adds the listener MUTUAL, which requires client certificates. The other listeners of the nodes use SASL_SSL."""
 
     def __init__(self, testbed):
@@ -89,7 +89,7 @@ class _SecureGround(SaslGround):
 
 
 def new_ground(testbed):
-    return _SecureGround(testbed)
+    return SecureGround(testbed)
 
 
 @pytest.mark.parametrize("client, login", [pytest.param(client, login, id=f"{client.name}-{login}") for client in CLIENTS

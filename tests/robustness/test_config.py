@@ -9,7 +9,7 @@ import time
 import pytest
 
 from harness import wire
-from harness.broker import Apache, Dohle, answers, free_port
+from harness.broker import Apache, Dohle, answers, dohle_executable, free_port
 from harness.process import PATIENCE, run
 from harness.scenario import check, contains, equal, eventually
 from interop.admin_endpoint import Admin
@@ -78,7 +78,7 @@ class Node(Dohle):
 
     def run(self, *words):
         """Runs the program to its end, and returns its exit code, its output and its error output."""
-        return run([self._executable(), *words], env={**os.environ, **self.environment}, cwd=self.directory, check=False, timeout_s=20)
+        return run([dohle_executable(), *words], env={**os.environ, **self.environment}, cwd=self.directory, check=False, timeout_s=20)
 
     def invalid_settings(self):
         return Admin(self).scrape().get("dohle_config_invalid_settings")

@@ -20,7 +20,7 @@ constexpr std::string_view kDefaultKerberosClasses[] = {
 
 StatusOr<kerberos::Keytab> KeytabOf(const SaslMechanismConfig& config) {
   for (const auto& [key, name] : config.classes) {
-    if (std::ranges::count(kDefaultKerberosClasses, name) > 0) continue;
+    if (IsBuiltInKerberosClass(name)) continue;
     return MakeStatus(
         StatusCode::kInvalidArgument,
         "{}={} cannot be honoured for GSSAPI on listener {}, because Java classes cannot be loaded. "
@@ -58,6 +58,10 @@ StatusOr<std::string> KerberosServiceOf(const SaslMechanismConfig& config) {
 }
 
 }  // namespace
+
+bool IsBuiltInKerberosClass(std::string_view name) {
+  return std::ranges::count(kDefaultKerberosClasses, name) > 0;
+}
 
 StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeGssapiServer(const SaslMechanismConfig& config,
                                                                   const MechanismDependencies& dependencies) {

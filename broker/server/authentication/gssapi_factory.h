@@ -8,6 +8,9 @@
 
 namespace dohle::server {
 
+// Returns whether `name` is a Java class of GSSAPI whose behaviour Dohle has.
+bool IsBuiltInKerberosClass(std::string_view name);
+
 StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeGssapiServer(const SaslMechanismConfig& config,
                                                                   const MechanismDependencies& dependencies);
 StatusOr<std::unique_ptr<sasl::ClientMechanism>> MakeGssapiClient(const SaslMechanismConfig& config,

@@ -84,6 +84,11 @@ StatusOr<std::unique_ptr<sasl::ClientMechanism>> MakeClientMechanism(
   return sasl::MakePlainClient(config.jaas.Option("username"), config.jaas.Option("password"));
 }
 
+bool IsBuiltInSaslClass(std::string_view name) {
+  return std::ranges::count(kDefaultPasswordClasses, name) > 0 || IsBuiltInOauthClass(name) ||
+         IsBuiltInKerberosClass(name);
+}
+
 std::optional<sasl::ScramLogin> ScramLoginOf(const SaslMechanismConfig& config) {
   const std::optional<kafka::ScramMechanism> scram = kafka::ScramMechanismNamed(config.mechanism);
   if (!scram || !HasLogin(config)) return std::nullopt;

@@ -33,6 +33,9 @@ StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeServerMechanism(
 StatusOr<std::unique_ptr<sasl::ClientMechanism>> MakeClientMechanism(
     const SaslMechanismConfig& config, const MechanismDependencies& dependencies);
 
+// Returns whether `name` is a Java class whose behaviour Dohle has for at least one mechanism.
+bool IsBuiltInSaslClass(std::string_view name);
+
 // Returns the login in `config` if its mechanism is SCRAM, and if it has a user name and a password.
 std::optional<sasl::ScramLogin> ScramLoginOf(const SaslMechanismConfig& config);
 

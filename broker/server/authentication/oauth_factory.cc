@@ -44,8 +44,7 @@ std::string_view NameInOauthPackage(std::string_view name) {
 Status CheckOauthClasses(const SaslMechanismConfig& config) {
   for (const ConfigMap* settings : {&config.classes, &config.oauth}) {
     for (const auto& [key, name] : *settings) {
-      if (!key.ends_with(".class") || std::ranges::count(kKnownOauthClasses, NameInOauthPackage(name)) > 0)
-        continue;
+      if (!key.ends_with(".class") || IsBuiltInOauthClass(name)) continue;
       return MakeStatus(
           StatusCode::kInvalidArgument,
           "{}={} cannot be honoured for OAUTHBEARER on listener {}, because Java classes cannot be "
@@ -121,6 +120,10 @@ Status CheckUnsignedListener(const SaslMechanismConfig& config) {
 }
 
 }  // namespace
+
+bool IsBuiltInOauthClass(std::string_view name) {
+  return std::ranges::count(kKnownOauthClasses, NameInOauthPackage(name)) > 0;
+}
 
 StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeOauthServer(const SaslMechanismConfig& config,
                                                                  env::Env& env) {

@@ -11,6 +11,9 @@
 
 namespace dohle::server {
 
+// Returns whether `name` is a Java class of OAUTHBEARER whose behaviour Dohle has.
+bool IsBuiltInOauthClass(std::string_view name);
+
 // The configuration must name a key set, or else explicitly name Apache Kafka's validator of unsigned tokens.
 StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeOauthServer(const SaslMechanismConfig& config,
                                                                  env::Env& env);

@@ -15,7 +15,6 @@ constexpr char kAuthorizerClassKey[] = "authorizer.class.name";
 constexpr char kSuperUsersKey[] = "super.users";
 constexpr char kAllowEveryoneKey[] = "allow.everyone.if.no.acl.found";
 constexpr char kEarlyStartKey[] = "early.start.listeners";
-constexpr std::string_view kStandardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
 // The separator is a semicolon, because the name in a certificate contains commas.
 std::set<std::string> SuperUsers(const EffectiveValues& values) {

@@ -12,6 +12,9 @@
 
 namespace dohle::server {
 
+inline constexpr std::string_view kStandardAuthorizer =
+    "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
 struct AuthorizerConfig {
   std::set<std::string> super_users;  // Principals such as "User:admin".
   bool allow_if_no_acl = false;       // The value of allow.everyone.if.no.acl.found.

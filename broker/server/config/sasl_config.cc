@@ -27,7 +27,6 @@ constexpr std::string_view kKerberosKeys[] = {
     "sasl.kerberos.min.time.before.relogin", "sasl.kerberos.principal.to.local.rules",
     "sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.jitter",
     "sasl.kerberos.ticket.renew.window.factor"};
-constexpr std::string_view kKrb5LoginModule = "com.sun.security.auth.module.Krb5LoginModule";
 
 // The login modules of each supported mechanism. An earlier row is preferred. PLAIN and SCRAM read the same
 // options, so Apache Kafka works with the module of either.

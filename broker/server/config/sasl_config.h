@@ -19,6 +19,7 @@ inline constexpr std::string_view kPlainLoginModule =
     "org.apache.kafka.common.security.plain.PlainLoginModule";
 inline constexpr std::string_view kScramLoginModule =
     "org.apache.kafka.common.security.scram.ScramLoginModule";
+inline constexpr std::string_view kKrb5LoginModule = "com.sun.security.auth.module.Krb5LoginModule";
 
 // The settings of one mechanism on one listener.
 struct SaslMechanismConfig {

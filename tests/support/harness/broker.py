@@ -196,10 +196,11 @@ class Apache(Broker):
     """Runs Apache Kafka from the jars on Maven Central."""
 
     name = "apache"
+    class_path = ()  # Further entries of the class path, for plugins.
 
     def _java(self, *options):
         return ["java", f"-Xmx{self.heap}", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *options, "-cp",
-                f"{packages.kafka_jars()}/*", "-Dorg.slf4j.simpleLogger.showDateTime=true",
+                ":".join([*self.class_path, f"{packages.kafka_jars()}/*"]), "-Dorg.slf4j.simpleLogger.showDateTime=true",
                 "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.log.kafka.server=info"]
 
     def format(self, properties, *words):
@@ -207,6 +208,13 @@ class Apache(Broker):
 
     def command(self, properties):
         return [*self._java(), "kafka.Kafka", str(properties)]
+
+
+def dohle_executable():
+    path = os.environ.get("DOHLE_BROKER") or packages.ROOT / "build/bin/dohle-broker"
+    if not os.access(path, os.X_OK):
+        raise Failure(f"{path} does not exist. Build it first.")
+    return str(path)
 
 
 class Dohle(Broker):
@@ -217,17 +225,11 @@ class Dohle(Broker):
     def __init__(self, directory, overrides=None):
         super().__init__(directory, {"metrics.port": "0", **(overrides or {})})
 
-    def _executable(self):
-        path = os.environ.get("DOHLE_BROKER") or packages.ROOT / "build/bin/dohle-broker"
-        if not os.access(path, os.X_OK):
-            raise Failure(f"{path} does not exist. Build it first.")
-        return str(path)
-
     def format(self, properties, *words):
-        run([self._executable(), "storage", "format", *words, "-t", CLUSTER_ID, "-c", properties])
+        run([dohle_executable(), "storage", "format", *words, "-t", CLUSTER_ID, "-c", properties])
 
     def command(self, properties):
-        return [self._executable(), str(properties)]
+        return [dohle_executable(), str(properties)]
 
 
 KINDS = {"apache": Apache, "dohle": Dohle}

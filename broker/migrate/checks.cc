@@ -1,0 +1,161 @@
+#include "broker/migrate/checks.h"
+
+#include <fmt/format.h>
+
+#include "broker/metadata/format.h"
+#include "broker/migrate/setting_checks.h"
+#include "broker/server/config/setting_effect.h"
+
+namespace dohle::migrate {
+namespace {
+
+using Findings = std::vector<Finding>;
+using Severity = Finding::Severity;
+
+void CheckFeatures(const Inventory& inventory, const Commands& commands, Findings& findings) {
+  for (const auto& [name, level] : inventory.features) {
+    const auto known = metadata::BrokerSupportedFeatures().find(name);
+    const metadata::FeatureRange range =
+        known == metadata::BrokerSupportedFeatures().end() ? metadata::FeatureRange{} : known->second;
+    if (level >= range.min && level <= range.max) continue;
+    const bool too_high = level > range.max;
+    const std::string target = fmt::format("{}={}", name, too_high ? range.max : range.min);
+    findings.push_back(
+        {Severity::kProblem,
+         fmt::format("The feature {} has level {}, but a Dohle node can only join at the levels {} to {}. "
+                     "Change the level. If Apache Kafka refuses the change, move to a new cluster instead.",
+                     name, level, range.min, range.max),
+         {commands.Tool("kafka-features.sh", {too_high ? "downgrade" : "upgrade", "--feature", target})}});
+  }
+  if (inventory.max_metadata_version != metadata::kLatestMetadataVersion) {
+    findings.push_back({Severity::kNote,
+                        "The brokers do not have the feature levels of Apache Kafka 4.3, which is the only "
+                        "version with which the migration is tested. Rehearse it on a copy of the cluster."});
+  }
+  for (const std::string_view name : {metadata::kShareVersion, metadata::kStreamsVersion}) {
+    if (!inventory.features.contains(std::string(name))) continue;
+    findings.push_back(
+        {Severity::kNote,
+         fmt::format("{} can stay enabled. Dohle keeps the level but does not serve {} groups, "
+                     "so do not create any after the migration has started.",
+                     name, name.substr(0, name.find('.')))});
+  }
+}
+
+void CheckGroups(const Inventory& inventory, const Commands& commands, Findings& findings) {
+  for (const auto& [id, type] : inventory.group_types) {
+    // Brokers before Kafka 3.8 report no type, and have only classic groups.
+    if (type.empty() || type == "classic" || type == "consumer") continue;
+    Finding& finding = findings.emplace_back();
+    finding.text = fmt::format("{} is a {} group, which Dohle does not serve. ", ShellWord(id), type);
+    if (type == "share") {
+      finding.text +=
+          "Move its application to a consumer group, and stop its members. Then delete the share group, "
+          "which discards its position in the topics.";
+      finding.commands = {commands.Tool("kafka-share-groups.sh", {"--delete", "--group", id})};
+    } else if (type == "streams") {
+      finding.text +=
+          "To keep the application and its offsets, stop all instances, wait until the group is empty, and "
+          "start them with group.protocol=classic. Only if the application is no longer needed, delete the "
+          "group together with its offsets.";
+      finding.commands = {commands.Tool("kafka-streams-groups.sh", {"--delete", "--group", id})};
+    } else {
+      finding.text += "Stop its members, and delete it with the tool for that type of group.";
+    }
+  }
+}
+
+void CheckTopics(const Inventory& inventory, const Commands& commands, Findings& findings) {
+  constexpr auto kTopic = server::ConfigResource::kTopic;
+  for (const auto& [topic, settings] : inventory.topics) {
+    for (const auto& [key, value] : settings) {
+      if (key == "remote.storage.enable" && value == "true") {
+        findings.push_back(
+            {Severity::kProblem,
+             fmt::format("The topic {} uses tiered storage, which Dohle does not support. The command turns "
+                         "it off, and DELETES the records that are only in the remote storage. Copy those "
+                         "records first if you need them.",
+                         topic),
+             {commands.AlterConfig("topics", topic, "--add-config",
+                                   "remote.storage.enable=false,remote.log.delete.on.disable=true")}});
+      } else if (const auto error = server::StoredSettingError(kTopic, key, value)) {
+        findings.push_back({Severity::kProblem,
+                            fmt::format("Dohle cannot use a setting of the topic {}: {}. The command resets "
+                                        "the setting to the brokers' default.",
+                                        topic, *error),
+                            {commands.AlterConfig("topics", topic, "--delete-config", key)}});
+      } else if (const auto reason = server::IgnoredStoredSettingReason(kTopic, key);
+                 reason && !key.starts_with("remote.")) {
+        findings.push_back({Severity::kNote, fmt::format("In the topic {}, {}", topic, *reason)});
+      }
+    }
+  }
+}
+
+void CheckUninspectedNodes(const Inventory& inventory, const Commands& commands, Findings& findings) {
+  for (const NodeId id : inventory.fenced_brokers) {
+    findings.push_back(
+        {Severity::kProblem,
+         fmt::format("Broker {} is offline, so its settings and groups cannot be checked. Start it. Only if "
+                     "it has been removed permanently and holds no replicas, unregister it.",
+                     id.value()),
+         {commands.Tool("kafka-cluster.sh unregister", {"--id", std::to_string(id.value())})}});
+  }
+  if (inventory.local) return;
+  findings.push_back(
+      {Severity::kNote,
+       "Brokers do not reveal their JAAS entries, key stores, config providers or log files, and dedicated "
+       "controllers have not been checked. Before you replace a node, run the check on it with its "
+       "properties file.",
+       {commands.Tool("dohle-broker migrate check", {"--config", commands.properties_file})}});
+}
+
+void CheckOldRecords(const LocalNode& local, const Commands& commands, Findings& findings) {
+  for (const OldRecords& old : local.old_records) {
+    const std::string& topic = old.partition.topic;
+    const int32_t index = old.partition.partition.value();
+    const std::string file = "delete-records.json";
+    const std::string plan =
+        fmt::format(R"({{"version":1,"partitions":[{{"topic":"{}","partition":{},"offset":{}}}]}})", topic,
+                    index, old.end_offset);
+    findings.push_back(
+        {Severity::kProblem,
+         fmt::format("The partition {}-{} has records in a format from before Kafka 0.11, which Dohle cannot "
+                     "read. The commands DELETE {}, and Apache Kafka removes the files within "
+                     "log.retention.check.interval.ms. If you need the records, or if the topic is "
+                     "compacted, copy it to a new topic and delete it instead.",
+                     topic, index,
+                     old.end_offset < 0 ? std::string("all of its records")
+                                        : fmt::format("its records below offset {}", old.end_offset)),
+         {fmt::format("echo {} > {}", ShellWord(plan), file),
+          commands.Tool("kafka-delete-records.sh", {"--offset-json-file", file})}});
+  }
+}
+
+}  // namespace
+
+std::vector<Finding> CheckInventory(const Inventory& inventory, const Commands& commands) {
+  if (!inventory.features.contains(std::string(metadata::kMetadataVersion))) {
+    return {{Severity::kProblem,
+             "The cluster does not run in KRaft mode, and Dohle does not support ZooKeeper. Migrate the "
+             "cluster to KRaft with Apache Kafka 3.9, and then upgrade it to 4.3."}};
+  }
+  Findings findings;
+  CheckFeatures(inventory, commands, findings);
+  CheckGroups(inventory, commands, findings);
+  // The topics come before the settings, because Apache Kafka refuses to start without tiered storage while a
+  // topic still uses it.
+  CheckTopics(inventory, commands, findings);
+  if (inventory.local) CheckOldRecords(*inventory.local, commands, findings);
+  for (Finding& finding : CheckSettings(inventory, commands)) findings.push_back(std::move(finding));
+  for (const std::string& name : inventory.metrics_subscriptions) {
+    findings.push_back(
+        {Severity::kNote, fmt::format("Dohle keeps the client metrics subscription {}, but it collects no "
+                                      "metrics from clients (KIP-714).",
+                                      ShellWord(name))});
+  }
+  CheckUninspectedNodes(inventory, commands, findings);
+  return findings;
+}
+
+}  // namespace dohle::migrate

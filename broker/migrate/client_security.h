@@ -1,0 +1,51 @@
+// ClientSecurity turns the properties of a Java client, as Apache Kafka's tools read them with
+// --command-config, into a transport with TLS and SASL. It supports the stores, the mechanisms and the config
+// providers with which a Dohle node connects to other nodes. The class is not thread-safe.
+#pragma once
+
+#include <memory>
+#include <string_view>
+
+#include "broker/server/authentication/stored_accounts.h"
+#include "broker/server/config/effective_values.h"
+#include "broker/server/config/kafka_environment.h"
+#include "lib/env/env.h"
+#include "lib/kafka/security_protocol.h"
+#include "lib/kerberos/gssapi_server.h"
+#include "lib/sasl/mechanism.h"
+
+namespace dohle::migrate {
+
+class ClientSecurity {
+ public:
+  // `env` must outlive this object, and this object must outlive its connections.
+  explicit ClientSecurity(env::Env& env) : env_(env), transport_(&env.transport), accounts_(env, "") {}
+
+  // Applies security.protocol and the keys ssl.* and sasl.* in the text of a properties file, and ignores the
+  // other keys. Call it at most once. It blocks while it reads the stores. Returns kInvalidArgument with a
+  // message that names the offending setting.
+  Status Load(std::string_view properties_text, const server::Environment& environment);
+
+  // Start and stop the login's background tasks. Both must run on the first executor.
+  env::Task<Status> Start();
+  env::Task<void> Stop();
+
+  // Returns the transport, which is that of `env` if Load() has not been called.
+  env::Transport& transport() { return *transport_; }
+
+ private:
+  Status AddTls(kafka::SecurityProtocol protocol);
+  Status AddSasl();
+
+  env::Env& env_;
+  env::Transport* transport_;
+  server::EffectiveValues values_;
+  // The factory of the mechanisms requires these two, although only servers use them.
+  server::StoredAccounts accounts_;
+  kerberos::Acceptor acceptor_{env_.blocking_pool, env_.clock};
+  std::unique_ptr<env::Transport> tls_;
+  std::unique_ptr<sasl::ClientMechanism> mechanism_;
+  std::unique_ptr<env::Transport> sasl_;
+};
+
+}  // namespace dohle::migrate

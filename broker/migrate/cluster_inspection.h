@@ -1,0 +1,16 @@
+// Collects the inventory of a running cluster through the Kafka protocol. It changes nothing in the cluster.
+#pragma once
+
+#include "broker/migrate/inventory.h"
+#include "lib/kafka/client/cluster_client.h"
+
+namespace dohle::migrate {
+
+// Returns the inventory without its field `local`. For a cluster that is not in KRaft mode, only the features
+// are filled in. Must be called on the executor of `client`, which must outlive the call.
+//
+// The principal needs Describe and DescribeConfigs on the cluster and on the topics. If any request fails, the
+// function returns kUnavailable with a sentence for the user, because a partial inventory could hide a problem.
+env::Task<StatusOr<Inventory>> InspectCluster(kafka::client::ClusterClient& client);
+
+}  // namespace dohle::migrate

@@ -1,0 +1,62 @@
+#include "broker/migrate/commands.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+
+namespace dohle::migrate {
+
+std::string ShellWord(std::string_view text) {
+  const auto is_plain = [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
+           std::string_view("_-.,:/=@").find(c) != std::string_view::npos;
+  };
+  if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
+  const auto is_quotable = [](unsigned char c) { return absl::ascii_isprint(c) && c != '\''; };
+  if (std::ranges::all_of(text, is_quotable)) return fmt::format("'{}'", text);
+  std::string word = "$'";
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    word += is_quotable(byte) && c != '\\' ? std::string(1, c) : fmt::format("\\x{:02x}", byte);
+  }
+  return word + "'";
+}
+
+std::string Commands::Tool(std::string_view program, const std::vector<std::string>& arguments) const {
+  std::string line = fmt::format("{} --bootstrap-server {}", program, ShellWord(bootstrap_servers));
+  if (!command_config.empty()) line += " --command-config " + ShellWord(command_config);
+  for (const std::string& argument : arguments) line += " " + ShellWord(argument);
+  return line;
+}
+
+std::string Commands::AlterConfig(std::string_view entity_type, std::string_view entity_name,
+                                  std::string_view option, std::string_view argument) const {
+  std::vector<std::string> words = {"--alter", "--entity-type", std::string(entity_type)};
+  words.emplace_back(entity_name.empty() ? "--entity-default" : "--entity-name");
+  if (!entity_name.empty()) words.emplace_back(entity_name);
+  words.emplace_back(option);
+  words.emplace_back(argument);
+  return Tool("kafka-configs.sh", words);
+}
+
+std::string Commands::RemoveProperty(std::string_view key) const {
+  std::string pattern;
+  for (const char c : key) {
+    // Any other character becomes a wildcard, because it could end the pattern and start a command of sed.
+    const bool literal = absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_';
+    pattern += literal ? std::string(1, c) : c == '.' ? "\\." : ".";
+  }
+  const std::string script = fmt::format(R"(/^\s*{}[ =:]/{{:a;/\\$/{{N;ba}};d}})", pattern);
+  return fmt::format("sed -i {} {}", ShellWord(script), ShellWord(properties_file));
+}
+
+std::string Commands::SetProperty(std::string_view key, std::string_view value) const {
+  std::string line = fmt::format("{}=", key);
+  for (const char c : value) line += c == '\\' ? "\\\\" : c == '\n' ? "\\n" : std::string(1, c);
+  // The file may lack its final line break.
+  return fmt::format(R"(printf '\n%s\n' {} >> {})", ShellWord(line), ShellWord(properties_file));
+}
+
+}  // namespace dohle::migrate

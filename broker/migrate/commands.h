@@ -1,0 +1,31 @@
+// Writes the command lines that resolve findings. Users paste them into bash, and any client can choose the
+// name of a group, so every argument is quoted. The functions are pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dohle::migrate {
+
+// Returns `text` as one word for bash. The result has only printable ASCII characters.
+std::string ShellWord(std::string_view text);
+
+// Holds the arguments of the check, which the commands repeat.
+struct Commands {
+  std::string bootstrap_servers;
+  std::string command_config;  // The path of the client's properties, or an empty string.
+  std::string properties_file = "server.properties";
+
+  // Returns a call of one of Apache Kafka's tools. `program` may include a subcommand, and is not quoted.
+  std::string Tool(std::string_view program, const std::vector<std::string>& arguments) const;
+  // Returns a call of kafka-configs.sh. An empty `entity_name` selects the default of all brokers.
+  std::string AlterConfig(std::string_view entity_type, std::string_view entity_name, std::string_view option,
+                          std::string_view argument) const;
+  // Returns a command that removes `key` from the properties file, together with its continuation lines.
+  std::string RemoveProperty(std::string_view key) const;
+  // Returns a command that appends a setting to the properties file, where it overrides earlier lines.
+  std::string SetProperty(std::string_view key, std::string_view value) const;
+};
+
+}  // namespace dohle::migrate

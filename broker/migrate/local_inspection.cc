@@ -1,0 +1,107 @@
+#include "broker/migrate/local_inspection.h"
+
+#include <utility>
+
+#include "broker/server/authentication/node_authentication.h"
+#include "broker/server/config/properties.h"
+#include "broker/server/tls/credentials.h"
+#include "broker/storage/file_names.h"
+#include "broker/storage/partition_directory.h"
+#include "lib/base/java_text.h"
+
+namespace dohle::migrate {
+namespace {
+
+// All record formats have their version at this position of a batch or a message.
+constexpr uint64_t kMagicPosition = 16;
+
+Status LoadSecurity(env::Env& env, const server::LoadedConfig& loaded) {
+  const server::ListenersConfig& listeners = loaded.config.listeners;
+  for (const auto* role : {&listeners.broker, &listeners.controller}) {
+    for (const server::ListenerConfig& listener : *role) {
+      if (!kafka::UsesTls(listener.protocol)) continue;
+      DOHLE_ASSIGN_OR_RETURN(server::SslConfig config,
+                             server::ReadSslConfig(loaded.values, listener.name, listener.protocol));
+      const Status status =
+          server::MakeCredentials(server::ReadCredentialSource(env.file_system, std::move(config)),
+                                  {.listener = listener.name, .protocol = listener.protocol, .accepts = true})
+              .status();
+      if (status.ok()) continue;
+      return MakeStatus(status.code(), "Listener {} cannot use TLS: {}.", listener.name, Message(status));
+    }
+  }
+  return server::NodeAuthentication(env, loaded).Load(env.transport, env.transport);
+}
+
+// Only the first batch is read, because old records precede new ones unless the format was lowered.
+StatusOr<bool> StartsWithOldRecords(env::FileSystem& file_system, const std::string& path) {
+  const auto file = file_system.Open(path, env::OpenMode::kReadOnly);
+  if (absl::IsNotFound(file.status())) return false;  // The running broker has just deleted the segment.
+  DOHLE_RETURN_IF_ERROR(file.status());
+  std::string head(kMagicPosition + 1, '\0');
+  DOHLE_ASSIGN_OR_RETURN(const size_t size, (*file)->ReadAt(0, head.data(), head.size()));
+  // A preallocated segment consists of zeros.
+  return size == head.size() && head.find_first_not_of('\0') != std::string::npos &&
+         (head.back() == 0 || head.back() == 1);
+}
+
+// Returns the value for OldRecords::end_offset, or nullopt if the partition has no old records.
+StatusOr<std::optional<int64_t>> EndOfOldRecords(env::FileSystem& file_system, const std::string& directory) {
+  std::optional<int64_t> end_offset;
+  const auto entries = file_system.List(directory);
+  if (absl::IsNotFound(entries.status())) return end_offset;
+  DOHLE_RETURN_IF_ERROR(entries.status());
+  for (const env::DirectoryEntry& entry : *entries) {
+    const auto segment = storage::ParseSegmentFileName(entry.name);
+    if (!segment || segment->suffix != storage::kLogSuffix) continue;
+    if (end_offset == -1) end_offset = segment->base_offset.value();
+    DOHLE_ASSIGN_OR_RETURN(const bool old,
+                           StartsWithOldRecords(file_system, env::JoinPath(directory, entry.name)));
+    if (old) end_offset = -1;
+  }
+  return end_offset;
+}
+
+Status FindOldRecords(env::FileSystem& file_system, const std::string& log_dir, LocalNode& node) {
+  DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(log_dir));
+  for (const env::DirectoryEntry& entry : entries) {
+    const auto name = storage::ParsePartitionDirectoryName(entry.name);
+    if (!entry.is_directory || !name || name->kind != storage::PartitionDirectoryKind::kCurrent) continue;
+    DOHLE_ASSIGN_OR_RETURN(const std::optional<int64_t> end_offset,
+                           EndOfOldRecords(file_system, env::JoinPath(log_dir, entry.name)));
+    if (end_offset) node.old_records.push_back({name->partition, *end_offset});
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+StatusOr<LocalNode> InspectLocalNode(env::Env& env, const server::ConfigSources& sources) {
+  LocalNode node;
+  // A syntax error is also the error of LoadConfigSources() below.
+  server::ConfigMap file = server::ParseProperties(sources.file_text).value_or(server::ConfigMap());
+  for (server::EnvironmentSetting& setting : server::SettingsFromEnvironment(sources.environment, file))
+    file[setting.key] = std::move(setting.value);
+  node.file.insert(file.begin(), file.end());
+  for (const char* key : {"broker.id", "node.id"}) {
+    if (const auto id = ParseJavaInt(JavaTrim(file[key]))) node.id = NodeId(*id);
+  }
+  const StatusOr<server::LoadedConfig> loaded = server::LoadConfigSources(sources);
+  const Status startable = loaded.ok() ? LoadSecurity(env, *loaded) : loaded.status();
+  node.start_error = Message(startable);
+  if (!loaded.ok()) return node;
+  node.id = loaded->config.node_id;
+  if (!loaded->config.broker_role) return node;
+  for (const std::string& log_dir : loaded->config.logs.log_dirs) {
+    const Status status = FindOldRecords(env.file_system, log_dir, node);
+    if (status.ok()) continue;
+    return MakeStatus(
+        StatusCode::kFailedPrecondition,
+        "Failed to read the log directory {}: {}. Run the check on the node that uses {}, as the "
+        "user that owns the directory.",
+        log_dir, Message(status), sources.file_name);
+  }
+  return node;
+}
+
+}  // namespace dohle::migrate
