@@ -20,9 +20,6 @@ from .scenario import check, eventually
 APACHE, DOHLE = "apache", "dohle"
 BOTH, BROKER, CONTROLLER = "broker,controller", "broker", "controller"
 
-# Dohle does not support these features yet. They are finalized at level 0, so that no node relies on them.
-LEVELS = {"group.version": 0, "share.version": 0, "streams.version": 0}
-
 _SETTINGS = {
     "default.replication.factor": "3",
     "min.insync.replicas": "2",
@@ -31,7 +28,6 @@ _SETTINGS = {
     "transaction.state.log.min.isr": "2",
     "share.coordinator.state.topic.replication.factor": "3",
     "share.coordinator.state.topic.min.isr": "2",
-    "group.coordinator.rebalance.protocols": "classic",
     "auto.create.topics.enable": "false",
     "auto.leader.rebalance.enable": "false",  # Preferred leaders are elected only when a scenario requests it.
     "controlled.shutdown.enable": "true",
@@ -266,9 +262,8 @@ class Cluster:
         return {"controller.quorum.voters": None, "controller.quorum.bootstrap.servers": self.bootstrap_controllers}
 
     def format_words(self, node):
-        features = [word for name, level in LEVELS.items() for word in ("--feature", f"{name}={level}")]
-        if self.release:
-            features += ["--release-version", self.release]
+        """Returns the options of the storage tool. Each program enables its own default features."""
+        features = ["--release-version", self.release] if self.release else []
         if self.voters == "static":
             return features
         if not node.is_controller() or not node.directory_id:
