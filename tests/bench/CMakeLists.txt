@@ -1,8 +1,6 @@
-dohle_library(bench_load SRCS bare.cc channel.cc client.cc transaction_load.cc wire.cc workloads.cc DEPS base OpenSSL::SSL)
-dohle_program(dohle-load ON_REQUEST SRCS load_main.cc DEPS bench_load)
+add_subdirectory(load)
 
-dohle_program(dohle-image-load ON_REQUEST SRCS image_load.cc DEPS broker_metadata env_posix)
-
-dohle_test(bench_test SRCS bench_test.cc DEPS bench_load)
-
-dohle_program(dohle-balance-bench ON_REQUEST SRCS balance_bench.cc DEPS reconcile_balancing)
+# Tests the scheduling and the reports, and checks that the documentation shows the committed results.
+add_test(NAME bench_engine COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/engine/engine_test.py)
+add_test(NAME bench_report COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/report/report_test.py)
+set_tests_properties(bench_engine bench_report PROPERTIES LABELS unit)

@@ -1,0 +1,1 @@
+"""Starts servers, schedules the measurements and keeps their results."""

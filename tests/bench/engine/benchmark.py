@@ -1,0 +1,57 @@
+"""Describes a benchmark: its measurement, the servers that it needs, and its rows in the tables."""
+
+import dataclasses
+import typing
+
+# The sections of the tables. Benchmarks that share servers run in this order, so those that restart nodes or
+# leave many partitions behind come last.
+SECTIONS = ("everyday", "replication", "groups", "failover", "single-node", "security", "transactions", "cold-read",
+            "curves", "footprint", "operator")
+
+BROKERS = ("dohle", "apache")
+WITH_BARE_LOOP = (*BROKERS, "bare")
+
+# The running servers that benchmarks can share, so that Apache Kafka has to warm up only once.
+NODE, CLUSTER = "node", "cluster"
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    """Describes a row of a table, which shows the median of the value `key` in the results of each server.
+
+    The targets are upper limits for Dohle's value: `to_apache` times Apache Kafka's value, `to_bare` times the
+    bare loop's value, and `limit` in the row's unit. All must be met, or only one of them if `either` is set.
+    """
+
+    title: str
+    key: str
+    unit: str
+    to_apache: float | None = None
+    to_bare: float | None = None
+    limit: float | None = None
+    either: bool = False
+    higher_is_better: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Benchmark:
+    """Describes one measurement.
+
+    `measure` receives a Trial for one of `servers`, and returns a list of results. A result is a dictionary of
+    numbers. With `rounds`, `measure` is called several times, and the servers take turns if they share nodes.
+    `uses` is NODE, CLUSTER or None. With None, no other server runs during the measurement. A `slow` benchmark
+    runs only on request.
+
+    A benchmark with an `axis` is a curve. `axis` names the varied parameter, and each result has its value
+    under the key "x".
+    """
+
+    name: str
+    measure: typing.Callable
+    section: str
+    rows: list[Row]
+    uses: str | None = None
+    servers: tuple[str, ...] = BROKERS
+    rounds: bool = False
+    slow: bool = False
+    axis: str | None = None

@@ -1,0 +1,70 @@
+"""Reads the state of processes and of the machine."""
+
+import contextlib
+import mmap
+import os
+import pathlib
+import re
+import resource
+import time
+
+
+def cpu_s(pids):
+    """Returns the CPU time that the processes have used, with a resolution of nanoseconds."""
+    # Python lacks clock_getcpuclockid(), which returns this value on Linux.
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+
+def compiler_cpu_s(pids):
+    """Returns the CPU time that the JIT compiler threads of the processes have used."""
+    ticks = 0
+    for path in (path for pid in pids for path in pathlib.Path(f"/proc/{pid}/task").glob("*/stat")):
+        with contextlib.suppress(OSError):  # The thread may have ended.
+            name, _, fields = path.read_text().rpartition(")")
+            if "CompilerThre" in name:
+                ticks += sum(int(field) for field in fields.split()[11:13])
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def _field(path, name):
+    return int(re.search(rf"^{name}:\s+(\d+)", pathlib.Path(path).read_text(), re.MULTILINE).group(1))
+
+
+def resident_mib(pids):
+    return sum(_field(f"/proc/{pid}/status", "VmRSS") for pid in pids) / 1024
+
+
+def disk_read_bytes(pid):
+    """Returns the bytes that a process has read from disks, as opposed to the page cache."""
+    return _field(f"/proc/{pid}/io", "read_bytes")
+
+
+def evict(paths):
+    """Writes the files to the disk and removes them from the page cache."""
+    for path in paths:
+        with open(path, "rb") as file:
+            os.fsync(file.fileno())
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def touch_memory(size_bytes):
+    """Allocates memory and releases it again.
+
+    In a virtual machine, the first use of memory after a while is several times as expensive. That cost would
+    otherwise be attributed to the server that fills the page cache next.
+    """
+    size_bytes = min(size_bytes, _field("/proc/meminfo", "MemAvailable") * 1024 // 2)
+    mmap.mmap(-1, size_bytes, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE).close()
+
+
+def raise_file_limit():
+    """Raises the limit on open files to the maximum, because 10,000 partitions have 30,000 files."""
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+
+
+def describe():
+    """Returns a phrase that names the processor and the memory."""
+    model = re.search(r"^model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text(), re.MULTILINE)
+    name = f" ({' '.join(model.group(1).split())})" if model else ""
+    return f"{len(os.sched_getaffinity(0))} cores{name} and {_field('/proc/meminfo', 'MemTotal') / 2**20:.0f} GiB of memory"

@@ -1,0 +1,33 @@
+"""Defines the amounts and durations of the loads."""
+
+GB = 10**9
+MIB = 2**20
+
+
+class Sizes:
+    """Holds the amounts and durations, which are smaller with `quick`.
+
+    `seconds` replaces the rounds with a single one, whose window has that length in the timed loads.
+    """
+
+    def __init__(self, quick=False, seconds=None):
+        self.quick = quick
+        self.rounds = 1 if quick or seconds else 3
+        self.window_s = seconds or (1 if quick else 2)  # The window of a load on a single node.
+        self.cluster_window_s = seconds or (2 if quick else 8)
+        self.window_bytes = GB // 4 if quick else 3 * GB // 2
+        # The longest warm-ups of Apache Kafka. The first load on a cluster needs the most time.
+        self.first_warmup_s = 4 if quick else 180
+        self.cluster_warmup_s = 4 if quick else 45
+        self.node_warmup_s = 2 if quick else 20
+        self.fetch_data = GB // 4 if quick else GB
+        self.big_load = GB // 2 if quick else 5 * GB
+        self.many_partitions = 1000 if quick else 10_000
+        self.many_connections = 1000 if quick else 10_000
+        self.clusters = 4 if quick else 20
+        self.scaled_bytes = GB // 2 if quick else 10 * GB
+        self.refilled_bytes = GB // 4 if quick else GB
+        self.recovery_partitions = 100 if quick else 1000
+        self.failovers = 1 if quick else 3
+        self.rolling_rate = 100 if quick else 500
+        self.starts = 1 if quick else 7

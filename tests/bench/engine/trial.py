@@ -1,0 +1,138 @@
+"""Gives a measurement its servers, and keeps the servers that several benchmarks share."""
+
+import contextlib
+import itertools
+import shutil
+
+from bench.engine import clusters, servers, warmup
+from bench.engine.benchmark import NODE
+
+_numbers = itertools.count(1)
+
+
+@contextlib.contextmanager
+def new_directory(base):
+    """Yields a new directory below `base`, and deletes it afterwards."""
+    directory = base / str(next(_numbers))
+    directory.mkdir()
+    try:
+        yield directory
+    finally:
+        shutil.rmtree(directory, ignore_errors=True)
+
+
+@contextlib.contextmanager
+def _new_node(kind, base, settings):
+    with new_directory(base) as directory:
+        server = servers.KINDS[kind](directory, settings)
+        try:
+            server.prepare()
+            yield server
+        finally:
+            server.kill()
+
+
+class SharedServers:
+    """Starts the shared servers on first use. `settings` holds further properties for all brokers.
+
+    Single nodes of all kinds run side by side, so that they can take turns. A cluster always runs alone,
+    because even an idle one uses a noticeable share of two cores.
+    """
+
+    def __init__(self, base, settings):
+        self.base, self.settings = base, settings
+        self._stack = contextlib.ExitStack()
+        self._group = None
+        self._running = {}
+
+    def prepare_for(self, uses, kind):
+        """Stops the servers that must not run during a measurement that `uses` NODE, CLUSTER or None."""
+        group = NODE if uses == NODE else (uses, kind)
+        if group != self._group:
+            self.close()
+        self._group = group
+
+    def node(self, kind):
+        if kind not in self._running:
+            tls = servers.tls_settings(self._stack.enter_context(new_directory(self.base)))
+            self._running[kind] = self._stack.enter_context(_new_node(kind, self.base, {**tls, **self.settings}))
+            self._running[kind].start()
+        return self._running[kind]
+
+    def cluster(self, kind):
+        """Returns the cluster, and the librdkafka properties for its TLS listener."""
+        if kind not in self._running:
+            directory = self._stack.enter_context(new_directory(self.base))
+            cluster = self._stack.enter_context(clusters.new_cluster(kind, directory, self.settings))
+            self._running[kind] = cluster, clusters.add_tls_listener(cluster)
+            cluster.start()
+        return self._running[kind]
+
+    def close(self):
+        self._running = {}
+        self._stack.close()
+
+
+class Trial:
+    """Provides what one call of Benchmark.measure needs.
+
+    `kind` is "dohle", "apache", "bare" or "baseline". `directory` is empty, and is deleted after the call.
+    """
+
+    def __init__(self, kind, directory, sizes, shared, say, warmed):
+        self.kind, self.directory, self.sizes, self.say = kind, directory, sizes, say
+        self._shared = shared
+        self._warmed = warmed  # True if an earlier round has already warmed up the shared server for this load.
+
+    @property
+    def node(self):
+        """Returns the shared node of a benchmark that uses NODE."""
+        return self._shared.node(self.kind)
+
+    @property
+    def cluster(self):
+        """Returns the shared cluster of a benchmark that uses CLUSTER. All its nodes must run again afterwards."""
+        return self._shared.cluster(self.kind)[0]
+
+    @property
+    def tls_client(self):
+        """Returns the librdkafka properties that connect to the shared cluster with TLS."""
+        return self._shared.cluster(self.kind)[1]
+
+    def new_node(self, settings=None):
+        """Returns a context that yields a formatted node. The caller starts the node."""
+        return _new_node(self.kind, self.directory, {**self._shared.settings, **(settings or {})})
+
+    @contextlib.contextmanager
+    def new_cluster(self, overrides=None, network=None, configure=lambda cluster: None):
+        """Yields a running cluster of three nodes. `configure` can change the cluster before it starts."""
+        settings = {**self._shared.settings, **(overrides or {})}
+        with new_directory(self.directory) as directory, clusters.new_cluster(self.kind, directory, settings, network) as cluster:
+            configure(cluster)
+            yield cluster.start()
+
+    def new_name(self):
+        """Returns a topic name that has not been used in this run."""
+        return f"bench-{next(_numbers)}"
+
+    @contextlib.contextmanager
+    def new_topic(self, node, partitions):
+        """Yields the name of a new topic on a single node, and then deletes the topic. The bare loop has no topics."""
+        name = self.new_name()
+        if self.kind != "bare":
+            servers.load("create", node.port, topic=name, partitions=partitions)
+        yield name
+        if self.kind != "bare":
+            servers.load("delete", node.port, topic=name)
+
+    def warm_up(self, window, pids, limit_s):
+        """Calls window(), which returns the cost of a short load, until Apache Kafka's cost is stable.
+
+        The other servers have no JIT compiler, so they get one window. Returns values to add to a result.
+        """
+        if self._warmed:
+            return {}
+        if self.kind != "apache":
+            window()
+            return {}
+        return warmup.warm_up(window, pids, limit_s, self.say)

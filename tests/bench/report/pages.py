@@ -1,0 +1,120 @@
+"""Generates the parts of docs/performance.md and README.md that show the results of a run.
+
+A generated part is the text between the lines `<!-- bench: NAME -->` and `<!-- bench: end -->`. NAME is "about",
+"summary", "shortfalls", the name of a curve, or a list of sections.
+"""
+
+import json
+import pathlib
+import re
+import textwrap
+
+from bench.engine.benchmark import SECTIONS
+from bench.report import tables, verdicts
+from harness import packages
+from harness.process import Failure, run
+
+HERE = pathlib.Path(__file__).resolve().parent
+RESULTS = "docs/performance.json"
+PAGES = ("docs/performance.md", "README.md")
+PART = re.compile(r"(<!-- bench: (?!end )(.+?) -->\n).*?(<!-- bench: end -->)", re.DOTALL)
+# The rows of the README, as (benchmark, key, title).
+SUMMARY = [
+    ("everyday", "cores", "CPU use of three brokers at 5,000 records/s"),
+    ("everyday", "p99_ms", "Latency from producer to consumer (p99) at that load"),
+    ("everyday", "mib", "Memory of the three brokers at that load"),
+    ("killed-leader", "librdkafka_ms", "Producer pause after the leader is killed with `kill -9`"),
+    ("frozen-leader", "led_s", "Time until a frozen leader is replaced"),
+    ("start", "ms", "Time from a broker's start to its first response"),
+]
+
+
+def plot_path(benchmark):
+    """Returns the path of a curve's plot, relative to docs/."""
+    return f"images/performance-{benchmark.name.removeprefix('curve-')}.svg"
+
+
+def _about(results):
+    about = results.about
+    text = about.get("note") or f"All results come from one run on {about['date']}, on a machine with {about['machine']}."
+    return textwrap.fill(text, 110)
+
+
+def _summary(results, benchmarks):
+    measured = {(benchmark.name, row.key): (row, values) for benchmark, row, values in tables.measured_rows(results, benchmarks)}
+    lines = [["Measured on the same two cores", "Dohle", f"Apache Kafka {packages.KAFKA_VERSION}"]]
+    for name, key, title in SUMMARY:
+        if (name, key) in measured:
+            row, values = measured[name, key]
+            lines.append([title, *(verdicts.with_unit(values.get(kind), row.unit) for kind in ("dohle", "apache"))])
+    return tables.as_markdown(lines)
+
+
+def _shortfalls(results, benchmarks):
+    rows = [(benchmark, row, values) for benchmark, row, values in tables.measured_rows(results, benchmarks)
+            if verdicts.is_behind(row, values) or verdicts.meets_target(row, values) is False]
+    return tables.as_markdown(tables.comparison(results, rows)) if rows else "This run has no such row."
+
+
+def _not_measured(benchmarks):
+    names = ", ".join(f"`{benchmark.name}`" for benchmark in benchmarks)
+    return textwrap.fill(f"The run did not include {names}.", 110, break_on_hyphens=False)
+
+
+def _curve(results, benchmark):
+    if not results.points(benchmark.name):
+        return _not_measured([benchmark])
+    picture = f"![The plot shows the values of the following table.]({plot_path(benchmark)})"
+    return f"{picture}\n\n{tables.as_markdown(tables.curve(results, benchmark))}"
+
+
+def _sections(results, benchmarks):
+    rows = tables.measured_rows(results, benchmarks)
+    missing = [benchmark for benchmark in benchmarks if not tables.measured_rows(results, [benchmark])]
+    return "\n\n".join([*([tables.as_markdown(tables.comparison(results, rows))] if rows else []),
+                        *([_not_measured(missing)] if missing else [])])
+
+
+def _part(name, results, benchmarks):
+    curves = {benchmark.name: benchmark for benchmark in benchmarks if benchmark.axis}
+    if name == "about":
+        return _about(results)
+    if name == "summary":
+        return _summary(results, benchmarks)
+    if name == "shortfalls":
+        return _shortfalls(results, benchmarks)
+    if name in curves:
+        return _curve(results, curves[name])
+    if not set(name.split()) <= set(SECTIONS):
+        raise Failure(f"A page asks for the generated part '{name}', which is neither a section nor a curve.")
+    return _sections(results, [benchmark for benchmark in benchmarks if benchmark.section in name.split()])
+
+
+def update(text, results, benchmarks):
+    """Returns the text of a page with all generated parts replaced."""
+    return PART.sub(lambda match: f"{match[1]}\n{_part(match[2], results, benchmarks)}\n\n{match[3]}", text)
+
+
+def _draw(results, benchmarks, docs):
+    plots = []
+    for benchmark in (benchmark for benchmark in benchmarks if benchmark.axis):
+        path, points = docs / plot_path(benchmark), results.points(benchmark.name)
+        path.unlink(missing_ok=True)
+        panels = [{"title": f"{row.title} ({row.unit})",
+                   "series": {name: [results.median(benchmark.name, kind, row.key, x) for x in points]
+                              for kind, name in tables.NAMES.items() if results.of(benchmark.name, kind)}} for row in benchmark.rows]
+        if points:
+            plots.append({"path": str(path), "axis": benchmark.axis, "points": points, "panels": panels})
+    if plots:
+        run([packages.python_venv(HERE / "requirements.txt"), HERE / "plots.py"], stdin=json.dumps(plots), timeout_s=300)
+
+
+def publish(results, benchmarks, root=packages.ROOT):
+    """Writes the results, the plots and the generated parts of the pages below `root`."""
+    if results.about["changes"] or results.failures():
+        raise Failure("The documentation shows only runs with the default loads and settings, and without failed measurements.")
+    results.write(root / RESULTS)
+    for page in PAGES:
+        (root / page).write_text(update((root / page).read_text(), results, benchmarks))
+    _draw(results, benchmarks, root / "docs")
+    print(f"Updated {RESULTS}, {', '.join(PAGES)} and the plots in docs/images.")

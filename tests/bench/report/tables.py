@@ -1,0 +1,70 @@
+"""Builds the tables of a run. A table is a list of lines, each a list of cells, and starts with its header."""
+
+from bench.report import verdicts
+
+NAMES = {"dohle": "Dohle", "apache": "Apache Kafka", "bare": "Bare loop", "baseline": "Baseline"}
+UNSTABLE = "†"
+
+
+def values_of(results, benchmark, row, x=None):
+    """Returns {kind: value} for the servers that have a value in the row."""
+    values = {kind: results.median(benchmark.name, kind, row.key, x) for kind in NAMES}
+    return {kind: value for kind, value in values.items() if value is not None}
+
+
+def measured_rows(results, benchmarks):
+    """Returns (benchmark, row, values) for each row that has a value. Curves are not included."""
+    return [(benchmark, row, values) for benchmark in benchmarks if not benchmark.axis
+            for row in benchmark.rows if (values := values_of(results, benchmark, row))]
+
+
+def missed_targets(results, benchmarks):
+    return [(benchmark, row, values) for benchmark, row, values in measured_rows(results, benchmarks)
+            if verdicts.meets_target(row, values) is False]
+
+
+def cell(results, benchmark, kind, value, unit, x=None):
+    """Formats a value, and marks it if the server's warm-up reached its time limit."""
+    unstable = any(result.get("stable") is False and result.get("x") == x for result in results.of(benchmark.name, kind))
+    return verdicts.with_unit(value, unit) + (f" {UNSTABLE}" if unstable and value is not None else "")
+
+
+def comparison(results, rows):
+    """Returns the table of `rows`, which come from measured_rows(). Columns without values are omitted."""
+    lines = [["Measurement", *NAMES.values(), "Target", "Benchmark"]]
+    for benchmark, row, values in rows:
+        verdict = {True: ": met", False: ": **missed**", None: ""}[verdicts.meets_target(row, values)]
+        lines.append([row.title, *(cell(results, benchmark, kind, values.get(kind), row.unit) for kind in NAMES),
+                      verdicts.describe_target(row) + verdict, f"`{benchmark.name}`"])
+    return _without_empty_columns(lines)
+
+
+def point_label(x):
+    return x if isinstance(x, str) else f"{x:,}"
+
+
+def curve(results, benchmark):
+    """Returns the table of a curve, which has a column for each point."""
+    points = results.points(benchmark.name)
+    lines = [[benchmark.axis, *map(point_label, points)]]
+    for row in benchmark.rows:
+        for kind, name in NAMES.items():
+            cells = [cell(results, benchmark, kind, results.median(benchmark.name, kind, row.key, x), "", x) for x in points]
+            if any(cells):
+                lines.append([f"{row.title} in {row.unit}: {name}", *cells])
+    return lines
+
+
+def _without_empty_columns(lines):
+    return [list(line) for line in zip(*(column for column in zip(*lines) if any(column[1:])))]
+
+
+def as_markdown(lines):
+    header, *body = ("| " + " | ".join(line) + " |" for line in lines)
+    return "\n".join([header, "|" + "---|" * len(lines[0]), *body])
+
+
+def as_text(lines):
+    plain = [[text.replace("`", "").replace("**", "") for text in line] for line in lines]
+    widths = [max(map(len, column)) for column in zip(*plain)]
+    return "\n".join("  ".join(text.ljust(width) for text, width in zip(line, widths)).rstrip() for line in plain)

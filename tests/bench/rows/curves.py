@@ -1,0 +1,109 @@
+"""Measures how the cost of producing to a single node grows with one parameter at a time."""
+
+import contextlib
+
+from bench.engine import machine, records
+from bench.engine.benchmark import NODE, WITH_BARE_LOOP, Benchmark, Row
+from bench.engine.servers import Door, load
+from harness.cluster_state import ClusterState
+from harness.scenario import check, eventually
+
+# The partitions and the connections are varied at a fixed rate, so that every point does the same useful work.
+REQUESTS_PER_S = 10_000
+BATCH_BYTES = (100, 1000, 10_000, 100_000, 1_000_000)
+CODECS = ("none", "lz4", "snappy", "zstd", "gzip")
+MAX_NEW_PARTITIONS = 5000  # Apache Kafka limits the metadata records that one request may cause.
+
+
+def _powers_of_ten(last):
+    return [10**exponent for exponent in range(len(str(last)))]
+
+
+def _point(trial, x, window):
+    """Measures one point. Each point gets a warm-up of its own, because it can take other paths through the code."""
+    warmup = trial.warm_up(lambda: window(0.5)["cpu_us_per_request"], [trial.node.pid], trial.sizes.node_warmup_s / 5)
+    return {"x": x, **window(trial.sizes.window_s), **warmup, "mib": machine.resident_mib([trial.node.pid])}
+
+
+def _at_fixed_rate(node, topic, seconds, **flags):
+    return load("single", node.port, topic=topic, record_bytes=1024, rate=REQUESTS_PER_S, depth=5, pid=node.pid, warmup=0.2,
+                seconds=seconds, **flags)
+
+
+def _grow(node, topic, current, wanted):
+    with contextlib.closing(ClusterState(Door(node.port))) as state:
+        while current < wanted:
+            current = min(current + MAX_NEW_PARTITIONS, wanted)
+            body = {"topics": [{"name": topic, "count": current, "assignments": None}], "timeoutMs": 120_000, "validateOnly": False}
+            result = state.ask(Door(node.port), "CreatePartitions", 3, body)["results"][0]
+            check(result["errorCode"] == 0, f"Cannot add partitions to {topic}: {result}")
+
+
+def _partitions(trial):
+    node, results, previous = trial.node, [], 1
+    # The topic is not deleted, because deleting so many files would disturb the other server's measurement.
+    topic = trial.new_name()
+    load("create", node.port, topic=topic, partitions=1)
+    for count in _powers_of_ten(trial.sizes.many_partitions):
+        _grow(node, topic, previous, count)
+        previous = count
+
+        def window(seconds, partitions=count):
+            return _at_fixed_rate(node, topic, seconds, partitions=partitions, spread=1)
+
+        def all_logs_exist(partitions=count):
+            result = window(0.2 + partitions / REQUESTS_PER_S)
+            return result["errors"] == 0 and result["requests"] >= partitions
+
+        eventually(all_logs_exist, f"the broker accepts records for all {count} partitions at the full rate", 120)
+        results.append(_point(trial, count, window))
+    return results
+
+
+def _connections(trial):
+    with trial.new_topic(trial.node, 8) as topic:
+        return [_point(trial, count, lambda seconds, n=count: _at_fixed_rate(trial.node, topic, seconds, connections=n))
+                for count in _powers_of_ten(trial.sizes.many_connections)]
+
+
+def _at_full_speed(trial, seconds, **flags):
+    """Produces to a new topic. The limit on the bytes keeps the kernel from throttling the writes to the disk's speed."""
+    size = int(trial.sizes.window_bytes * min(seconds / trial.sizes.window_s, 1)) // 2
+    with trial.new_topic(trial.node, 8) as topic:
+        machine.touch_memory(3 * size // 2)
+        return load("produce", trial.node.port, topic=topic, pid=trial.node.pid, warmup=0.05, seconds=seconds, bytes=size, **flags)
+
+
+def _batch_sizes(trial):
+    """Uses records of 100 bytes, except in the smallest batch, whose headers take 70 bytes."""
+    return [_point(trial, size, lambda seconds, n=size: _at_full_speed(trial, seconds, batch_bytes=n, record_bytes=min(n - 70, 100)))
+            for size in BATCH_BYTES]
+
+
+def _codecs(trial):
+    values = records.write(trial.directory)
+    return [_point(trial, codec, lambda seconds, c=codec: _at_full_speed(trial, seconds, values=values, codec=c)) for codec in CODECS]
+
+
+def _threads(trial):
+    results = []
+    for threads in (1, 2):
+        with trial.new_node({"dohle.event.loops": str(threads)}) as node:
+            node.start()
+            with trial.new_topic(node, 64) as topic:
+                flags = {"topic": topic, "connections": 64, "partitions": 64, "pid": node.pid, "warmup": 0.3, "seconds": trial.sizes.window_s}
+                results += [{"x": str(threads), **load("single", node.port, **flags)} for _ in range(trial.sizes.rounds)]
+    return results
+
+
+_PER_REQUEST = [Row("CPU time of a request", "cpu_us_per_request", "µs"), Row("p99", "p99_ms", "ms")]
+_MEMORY = Row("Resident memory", "mib", "MiB")
+_PER_BYTE = [Row("CPU time", "cpu_s_per_gb", "CPU-s/GB"), Row("Throughput", "mb_per_s", "MB/s", higher_is_better=True)]
+BENCHMARKS = [
+    Benchmark("curve-batch-size", _batch_sizes, "curves", _PER_BYTE, uses=NODE, servers=WITH_BARE_LOOP, axis="Bytes in a batch"),
+    Benchmark("curve-codec", _codecs, "curves", _PER_BYTE, uses=NODE, axis="Codec"),
+    Benchmark("curve-connections", _connections, "curves", _PER_REQUEST, uses=NODE, axis="Connections"),
+    Benchmark("curve-partitions", _partitions, "curves", [*_PER_REQUEST, _MEMORY], uses=NODE, axis="Partitions"),
+    Benchmark("curve-threads", _threads, "curves",
+              [*_PER_REQUEST, Row("Throughput", "requests_per_s", "requests/s", higher_is_better=True)], servers=("dohle",), axis="Event loops"),
+]

@@ -1,0 +1,130 @@
+"""Measures the everyday load: a real producer and a real consumer group on three nodes at a moderate rate."""
+
+import contextlib
+import json
+import pathlib
+import time
+
+from bench.engine import clusters, machine, records, servers
+from bench.engine.benchmark import CLUSTER, WITH_BARE_LOOP, Benchmark, Row
+from harness import certificates, packages
+from harness.process import Child, Failure
+from interop import jvm
+
+CLIENTS = pathlib.Path(__file__).resolve().parents[1] / "clients"
+PARTITIONS = 48
+RECORDS_PER_S = 5000
+WARMUP_WINDOW_S = 4
+JAVA_CLIENT_WARMUP_S = 8
+
+
+def _librdkafka():
+    return [packages.c_program(CLIENTS / "everyday.c", ["rdkafka", "m", "pthread"])]
+
+
+def _java():
+    # The clients run without the optimizing compiler, which would compete with the brokers for a minute.
+    classes = packages.javac("bench-everyday", servers.class_path(), [CLIENTS / "Everyday.java"])
+    return ["java", *jvm.OPTIONS, "-cp", f"{classes}:{servers.class_path()}", "Everyday"]
+
+
+class _Load:
+    """Runs the clients of clients/everyday.c or clients/Everyday.java against the processes `pids`."""
+
+    def __init__(self, command, topic, properties, directory, pids):
+        self._pids = pids
+        self._child = Child([*command, topic, RECORDS_PER_S, records.write(directory), *map("=".join, properties.items())],
+                            directory / "clients.log")
+
+    def _line(self):
+        line = self._child.next_line(120)
+        if line is None:
+            raise Failure(f"The clients have exited:\n{self._child.log_tail()}")
+        return line
+
+    def _sample(self):
+        self._child.send("report")
+        return json.loads(self._line()), time.monotonic(), machine.cpu_s(self._pids), machine.cpu_s([self._child.process.pid])
+
+    def await_start(self):
+        self._line()
+
+    def window(self, seconds):
+        """Lets the load run for `seconds`, and returns the result of that time."""
+        _, *before = self._sample()
+        time.sleep(seconds)
+        result, *after = self._sample()
+        elapsed_s, cpu_s, client_cpu_s = (b - a for a, b in zip(before, after))
+        return {**result, "cores": cpu_s / elapsed_s, "client_cores": client_cpu_s / elapsed_s,
+                "records_per_s": result["records"] / elapsed_s, "mib": machine.resident_mib(self._pids)}
+
+    def finish(self):
+        self._child.process.stdin.close()
+        self._child.finish()
+
+    def close(self):
+        self._child.kill()
+
+
+def _measure(trial, command, topic, properties, pids, warmup_limit_s):
+    with contextlib.closing(_Load(command, topic, properties, trial.directory, pids)) as load:
+        load.await_start()
+        if command[0] == "java":
+            load.window(JAVA_CLIENT_WARMUP_S)
+        warmup = trial.warm_up(lambda: load.window(WARMUP_WINDOW_S)["cores"], pids, warmup_limit_s)
+        trial.say(f"measuring the processes {','.join(map(str, pids))}")
+        results = [{**load.window(trial.sizes.cluster_window_s), **warmup} for _ in range(trial.sizes.rounds)]
+        if not all(result["records"] for result in results):
+            raise Failure("The consumer received no records during a whole window.")
+        load.finish()
+    return results
+
+
+def _on_cluster(trial, cluster, command, properties, warmup_limit_s):
+    topic = trial.new_name()
+    cluster.state.create_topic(topic, PARTITIONS, 3)
+    cluster.await_whole(topic)
+    results = _measure(trial, command, topic, {"bootstrap.servers": cluster.bootstrap, **properties}, clusters.pids_of(cluster),
+                       warmup_limit_s)
+    cluster.state.delete_topic(topic)
+    return results
+
+
+def _plain(trial):
+    if trial.kind != "bare":
+        return _on_cluster(trial, trial.cluster, _librdkafka(), {}, trial.sizes.first_warmup_s)
+    topic = trial.new_name()
+    with clusters.bare_cluster(trial.directory, topic, PARTITIONS) as (bootstrap, pids):
+        return _measure(trial, _librdkafka(), topic, {"bootstrap.servers": bootstrap}, pids, 0)
+
+
+def _with_java(trial):
+    return _on_cluster(trial, trial.cluster, _java(), {}, trial.sizes.cluster_warmup_s)
+
+
+def _with_tls(trial):
+    return _on_cluster(trial, trial.cluster, _librdkafka(), trial.tls_client, trial.sizes.cluster_warmup_s)
+
+
+def _with_mutual_tls(trial):
+    authority = certificates.Authority(trial.directory / "authority")
+    with trial.new_cluster(configure=lambda cluster: certificates.secure_cluster(cluster, authority)) as cluster:
+        return _on_cluster(trial, cluster, _librdkafka(), authority.issue("client").librdkafka(), trial.sizes.first_warmup_s)
+
+
+def _variant(name):
+    return [Row(f"{name}: CPU use of the three brokers", "cores", "cores"),
+            Row(f"{name}: p99 from produce to consume", "p99_ms", "ms")]
+
+
+BENCHMARKS = [
+    Benchmark("everyday", _plain, "everyday",
+              [Row("librdkafka: CPU use of the three brokers", "cores", "cores", to_apache=0.15, to_bare=1.3, either=True),
+               Row("librdkafka: p50 from produce to consume", "p50_ms", "ms"),
+               Row("librdkafka: p99 from produce to consume", "p99_ms", "ms", limit=7.6),
+               Row("librdkafka: resident memory of the three brokers", "mib", "MiB")],
+              uses=CLUSTER, servers=WITH_BARE_LOOP),
+    Benchmark("everyday-java", _with_java, "everyday", _variant("Java clients"), uses=CLUSTER),
+    Benchmark("everyday-tls", _with_tls, "everyday", _variant("librdkafka with TLS"), uses=CLUSTER),
+    Benchmark("everyday-mutual-tls", _with_mutual_tls, "everyday", _variant("Mutual TLS, also between the nodes"), slow=True),
+]
