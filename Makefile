@@ -125,7 +125,7 @@ sim: build  ## Runs the simulations with new seeds: the broker's for SIM_SECONDS
 	@DOHLE_SIM_FIRST=$${DOHLE_SIM_FIRST:-$$(date +%s)} DOHLE_SIM_SECONDS=$(SIM_SECONDS) DOHLE_SIM_SEEDS=$(SEEDS) \
 	  DOHLE_TEST_SCALE=full ctest --test-dir build --output-on-failure -L sim --no-tests=error
 
-bench: deps-test-all configure programs  ## Measures Dohle beside Apache Kafka and a bare loop (ARGS=--quick)
+bench: deps-test-all configure programs  ## Measures Dohle beside Apache Kafka and a bare loop, and updates docs/performance.md (ARGS=--help)
 	@$(NINJA) -C build dohle-load dohle-image-load dohle-balance-bench
 	@tests/bench/run $(ARGS)
 

@@ -118,6 +118,7 @@ nav:
   - Design:
       - architecture.md
       - performance.md
+      - operator-performance.md
       - repository/CONTRIBUTING.md
       - building.md
       - testing.md

@@ -7,7 +7,7 @@ import matplotlib
 from matplotlib import ticker
 from matplotlib.figure import Figure
 
-# People with impaired colour vision can tell these colours and markers apart.
+# People with impaired colour vision can distinguish these colours and markers.
 STYLES = {"Dohle": ("#0072B2", "o"), "Apache Kafka": ("#D55E00", "s"), "Bare loop": ("#777777", "^"), "Baseline": ("#009E73", "v")}
 PLAIN_NUMBERS = ticker.FuncFormatter(lambda value, _: f"{value:,.0f}" if value >= 1000 else f"{value:g}")
 

@@ -1,4 +1,4 @@
-"""Defines what is measured. Each module of this package lists its benchmarks in BENCHMARKS."""
+"""Defines the benchmarks. Each module of this package lists its benchmarks in BENCHMARKS."""
 
 import importlib
 import pkgutil

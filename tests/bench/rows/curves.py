@@ -1,6 +1,7 @@
 """Measures how the cost of producing to a single node grows with one parameter at a time."""
 
 import contextlib
+import os
 
 from bench.engine import machine, records
 from bench.engine.benchmark import NODE, WITH_BARE_LOOP, Benchmark, Row
@@ -57,6 +58,7 @@ def _partitions(trial):
 
         eventually(all_logs_exist, f"the broker accepts records for all {count} partitions at the full rate", 120)
         results.append(_point(trial, count, window))
+    os.sync()  # Otherwise the kernel would write these files during the next measurement.
     return results
 
 

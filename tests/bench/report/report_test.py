@@ -1,0 +1,76 @@
+#!/usr/bin/env python3
+"""Tests the verdicts and the tables, and checks that the documentation shows the committed results."""
+
+import pathlib
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+TESTS = pathlib.Path(__file__).resolve().parents[2]
+sys.path[:1] = [str(TESTS), str(TESTS / "support")]
+from bench import rows  # noqa: E402
+from bench.engine.benchmark import Benchmark, Row  # noqa: E402
+from bench.engine.results import Results  # noqa: E402
+from bench.report import pages, verdicts  # noqa: E402
+from harness.packages import ROOT  # noqa: E402
+from harness.process import Failure  # noqa: E402
+
+
+class VerdictTest(unittest.TestCase):
+    def test_all_targets_must_be_met(self):
+        row = Row("", "", "", to_apache=0.5, limit=10)
+        self.assertIs(verdicts.meets_target(row, {"dohle": 5, "apache": 10}), True)
+        self.assertIs(verdicts.meets_target(row, {"dohle": 6, "apache": 10}), False)
+        self.assertIs(verdicts.meets_target(row, {"dohle": 11}), False)
+        self.assertIsNone(verdicts.meets_target(row, {"dohle": 5}))
+
+    def test_one_alternative_is_enough(self):
+        row = Row("", "", "", to_apache=0.15, to_bare=1.3, either=True)
+        self.assertIs(verdicts.meets_target(row, {"dohle": 5, "apache": 10, "bare": 4}), True)
+        self.assertIs(verdicts.meets_target(row, {"dohle": 5, "apache": 10, "bare": 3}), False)
+        self.assertIsNone(verdicts.meets_target(row, {"dohle": 5, "apache": 10}))
+
+    def test_numbers_have_three_digits_and_no_exponent(self):
+        self.assertEqual([verdicts.number(v) for v in (0, 0.00001234, 0.7, 10, 99.96, 12345.6)], ["0", "0.000012", "0.7", "10", "100", "12,346"])
+
+
+class PageTest(unittest.TestCase):
+    def setUp(self):
+        self.benchmarks = [Benchmark("b", None, "everyday", [Row("Latency", "ms", "ms"), Row("Rate", "rate", "", higher_is_better=True)])]
+        self.results = Results({"changes": {}})
+        self.results.add("b", "dohle", [{"ms": ms, "rate": 9} for ms in (3, 90, 4)], 1)
+        self.results.add("b", "apache", [{"ms": 2, "rate": 5, "stable": False}], 1)
+
+    def test_the_shortfalls_replace_only_the_generated_part(self):
+        page = pages.update("Before\n<!-- bench: shortfalls -->\nold\n<!-- bench: end -->\nAfter", self.results, self.benchmarks)
+        self.assertEqual(page, "Before\n<!-- bench: shortfalls -->\n\n| Measurement | Dohle | Apache Kafka | Benchmark |\n|---|---|---|---|\n"
+                               "| Latency | 4 ms | 2 ms † | `b` |\n\n<!-- bench: end -->\nAfter")
+
+    def test_a_quick_run_is_not_published(self):
+        self.results.about["changes"] = {"quick": True}
+        with self.assertRaises(Failure):
+            pages.publish(self.results, self.benchmarks, pathlib.Path("/nonexistent"))
+
+
+class DocumentationTest(unittest.TestCase):
+    def setUp(self):
+        self.benchmarks, self.results = rows.all_benchmarks(), Results.read(ROOT / pages.RESULTS)
+
+    def test_the_pages_show_the_committed_results(self):
+        for page in pages.PAGES:
+            text = (ROOT / page).read_text()
+            self.assertRegex(text, pages.PART)
+            self.assertEqual(text, pages.update(text, self.results, self.benchmarks),
+                             f"{page} is outdated. Run `tests/bench/run --publish --json {pages.RESULTS}`.")
+
+    def test_every_benchmark_of_the_broker_has_a_place_on_the_page(self):
+        parts = {name for match in pages.PART.finditer((ROOT / pages.PAGES[0]).read_text()) for name in match[2].split()}
+        self.assertEqual([b.name for b in self.benchmarks if b.section != "operator" and (b.name if b.axis else b.section) not in parts], [])
+
+    def test_names_are_unique(self):
+        names = [benchmark.name for benchmark in self.benchmarks]
+        self.assertEqual(len(names), len(set(names)))
+
+
+if __name__ == "__main__":
+    unittest.main()
