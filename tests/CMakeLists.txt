@@ -9,6 +9,9 @@ set_tests_properties(tidy PROPERTIES LABELS "tidy;long")
 add_test(NAME harness COMMAND ${CMAKE_SOURCE_DIR}/tests/support/harness/history_test.py)
 set_tests_properties(harness PROPERTIES LABELS unit)
 
+add_test(NAME group_history COMMAND ${CMAKE_SOURCE_DIR}/tests/support/harness/group_history_test.py)
+set_tests_properties(group_history PROPERTIES LABELS unit)
+
 add_test(NAME test_catalog COMMAND ${CMAKE_SOURCE_DIR}/tests/support/harness/catalog_test.py)
 set_tests_properties(test_catalog PROPERTIES LABELS unit)
 

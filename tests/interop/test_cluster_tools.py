@@ -56,7 +56,7 @@ def test_features(ground):
         return dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", text))
 
     before = levels(ground.tools.ask(tools.FEATURES, "describe"))
-    equal(("4.3-IV0", "0", "2"), (before["metadata.version"], before.get("group.version", "0"), before.get("transaction.version", "0")),
+    equal(("4.3-IV0", "1", "2"), (before["metadata.version"], before.get("group.version", "0"), before.get("transaction.version", "0")),
           "the finalized feature levels")
     equal("1" if ground.cluster.voters == "dynamic" else "0", before.get("kraft.version", "0"), "kraft.version")
     contains(ground.tools.ask(tools.FEATURES, "upgrade", "--feature", "group.version=99", ok=False), "group.version",

@@ -11,15 +11,7 @@ import pytest
 from harness import packages
 from harness.process import Child, Failure
 from harness.scenario import check
-from harness.unserved import MODERN_GROUPS
 from interop import jvm
-
-# The scenarios that need a feature that Dohle does not have. They run only with `--broker apache`.
-APACHE_ONLY = {
-    "v4/consumer_protocol_more_members_than_partitions": MODERN_GROUPS,
-    "v4/consumer_protocol_one_two_three": MODERN_GROUPS,
-    "v4/consumer_protocol_partitions_added": MODERN_GROUPS,
-}
 
 
 def _scenarios(version, quick_prefix=None):
@@ -74,15 +66,10 @@ class ScenarioRunner:
         self._child.kill()
 
 
-def _skip_reason(broker_kind, name):
-    return None if broker_kind == "apache" else APACHE_ONLY.get(name)
-
-
 @pytest.fixture(scope="class")
 def runner(request, module_testbed):
     """Starts a broker, and a JVM that runs the selected scenarios of the test class."""
-    selected = [item.callspec.params["name"] for item in request.session.items if item.parent is request.node]
-    names = [name for name in selected if not _skip_reason(module_testbed.kind, name)]
+    names = [item.callspec.params["name"] for item in request.session.items if item.parent is request.node]
     broker = module_testbed.new_broker(request.node.name).start()
     runner = ScenarioRunner(broker, request.cls.VERSION, names)
     yield runner
@@ -90,23 +77,17 @@ def runner(request, module_testbed):
     broker.kill()
 
 
-def _check_scenario(runner, broker_kind, name):
-    if reason := _skip_reason(broker_kind, name):
-        pytest.skip(reason)
-    runner.check_passes(name)
-
-
 class TestJava39:
     VERSION = packages.OLD_CLIENTS_VERSION
 
     @pytest.mark.parametrize("name", _scenarios(VERSION))
-    def test_scenario(self, runner, broker_kind, name):
-        _check_scenario(runner, broker_kind, name)
+    def test_scenario(self, runner, name):
+        runner.check_passes(name)
 
 
 class TestJava43:
     VERSION = packages.KAFKA_VERSION
 
     @pytest.mark.parametrize("name", _scenarios(VERSION, quick_prefix="notes/"))
-    def test_scenario(self, runner, broker_kind, name):
-        _check_scenario(runner, broker_kind, name)
+    def test_scenario(self, runner, name):
+        runner.check_passes(name)

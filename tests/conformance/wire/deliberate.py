@@ -1,23 +1,18 @@
 """Lists the intentional differences between Dohle's responses and Apache Kafka's. All others must be equal.
 
-expected() applies these differences to Apache Kafka's transcript, and the result is compared exactly. The
-scenarios in SKIPPED depend on features that Dohle does not have.
+expected() applies these differences to Apache Kafka's transcript, and the result is compared exactly.
+test_consumer_groups.py and group_member.py describe two further differences, which concern only timing.
 """
 
 import re
 
-from harness.unserved import MODERN_GROUPS, NOT_ANNOUNCED, SHARE, STREAMS
+from harness.unserved import NOT_ANNOUNCED, SHARE, STREAMS
 
 # Apache Kafka's storage tool finalizes these features. Dohle leaves them at level 0, so that clients do not
 # try to use them.
 NOT_FINALIZED = {
-    "group.version": MODERN_GROUPS,
     "share.version": SHARE,
     "streams.version": STREAMS,
-}
-
-SKIPPED = {
-    "consumer_group_heartbeat_refusals": MODERN_GROUPS,
 }
 
 # The harness sets this key only for Dohle. DescribeConfigs must not return any other key that Apache Kafka lacks.
@@ -33,6 +28,11 @@ ANSWERS = {
     ("produce_wrong_offset_deltas", "Produce"): (
         r'"errorCode": 0, "baseOffset": [02],', '"errorCode": 87, "baseOffset": -1,',
         "such a batch would give two records one offset, or one record none: every later reader of the log would have to bear it"),
+    ("consumer_groups/join_move_and_leave", 'ConsumerGroupHeartbeat 1 {"groupId": "move", "memberId": "<member 1>", "memberEpoch": 2, "rackId": null}'): (
+        r'"errorCode": 110, .*',
+        '"errorCode": 0, "errorMessage": null, "memberId": "<member 1>", "memberEpoch": 3, "heartbeatIntervalMs": 5000, '
+        '"assignment": {"topicPartitions": [{"topicId": "<topic id 1>", "partitions": [0, 1]}]}}',
+        "a member whose response was lost must not lose its partitions (KAFKA-19222)"),
     **{(f"transactions/{name}", request): (
         '"errorCode": 48', '"errorCode": 90', "a commit after an abort by the coordinator must not kill Kafka Streams (KAFKA-20785)")
        for name, request in (("timeout", 'EndTxn 5 {"committed": true'), *(

@@ -13,6 +13,8 @@ from harness import acls, wire
 TOPICS = ["acl.topic", "secret", "acl.missing"]  # The first two exist.
 GROUPS = ["acl.group", "secret", "acl.missing"]  # The first two have committed offsets.
 TRANSACTIONAL_IDS = ["acl.open", "secret", "acl.missing"]  # The first two have an open transaction.
+# Maps each group that has a member with the consumer protocol to the topic that is assigned to that member.
+CONSUMER_GROUPS = {"acl.consumers": "acl.topic", "acl.secret.consumers": "secret"}
 UNKNOWN_ID = "1" * 32
 _METADATA_LOG = "__cluster_metadata"
 _OTHER_CLUSTER = "AAAAAAAAAAAAAAAAAAAAAQ"  # Nodes reject quorum requests with this cluster id after authorizing them.
@@ -117,6 +119,9 @@ def _groups(ids):
              first_version=2),
         Case("OffsetDelete", "topics", {"groupId": "acl.group", "topics": [{"name": t, "partitions": [{"partitionIndex": 1}]} for t in TOPICS]}),
         Case("DescribeGroups", "groups", {"groups": GROUPS, "includeAuthorizedOperations": True}),
+        *(Case("ConsumerGroupHeartbeat", name, {"groupId": "acl.missing", "memberId": "nobody", "memberEpoch": 1, "subscribedTopicNames": names})
+          for name, names in (("unchanged subscription", None), ("one topic", TOPICS[:1]), ("topics", TOPICS))),
+        Case("ConsumerGroupDescribe", "groups", {"groupIds": [*CONSUMER_GROUPS, *GROUPS], "includeAuthorizedOperations": True}),
         Case("ListGroups", "all", {}),
         Case("DeleteGroups", "groups", {"groupsNames": GROUPS[1:]}),
     ]

@@ -14,6 +14,7 @@ import socket
 import pytest
 
 from conformance.wire import permission_cases
+from conformance.wire.group_member import ConsumerMember
 from conformance.wire.test_wire import EXPECTED, compare, protocol, record  # noqa: F401 (The last two are fixtures.)
 from conformance.wire.transactional_producer import TransactionalProducer
 from conformance.wire.transcript import Transcript
@@ -69,6 +70,8 @@ class Session:
         offsets = [{"name": name, "partitions": [{"partitionIndex": 0, "committedOffset": 1}]} for name in permission_cases.TOPICS[:2]]
         for group in permission_cases.GROUPS[:2]:
             self.admin.ask("OffsetCommit", 8, groupId=group, topics=offsets)
+        for group, topic in permission_cases.CONSUMER_GROUPS.items():
+            ConsumerMember(self.admin, group, group, [topic]).join()
         self.admin.await_transaction_coordinator()
         for transactional_id in permission_cases.TRANSACTIONAL_IDS[:2]:
             producer = TransactionalProducer(self.admin, transactional_id, None).start()
@@ -101,7 +104,8 @@ class Session:
 @pytest.fixture(scope="module")
 def session(protocol, broker_kind, tmp_path_factory):  # noqa: F811
     broker = KINDS[broker_kind](tmp_path_factory.mktemp("permissions"),
-                                {**acls.AUTHORIZER, "allow.everyone.if.no.acl.found": "true", "log.retention.ms": "-1"})
+                                {**acls.AUTHORIZER, "allow.everyone.if.no.acl.found": "true", "log.retention.ms": "-1",
+                                 "group.consumer.session.timeout.ms": "3600000", "group.consumer.max.session.timeout.ms": "3600000"})
     broker.environment = _LOG_AUDIT_LINES
     try:
         yield Session(protocol, broker.start())
@@ -220,3 +224,12 @@ def test_every_api(session, listener, record):  # noqa: F811
                 senders = clients if version == versions[-1] else {name: clients[name] for name in _CLIENTS_OF_OLD_VERSIONS}
                 lines += [f"{case.api} {version}: {case.name}", *_responses(senders, case, version)]
     _check(f"permissions_of_{listener}_apis", lines, record)
+
+
+def test_regular_expression_omits_forbidden_topics(session):
+    """This test comes last, because its group would appear in the responses of test_every_api."""
+    with session.client(_ADDRESSES["all"]) as client:
+        member = ConsumerMember(client, "acl.regex", "a")
+        member.join(subscribedTopicRegex="acl[.]topic|secret")
+        eventually(lambda: member.heartbeat() and member.assignment, "the expression is resolved")
+        equal([session.ids["acl.topic"]], [topic["topicId"] for topic in member.assignment], "the assigned topics")

@@ -11,13 +11,14 @@ import time
 
 import pytest
 
-from conformance.wire import deliberate, transaction_table
-from conformance.wire.test_wire import EXPECTED, compare, protocol, record  # noqa: F401 (The last two are fixtures.)
+from conformance.wire import transaction_table
+from conformance.wire.test_wire import protocol, record, verify  # noqa: F401 (These are fixtures.)
 from conformance.wire.transactional_producer import MAX_TIMEOUT_MS, NEW, OLD, TransactionalProducer, batches, read
 from conformance.wire.transcript import Transcript
 from harness import wire
 from harness.broker import KINDS
 
+TRANSCRIPTS = "transactions"
 STATE_TOPIC = "__transaction_state"
 # With one partition, a scenario knows where the records of every transactional id are.
 CONFIG = {"log.retention.ms": "-1", "auto.create.topics.enable": "false", "transaction.state.log.num.partitions": "1",
@@ -46,21 +47,6 @@ def t(protocol, broker):  # noqa: F811
                                                        "resultsByTopicV3AndBelow", "activeProducers"}
         _await_coordinators(transcript)
         yield transcript
-
-
-@pytest.fixture
-def verify(request, record, broker_kind):  # noqa: F811
-    """Returns a function that compares lines with Apache Kafka's transcript of this test, or records them."""
-    name = "transactions/" + re.sub(r"\W+", "_", request.node.name.removeprefix("test_")).rstrip("_")
-
-    def verify_lines(lines):
-        path = EXPECTED / f"{name}.txt"
-        if record:
-            path.write_text("".join(f"{line}\n" for line in lines))
-        expected = path.read_text().splitlines()
-        compare(expected if broker_kind == "apache" else deliberate.expected(name, expected), lines)
-
-    return verify_lines
 
 
 def _producers(t, name, count=1, versions=NEW, partitions=2):

@@ -3,6 +3,7 @@
 import contextlib
 import difflib
 import pathlib
+import re
 
 import pytest
 
@@ -50,10 +51,26 @@ def compare(expected, actual):
         raise Failure("\n".join(shown))
 
 
+@pytest.fixture
+def verify(request, record, broker_kind):
+    """Returns a function that compares lines with Apache Kafka's transcript of this test, or records them.
+
+    The test's module names the subdirectory of expected/ in the variable TRANSCRIPTS.
+    """
+    name = f"{request.module.TRANSCRIPTS}/" + re.sub(r"\W+", "_", request.node.name.removeprefix("test_")).rstrip("_")
+
+    def verify_lines(lines):
+        path = EXPECTED / f"{name}.txt"
+        if record:
+            path.write_text("".join(f"{line}\n" for line in lines))
+        expected = path.read_text().splitlines()
+        compare(expected if broker_kind == "apache" else deliberate.expected(name, expected), lines)
+
+    return verify_lines
+
+
 @pytest.mark.parametrize("name", scenarios.ALL)
 def test_transcript(name, record, protocol, broker, broker_kind):
-    if broker_kind != "apache" and name in deliberate.SKIPPED:
-        pytest.skip(deliberate.SKIPPED[name])
     if not broker.alive():
         broker.start()  # An earlier scenario has crashed the broker, and that scenario has failed.
     with contextlib.closing(Transcript(protocol, broker)) as transcript:

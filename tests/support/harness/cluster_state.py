@@ -118,13 +118,17 @@ class ClusterState:
         """Returns the offset up to which read_committed consumers can read."""
         return self._latest_offset(topic, partition, isolation_level=1)
 
-    def committed_offset(self, group, topic, partition=0):
-        """Returns a group's offset, or -1 if it has none. Raises Failure while a transaction has a pending offset."""
+    def group_coordinator(self, group):
+        """Returns the Node that coordinates a group."""
         found = self.ask(self._serving(), "FindCoordinator", 3, {"key": group})
         if found["errorCode"] != 0:
             raise Failure(f"FindCoordinator of {group}: error {found['errorCode']}")
+        return self._cluster.nodes[found["nodeId"]]
+
+    def committed_offset(self, group, topic, partition=0):
+        """Returns a group's offset, or -1 if it has none. Raises Failure while a transaction has a pending offset."""
         body = {"groupId": group, "requireStable": True, "topics": [{"name": topic, "partitionIndexes": [partition]}]}
-        answer = self.ask(self._cluster.nodes[found["nodeId"]], "OffsetFetch", 7, body)
+        answer = self.ask(self.group_coordinator(group), "OffsetFetch", 7, body)
         if error := answer["errorCode"] or answer["topics"][0]["partitions"][0]["errorCode"]:
             raise Failure(f"OffsetFetch of {group}: error {error}")
         return answer["topics"][0]["partitions"][0]["committedOffset"]

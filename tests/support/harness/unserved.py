@@ -1,14 +1,11 @@
 """Lists the APIs that Apache Kafka advertises and Dohle does not. The tests allow only these differences."""
 
-MODERN_GROUPS = "the consumer protocol of KIP-848 isn't served"
 SHARE = "share groups (KIP-932) aren't served"
 STREAMS = "streams groups (KIP-1071) aren't served"
 
 # Maps the (key, name) of each API that only Apache Kafka advertises on its broker listener to the reason.
 # Dohle closes the connection when it receives such a request.
 NOT_ANNOUNCED = {
-    (68, "ConsumerGroupHeartbeat"): MODERN_GROUPS,
-    (69, "ConsumerGroupDescribe"): MODERN_GROUPS,
     (76, "ShareGroupHeartbeat"): SHARE,
     (77, "ShareGroupDescribe"): SHARE,
     (78, "ShareFetch"): SHARE,
