@@ -33,6 +33,7 @@ nav:
   - How-to guides:
       - Build applications:
           - how-to/write-clients.md
+          - how-to/consumer-protocol.md
           - how-to/transactions.md
           - how-to/connect-clients.md
           - how-to/manage-topics.md
