@@ -14,8 +14,9 @@ import struct
 import time
 
 from bench.engine.benchmark import Benchmark, Row
-from bench.engine.servers import Malfunction, load
+from bench.engine.servers import load
 from harness import wire
+from harness.process import Failure
 
 GROUP = TOPIC = "bench"
 MEMBERS, PARTITIONS = 1000, 2000
@@ -46,7 +47,7 @@ class Member:
         """Returns the bytes of the next response."""
         size = self.socket.recv(4, socket.MSG_WAITALL)
         if len(size) < 4:
-            raise Malfunction(f"the broker closed the connection of {self._id}")
+            raise Failure(f"the broker closed the connection of {self._id}")
         return self.socket.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL)
 
     def handle(self, data):
@@ -55,7 +56,7 @@ class Member:
         if response["errorCode"] in _COORDINATOR_NOT_READY and self.epoch == 0:
             return 0.5
         if response["errorCode"]:
-            raise Malfunction(f"the heartbeat of {self._id} failed: {response}")
+            raise Failure(f"the heartbeat of {self._id} failed: {response}")
         self.epoch = response["memberEpoch"]
         self.unacknowledged = response["assignment"] and response["assignment"]["topicPartitions"]
         if self.unacknowledged is None:
@@ -99,7 +100,7 @@ class Group:
         deadline = time.monotonic() + DEADLINE_S
         while (idle and len(self._due) < len(self.members)) or not done():
             if time.monotonic() > deadline:
-                raise Malfunction(f"the group on {self._server.name} did not settle within {DEADLINE_S} s")
+                raise Failure(f"the group on {self._server.name} did not settle within {DEADLINE_S} s")
             while self._due and self._due[0][0] <= time.monotonic():
                 member = heapq.heappop(self._due)[2]
                 member.socket.sendall(member.request())
