@@ -49,6 +49,13 @@ struct RecordChecks {
 
   void CheckRecord(int32_t index, int64_t timestamp, bool has_key) {
     max_timestamp = std::max(max_timestamp, timestamp);
+    const bool plainly_valid = timestamp >= oldest && timestamp <= newest &&
+                               (has_key || !config.cleanup_compact) && !batch_has_append_time;
+    if (!plainly_valid) [[unlikely]]
+      CheckUnusualRecord(index, timestamp, has_key);
+  }
+
+  [[gnu::noinline]] void CheckUnusualRecord(int32_t index, int64_t timestamp, bool has_key) {
     if (config.cleanup_compact && !has_key) [[unlikely]] {
       ++result.records_without_key;
       Reject(index, false, "Compacted topic cannot accept message without key in topic partition {}-{}",

@@ -16,13 +16,13 @@ class VarintReader {
  public:
   explicit VarintReader(std::string_view bytes) : at_(bytes.data()), end_(bytes.data() + bytes.size()) {}
 
-  int32_t Varint() {
+  [[gnu::always_inline]] int32_t Varint() {
     const int64_t value = Read<5>();
     if (value < INT32_MIN || value > INT32_MAX) [[unlikely]]
       ok_ = false;
     return static_cast<int32_t>(value);
   }
-  int64_t Varlong() { return Read<10>(); }
+  [[gnu::always_inline]] int64_t Varlong() { return Read<10>(); }
   std::string_view Raw(int64_t size) {
     if (size < 0 || size > end_ - at_) [[unlikely]] {
       ok_ = false;
@@ -36,33 +36,37 @@ class VarintReader {
   bool empty() const { return at_ == end_; }
 
  private:
+  struct Decoded {
+    uint64_t bits;
+    const char* next;  // Null if the number is malformed or incomplete.
+  };
+
   template <int kMaxBytes>
-  int64_t Read() {
-    // Most numbers in a record need one byte, and nearly all others need two.
-    if (end_ - at_ >= 2) [[likely]] {
-      const auto first = static_cast<uint8_t>(at_[0]);
-      if (first < 0x80) {
-        ++at_;
-        return static_cast<int64_t>(first >> 1) ^ -static_cast<int64_t>(first & 1);
-      }
-      const auto second = static_cast<uint8_t>(at_[1]);
-      if (second < 0x80) {
-        at_ += 2;
-        const uint64_t bits = (first & 0x7fu) | (uint64_t{second} << 7);
-        return static_cast<int64_t>(bits >> 1) ^ -static_cast<int64_t>(bits & 1);
-      }
-    }
-    return ReadSlow(kMaxBytes);
-  }
-  [[gnu::noinline]] int64_t ReadSlow(int max_bytes) {
+  [[gnu::always_inline]] int64_t Read() {
     uint64_t bits = 0;
-    for (int i = 0; i < max_bytes && at_ != end_; ++i) {
-      const auto byte = static_cast<uint8_t>(*at_++);
-      bits |= uint64_t{byte & 0x7fu} << (7 * i);
-      if ((byte & 0x80) == 0) return static_cast<int64_t>(bits >> 1) ^ -static_cast<int64_t>(bits & 1);
+    // Most numbers in a record need one byte, and nearly all others need two.
+    if (at_ != end_ && static_cast<uint8_t>(at_[0]) < 0x80) [[likely]] {
+      bits = static_cast<uint8_t>(*at_++);
+    } else if (end_ - at_ >= 2 && static_cast<uint8_t>(at_[1]) < 0x80) [[likely]] {
+      bits = (static_cast<uint8_t>(at_[0]) & 0x7fu) | (uint64_t{static_cast<uint8_t>(at_[1])} << 7);
+      at_ += 2;
+    } else {
+      const Decoded decoded = DecodeLong(at_, end_, kMaxBytes);
+      bits = decoded.bits;
+      ok_ = ok_ && decoded.next != nullptr;
+      at_ = decoded.next != nullptr ? decoded.next : end_;
     }
-    ok_ = false;
-    return 0;
+    return static_cast<int64_t>(bits >> 1) ^ -static_cast<int64_t>(bits & 1);
+  }
+  // This function is static, so that the compiler can keep the state of a reader in registers.
+  [[gnu::noinline]] static Decoded DecodeLong(const char* at, const char* end, int max_bytes) {
+    uint64_t bits = 0;
+    for (int i = 0; i < max_bytes && at != end; ++i) {
+      const auto byte = static_cast<uint8_t>(*at++);
+      bits |= uint64_t{byte & 0x7fu} << (7 * i);
+      if ((byte & 0x80) == 0) return {bits, at};
+    }
+    return {0, nullptr};
   }
 
   const char* at_;
