@@ -40,6 +40,7 @@ nav:
           - how-to/configure-cluster.md
           - how-to/secure-cluster.md
           - how-to/high-availability.md
+          - how-to/fail-over-quickly.md
           - how-to/dedicated-controllers.md
           - how-to/customize-pods.md
           - how-to/expose-cluster.md

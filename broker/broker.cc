@@ -37,6 +37,7 @@
 #include "broker/server/monitoring/admin_endpoint.h"
 #include "broker/server/monitoring/broker_metrics_source.h"
 #include "broker/server/node/departed_brokers.h"
+#include "broker/server/node/ping_sender.h"
 #include "broker/server/node/registration.h"
 #include "broker/server/node/suspected_brokers.h"
 #include "broker/startup/component_options.h"
@@ -104,6 +105,7 @@ struct Broker::Parts {
   // Returns the table of all APIs. Each group of handlers receives the components that it uses.
   server::ApiTable MakeApiTable();
   env::Task<Status> JoinQuorum(const server::ApiTable& apis);
+  void StartPings();
   env::Task<Status> WaitForMetadata();
   env::Task<Status> Register();
   void ServeMetrics();
@@ -146,6 +148,8 @@ struct Broker::Parts {
   std::unique_ptr<TransactionPlane> transactions;
   std::unique_ptr<TransactionParticipant> participant;
   std::unique_ptr<server::FetchSessionCache> fetch_sessions;
+  env::Executor* ping_executor = env.executors.front();
+  std::unique_ptr<server::PingSender> ping_sender;
   std::unique_ptr<server::Registration> registration;
   std::unique_ptr<server::BrokerMetricsSource> metrics_source;
   std::unique_ptr<server::MetricsScraper> scraper;
@@ -160,6 +164,8 @@ Broker::Broker(env::Env& env, server::LoadedConfig config, std::string host_name
                                      rules)) {}
 
 Broker::~Broker() = default;
+
+void Broker::SetPingExecutor(env::Executor& executor) { parts_->ping_executor = &executor; }
 
 Status Broker::Parts::ListenForAdmin() {
   const server::DohleConfig& own = config().dohle;
@@ -263,7 +269,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddGroupApis(table, group_plane->groups, env.clock);
   server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
                                  departed_brokers, suspected_brokers});
-  server::AddClusterApis(table, config(), cluster_id, *metadata_log);
+  server::AddClusterApis(table, config(), cluster_id, *metadata_log, control->pings);
   server::AddTopicApis(table, control->controller, live_config, cache);
   server::AddDescribeConfigApis(table, live_config, cache);
   server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache, security.tls());
@@ -295,11 +301,22 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   if (config().controller_role) {
     metadata_log->AddPublisher(&control->lifecycle);
     metadata_log->AddQuorumListener(&control->lifecycle);
+    metadata_log->AddQuorumListener(&control->pings);
   }
   metadata_log->AddQuorumListener(&control->channel);
   // Serve the controller listeners now, because electing a leader requires Vote requests.
   controller_listeners.Serve(apis, request_metrics);
   co_return co_await metadata_log->Start();
+}
+
+void Broker::Parts::StartPings() {
+  if (!config().controller.pings_enabled) return;
+  const std::vector<std::string>& names = config().listeners.controller_listener_names;
+  server::PingSenderOptions options{config().node_id, cluster_id, names.empty() ? "" : names.front(),
+                                    ping_executor};
+  ping_sender = std::make_unique<server::PingSender>(std::move(options), control->broker_epoch, *metadata_log,
+                                                     security.controller_env());
+  ping_sender->Start();
 }
 
 env::Task<Status> Broker::Parts::WaitForMetadata() {
@@ -376,6 +393,7 @@ env::Task<Status> Broker::Parts::Start() {
   status = co_await JoinQuorum(apis);
   // If Stop() was called while the storage was being opened, it could not yet cancel the following waits.
   if (!status.ok() || stopping) co_return status;
+  StartPings();
   env::Spawn(*env.executors.front(), security.authentication().FollowMetadata(*metadata_log));
   if (config().broker_role) {
     status = co_await WaitForMetadata();
@@ -458,6 +476,7 @@ env::Task<void> Broker::Parts::Stop() {
   co_await broker_listeners.Stop();
   if (registration != nullptr) co_await registration->Stop();
   if (data != nullptr) co_await data->maintenance().Stop();
+  if (ping_sender != nullptr) co_await ping_sender->Stop();
   if (control != nullptr) {
     control->isr_updates.Stop();
     control->lifecycle.Stop();
@@ -468,6 +487,7 @@ env::Task<void> Broker::Parts::Stop() {
     if (!closed.ok()) log::Error("broker", "Failed to close the metadata log: {}", Message(closed));
   }
   co_await controller_listeners.Stop();
+  if (control != nullptr) co_await control->pings.Stop();
   if (data != nullptr) co_await data->fetchers().Stop();
   Status closed = co_await CloseLogs();
   if (!closed.ok()) log::Error("broker", "Failed to close the partition logs cleanly: {}", Message(closed));

@@ -31,6 +31,11 @@ class Broker {
          SafetyRules rules = {});
   ~Broker();
 
+  // Makes the node send its pings on `executor`, which should have no other work, so that a busy node is not
+  // mistaken for a frozen one. By default, the first executor sends them. Call it before Start(). The executor
+  // must run until Stop() has returned.
+  void SetPingExecutor(env::Executor& executor);
+
   // Starts the node, and returns once it serves requests. If it returns an error, the caller must still call
   // Stop(). Unless the node is only a controller, it waits for the metadata quorum without a time limit. Must
   // run on the first executor.

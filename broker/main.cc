@@ -125,6 +125,9 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
   posix.Start();
   env::Spawn(*posix.env().background_executor, ReturnFreeMemoryPeriodically());
   const std::vector<std::string> log_dirs = StorageDirectories(config.config);
+  // The pings have a thread of their own, so that neither requests nor a slow disk can delay them.
+  env::PosixEnv for_pings({.event_loops = 1, .io_threads = 1, .own_process = false});
+  for_pings.Start();
   Status failure;  // It is only read after all other threads have stopped.
   Broker broker(posix.env(), std::move(config), env::LocalHostName(), [&](const Status& status) {
     failure = MakeStatus(status.code(), "This node must stop, because its metadata log has failed: {}",
@@ -132,12 +135,15 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
     if (env::IsDeviceFailure(status)) failure = env::MarkDeviceFailure(std::move(failure));
     posix.RequestTermination();
   });
+  broker.SetPingExecutor(*for_pings.env().executors.front());
   Status started;
   env::Spawn(*posix.env().executors.front(), StartOrTerminate(&broker, &posix, &started));
   posix.WaitForTermination();
   log::Info("broker", "Shutting down.");
   broker.Stop();
+  // The I/O threads of `posix` may still work for a connection attempt of the other loop, so they stop first.
   posix.Stop();
+  for_pings.Stop();
   if (failure.ok() && !absl::IsCancelled(started)) failure = started;
   if (!failure.ok()) {
     log::Error("broker", "{}", Message(failure));

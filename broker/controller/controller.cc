@@ -313,14 +313,17 @@ env::Task<StatusOr<kafka::AllocateProducerIdsResponse>> Controller::AllocateProd
   return ServeNode(*runner_, request, controller::AllocateProducerIds);
 }
 
-env::Task<Status> Controller::FenceBroker(NodeId broker, BrokerEpoch epoch) {
-  return runner_->Write([this, broker, epoch](const DecisionContext& context) {
+env::Task<Status> Controller::FenceBroker(NodeId broker, BrokerEpoch epoch, FenceReason reason) {
+  return runner_->Write([this, broker, epoch, reason](const DecisionContext& context) {
     Changes changes;
     const metadata::BrokerRegistration* registered = context.image.cluster.Broker(broker);
     if (registered == nullptr || registered->epoch != epoch || registered->fenced) return changes;
-    log::Info("controller", "Fencing broker {} because its process is no longer running.", broker.value());
+    const bool silent = reason == FenceReason::kSilent;
+    log::Info("controller", "Fencing broker {} because {}.", broker.value(),
+              silent ? "its pings have stopped" : "its process is no longer running");
     sessions_->EndSession(broker);
     changes.more = !controller::FenceBroker(context, broker, &changes.records);
+    if (silent && !changes.more) ++timed_out_sessions_;
     return changes;
   });
 }

@@ -82,6 +82,12 @@ class PeriodicTasks;
 struct TokenChange;
 struct TokenChangeResult;
 
+// The evidence on which a broker is fenced before its session expires.
+enum class FenceReason {
+  kExited,  // Its connections have closed.
+  kSilent,  // Its pings have stopped.
+};
+
 class Controller {
  public:
   // `log`, `validator` and `env` must outlive this object.
@@ -172,9 +178,9 @@ class Controller {
   // Records which log directory holds each replica of a broker (KIP-858).
   env::Task<StatusOr<kafka::AssignReplicasToDirsResponse>> AssignReplicasToDirs(
       const kafka::AssignReplicasToDirsRequest& request);
-  // Fences a broker whose process is known to have exited, without waiting for its session to expire. Does
-  // nothing if the broker is already fenced, or if `epoch` is no longer its broker epoch.
-  env::Task<Status> FenceBroker(NodeId broker, BrokerEpoch epoch);
+  // Fences a broker that has failed, without waiting for its session to expire. Does nothing if the broker is
+  // already fenced, or if `epoch` is no longer its broker epoch.
+  env::Task<Status> FenceBroker(NodeId broker, BrokerEpoch epoch, FenceReason reason = FenceReason::kExited);
 
   // ---- Periodic tasks
   //
@@ -184,8 +190,8 @@ class Controller {
   // active.
   env::Task<StatusOr<absl::Duration>> RunPeriodicTasks();
 
-  // Returns the number of brokers that this controller has fenced because their sessions expired. It may be
-  // called from any thread.
+  // Returns the number of brokers that this controller has fenced because their sessions expired or their pings
+  // stopped. It may be called from any thread.
   int64_t timed_out_sessions() const { return timed_out_sessions_; }
 
   // ---- Quorum

@@ -191,6 +191,11 @@ class MetadataLog {
   // later.
   virtual env::Task<Status> RaiseKraftVersion(int16_t level, bool validate_only) = 0;
 
+  // Reports that `node` has stopped responding, or with `silent` false, that it responds again. If a silent node
+  // is the leader, a voter starts an election and an observer looks for a new leader, without waiting for the
+  // fetch timeout. A false report is safe. It must be called on the log's executor.
+  virtual env::Task<void> ReportSilence(NodeId node, bool silent) = 0;
+
   // Writes a snapshot of the committed image now, and returns its end offset and epoch. Returns kUnavailable
   // if nothing is committed yet or another snapshot is being written.
   virtual env::Task<StatusOr<raft::OffsetAndEpoch>> TakeSnapshot() = 0;

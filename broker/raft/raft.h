@@ -101,8 +101,8 @@ struct FetchSnapshotResponseReceived {
 struct RequestFailed {
   NodeId to;
 };
-// The process of node `id` is known to be dead, because its connections were reset and new ones are refused.
-// If that node was the leader, a follower starts an election without waiting for the fetch timeout.
+// Node `id` has failed: it refuses connections, or its pings have stopped. If that node was the leader, a
+// follower starts an election without waiting for the fetch timeout. A false report does not affect safety.
 struct PeerDied {
   NodeId id;
 };

@@ -16,6 +16,7 @@ ControlPlane::ControlPlane(controller::ControllerConfig options, const server::L
       awaited_heartbeats(config.node_id, channel),
       failures(config.node_id, config.listeners.inter_broker_listener, controller, log.cache(), env),
       lifecycle(controller, failures, channel, log.cache(), metrics, env),
+      pings(controller, log, env),
       isr_updates(config.node_id, broker_epoch, channel, env),
       producer_ids(config.node_id, broker_epoch, channel) {}
 

@@ -12,6 +12,7 @@
 #include "broker/server/node/controller_lifecycle.h"
 #include "broker/server/node/failure_detector.h"
 #include "broker/server/node/own_broker_epoch.h"
+#include "broker/server/node/ping_monitor.h"
 #include "broker/server/node/producer_id_allocator.h"
 
 namespace dohle {
@@ -37,6 +38,8 @@ struct ControlPlane {
   // Activates `controller` when this node becomes the leader of the metadata quorum, runs its periodic tasks,
   // and makes it resign when the node loses the leadership.
   server::ControllerLifecycle lifecycle;
+  // Detects nodes that are frozen or cut off, before their sessions time out.
+  server::PingMonitor pings;
   server::OwnBrokerEpoch broker_epoch;
   server::AlterPartitionSender isr_updates;
   server::ProducerIdAllocator producer_ids;

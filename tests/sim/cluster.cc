@@ -55,6 +55,12 @@ size_t Cluster::controllers() const {
   return some == 0 ? size() : std::min(some, size());
 }
 
+ClusterOptions WithPingsForSomeSeeds(ClusterOptions options, uint64_t seed) {
+  for (int i = 0; seed % 4 != 1 && i < options.nodes; ++i)
+    options.without_pings.insert(static_cast<size_t>(i));
+  return options;
+}
+
 size_t Cluster::running_count() const {
   size_t count = 0;
   for (size_t i = 0; i < size(); ++i) count += running(i) ? 1 : 0;
@@ -118,6 +124,7 @@ server::LoadedConfig Cluster::ReadConfig(size_t i) const {
   properties["log.retention.check.interval.ms"] = "4000";
   properties["log.segment.delete.delay.ms"] = "1000";
   if (options_.flush_every_message) properties["log.flush.interval.messages"] = "1";
+  if (options_.without_pings.contains(i)) properties["broker.session.timeout.ms"] = "9000";
   if (size() > 1) AddQuorum(i, &properties);
   for (const auto& [name, value] : options_.properties) properties[name] = value;
   StatusOr<server::LoadedConfig> config = server::LoadBrokerConfig(std::move(properties));

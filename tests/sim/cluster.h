@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,8 +27,13 @@ struct ClusterOptions {
   int64_t roll_ms = 5000;
   int64_t snapshot_bytes = 4000;  // The amount of metadata records between two snapshots.
   SafetyRules rules;
+  std::set<size_t>
+      without_pings;  // The nodes that set broker.session.timeout.ms, and so act like Apache Kafka.
   server::ConfigMap properties;  // Further broker properties, which override those of the simulation.
 };
+
+// Turns off the pings of all nodes for three of four seeds. Pings make quiet periods much slower to simulate.
+ClusterOptions WithPingsForSomeSeeds(ClusterOptions options, uint64_t seed);
 
 class Cluster {
  public:

@@ -24,6 +24,8 @@ constexpr size_t kObserver = 3;  // The node without the controller role.
 // retries until it succeeds.
 class ClusterTest : public ::testing::Test {
  protected:
+  explicit ClusterTest(ClusterOptions options = {.nodes = 4, .controllers = 3}, uint64_t seed = 5)
+      : world(seed), cluster(world, std::move(options)) {}
   ~ClusterTest() override { client_node.Crash(CrashKind::kPower); }
 
   bool RunUntil(const std::function<bool()>& done, absl::Duration limit = absl::Seconds(60)) {
@@ -45,24 +47,25 @@ class ClusterTest : public ::testing::Test {
       co_await env::Sleep(absl::Milliseconds(100));
     }
   }
-  env::Task<void> WriteTo(TopicPartition partition) {
+  env::Task<void> WriteTo(Client* writer, TopicPartition partition) {
     for (bool taken = false; !taken;) {
       SentBatch batch;
       batch.partition = partition;
       batch.count = 1;
       kafka::ProduceRequest request = ProduceRequestOf(batch, -1, -1, kafka::kNoSequence, client.wall_ms());
-      const auto response = co_await client.Call<kafka::ProduceResponse>(RequestTarget::LeaderOf(partition),
-                                                                         std::move(request), 12);
+      const auto response = co_await writer->Call<kafka::ProduceResponse>(RequestTarget::LeaderOf(partition),
+                                                                          std::move(request), 12);
       taken = response.ok() && response->message.responses.at(0).partition_responses.at(0).error_code == 0;
       if (taken) break;
-      client.Forget(RequestTarget::LeaderOf(partition));
+      writer->Forget(RequestTarget::LeaderOf(partition));
       co_await env::Sleep(absl::Milliseconds(100));
     }
     ++written;
   }
-  void WriteEverywhere() {
+  void WriteEverywhere() { WriteEverywhere(&client); }
+  void WriteEverywhere(Client* writer) {
     written = 0;
-    for (int32_t i = 0; i < kPartitions; ++i) Spawn(WriteTo({"orders", PartitionIndex(i)}));
+    for (int32_t i = 0; i < kPartitions; ++i) Spawn(WriteTo(writer, {"orders", PartitionIndex(i)}));
   }
   // Waits until every partition has a leader other than node `id`.
   static env::Task<void> AwaitOtherLeaders(Client* requested, int32_t id, bool* led) {
@@ -87,12 +90,56 @@ class ClusterTest : public ::testing::Test {
     return static_cast<size_t>(state->leader_id.value() - 1);
   }
 
-  env::SimWorld world{5};
-  Cluster cluster{world, {.nodes = 4, .controllers = 3}};
+  // Starts the cluster, and runs it until every voter has received pings from all nodes that send them.
+  void StartAndWarmUp() {
+    for (size_t i = 0; i < cluster.size(); ++i) cluster.Start(i);
+    Spawn(Create());
+    WriteEverywhere();
+    ASSERT_TRUE(RunUntil([&] { return written == kPartitions; }));
+    world.RunFor(absl::Milliseconds(world.random().Between(3000, 4000)));
+  }
+  void CutOff(size_t lost) {
+    for (size_t i = 0; i < cluster.size(); ++i) {
+      if (i != lost) world.network().CutBothWays(cluster.host(lost), cluster.host(i));
+    }
+  }
+  // Cuts off the node `lost`, and returns the time until a client of another node has written to all partitions.
+  absl::Duration FailoverTime(size_t lost) {
+    const size_t other = lost == kObserver ? 0 : kObserver;
+    survivor.emplace(client_node.env(), std::vector<env::Endpoint>{{cluster.host(other), 9092}}, "survivor");
+    const env::MonotonicTime began = world.now();
+    CutOff(lost);
+    Spawn(AwaitOtherLeaders(&*survivor, static_cast<int32_t>(lost + 1), &led));
+    EXPECT_TRUE(world.RunUntil([&] { return led; }, absl::Seconds(20)));
+    WriteEverywhere(&*survivor);
+    EXPECT_TRUE(world.RunUntil([&] { return written == kPartitions; }, absl::Seconds(20)));
+    return world.now() - began;
+  }
+  static env::Task<void> AddUpLeaderEpochs(Client* requested, std::optional<int>* sum) {
+    kafka::MetadataRequest request;
+    request.topics.reset();
+    const auto response =
+        co_await requested->Call<kafka::MetadataResponse>(RequestTarget::Any(), std::move(request), 12);
+    *sum = response.ok() ? 0 : -1;
+    if (!response.ok()) co_return;
+    for (const auto& partition : response->message.topics.at(0).partitions) **sum += partition.leader_epoch;
+  }
+  // Returns how often the partitions have changed their leaders, once the cluster has had time to settle.
+  int LeaderChanges() {
+    world.RunFor(absl::Seconds(10));
+    std::optional<int> sum;
+    Spawn(AddUpLeaderEpochs(&observer, &sum));
+    world.RunUntil([&] { return sum.has_value(); });
+    return *sum;
+  }
+
+  env::SimWorld world;
+  Cluster cluster;
   env::SimNode& client_node = world.AddNode("client");
   Client client{client_node.env(), cluster.endpoints(), "client"};
   int written = 0;
   Client observer{client_node.env(), {{cluster.host(kObserver), 9092}}, "observer"};
+  std::optional<Client> survivor;
   bool led = false;  // The result of AwaitOtherLeaders().
 };
 
@@ -127,22 +174,74 @@ TEST_F(ClusterTest, RestartedBrokerServesImmediately) {
   EXPECT_LT(world.now() - began, absl::Milliseconds(40));
 }
 
+// The parameter is the seed. Odd seeds have a dynamic quorum.
+class SilentFailureTest : public ClusterTest, public ::testing::WithParamInterface<uint64_t> {
+ protected:
+  SilentFailureTest()
+      : ClusterTest({.nodes = 4, .controllers = 3, .dynamic_quorum = GetParam() % 2 == 1}, GetParam()) {}
+  void SetUp() override { StartAndWarmUp(); }
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, SilentFailureTest, ::testing::Range<uint64_t>(1, 7));
+
+TEST_P(SilentFailureTest, ReplacesActiveControllerWithinTwoSeconds) {
+  EXPECT_LT(FailoverTime(ActiveController()), absl::Seconds(2));
+}
+
+TEST_P(SilentFailureTest, ReplacesOtherVoterWithinTwoSeconds) {
+  EXPECT_LT(FailoverTime((ActiveController() + 1) % 3), absl::Seconds(2));
+}
+
+TEST_P(SilentFailureTest, ReplacesBrokerWithoutControllerRoleWithinTwoSeconds) {
+  EXPECT_LT(FailoverTime(kObserver), absl::Seconds(2));
+}
+
+TEST_P(SilentFailureTest, SlowDisksAndShortCutsChangeNoLeader) {
+  for (size_t i = 0; i < cluster.size(); ++i)
+    cluster.node(i).SetBlockingDelay(absl::Milliseconds(1), absl::Milliseconds(1500));
+  for (int round = 0; round < 20; ++round) {
+    CutOff(world.random().Below(cluster.size()));
+    world.RunFor(absl::Milliseconds(world.random().Between(100, 1000)));
+    world.network().HealAll();
+    world.RunFor(absl::Milliseconds(world.random().Between(500, 5000)));
+  }
+  EXPECT_EQ(LeaderChanges(), 0);
+}
+
+// The active controller stays the leader of the quorum, so it would commit any record that it had appended.
+TEST_P(SilentFailureTest, OutageOfTheWholeNetworkChangesNoLeader) {
+  for (size_t i = 0; i < cluster.size(); ++i) CutOff(i);
+  world.RunFor(absl::Milliseconds(1800));
+  world.network().HealAll();
+  EXPECT_EQ(LeaderChanges(), 0);
+}
+
+class BrokerWithoutPingsTest : public ClusterTest {
+ protected:
+  BrokerWithoutPingsTest() : ClusterTest({.nodes = 4, .controllers = 3, .without_pings = {kObserver}}) {}
+};
+
+TEST_F(BrokerWithoutPingsTest, KeepsItsSession) {
+  StartAndWarmUp();
+  EXPECT_GT(FailoverTime(kObserver), absl::Seconds(7));
+}
+
+class ControllersWithoutPingsTest : public ClusterTest {
+ protected:
+  ControllersWithoutPingsTest() : ClusterTest({.nodes = 4, .controllers = 3, .without_pings = {0, 1, 2}}) {}
+};
+
+TEST_F(ControllersWithoutPingsTest, KeepTheSessionOfABrokerThatPings) {
+  StartAndWarmUp();
+  EXPECT_GT(FailoverTime(kObserver), absl::Seconds(7));
+}
+
 // The session of the isolated node is counted from its last contact, not from the election of the new
 // controller. It lasts 9 s, and the election adds 2 s if it needs a second round.
-TEST_F(ClusterTest, IsolatedControllerLosesLeadershipsWithinElevenSeconds) {
-  for (size_t i = 0; i < cluster.size(); ++i) cluster.Start(i);
-  Spawn(Create());
-  WriteEverywhere();
-  ASSERT_TRUE(RunUntil([&] { return written == kPartitions; }));
-
-  const size_t lost = ActiveController();
-  for (size_t i = 0; i < cluster.size(); ++i) {
-    if (i != lost) world.network().CutBothWays(cluster.host(lost), cluster.host(i));
-  }
-  Spawn(AwaitOtherLeaders(&observer, static_cast<int32_t>(lost + 1), &led));
-  EXPECT_FALSE(RunUntil([&] { return led; }, absl::Seconds(7)))
-      << "The controller should have waited for the broker's heartbeats.";
-  EXPECT_TRUE(RunUntil([&] { return led; }, absl::Seconds(4)));
+TEST_F(ControllersWithoutPingsTest, IsolatedControllerLosesLeadershipsWithinElevenSeconds) {
+  StartAndWarmUp();
+  const absl::Duration time = FailoverTime(ActiveController());
+  EXPECT_GT(time, absl::Seconds(7));
+  EXPECT_LT(time, absl::Seconds(11));
 }
 
 TEST_F(ClusterTest, NodeWithFailedMetadataLogDoesNotBlockPartitions) {

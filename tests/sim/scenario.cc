@@ -467,7 +467,7 @@ RunResult Run::Execute() {
 }  // namespace
 
 RunResult RunSeed(uint64_t seed, ClusterOptions options, QuietPeriods quiet) {
-  return Run(seed, options, quiet).Execute();
+  return Run(seed, WithPingsForSomeSeeds(std::move(options), seed), quiet).Execute();
 }
 
 }  // namespace dohle::sim

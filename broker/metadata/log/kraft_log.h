@@ -41,6 +41,9 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   env::Task<Status> RaiseKraftVersion(int16_t level, bool validate_only) override {
     return HandleRaiseKraftVersion(member_, {level, validate_only});
   }
+  env::Task<void> ReportSilence(NodeId node, bool silent) override {
+    return follower_.OnSilence(node, silent);
+  }
   env::Task<StatusOr<raft::OffsetAndEpoch>> TakeSnapshot() override;
   env::Task<Status> Stop() override;
   QuorumApi* quorum_api() override { return &server_; }

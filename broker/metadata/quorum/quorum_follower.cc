@@ -99,17 +99,34 @@ std::optional<QuorumFollower::Plan> QuorumFollower::MakePlan() {
   return plan;
 }
 
-// Rotates through the configured servers and the other voters, because either list may be out of date.
+env::Task<void> QuorumFollower::OnSilence(NodeId node, bool silent) {
+  const env::LaneGuard in_lane = co_await member_.lane().Enter();
+  if (member_.ended()) co_return;
+  avoided_until_ms_.erase(node);
+  const raft::VoterSet& voters = member_.raft().voters();
+  // No other leader can be elected unless the remaining voters are a majority.
+  if (!silent || voters.Find(node) == nullptr || voters.voters.size() <= voters.majority()) co_return;
+  avoided_until_ms_[node] = member_.NowMs() + member_.options().timeouts.fetch_timeout_ms;
+  if (member_.raft().leader_id() == node) (void)co_await member_.Step(raft::PeerDied{node});
+}
+
+// Rotates through the configured servers and the other voters, because either list may be out of date. A request
+// to a silent voter would block the loop until it times out. While there is such a voter, the configured servers
+// are skipped too, because their node ids are unknown.
 std::optional<env::Endpoint> QuorumFollower::NextBootstrapServer(NodeId* id) {
+  std::erase_if(avoided_until_ms_, [this](const auto& avoided) { return avoided.second <= member_.NowMs(); });
+  // If a majority seems silent, this node is the one that is cut off.
+  if (avoided_until_ms_.size() >= member_.raft().voters().majority()) avoided_until_ms_.clear();
   const std::vector<env::Endpoint>& servers = member_.options().bootstrap_servers;
   const std::vector<raft::Voter>& voters = member_.raft().voters().voters;
   const size_t count = servers.size() + voters.size();
   for (size_t tried = 0; tried < count; ++tried) {
     const size_t turn = next_bootstrap_++ % count;
-    if (turn < servers.size()) return servers[turn];
+    if (turn < servers.size() && avoided_until_ms_.empty()) return servers[turn];
+    if (turn < servers.size()) continue;
     const raft::Voter& voter = voters[turn - servers.size()];
     const std::optional<env::Endpoint> endpoint = member_.names().AddressOf(voter.endpoints);
-    if (voter.key.id == member_.local().id || !endpoint) continue;
+    if (voter.key.id == member_.local().id || !endpoint || avoided_until_ms_.contains(voter.key.id)) continue;
     *id = voter.key.id;
     return endpoint;
   }

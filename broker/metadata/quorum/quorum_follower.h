@@ -6,6 +6,7 @@
 // class must be used on the log's executor.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +25,8 @@ class QuorumFollower {
 
   // Runs the loop until the member stops or fails.
   env::Task<void> Run(env::RunningTasks::Hold);
+  // Implements MetadataLog::ReportSilence().
+  env::Task<void> OnSilence(NodeId node, bool silent);
 
  private:
   // Describes the next fetch: its destination, and the local state on which it is based.
@@ -84,6 +87,9 @@ class QuorumFollower {
 
   QuorumMember& member_;
   size_t next_bootstrap_ = 0;
+  // The voters that were reported as silent, with the time until which they are not asked for the leader. The
+  // member's lane guards the map.
+  std::map<NodeId, int64_t> avoided_until_ms_;
 };
 
 }  // namespace dohle::metadata

@@ -17,6 +17,7 @@ class FakeMetadataLog : public MetadataLog {
   env::Task<StatusOr<Offset>> Write(Decide) override { co_return Offset(0); }
   env::Task<Status> RaiseKraftVersion(int16_t, bool) override { co_return OkStatus(); }
   env::Task<StatusOr<raft::OffsetAndEpoch>> TakeSnapshot() override { co_return raft::OffsetAndEpoch(); }
+  env::Task<void> ReportSilence(NodeId, bool) override { co_return; }
   env::Task<Status> Stop() override { co_return OkStatus(); }
   QuorumApi* quorum_api() override { return nullptr; }
   const MetadataCache& cache() const override { return cache_; }

@@ -99,6 +99,9 @@ struct MetadataLogConfig {
 struct ControllerConfig {
   int32_t broker_heartbeat_interval_ms = 0;
   int32_t broker_session_timeout_ms = 0;
+  // Whether this node sends and watches pings, which detect a silent failure before the timeouts do. It is false
+  // if broker.session.timeout.ms or controller.quorum.fetch.timeout.ms is set, even to its default.
+  bool pings_enabled = false;
   int32_t initial_broker_registration_timeout_ms = 0;
   int32_t controller_socket_timeout_ms = 0;
   bool controlled_shutdown_enable = true;

@@ -118,6 +118,8 @@ ControllerConfig ReadController(const EffectiveValues& v) {
   ControllerConfig c;
   c.broker_heartbeat_interval_ms = v.Int32("broker.heartbeat.interval.ms");
   c.broker_session_timeout_ms = v.Int32("broker.session.timeout.ms");
+  c.pings_enabled =
+      v.Set("broker.session.timeout.ms") == nullptr && v.Set("controller.quorum.fetch.timeout.ms") == nullptr;
   c.initial_broker_registration_timeout_ms = v.Int32("initial.broker.registration.timeout.ms");
   c.controller_socket_timeout_ms = v.Int32("controller.socket.timeout.ms");
   c.controlled_shutdown_enable = v.Bool("controlled.shutdown.enable");

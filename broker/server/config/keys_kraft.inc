@@ -12,7 +12,7 @@
  "The maximum backoff before a new election."},
 {"controller.quorum.fetch.timeout.ms", kInt, "2000", kHigh, kReadOnly, AtLeast("0"), kHonoured, kPublic,
  "The time without a successful fetch after which a voter starts an election. A leader resigns if a majority "
- "has not fetched for this long."},
+ "has not fetched for this long. Setting it turns off the faster detection of silent failures."},
 {"controller.quorum.fetch.max.bytes", kInt, "1048576", kLow, kReadOnly, AtLeast("1"), kAccepted, kPublic,
  "This setting has no effect, because the size is fixed."},
 {"controller.quorum.fetch.snapshot.max.bytes", kInt, "1048576", kLow, kReadOnly, AtLeast("1"), kAccepted, kPublic,
@@ -32,7 +32,8 @@
 {"broker.heartbeat.interval.ms", kInt, "2000", kMedium, kReadOnly, Any(), kHonoured, kPublic,
  "How often a broker sends a heartbeat to the controller."},
 {"broker.session.timeout.ms", kInt, "9000", kMedium, kReadOnly, Any(), kHonoured, kPublic,
- "The time without a heartbeat after which the controller fences a broker."},
+ "The time without a heartbeat after which the controller fences a broker. Setting it turns off the faster "
+ "detection of silent failures."},
 {"initial.broker.registration.timeout.ms", kInt, "60000", kMedium, kReadOnly, Any(), kHonoured, kPublic,
  "How long a starting broker tries to register."},
 {"metadata.log.dir", kString, kNull, kHigh, kReadOnly, Any(), kHonoured, kPublic,

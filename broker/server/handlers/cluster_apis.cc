@@ -17,6 +17,7 @@
 #include "broker/server/handlers/metadata_lookup.h"
 #include "broker/server/network/dispatcher.h"
 #include "broker/server/network/limits.h"
+#include "broker/server/node/ping_monitor.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/api_versions_request.h"
 #include "lib/kafka/messages/api_versions_response.h"
@@ -72,11 +73,40 @@ void AddFeatures(const RequestContext& context, const metadata::MetadataCache& m
   if (image->features.kraft_version > 0) finalize(metadata::kKraftVersion, image->features.kraft_version);
 }
 
+// Returns whether the sender of a ping could also send the heartbeats of a broker. Any other client could get a
+// broker fenced by pinging in its name and then falling silent.
+bool MaySendPings(RequestContext& context) {
+  const ServedApi* heartbeat =
+      context.dispatcher->Find(static_cast<int16_t>(kafka::ApiKey::kBrokerHeartbeat));
+  // A SASL listener serves ApiVersions before the login.
+  const bool awaits_login = kafka::UsesSasl(context.connection.security_protocol) &&
+                            context.connection.principal == kafka::Principal();
+  return heartbeat != nullptr && !awaits_login &&
+         (!heartbeat->may_act_as_node || heartbeat->may_act_as_node(context));
+}
+
+// Passes `request` to `pings` and returns true if it is a ping from a node of this cluster (see ping.h).
+bool AcceptPing(RequestContext& context, const ApiVersionsRequest& request, const std::string& cluster_id,
+                PingMonitor& pings) {
+  if (request.client_software_name.view() != kPingSoftwareName || context.client_id != cluster_id)
+    return false;
+  const std::optional<Ping> ping = ParsePing(request.client_software_version.view());
+  if (!ping.has_value() || !MaySendPings(context)) return false;
+  // Neither the memory limits nor the quotas of clients may delay the next ping.
+  if (context.connection.mark_as_node) std::exchange(context.connection.mark_as_node, nullptr)();
+  context.quota.reset();
+  pings.OnPing(*ping, context.connection.on_end);
+  return true;
+}
+
 // Serves ApiVersions (key 18), which reports the API versions that this listener serves, and the supported
 // and finalized features.
 env::Task<ApiVersionsResponse> HandleApiVersions(RequestContext& context, const ApiVersionsRequest& request,
-                                                 const metadata::MetadataCache& metadata) {
+                                                 const metadata::MetadataCache& metadata,
+                                                 const BrokerConfig& config, const std::string& cluster_id,
+                                                 PingMonitor& pings) {
   ApiVersionsResponse response;
+  if (config.controller.pings_enabled && AcceptPing(context, request, cluster_id, pings)) co_return response;
   if (context.api_version >= kFirstVersionWithSoftwareName) {
     const std::string_view name = request.client_software_name.view();
     const std::string_view version = request.client_software_version.view();
@@ -306,8 +336,9 @@ env::Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(
 }  // namespace
 
 void AddClusterApis(ApiTable& table, const BrokerConfig& config, const std::string& cluster_id,
-                    const metadata::MetadataLog& metadata_log) {
-  table.Add(Route::kLocal, {0, 4}, Anyone(), &HandleApiVersions, metadata_log.cache());
+                    const metadata::MetadataLog& metadata_log, PingMonitor& pings) {
+  table.Add(Route::kLocal, {0, 4}, Anyone(), &HandleApiVersions, metadata_log.cache(), config, cluster_id,
+            pings);
   table.Add(Route::kLocal, {0, 2}, &CheckDescribeCluster, &HandleDescribeCluster, config, cluster_id,
             metadata_log);
   table.Add(Route::kLocal, {0, 0}, CheckedByHandler(), &HandleDescribeTopicPartitions, config,

@@ -10,8 +10,10 @@
 
 namespace dohle::server {
 
+class PingMonitor;
+
 // Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
 void AddClusterApis(ApiTable& table, const BrokerConfig& config, const std::string& cluster_id,
-                    const metadata::MetadataLog& metadata_log);
+                    const metadata::MetadataLog& metadata_log, PingMonitor& pings);
 
 }  // namespace dohle::server

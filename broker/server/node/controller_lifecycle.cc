@@ -16,6 +16,8 @@ namespace dohle::server {
 namespace {
 
 constexpr absl::Duration kControllerRegistrationTimeout = absl::Seconds(10);
+// This is longer than the default of broker.heartbeat.interval.ms.
+constexpr absl::Duration kGraceAfterStall = absl::Milliseconds(2500);
 constexpr absl::Duration kRetryInterval = absl::Milliseconds(200);
 
 }  // namespace
@@ -45,7 +47,11 @@ env::Task<void> ControllerLifecycle::RunPeriodicTasks(std::shared_ptr<env::StopS
   while (!over) {
     const StatusOr<absl::Duration> wait = co_await controller_.RunPeriodicTasks();
     // An error means that the controller has resigned or that its log has failed. Both are logged elsewhere.
-    over = co_await resigned->SleepFor(wait.ok() ? std::min(*wait, kMaxWait) : kMaxWait);
+    const absl::Duration pause = wait.ok() ? std::min(*wait, kMaxWait) : kMaxWait;
+    const env::MonotonicTime due = env_.clock.Now() + pause;
+    over = co_await resigned->SleepFor(pause);
+    // If this node was stalled, the sessions look expired only because their heartbeats have not been read yet.
+    if (!over && env_.clock.Now() - due > kMaxWait) over = co_await resigned->SleepFor(kGraceAfterStall);
   }
 }
 

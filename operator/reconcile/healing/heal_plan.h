@@ -42,7 +42,7 @@
 namespace dohle::reconcile {
 
 // The time for which a running broker must be fenced to count as hung. This comes on top of
-// broker.session.timeout.ms, after which the controller fences a broker that sends no heartbeats.
+// the time that the controller needs to fence it, which is at most broker.session.timeout.ms.
 inline constexpr int64_t kHungMs = 15'000;
 // The termination grace period for a hung broker. It is short, because the broker leads no partitions and may
 // not even handle the signal. It also applies when the volumes of a broker that no longer serves are

@@ -286,7 +286,7 @@ RunResult TransactionRun::Execute() {
 }  // namespace
 
 RunResult RunTransactionSeed(uint64_t seed, ClusterOptions options, QuietPeriods quiet) {
-  return TransactionRun(seed, std::move(options), quiet).Execute();
+  return TransactionRun(seed, WithPingsForSomeSeeds(std::move(options), seed), quiet).Execute();
 }
 
 }  // namespace dohle::sim

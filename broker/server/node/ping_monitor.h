@@ -1,0 +1,86 @@
+// PingMonitor receives the pings of other nodes on a voter (see ping.h), and acts when the pings on an open
+// connection stop. If the silent node leads the metadata quorum, this voter starts an election. If it is a
+// broker, the active controller fences it. Every voter keeps these records, so a new active controller can
+// fence its predecessor at once.
+//
+// The monitor only anticipates what the fetch timeout and the session timeout do later, so safety does not
+// depend on it. It leaves all doubtful cases to those timeouts:
+//  - A node that has never pinged, or whose connection has closed, is not watched.
+//  - A node is not blamed for the time during which this node was stalled (see silence_timer.h).
+//  - If many nodes fall silent together, this node is probably the one that is cut off.
+//
+// This class is thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <mutex>
+
+#include "broker/metadata/metadata_log.h"
+#include "broker/server/node/ping.h"
+#include "broker/server/node/silence_timer.h"
+#include "lib/env/env.h"
+#include "lib/env/running_tasks.h"
+#include "lib/env/stop_signal.h"
+#include "lib/env/task.h"
+
+namespace dohle::controller {
+class Controller;
+}
+
+namespace dohle::server {
+
+class PingMonitor : public metadata::QuorumListener {
+ public:
+  // All arguments must outlive this object, which must outlive all connections that carry pings. The object must
+  // be notified of a leader change after the ControllerLifecycle, which activates the controller.
+  PingMonitor(controller::Controller& controller, metadata::MetadataLog& log, env::Env& env)
+      : controller_(controller), log_(log), env_(env) {}
+
+  // Records a ping, whose sender the caller must have authorized. It must be called on the executor of the
+  // connection. `on_end` belongs to the connection and identifies it. The function sets `on_end`, which the
+  // connection must call when it closes. The pings of nodes that the metadata does not know are ignored.
+  void OnPing(const Ping& ping, std::function<void()>& on_end);
+
+  // Fences the brokers that have just fallen silent, if this node has become the active controller.
+  env::Task<void> OnLeaderChange(metadata::QuorumLeader leader) override;
+  // Ends all watches and waits for them. Call it after the metadata log and the controller listeners have stopped.
+  env::Task<void> Stop();
+
+ private:
+  using Hold = env::RunningTasks::Hold;
+  struct Peer {
+    Ping ping;  // The last ping.
+    SilenceTimer timer;
+    const void* connection = nullptr;  // Null if the connection has closed.
+    uint64_t watch = 0;  // The number of the Watch() task that checks `timer`, or 0 if none does.
+    // If this node is the active controller before this time, it fences the broker.
+    env::MonotonicTime fence_before;
+  };
+
+  bool IsMember(NodeId node) const;
+  void OnConnectionEnd(NodeId node, const void* connection);
+  // Checks the timer of `node` until the node is silent, or until `watch` is no longer its current watch.
+  env::Task<void> Watch(NodeId node, uint64_t watch, Hold);
+  // The next three functions require the mutex. A node that is not watched counts as heard.
+  bool IsOverdue(NodeId node, env::MonotonicTime now) const;
+  bool HearsMajorityOfVoters(env::MonotonicTime now) const;
+  bool HearsHalfOfBrokers(env::MonotonicTime now) const;
+  // Acts on the verdict that `node` is silent.
+  env::Task<void> Report(NodeId node, Hold);
+  // Starts to fence every broker with a recent verdict. Does nothing unless this node is the active controller.
+  void FenceSilentBrokers();
+  env::Task<void> Fence(Ping last_ping, Hold);
+
+  controller::Controller& controller_;
+  metadata::MetadataLog& log_;
+  env::Env& env_;
+  env::StopSignal stop_;
+  env::RunningTasks tasks_;
+  std::mutex mutex_;
+  std::map<NodeId, Peer> peers_;
+  uint64_t last_watch_ = 0;
+};
+
+}  // namespace dohle::server

@@ -1,0 +1,70 @@
+// PingSender pings every other voter of the metadata quorum over a connection of its own (see ping.h). It uses no
+// lane and no disk. With an executor of its own, it therefore keeps pinging however busy the node is.
+//
+// A sender closes its connection if a ping is not acknowledged in time, and a closed connection ends the
+// voter's watch. A node that is running and reachable is thus never blamed for a problem of one connection.
+//
+// Only voters receive pings. Any other node reports a missing acknowledgement to its metadata log
+// instead, so that it finds a new leader of the quorum without waiting for a timeout.
+//
+// The methods may be called on any executor. All state belongs to the executor that sends the pings.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "broker/metadata/metadata_log.h"
+#include "broker/server/node/own_broker_epoch.h"
+#include "lib/env/env.h"
+#include "lib/env/one_shot.h"
+#include "lib/env/stop_signal.h"
+#include "lib/env/task.h"
+
+namespace dohle::server {
+
+struct PingSenderOptions {
+  NodeId node_id = kNoNode;
+  std::string cluster_id;
+  std::string
+      listener;  // The name of the controller listener. A voter that lacks it is pinged on its first one.
+  env::Executor* executor = nullptr;  // The executor that sends the pings.
+};
+
+class PingSender {
+ public:
+  // The transport of `env` must connect to controller listeners. All references must outlive this object.
+  PingSender(PingSenderOptions options, const OwnBrokerEpoch& epoch, metadata::MetadataLog& log,
+             env::Env& env);
+
+  // Starts to ping the current voters and those that are added later. The metadata log must have been started.
+  void Start();
+  // Closes all connections. The object may be destroyed when the task has finished.
+  env::Task<void> Stop();
+
+ private:
+  struct Link;
+
+  // A coroutine may outlive this object. After each suspension, it therefore checks its stop signal first.
+  env::Task<void> FollowVoters(std::shared_ptr<env::StopSignal> stop);
+  void UpdateLinks();
+  env::Task<void> RunLink(std::shared_ptr<Link> link);
+  // Sends pings over the open connection of `link` until one fails. Returns kUnimplemented if the voter does not
+  // accept pings.
+  env::Task<Status> SendPings(std::shared_ptr<Link> link);
+  void SetSuspected(Link& link, bool suspected);
+  env::Task<void> CloseLinks(std::shared_ptr<env::OneShot<bool>> closed);
+  // Returns the time until the next multiple of `period`, so that all links share one wake-up.
+  absl::Duration UntilNextMultiple(absl::Duration period) const;
+
+  const PingSenderOptions options_;
+  const OwnBrokerEpoch& epoch_;
+  metadata::MetadataLog& log_;
+  env::Env& env_;
+  const int64_t process_;
+  const std::shared_ptr<env::StopSignal> stop_ = std::make_shared<env::StopSignal>();
+  std::map<NodeId, std::shared_ptr<Link>> links_;
+  bool is_voter_ = false;
+};
+
+}  // namespace dohle::server

@@ -1,0 +1,87 @@
+"""Checks that a cluster with default timeouts replaces a node that is cut off, but not a node that is only slow."""
+
+import contextlib
+import os
+import random
+import subprocess
+import sys
+import time
+
+import pytest
+
+from chaos.faults import FAULTS
+from harness import packages
+from harness.network import Namespaces
+from harness.scenario import check, equal
+from harness.silent_failure import DEFAULT_TIMEOUTS, await_pings, cut_off, frozen, logged
+from interop.ground import Ground
+from interop.test_cluster_silence import THREE, check_failover
+
+BUSY_PROCESSES_PER_CORE = 4
+SLOWEST_DISK_MS = 300
+LONGEST_PAUSE_S = 0.8
+
+
+@pytest.mark.parametrize("is_controller", [False, True], ids=["leader", "leader_and_controller"])
+def test_cut_off_node(testbed, is_controller):
+    with Ground(testbed, "cut-off", THREE, network=Namespaces(), **DEFAULT_TIMEOUTS) as ground:
+        check_failover(ground, cut_off, leads=True, is_controller=is_controller)
+
+
+@contextlib.contextmanager
+def _overloaded_cores():
+    # A process ends by itself if the test is killed.
+    spin = f"import os\nwhile os.getppid() == {os.getpid()}: pass"
+    with contextlib.ExitStack() as stack:
+        for _ in range(BUSY_PROCESSES_PER_CORE * os.cpu_count()):
+            stack.callback(stack.enter_context(subprocess.Popen([sys.executable, "-c", spin])).kill)
+        yield
+
+
+def _pause_at_random(nodes, chance, seconds):
+    """Pauses one node, two nodes or all nodes every few seconds, and returns the number of pauses."""
+    end, pauses = time.monotonic() + seconds, 0
+    while time.monotonic() < end:
+        with contextlib.ExitStack() as stack:
+            for node in chance.sample(nodes, chance.choice([1, 1, 1, 2, len(nodes)])):
+                stack.enter_context(frozen(node))
+            time.sleep(chance.uniform(0.1, LONGEST_PAUSE_S))
+        pauses += 1
+        time.sleep(chance.uniform(1, 8))
+    return pauses
+
+
+def test_no_false_failover(testbed):
+    """Overloaded cores, slow disks and short pauses cause no leader change for --chaos-seconds."""
+    ground = Ground(testbed, "slow", THREE, **DEFAULT_TIMEOUTS)
+    slow_disk = ground.directory / "slow-disk"
+    for node in ground.nodes.values():
+        node.environment.update({"LD_PRELOAD": str(packages.c_library(FAULTS / "slow_disk.c")), "SLOW_DISK": str(slow_disk)})
+    with ground:
+        topic = ground.topic("steady")
+        ground.load(topic, rate=50)
+        await_pings(ground.cluster)
+        ground.cluster.await_whole()
+        before, epoch = ground.state.topics(), ground.state.quorum().epoch
+        slow_disk.write_text(f"{SLOWEST_DISK_MS}\n")
+        with _overloaded_cores():
+            pauses = _pause_at_random(list(ground.nodes.values()), random.Random(testbed.seed), testbed.seconds)
+        slow_disk.unlink()
+        print(f"seed {testbed.seed}: {pauses} pauses in {testbed.seconds} s")
+        check(not logged(ground.cluster, "has stopped sending pings"), "a node was mistaken for a failed one")
+        equal(before, ground.state.topics(), "the leaders, leader epochs and in-sync replicas")
+        equal(epoch, ground.state.quorum().epoch, "the epoch of the metadata quorum")
+        equal([], ground.settle(topic), "the records whose sending failed")
+
+
+def test_paused_cluster_blames_no_node(testbed):
+    """All nodes are paused for longer than a session, as when their machine is suspended. The only controller stays active."""
+    nodes = {i: (kind, roles if i == 1 else "broker") for i, (kind, roles) in THREE.items()}
+    with Ground(testbed, "suspended", nodes, **DEFAULT_TIMEOUTS) as ground:
+        ground.topic("steady")
+        await_pings(ground.cluster)
+        before = ground.state.topics()
+        with frozen(ground.nodes[2]), frozen(ground.nodes[3]), frozen(ground.nodes[1]):
+            time.sleep(10)
+        time.sleep(4)  # A wrong verdict would come within this time.
+        equal(before, ground.state.topics(), "the leaders, leader epochs and in-sync replicas")
