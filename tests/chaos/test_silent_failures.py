@@ -30,7 +30,7 @@ def test_cut_off_node(testbed, is_controller):
 
 @contextlib.contextmanager
 def _overloaded_cores():
-    # A process ends by itself if the test is killed.
+    # The loop ends if the test is killed.
     spin = f"import os\nwhile os.getppid() == {os.getpid()}: pass"
     with contextlib.ExitStack() as stack:
         for _ in range(BUSY_PROCESSES_PER_CORE * os.cpu_count()):

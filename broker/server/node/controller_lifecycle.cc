@@ -18,7 +18,7 @@ namespace {
 constexpr absl::Duration kControllerRegistrationTimeout = absl::Seconds(10);
 // This is longer than the default of broker.heartbeat.interval.ms.
 constexpr absl::Duration kGraceAfterStall = absl::Milliseconds(2500);
-constexpr absl::Duration kRetryInterval = absl::Milliseconds(200);
+constexpr absl::Duration kControllerRegistrationRetryInterval = absl::Milliseconds(200);
 
 }  // namespace
 
@@ -80,7 +80,7 @@ env::Task<void> ControllerLifecycle::RegisterWithActiveController() {
     }
     // The loop ends when the registration has been replicated to this node's metadata.
     if (absl::IsCancelled(response.status())) break;
-    stopped = co_await stopped_.SleepFor(kRetryInterval);
+    stopped = co_await stopped_.SleepFor(kControllerRegistrationRetryInterval);
   }
   registering_ = false;
 }

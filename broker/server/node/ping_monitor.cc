@@ -70,8 +70,8 @@ env::Task<void> PingMonitor::Watch(NodeId node, uint64_t watch, Hold) {
       const std::optional<env::MonotonicTime> next = peer.timer.Check(due, now);
       if (!next.has_value()) {
         peer.watch = 0;
-        if (!HearsMajorityOfVoters(now)) co_return;
-        if (HearsHalfOfBrokers(now)) peer.fence_before = now + kVerdictLifetime;
+        if (!ReachesMajorityOfVoters(now)) co_return;
+        if (ReachesHalfOfBrokers(now)) peer.fence_before = now + kVerdictLifetime;
         break;
       }
       due = *next;
@@ -88,15 +88,15 @@ bool PingMonitor::IsOverdue(NodeId node, env::MonotonicTime now) const {
 
 // A leader that is cut off would append records that fence the healthy nodes. It could commit these records if the
 // network recovered before the others have elected a new leader.
-bool PingMonitor::HearsMajorityOfVoters(env::MonotonicTime now) const {
+bool PingMonitor::ReachesMajorityOfVoters(env::MonotonicTime now) const {
   const raft::VoterSet voters = log_.Describe().voter_set;
-  const auto heard = std::ranges::count_if(
+  const auto reachable = std::ranges::count_if(
       voters.voters, [&](const raft::Voter& voter) { return !IsOverdue(voter.id(), now); });
-  return static_cast<size_t>(heard) >= voters.majority();
+  return static_cast<size_t>(reachable) >= voters.majority();
 }
 
 // Dedicated controllers can be cut off from brokers that still reach each other and their clients.
-bool PingMonitor::HearsHalfOfBrokers(env::MonotonicTime now) const {
+bool PingMonitor::ReachesHalfOfBrokers(env::MonotonicTime now) const {
   const metadata::ImagePtr image = log_.cache().Current();
   int balance = 0;
   for (const auto& [id, broker] : image->cluster.brokers) {
@@ -123,7 +123,7 @@ void PingMonitor::FenceSilentBrokers() {
   std::vector<Ping> silent;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // Each verdict is used once. If only the pings fail, the broker's next heartbeat unfences it for good.
+    // Each verdict is used once. If only the pings fail, the broker's next heartbeat unfences it permanently.
     for (auto& [id, peer] : peers_) {
       if (now < std::exchange(peer.fence_before, env::MonotonicTime())) silent.push_back(peer.ping);
     }

@@ -63,10 +63,10 @@ class PingMonitor : public metadata::QuorumListener {
   void OnConnectionEnd(NodeId node, const void* connection);
   // Checks the timer of `node` until the node is silent, or until `watch` is no longer its current watch.
   env::Task<void> Watch(NodeId node, uint64_t watch, Hold);
-  // The next three functions require the mutex. A node that is not watched counts as heard.
+  // The next three functions require the mutex. A node that is not watched counts as reachable.
   bool IsOverdue(NodeId node, env::MonotonicTime now) const;
-  bool HearsMajorityOfVoters(env::MonotonicTime now) const;
-  bool HearsHalfOfBrokers(env::MonotonicTime now) const;
+  bool ReachesMajorityOfVoters(env::MonotonicTime now) const;
+  bool ReachesHalfOfBrokers(env::MonotonicTime now) const;
   // Acts on the verdict that `node` is silent.
   env::Task<void> Report(NodeId node, Hold);
   // Starts to fence every broker with a recent verdict. Does nothing unless this node is the active controller.
