@@ -15,7 +15,7 @@ dohle_test(broker_coordinator_test
   SRCS classic_membership_test.cc group_budget_test.cc group_coordinator_test.cc growth_announcements_test.cc
     consumer_heartbeat_test.cc regex_subscriptions_test.cc testing/consumer_harness.cc
     offset_requests_test.cc pending_offsets_test.cc replay_test.cc runtime/pending_writes_test.cc runtime/write_queue_test.cc
-    consumer/compaction_test.cc consumer/consumer_records_test.cc consumer/consumer_replay_test.cc
+    compaction_test.cc consumer_records_test.cc consumer_replay_test.cc
     scenario_test.cc shard_driver_test.cc testing/consumer_text.cc testing/shard_harness.cc testing/shard_text.cc
   DEPS broker_coordinator env_posix env_sim)
 
