@@ -251,7 +251,8 @@ void GroupOffsets::Delete(const Call& call, const kafka::OffsetDeleteRequest& re
   Group* group = core_.FindGroup(request.group_id);
   if (group == nullptr) {
     response.error_code = Code(ErrorCode::kGroupIdNotFound);
-  } else if (!group->Is(GroupState::kEmpty) && !group->UsesConsumerProtocol()) {
+  } else if (!group->Is(GroupState::kEmpty) && !group->UsesConsumerProtocol() &&
+             group->consumer() == nullptr) {
     response.error_code = Code(ErrorCode::kNonEmptyGroup);
   }
   if (response.error_code != 0) return core_.Respond(call.id, std::move(response));
