@@ -55,7 +55,7 @@ TEST(ApacheLog, RestoresGroups) {
             "  offset demo-2 = 3 epoch=-1 metadata='' committed=1795252193105 expires=-1 "
             "topic=vaWbT3zGTfOisj64KH-1cg at=19\n"
             "group g-new consumer\n"
-            "  Empty epoch=3 hash=0 target-epoch=2 computed=0\n"
+            "  Empty epoch=3 hash=0 target-epoch=2 computed=1795252101606\n"
             "  offset demo-0 = 5 epoch=0 metadata='' committed=1795252101833 expires=-1 "
             "topic=vaWbT3zGTfOisj64KH-1cg at=10\n"
             "  offset demo-1 = 21 epoch=0 metadata='' committed=1795252101833 expires=-1 "
