@@ -120,6 +120,7 @@ nav:
   - Design:
       - architecture.md
       - performance.md
+      - performance-earlier.md
       - operator-performance.md
       - repository/CONTRIBUTING.md
       - building.md

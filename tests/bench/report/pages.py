@@ -25,6 +25,7 @@ SUMMARY = [
     ("everyday", "mib", "Memory of the three brokers at that load"),
     ("killed-leader", "librdkafka_ms", "Producer pause after the leader is killed with `kill -9`"),
     ("frozen-leader", "led_s", "Time until a frozen leader is replaced"),
+    ("three-idle", "mib", "Memory of three idle nodes"),
     ("start", "ms", "Time from a broker's start to its first response"),
 ]
 
@@ -37,7 +38,7 @@ def plot_path(benchmark):
 def _about(results):
     about = results.about
     text = about.get("note") or f"All results come from one run on {about['date']}, on a machine with {about['machine']}."
-    return textwrap.fill(text, 110)
+    return textwrap.fill(text, 110, break_on_hyphens=False)
 
 
 def _summary(results, benchmarks):
@@ -58,7 +59,7 @@ def _shortfalls(results, benchmarks):
 
 def _not_measured(benchmarks):
     names = ", ".join(f"`{benchmark.name}`" for benchmark in benchmarks)
-    return textwrap.fill(f"The run did not include {names}.", 110, break_on_hyphens=False)
+    return textwrap.fill(f"These results do not include {names}.", 110, break_on_hyphens=False)
 
 
 def _curve(results, benchmark):

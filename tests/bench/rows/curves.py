@@ -53,10 +53,11 @@ def _partitions(trial):
             return _at_fixed_rate(node, topic, seconds, partitions=partitions, spread=1)
 
         def all_logs_exist(partitions=count):
-            result = window(0.2 + partitions / REQUESTS_PER_S)
-            return result["errors"] == 0 and result["requests"] >= partitions
+            # A batch has less than 1,200 bytes, so this load reaches every partition, however slow the broker is.
+            return load("single", node.port, topic=topic, record_bytes=1024, partitions=partitions, spread=1, warmup=0,
+                        bytes=1200 * partitions)["errors"] == 0
 
-        eventually(all_logs_exist, f"the broker accepts records for all {count} partitions at the full rate", 120)
+        eventually(all_logs_exist, f"the broker accepts records for all {count} partitions", 120)
         results.append(_point(trial, count, window))
     os.sync()  # Otherwise the kernel would write these files during the next measurement.
     return results

@@ -16,6 +16,8 @@ def _window(trial, cluster, configs=None, **flags):
     topic = clusters.create_spread_topic(cluster, trial.new_name(), 9, configs)
     pids = clusters.pids_of(cluster)
     load("produce", record_bytes=1024, batch_bytes=1024, seconds=0.2, **topic)  # This creates the files of the logs.
+    if "bytes" in flags:
+        machine.touch_memory(4 * flags["bytes"])
     before = machine.cpu_s(pids)
     result = load("produce", record_bytes=1024, **topic, **flags)
     cpu_s = machine.cpu_s(pids) - before

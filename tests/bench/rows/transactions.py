@@ -36,5 +36,7 @@ BENCHMARKS = [
                                   Row("32 transactional producers: CPU time of a commit", "cpu_us_per_request", "µs", to_apache=1 / 2)],
              slow=False),
     Benchmark("three-commit", _replicated, "replication",
-              [Row("A transaction over three partitions: p99", "p99_ms", "ms", to_apache=1 / 5)], uses=CLUSTER, slow=True),
+              [Row("A transaction over three partitions: p99", "p99_ms", "ms", to_apache=1 / 5),
+               Row("A transaction over three partitions: rate of one producer", "requests_per_s", "commits/s", higher_is_better=True)],
+              uses=CLUSTER, slow=True),
 ]
