@@ -17,7 +17,8 @@ from harness.silent_failure import DEFAULT_TIMEOUTS, await_pings, cut_off, froze
 from interop.ground import Ground
 from interop.test_cluster_silence import THREE, check_failover
 
-BUSY_PROCESSES_PER_CORE = 4
+# The value 0 suits a machine that other work already overloads.
+BUSY_PROCESSES_PER_CORE = int(os.environ.get("DOHLE_BUSY_PROCESSES_PER_CORE", 4))
 SLOWEST_DISK_MS = 300
 LONGEST_PAUSE_S = 0.8
 
