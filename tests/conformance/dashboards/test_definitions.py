@@ -13,7 +13,7 @@ from harness.scenario import check, contains, equal
 
 each_dashboard = pytest.mark.parametrize("name", boards.NAMES)
 # A restart of a Pod does not change the values of these labels.
-STABLE_LABELS = {"dohle_broker", "topic", "consumergroup", "request", "error", "controller", "verb", "metric"}
+STABLE_LABELS = {"protocol", "dohle_broker", "topic", "consumergroup", "request", "error", "controller", "verb", "metric"}
 
 
 @pytest.mark.quick
