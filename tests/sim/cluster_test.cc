@@ -106,7 +106,9 @@ class ClusterTest : public ::testing::Test {
   // Cuts off the node `lost`, and returns the time until a client of another node has written to all partitions.
   absl::Duration FailoverTime(size_t lost) {
     const size_t other = lost == kObserver ? 0 : kObserver;
-    survivor.emplace(client_node.env(), std::vector<env::Endpoint>{{cluster.host(other), 9092}}, "survivor");
+    // The address is listed twice, because a client with one address regards that broker as every leader.
+    const std::vector<env::Endpoint> bootstrap(2, env::Endpoint{cluster.host(other), 9092});
+    survivor.emplace(client_node.env(), bootstrap, "survivor");
     const env::MonotonicTime began = world.now();
     CutOff(lost);
     Spawn(AwaitOtherLeaders(&*survivor, static_cast<int32_t>(lost + 1), &led));
