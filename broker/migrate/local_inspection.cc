@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/server/authentication/node_authentication.h"
+#include "broker/server/config/config_issues.h"
 #include "broker/server/config/properties.h"
 #include "broker/server/tls/credentials.h"
 #include "broker/storage/file_names.h"
@@ -89,12 +90,15 @@ StatusOr<LocalNode> InspectLocalNode(env::Env& env, const server::ConfigSources&
   const StatusOr<server::LoadedConfig> loaded = server::LoadConfigSources(sources);
   const Status startable = loaded.ok() ? LoadSecurity(env, *loaded) : loaded.status();
   node.start_error = Message(startable);
-  if (!loaded.ok()) return node;
-  node.id = loaded->config.node_id;
-  if (!loaded->config.broker_role) return node;
-  for (const std::string& log_dir : loaded->config.logs.log_dirs) {
+  if (loaded.ok()) node.id = loaded->config.node_id;
+  // The logs are also searched after a mistake in the file, so that one run reports as much as possible. The
+  // directories may then be wrong, so it is no error if they cannot be read.
+  const server::BrokerConfig config =
+      loaded.ok() ? loaded->config : server::CheckBrokerConfig(std::move(file)).loaded.config;
+  if (!config.broker_role) return node;
+  for (const std::string& log_dir : config.logs.log_dirs) {
     const Status status = FindOldRecords(env.file_system, log_dir, node);
-    if (status.ok()) continue;
+    if (status.ok() || !loaded.ok()) continue;
     return MakeStatus(
         StatusCode::kFailedPrecondition,
         "Failed to read the log directory {}: {}. Run the check on the node that uses {}, as the "

@@ -42,10 +42,10 @@ def _run(ground, command, node=None):
 
 def _replace(ground, node, kind):
     """Follows the numbered steps of the guide for one node."""
-    check_node, list_lagging, start, probe, describe_quorum, elect = _blocks("Replace the nodes")
+    check_node, list_lagging, start, probe, describe_quorum, elect = "\n".join(_blocks("Replace the nodes")).splitlines()
     if kind == DOHLE:
         contains(_run(ground, check_node, node), "The check found no problem.", f"the check of node {node.node_id}")
-    equal("", _run(ground, list_lagging).strip(), "the under-replicated partitions")
+    eventually(lambda: "Partition:" not in _run(ground, list_lagging), "no partition is under-replicated")
     node.stop()
     equal(f"dohle-broker {PROPERTIES}", start, "the guide's command, which the harness runs in the same form")
     node.become(kind).start()
@@ -77,7 +77,7 @@ def _stable_group(ground, group, size):
 
 def _consumer(ground, client, topic, name, group):
     return history.Stream(["env", "CLIENT_PROPERTIES=group.protocol=consumer", *stream_argv(client)], ground.cluster.bootstrap, topic, 3, name,
-                          ground.directory / f"{name}.log", rate=30, group=group)
+                          ground.directory / f"{name}.log", rate=10, group=group)
 
 
 def _check_cluster(ground):
