@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import resource
 
 from bench.engine import machine, records
 from bench.engine.benchmark import NODE, WITH_BARE_LOOP, Benchmark, Row
@@ -64,9 +65,19 @@ def _partitions(trial):
 
 
 def _connections(trial):
+    # Dohle lets connections use half of its file descriptors, so a low limit moves the last point.
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1] * 45 // 100
+    counts = sorted({min(count, most) for count in _powers_of_ten(trial.sizes.many_connections)})
     with trial.new_topic(trial.node, 8) as topic:
-        return [_point(trial, count, lambda seconds, n=count: _at_fixed_rate(trial.node, topic, seconds, connections=n))
-                for count in _powers_of_ten(trial.sizes.many_connections)]
+        def descriptors():
+            return len(os.listdir(f"/proc/{trial.node.pid}/fd"))
+        idle = descriptors()
+
+        def window(seconds, connections):
+            result = _at_fixed_rate(trial.node, topic, seconds, connections=connections)
+            eventually(lambda: descriptors() < idle + 100, "the broker closes the connections of the load")
+            return result
+        return [_point(trial, count, lambda seconds, n=count: window(seconds, n)) for count in counts]
 
 
 def _at_full_speed(trial, seconds, **flags):
