@@ -105,9 +105,14 @@ def test_coordinator_is_killed_during_rebalances(ground):
             group.join(client)
             eventually(lambda e=epoch: group.describe()["groupEpoch"] > e, "the new member has started a rebalance", interval_s=0.01)
             coordinator.kill()
-            group.await_balance(f"after the coordinator {coordinator.node_id} was killed", 90)
+            eventually(lambda old=coordinator: group.coordinator() is not old, "another node coordinates the group")
+            # franz-go 1.22.4 does not look up the coordinator again when a heartbeat cannot connect. A member without
+            # partitions sends no commit that would do so, and therefore waits until the old coordinator is back.
+            if client != "franz_go":
+                group.await_balance(f"while the old coordinator {coordinator.node_id} is down", 60)
             coordinator.start()
             ground.cluster.await_whole()
+            group.await_balance("after the old coordinator has returned", 60)
         group.finish(allow_repeats=True)
 
 

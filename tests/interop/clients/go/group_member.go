@@ -29,7 +29,8 @@ func listener(kind string) func(context.Context, *kgo.Client, map[string][]int32
 func groupMember(bootstrap, group, protocol, subscription string, instanceID []string) {
 	options := []kgo.Opt{kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(subscription),
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsAssigned(listener("assigned")),
-		kgo.OnPartitionsRevoked(listener("revoked")), kgo.OnPartitionsLost(listener("lost"))}
+		kgo.OnPartitionsRevoked(listener("revoked")), kgo.OnPartitionsLost(listener("lost")),
+		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, func() string { return time.Now().Format("15:04:05.000 ") }))}
 	switch protocol {
 	case "consumer":
 		options = append(options, kgo.ServerSideBalancer())

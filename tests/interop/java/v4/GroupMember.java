@@ -43,7 +43,8 @@ public final class GroupMember implements ConsumerRebalanceListener {
   }
 
   private static void poll(KafkaConsumer<String, String> consumer) {
-    ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(50));
+    // A move needs several calls of poll(), because each call starts the rebalance callbacks that are due.
+    ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(20));
     if (records.isEmpty()) return;
     for (ConsumerRecord<String, String> record : records) print("read", record.topic() + " " + record.partition() + " " + record.offset());
     try {
