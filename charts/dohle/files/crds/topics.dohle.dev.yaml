@@ -307,6 +307,14 @@ spec:
                     group:
                       description: The name of the consumer group.
                       type: string
+                    idleMembers:
+                      description: The number of members of the group that have no partition of any topic.
+                      format: int32
+                      type: integer
+                    members:
+                      description: The number of members of the group.
+                      format: int32
+                      type: integer
                     records:
                       description: The number of records that the group has not read.
                       format: int64
