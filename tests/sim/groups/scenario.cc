@@ -78,6 +78,8 @@ class GroupRun {
   // Changes the size of a topic after `delay`. The change counts in `control.running` until it is complete.
   void Resize(absl::Duration delay, std::string topic, int32_t partitions);
   env::Task<void> ResizeLater(absl::Duration delay, std::string topic, int32_t partitions);
+  // Waits until __consumer_offsets exists. A client of a single node does not look up its coordinator.
+  env::Task<void> CreateOffsetsTopic();
   // Starts a new process in `slot` whenever the previous one has ended.
   env::Task<void> RestartProcesses(size_t slot);
   void ChangeProtocols();
@@ -110,6 +112,15 @@ env::Task<void> GroupRun::ResizeLater(absl::Duration delay, std::string topic, i
   co_await env::Sleep(delay);
   co_await ResizeTopic(&admin_, &workload_.topics, topic, partitions);
   --workload_.control.running;
+}
+
+env::Task<void> GroupRun::CreateOffsetsTopic() {
+  for (;;) {
+    const StatusOr<env::Endpoint> found =
+        co_await admin_.LookUpCoordinator(RequestTarget::CoordinatorOf(kGroupId));
+    if (found.ok()) co_return;
+    co_await env::Sleep(absl::Milliseconds(200));
+  }
 }
 
 env::Task<void> GroupRun::RestartProcesses(size_t slot) {
@@ -145,6 +156,7 @@ void GroupRun::StartWorkload() {
                 .Run());
     }
   }
+  Start(0, CreateOffsetsTopic());
   ChangeProtocols();
   const size_t slots = 2 + world_.random().Below(kMostProcesses - 1);
   for (size_t slot = 0; slot < slots; ++slot) Start(slot, RestartProcesses(slot));
