@@ -11,8 +11,9 @@ SECTIONS = ("everyday", "replication", "groups", "failover", "single-node", "sec
 BROKERS = ("dohle", "apache")
 WITH_BARE_LOOP = (*BROKERS, "bare")
 
-# The running servers that benchmarks can share, so that Apache Kafka has to warm up only once.
-NODE, CLUSTER = "node", "cluster"
+# The running servers that benchmarks can share, so that Apache Kafka has to warm up only once. A TLS_NODE
+# has additional listeners, which leave fewer connections to the plain one.
+NODE, TLS_NODE, CLUSTER = "node", "tls-node", "cluster"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,7 +40,7 @@ class Benchmark:
 
     `measure` receives a Trial for one of `servers`, and returns a list of results. A result is a dictionary of
     numbers. With `rounds`, `measure` is called several times, and the servers take turns if they share nodes.
-    `uses` is NODE, CLUSTER or None. With None, no other server runs during the measurement. A `slow` benchmark
+    `uses` names a shared server. If it is None, no other server runs during the measurement. A `slow` benchmark
     runs only on request.
 
     A benchmark with an `axis` is a curve. `axis` names the varied parameter, and each result has its value

@@ -3,7 +3,7 @@
 import time
 import traceback
 
-from bench.engine.benchmark import CLUSTER, NODE
+from bench.engine.benchmark import CLUSTER, NODE, TLS_NODE
 from bench.engine.trial import Trial, new_directory
 from harness.process import Failure
 
@@ -26,7 +26,7 @@ def schedule(benchmarks, kinds, sizes):
     of the machine affects all of them alike.
     """
     steps = [(b, kind) for kind in kinds for b in benchmarks if b.uses == CLUSTER for _ in range(rounds_of(b, sizes))]
-    for uses in (NODE, None):
+    for uses in (TLS_NODE, NODE, None):
         steps += [(b, kind) for b in benchmarks if b.uses == uses for _ in range(rounds_of(b, sizes)) for kind in kinds]
     return [(benchmark, kind) for benchmark, kind in steps if applies(benchmark, kind)]
 

@@ -5,7 +5,7 @@ import itertools
 import shutil
 
 from bench.engine import clusters, servers, warmup
-from bench.engine.benchmark import NODE
+from bench.engine.benchmark import NODE, TLS_NODE
 
 _numbers = itertools.count(1)
 
@@ -46,15 +46,15 @@ class SharedServers:
         self._running = {}
 
     def prepare_for(self, uses, kind):
-        """Stops the servers that must not run during a measurement that `uses` NODE, CLUSTER or None."""
-        group = NODE if uses == NODE else (uses, kind)
+        """Stops the servers that must not run during a measurement with this value of Benchmark.uses."""
+        group = uses if uses in (NODE, TLS_NODE) else (uses, kind)
         if group != self._group:
             self.close()
         self._group = group
 
     def node(self, kind):
         if kind not in self._running:
-            tls = servers.tls_settings(self._stack.enter_context(new_directory(self.base)))
+            tls = servers.tls_settings(self._stack.enter_context(new_directory(self.base))) if self._group == TLS_NODE else {}
             self._running[kind] = self._stack.enter_context(_new_node(kind, self.base, {**tls, **self.settings}))
             self._running[kind].start()
         return self._running[kind]
@@ -86,7 +86,7 @@ class Trial:
 
     @property
     def node(self):
-        """Returns the shared node of a benchmark that uses NODE."""
+        """Returns the shared node of a benchmark that uses NODE or TLS_NODE."""
         return self._shared.node(self.kind)
 
     @property

@@ -3,7 +3,7 @@
 import concurrent.futures
 import contextlib
 
-from bench.engine.benchmark import NODE, Benchmark, Row
+from bench.engine.benchmark import TLS_NODE, Benchmark, Row
 from bench.engine.servers import load
 from bench.rows import single_node
 from harness import acls, wire
@@ -65,7 +65,7 @@ def _acls(trial):
 
 
 def _tls(name, measure, row, slow=False):
-    return Benchmark(f"tls-{name}", measure, "security", [row], uses=NODE, rounds=True, slow=slow)
+    return Benchmark(f"tls-{name}", measure, "security", [row], uses=TLS_NODE, rounds=True, slow=slow)
 
 
 BENCHMARKS = [
