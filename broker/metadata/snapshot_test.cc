@@ -102,7 +102,7 @@ TEST_F(SnapshotTest, FormatsOnce) {
   EXPECT_FALSE(meta->directory_id.is_zero());
   const auto bootstrap = ReadBootstrapRecords(file_system, dir);
   ASSERT_TRUE(bootstrap.ok());
-  EXPECT_EQ(bootstrap->size(), 3u);
+  EXPECT_EQ(bootstrap->size(), 4u);
   const StorageInfo info = DescribeStorage(file_system, {dir, dir + "/none"});
   EXPECT_EQ(info.problems, std::vector<std::string>{dir + "/none does not exist"});
 
