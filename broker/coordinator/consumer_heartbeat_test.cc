@@ -94,6 +94,33 @@ TEST(ConsumerHeartbeatTest, FailedWritesRestoreTheStateAndCommittedWritesMatchTh
   EXPECT_EQ(harness.Run("list state=Assigning,Reconciling,Stable"), "groups:\n");
 }
 
+TEST(ConsumerHeartbeatTest, FailedWritesCancelTheTimersOfTheMembersThatTheyAdded) {
+  const GroupConfig config;
+  CountingRandom random;
+  ShardCore core(config, random,
+                 std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address));
+  ConsumerMembership membership(core, nullptr);
+  ASSERT_EQ(core.TryCreateGroup("g", {.address = "host"}), ErrorCode::kNone);
+  Group& group = *core.FindGroup("g");
+  group.MakeConsumerGroup();
+  const auto join = [&](std::string_view member_id) {
+    ConsumerGroupWriter writer(core, group);
+    const ConsumerMember& member = writer.SetMetadata(member_id, ConsumerMemberMetadata());
+    writer.Append();
+    membership.RenewSession(group, member);
+    return member.session.session_timer;
+  };
+  const TimerId first = join("a");
+  const TimerId second = join("b");
+  EXPECT_EQ(core.TakeEffects().writes.size(), 2u);
+  core.OnWritesFailed(core.committed() + 2, ErrorCode::kNotEnoughReplicas);
+  EXPECT_TRUE(core.timers.IsArmed(first));
+  EXPECT_FALSE(core.timers.IsArmed(second));
+  // The first write has also created the group.
+  core.OnWritesFailed(core.committed() + 1, ErrorCode::kNotEnoughReplicas);
+  EXPECT_FALSE(core.timers.IsArmed(first));
+}
+
 TEST(ConsumerHeartbeatTest, WaitingForADeadOwnerCostsFewHeartbeatsAndEndsWithItsSession) {
   ConsumerHarness harness;
   harness.Run("topic t partitions=2");

@@ -79,5 +79,17 @@ TEST(EmbeddedProtocol, WritesTheAssignmentInTheVersionOfTheSubscription) {
   }
 }
 
+TEST(EmbeddedSubscriptionLimit, RefusesAMillionTopics) {
+  const FakeConsumerMetadata topics;
+  // A subscription of version 0 has the number of topics, their names, and null as its user data.
+  const auto subscription = [](char count_in_64k) {
+    std::string bytes = {'\0', '\0', '\0', count_in_64k, '\0', '\0'};
+    for (int i = 0; i < count_in_64k * 65'536; ++i) bytes.append("\0\6orders", 8);
+    return bytes + std::string(4, '\xff');
+  };
+  EXPECT_TRUE(ReadEmbeddedSubscription(subscription(1), topics).has_value());
+  EXPECT_FALSE(ReadEmbeddedSubscription(subscription(16), topics).has_value());
+}
+
 }  // namespace
 }  // namespace dohle::coordinator

@@ -4,14 +4,20 @@
 
 #include "broker/coordinator/state/consumer_records.h"
 #include "lib/kafka/codec.h"
+#include "lib/kafka/decode_limit.h"
 #include "lib/kafka/messages/consumer_protocol_assignment.h"
 #include "lib/kafka/messages/consumer_protocol_subscription.h"
 
 namespace dohle::coordinator {
 namespace {
 
+// The server's limit on decoded requests does not cover the messages inside their byte fields. This limit allows
+// about 500,000 topics or a million partitions.
+constexpr size_t kMaxDecodedEmbeddedBytes = size_t{32} << 20;
+
 template <typename Message>
 bool DecodeEmbedded(std::string_view bytes, Message* message) {
+  kafka::DecodeLimit limit(kMaxDecodedEmbeddedBytes);
   kafka::Reader reader(bytes);
   const int16_t version = reader.Int16();
   return reader.ok() && version >= 0 &&

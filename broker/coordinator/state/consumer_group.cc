@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/coordinator/state/shrink_table.h"
 #include "lib/base/check.h"
 
 namespace dohle::coordinator {
@@ -137,6 +138,7 @@ const ConsumerMember& ConsumerGroup::SetCurrent(std::string_view member_id, Curr
   IndexCurrent(member, false);
   std::swap(member.current, current);
   IndexCurrent(member, true);
+  ShrinkIfSparse(owners_);
   Remember([this, key = member.id, old = std::move(current)]() mutable { SetCurrent(key, std::move(old)); });
   return member;
 }
@@ -159,12 +161,10 @@ void ConsumerGroup::RemoveMember(std::string_view member_id) {
   IndexMetadata(*member, member->metadata, false);
   IndexCurrent(*member, false);
   AdjustCounter(target_partition_count_, member->target.size(), false);
-  if (members_.empty()) {
-    // The tables keep their capacity, which memory_bytes() does not count.
-    members_.rehash(0);
-    static_members_.rehash(0);
-    owners_.rehash(0);
-  }
+  // The tables keep their capacity, which memory_bytes() does not count.
+  ShrinkIfSparse(members_);
+  ShrinkIfSparse(static_members_);
+  ShrinkIfSparse(owners_);
   Remember([this, old = std::move(member)] {
     SetMetadata(old->id, std::move(old->metadata));
     SetTarget(old->id, std::move(old->target));

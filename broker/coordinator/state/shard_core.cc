@@ -5,6 +5,32 @@
 #include "broker/coordinator/state/consumer_group.h"
 
 namespace dohle::coordinator {
+namespace {
+
+// Returns the timers of `group` and of its members. The result may include kNoTimer and timers that have fired.
+std::set<TimerId> TimersOfGroup(const Group& group) {
+  std::set<TimerId> ids = {group.join_timer, group.sync_timer};
+  for (const Member& member : group.members()) ids.insert(member.heartbeat_timer);
+  for (const auto& [timer, member_id] : group.pending_joins_by_age()) ids.insert(timer);
+  if (group.consumer() == nullptr) return ids;
+  for (const ConsumerMember* member : group.consumer()->UnorderedMembers()) {
+    ids.insert(member->session.session_timer);
+    ids.insert(member->session.rebalance_timer);
+  }
+  return ids;
+}
+
+// Reverts the writes after `last_kept`, and cancels the timers of the members that those writes had added.
+void RevertConsumerGroup(Group& group, WritePosition last_kept, TimerQueue& timers) {
+  const std::set<TimerId> before = TimersOfGroup(group);
+  group.consumer()->Revert(last_kept);
+  const std::set<TimerId> after = TimersOfGroup(group);
+  for (const TimerId timer : before) {
+    if (!after.contains(timer)) timers.Cancel(timer);
+  }
+}
+
+}  // namespace
 
 Group* ShardCore::FindGroup(std::string_view id) {
   const auto found = groups_.find(id);
@@ -48,8 +74,10 @@ ErrorCode ShardCore::TryCreateGroup(std::string_view id, const GroupGrowth& grow
   DOHLE_CHECK(FindGroup(id) == nullptr || FindGroup(id)->member_count() == 0);
   auto group = std::make_unique<Group>(std::string(id), now.wall_ms);
   const ErrorCode error = admission.Reserve(*group, growth);
-  if (error == ErrorCode::kNone) PutGroup(std::move(group));
-  return error;
+  if (error != ErrorCode::kNone) return error;
+  if (Group* replaced = FindClassicGroup(id)) DropGroup(*replaced, ErrorCode::kRebalanceInProgress);
+  PutGroup(std::move(group));
+  return ErrorCode::kNone;
 }
 
 void ShardCore::SettleGroup(std::string_view id) {
@@ -191,8 +219,9 @@ std::set<std::string> ShardCore::OnWritesFailed(WritePosition first, ErrorCode e
       found->second.Revert(
           last, [this, error](std::unique_ptr<Group>& group) { DropGroup(*group, ToGroupError(error)); });
       if (found->second.vacant()) groups_.erase(found);
-      if (Group* group = FindConsumerGroup(id)) group->consumer()->Revert(last);
-      reverted.insert(id);
+      // The first visit of a group reverts all of its failed writes.
+      if (!reverted.insert(id).second) continue;
+      if (Group* group = FindConsumerGroup(id)) RevertConsumerGroup(*group, last, timers);
     }
     SettleGroupsOf(touched.offsets);
   });
@@ -200,6 +229,8 @@ std::set<std::string> ShardCore::OnWritesFailed(WritePosition first, ErrorCode e
 }
 
 void ShardCore::DropGroup(Group& group, ErrorCode error) {
+  // A timer holds copies of IDs for as long as the client chooses, and the budget stops counting them with the group.
+  for (const TimerId timer : TimersOfGroup(group)) timers.Cancel(timer);
   for (Member& member : group.members()) {
     if (const auto waiting = group.TakeAwaitingJoin(member)) Respond(*waiting, JoinError(member.id, error));
     if (const auto waiting = std::exchange(member.awaiting_sync, std::nullopt)) {
