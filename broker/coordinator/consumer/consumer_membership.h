@@ -75,11 +75,13 @@ class ConsumerMembership {
   // No other member may have that ID. `previous` is invalid afterwards.
   const ConsumerMember& ReplaceStaticMember(ConsumerGroupWriter& writer, const ConsumerMember& previous,
                                             std::string_view member_id);
-  // Raises the group epoch if the update or a change of the topics requires it, computes the target if it is
-  // due, and reconciles the member. `owned` holds the partitions that the member reports, and is null if it
-  // reports nothing. The memory of a new target is charged to `address`. If the member uses the consumer
-  // protocol, its rebalance timer runs while it has partitions to revoke. `reported_epoch` is the epoch in the
-  // member's request, if that is older than its current epoch. Returns whether `current.assigned` has changed.
+  // Calls UpdateEpoch() and UpdateTarget(), and then moves `update.member` one step towards its target. Returns
+  // whether the member's assigned partitions have changed. Unless the member is a classic member, the method also
+  // starts its rebalance timer when a revocation begins, and cancels the timer when the revocation ends.
+  //
+  // `owned` holds the partitions that the member reports, and is null if it reports nothing. The memory of a new
+  // target is charged to the client at `address`. `reported_epoch` is set only if the epoch in the member's
+  // request is older than its current epoch.
   bool Advance(ConsumerGroupWriter& writer, const MemberUpdate& update, const AssignedPartitions* owned,
                std::string_view address, std::optional<int32_t> reported_epoch = std::nullopt);
   // Raises the group epoch if `force` is true or if the subscribed topics have changed.

@@ -22,8 +22,9 @@ bool IsFullHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request);
 // Returns the partitions that the member reports as owned, or nullopt if the request does not list them.
 std::optional<AssignedPartitions> ReportedPartitions(const kafka::ConsumerGroupHeartbeatRequest& request);
 
-// Returns `old` with the fields that the request sets. Returns nullopt without allocating if the request sets no
-// field to a new value, unless it lists topics.
+// Returns a copy of `old` with the fields that the request sets, and without the metadata of a classic member.
+// Returns nullopt if the request lists no topics and changes nothing. A request that lists topics always yields a
+// copy, which may equal `old`.
 std::optional<ConsumerMemberMetadata> UpdatedMetadata(const ConsumerMemberMetadata& old, const Call& call,
                                                       const kafka::ConsumerGroupHeartbeatRequest& request);
 

@@ -104,8 +104,8 @@ class ShardCore {
   void ExpireWrites() { writes_.Expire(now.monotonic); }
   env::MonotonicTime NextDeadline() const { return std::min(timers.Next(), writes_.NextDeadline()); }
 
-  // Fails the waiting JoinGroup and SyncGroup requests of a group that is being discarded. The group and its
-  // timers are not removed.
+  // Fails the waiting JoinGroup and SyncGroup requests of a group that is being discarded, and cancels its
+  // timers. The group itself is not removed.
   void DropGroup(Group& group, ErrorCode error);
 
   // Returns the size of the records that the running operation has appended so far.
