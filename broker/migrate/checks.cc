@@ -4,6 +4,7 @@
 
 #include "broker/metadata/format.h"
 #include "broker/migrate/setting_checks.h"
+#include "broker/server/config/internal_topics.h"
 #include "broker/server/config/setting_effect.h"
 
 namespace dohle::migrate {
@@ -114,6 +115,17 @@ void CheckOldRecords(const LocalNode& local, const Commands& commands, Findings&
   for (const OldRecords& old : local.old_records) {
     const std::string& topic = old.partition.topic;
     const int32_t index = old.partition.partition.value();
+    if (server::IsInternalTopic(topic)) {
+      // Following the advice for other topics would discard the committed offsets of the groups.
+      findings.push_back(
+          {Severity::kProblem,
+           fmt::format(
+               "The partition {}-{} has records in a format from before Kafka 0.11, which Dohle cannot "
+               "read. Do not delete this internal topic. If the records remain after Apache Kafka has "
+               "compacted the partition, move to a new cluster instead.",
+               topic, index)});
+      continue;
+    }
     const std::string file = "delete-records.json";
     const std::string plan =
         fmt::format(R"({{"version":1,"partitions":[{{"topic":"{}","partition":{},"offset":{}}}]}})", topic,

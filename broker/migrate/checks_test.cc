@@ -136,6 +136,15 @@ TEST_F(ChecksTest, TopicsLeaveTieredStorageBeforeTheBrokers) {
   EXPECT_THAT(Remedies(), ElementsAre(HasSubstr("--entity-name cold --add-config"), HasSubstr("sed -i")));
 }
 
+TEST_F(ChecksTest, OldRecordsOfAnInternalTopicAreNeverDeleted) {
+  inventory_.local = LocalNode{.id = NodeId(1)};
+  inventory_.local->old_records.push_back({TopicPartition{"__consumer_offsets", PartitionIndex(3)}, 20});
+  EXPECT_EQ(Problems(), 1u);
+  EXPECT_THAT(Remedies(), IsEmpty());
+  inventory_.local->old_records[0].partition.topic = "orders";
+  EXPECT_THAT(Remedies(), ElementsAre(HasSubstr(R"("offset":20)"), HasSubstr("kafka-delete-records.sh")));
+}
+
 TEST_F(ChecksTest, TheLocalFileReplacesTheSettingsOfTheRunningBroker) {
   Node(1).file["client.quota.callback.class"] = "a.B";
   inventory_.local = LocalNode{.id = NodeId(1)};

@@ -37,6 +37,8 @@ Status InspectionError(std::string_view action, const Status& cause) {
       code == kafka::ErrorCode::kTopicAuthorizationFailed) {
     advice = "Use a principal that has Describe and DescribeConfigs on the cluster and on all topics.";
   }
+  if (code == kafka::ErrorCode::kMismatchedEndpointType)
+    advice = "--bootstrap-server names the listener of a controller. Use the listener of a broker instead.";
   std::string_view message = Message(cause);
   if (message.ends_with('.')) message.remove_suffix(1);
   return MakeStatus(StatusCode::kUnavailable, "Failed to {}: {}. {}", action, message, advice);
