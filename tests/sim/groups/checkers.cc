@@ -69,13 +69,14 @@ std::string FindOffsetRegression(const PartitionHistory& history) {
 }  // namespace
 
 std::vector<std::string> CheckGroupHistory(const GroupHistory& history) {
-  std::vector<std::string> violations = history.violations;
+  std::vector<std::string> violations;
   for (const auto find : {&FindDoubleOwnership, &FindSkippedRecords, &FindOffsetRegression}) {
     for (const auto& [partition, of_partition] : history.partitions) {
       const std::string violation = find(of_partition);
       if (!violation.empty()) violations.push_back(fmt::format("{}: {}", ToString(partition), violation));
     }
   }
+  violations.insert(violations.end(), history.violations.begin(), history.violations.end());
   return violations;
 }
 

@@ -11,6 +11,8 @@ namespace {
 
 using kafka::ErrorCode;
 
+constexpr absl::Duration kAssignmentRepeatedAfter = absl::Seconds(2);
+
 class ConsumerMembership final : public Membership {
  public:
   explicit ConsumerMembership(Member& member)
@@ -38,14 +40,19 @@ class ConsumerMembership final : public Membership {
     failed_ = !response.ok() || response->message.error_code != 0;
     if (failed_) {
       due_at_ = member_.now() + workload_.BetweenMs(100, 500);
-      if (response.ok() || !repeats_unchanged_) send_all_fields_ = true;
+      // Every client sends all fields to a coordinator that it has looked up again.
+      const bool same_coordinator = member_.BeginAttempt().lookups == attempt.lookups;
+      if (response.ok() || !repeats_unchanged_ || !same_coordinator) send_all_fields_ = true;
+      // A lost response may have started the rebalance timer. Without a full heartbeat, the member learns of
+      // that only when the coordinator repeats the assignment.
+      if (!send_all_fields_) in_doubt_until_ = member_.now() + kAssignmentRepeatedAfter;
       if (response.ok()) OnError(kafka::ErrorFromCode(response->message.error_code));
       co_return;
     }
     send_all_fields_ = false;
     if (reports_owned && !was_revoking) unacknowledged_ = false;
     OnSuccess(response->message);
-    if (!unacknowledged_) member_.OnCleanHeartbeat(attempt);
+    if (!unacknowledged_ && attempt.sent_at >= in_doubt_until_) member_.OnCleanHeartbeat(attempt);
   }
 
   env::Task<void> Leave() override {
@@ -142,6 +149,7 @@ class ConsumerMembership final : public Membership {
   bool send_all_fields_ = true;
   bool failed_ = false;
   MonotonicTime due_at_;
+  MonotonicTime in_doubt_until_;
 };
 
 }  // namespace
