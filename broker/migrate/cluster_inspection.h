@@ -11,6 +11,7 @@ namespace dohle::migrate {
 //
 // The principal needs Describe and DescribeConfigs on the cluster and on the topics. If any request fails, the
 // function returns kUnavailable with a sentence for the user, because a partial inventory could hide a problem.
+// Topics for which the principal lacks Describe are missing without an error, because brokers do not list them.
 env::Task<StatusOr<Inventory>> InspectCluster(kafka::client::ClusterClient& client);
 
 }  // namespace dohle::migrate

@@ -11,7 +11,8 @@ namespace dohle::migrate {
 // Returns `text` as one word for bash. The result has only printable ASCII characters.
 std::string ShellWord(std::string_view text);
 
-// Holds the arguments of the check, which the commands repeat.
+// Builds command lines. The fields hold the options of `migrate check`, so that each command uses the same
+// cluster, credentials and properties file as the check.
 struct Commands {
   std::string bootstrap_servers;
   std::string command_config;  // The path of the client's properties, or an empty string.

@@ -42,8 +42,8 @@ struct Inventory {
   int16_t max_metadata_version = 0;         // The highest level that the responding broker supports.
   std::map<NodeId, NodeSettings> brokers;   // The brokers that are online.
   std::vector<NodeId> fenced_brokers;
-  Settings cluster_defaults;                        // The dynamic settings of all brokers.
-  std::map<std::string, server::ConfigMap> topics;  // The settings of each topic itself.
+  Settings cluster_defaults;                        // The cluster-wide dynamic settings.
+  std::map<std::string, server::ConfigMap> topics;  // The overrides of each topic, without defaults.
   std::map<std::string, std::string> group_types;   // The type of each group, in lower case.
   std::vector<std::string> metrics_subscriptions;   // The names of the client metrics resources (KIP-714).
   std::optional<LocalNode> local;                   // Set only if the user has named a properties file.

@@ -12,8 +12,8 @@
 
 namespace dohle::server {
 
-// This publisher must be added after those that update the ACLs and the broker's configuration. All other methods
-// are thread-safe.
+// This publisher must be added after those that update the ACLs and the broker's configuration. All methods
+// except Publish() are thread-safe.
 class ImageConsumerMetadata : public coordinator::ConsumerMetadata, public metadata::MetadataPublisher {
  public:
   // `current_config` returns the broker's present settings. It is called by the constructor and by Publish().
