@@ -40,8 +40,8 @@ Status RestoreGroup(std::string_view value_bytes, Group* group) {
   }
   std::optional<std::string> protocol_type;
   if (!value.protocol_type.empty()) protocol_type.emplace(value.protocol_type.view());
-  group->Restore(value.generation, std::move(protocol_type), CopyOptional(value.protocol), CopyOptional(value.leader),
-                 value.current_state_timestamp,
+  group->Restore(value.generation, std::move(protocol_type), CopyOptional(value.protocol),
+                 CopyOptional(value.leader), value.current_state_timestamp,
                  value.members.empty() ? GroupState::kEmpty : GroupState::kStable);
   for (const auto& written : value.members) {
     // Earlier versions of Dohle truncated long member ids, which could make them equal.
@@ -115,7 +115,7 @@ Status ReplayOffset(ShardCore& core, Offset offset, ProducerId producer, std::st
 }  // namespace
 
 Status GroupReplay::Replay(Offset offset, ProducerId producer, std::string_view key,
-                         std::optional<std::string_view> value) {
+                           std::optional<std::string_view> value) {
   const int16_t type = kafka::CoordinatorRecordType(key);
   switch (type) {
     case kafka::OffsetCommitKey::kCoordinatorRecordType:
@@ -182,7 +182,9 @@ Status GroupReplay::Collect(Offset offset, GroupType type, std::string_view key,
 }
 
 std::vector<Record> GroupReplay::Build(const std::string& group_id, CollectedGroup& collected) {
-  const auto type_of = [](std::string_view key) { return *GroupTypeOfRecord(kafka::CoordinatorRecordType(key)); };
+  const auto type_of = [](std::string_view key) {
+    return *GroupTypeOfRecord(kafka::CoordinatorRecordType(key));
+  };
   GroupType type = GroupType::kClassic;
   int64_t newest_offset = collected.classic_offset;
   for (const auto& [key, record] : collected.records) {
@@ -203,7 +205,8 @@ std::vector<Record> GroupReplay::Build(const std::string& group_id, CollectedGro
     group->other_record_keys.insert(entry->first);
     entry = collected.records.erase(entry);
   }
-  if (type == GroupType::kConsumer) return RestoreConsumerGroup(collected.records, group->MakeConsumerGroup());
+  if (type == GroupType::kConsumer)
+    return RestoreConsumerGroup(collected.records, group->MakeConsumerGroup());
   group->type = type;
   return {};
 }
@@ -213,10 +216,11 @@ std::vector<std::vector<Record>> GroupReplay::Finish() {
   for (auto entry = collected_.begin(); entry != collected_.end(); entry = collected_.erase(entry)) {
     std::vector<Record> records = Build(entry->first, entry->second);
     if (records.empty()) continue;
-    log::LimitedInfo("coordinator",
-                     "Repairing consumer group {:.256}, whose records are incomplete or unreadable. Some of its "
-                     "members may have to join again. Its offsets are not affected.",
-                     entry->first);
+    log::LimitedInfo(
+        "coordinator",
+        "Repairing consumer group {:.256}, whose records are incomplete or unreadable. Some of its "
+        "members may have to join again. Its offsets are not affected.",
+        entry->first);
     repairs.push_back(std::move(records));
   }
   // Offsets without a group could be neither deleted nor expired.
