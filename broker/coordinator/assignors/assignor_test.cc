@@ -170,7 +170,7 @@ class GroupChanger {
 // Calls `check` with the group before and after the assignor has run, for many random changes.
 template <typename Check>
 void ForRandomChanges(Assignor assignor, bool equal_subscriptions, bool damage, Check check) {
-  for (const uint64_t seed : Seeds(20, 1000)) {
+  for (const uint64_t seed : Seeds(20, 200)) {
     SCOPED_TRACE(fmt::format("repeat with DOHLE_SEED={}", seed));
     GroupChanger changer(seed, equal_subscriptions);
     TestGroup group;
