@@ -90,6 +90,9 @@ bool AcceptPing(RequestContext& context, const ApiVersionsRequest& request, cons
                 PingMonitor& pings) {
   if (request.client_software_name.view() != kPingSoftwareName || context.client_id != cluster_id)
     return false;
+  // Nothing would end the watch, and the node would be blamed, if the connection has already closed or if the
+  // request is so large that its handler sees only a copy of the connection (see background_dispatch.h).
+  if (context.connection.closed || context.frame().size() >= kMinLargeRequestBytes) return false;
   const std::optional<Ping> ping = ParsePing(request.client_software_version.view());
   if (!ping.has_value() || !MaySendPings(context)) return false;
   // Neither the memory limits nor the quotas of clients may delay the next ping.
