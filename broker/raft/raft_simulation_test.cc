@@ -240,6 +240,22 @@ struct DisabledRule {
   void (*apply)(SimOptions*);
 };
 
+// The round trip takes longer than the first pre-vote round of a quorum without a leader.
+TEST(RaftSimulation, ElectsALeaderOverSlowLinks) {
+  SimOptions options;
+  options.nodes = options.voters = 3;
+  SimCluster cluster(options);
+  cluster.conditions().min_delay_ms = cluster.conditions().max_delay_ms = 200;
+  cluster.StartAll();
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.AllVotersAgree(); }, kHealWithinMs));
+  const NodeId first = *cluster.leader();
+  cluster.Kill(first);
+  for (const NodeId id : cluster.ids()) {
+    if (id != first) cluster.ReportPeerDeath(id, first);
+  }
+  EXPECT_TRUE(cluster.RunUntil([&] { return cluster.leader().value_or(first) != first; }, kHealWithinMs));
+}
+
 class RaftRulesAreNeeded : public testing::TestWithParam<DisabledRule> {};
 
 TEST_P(RaftRulesAreNeeded, SimulationFindsViolationWithoutRule) {
