@@ -2,10 +2,10 @@
 // lane and no disk. With an executor of its own, it therefore keeps pinging however busy the node is.
 //
 // A sender closes its connection if a ping is not acknowledged in time, and a closed connection ends the
-// voter's watch. A node that is running and reachable is thus never blamed for a problem of one connection.
+// voter's watch. A problem of one connection therefore causes no failover if the voter sees the close in time.
 //
-// Only voters receive pings. Any other node reports a missing acknowledgement to its metadata log
-// instead, so that it finds a new leader of the quorum without waiting for a timeout.
+// Only voters receive pings. A node that is not a voter reports a missing acknowledgement to its
+// metadata log instead, so that it finds a new leader of the quorum without waiting for a timeout.
 //
 // The methods may be called on any executor. All state belongs to the executor that sends the pings.
 #pragma once
