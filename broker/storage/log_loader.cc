@@ -43,10 +43,6 @@ class LogLoader {
 StatusOr<LogState> LogLoader::Load() {
   const Status epochs_read = epochs_.Load();
   if (!epochs_read.ok() && !IndicatesDamage(epochs_read)) return epochs_read;
-  if (!epochs_read.ok())
-    log::Warning("storage",
-                 "Rebuilding the leader epochs from the batches, because their checkpoint is corrupt: {}",
-                 Message(epochs_read));
   const bool epochs_missing =
       options_.has_checkpoints && epochs_.cache().entries().empty() && options_.recovery_point > Offset(0);
 
@@ -61,6 +57,11 @@ StatusOr<LogState> LogLoader::Load() {
                            options_.clean_shutdown ? end : std::min(options_.recovery_point, end),
                            scanned_bytes_);
 
+  // Apache Kafka leaves an empty checkpoint file next to a log that has no records, which is no damage.
+  if (!epochs_read.ok() && end > offsets.start())
+    log::Warning("storage",
+                 "Rebuilding the leader epochs from the batches, because their checkpoint is corrupt: {}",
+                 Message(epochs_read));
   if (!epochs_read.ok() || epochs_missing) {
     DOHLE_ASSIGN_OR_RETURN(LeaderEpochCache scanned, ScanLeaderEpochs(segments_));
     epochs_.Replace(std::move(scanned));
