@@ -148,7 +148,8 @@ class Load:
             def progressed(w=writer, goal=len(writer.committed) + 10):
                 check(len(w.committed) >= goal, f"the last errors are {w.errors[-2:]}")
                 return True
-            eventually(progressed, f"{writer.name} commits transactions {what}", _STEP_TIMEOUT_S)
+            # librdkafka can hang after a coordinator has restarted. Its writer replaces the producer when the step has timed out.
+            eventually(progressed, f"{writer.name} commits transactions {what}", 2 * _STEP_TIMEOUT_S)
 
     def finish(self):
         """Stops the producers, checks the logs against their outcomes, and returns the committed values."""

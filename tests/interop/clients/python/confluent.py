@@ -61,12 +61,9 @@ def transact(source, group, transactional_id, timeout_ms):
         if errors[0]:
             raise KafkaException(errors[0])
 
-    def send_offset(offset):
-        # Without a timeout, librdkafka 2.16 can wait forever without connecting to a coordinator that has just restarted.
-        producer.send_offsets_to_transaction([TopicPartition(source, 0, offset)], consumer.consumer_group_metadata(), 60)
-
-    common.serve_steps(begin=producer.begin_transaction, send=send, offset=send_offset, commit=producer.commit_transaction,
-                       abort=producer.abort_transaction)
+    common.serve_steps(
+        begin=producer.begin_transaction, send=send, commit=producer.commit_transaction, abort=producer.abort_transaction,
+        offset=lambda offset: producer.send_offsets_to_transaction([TopicPartition(source, 0, offset)], consumer.consumer_group_metadata()))
 
 
 common.main(create, delete, produce, member, transact)
