@@ -38,6 +38,8 @@ def honoured(*tables):
 def users():
     """The source code of the broker, without its tests and without the code that parses the configuration."""
     paths = [path for path in (ROOT / "broker").rglob("*") if path.suffix in (".cc", ".h") and "test" not in path.name]
+    # The migration check names settings of Apache Kafka only to report them.
+    paths = [path for path in paths if path.parent != ROOT / "broker/migrate"]
     return "\n".join(code(path) for path in paths if path.parent != CONFIG or path.name == "cordoned_log_dirs.h")
 
 
@@ -45,6 +47,14 @@ def used_topic_keys(users):
     fields = re.findall(KEY + r", &config(?:->|\.)(\w+)", code(CONFIG / "topic_config.cc")) + [("cleanup.policy", "cleanup_delete")]
     used = {key for key, field in fields if re.search(rf"\b(topic|topic_defaults)\.{field}\b", users)}
     return used | {key for key in re.findall(KEY, users) if key.endswith(".throttled.replicas")}
+
+
+def used_consumer_group_keys():
+    """Returns the keys of the consumer protocol, both those of brokers and those of single groups."""
+    text = code(CONFIG / "consumer_group_config.cc")
+    bounded = re.findall(r"ReadBounded\(values, " + KEY, text)
+    return {key for key in re.findall(KEY, text) if "consumer." in key or key.startswith("group.")} | {
+        f"group.consumer.{bound}{setting}" for setting in bounded for bound in ("", "min.", "max.")}
 
 
 def used_broker_keys(users):
@@ -88,8 +98,9 @@ def test_every_broker_key_takes_effect_or_is_reported(users):
     others = ("keys_topic.inc", "keys_groupconfig.inc", "keys_clientmetrics.inc")
     table = honoured(*(path for path in CONFIG.glob("keys_*.inc") if path.name not in others))
     check(len(table) > 300, f"Only {len(table)} keys were found.")
-    compare(table, used_broker_keys(users))
+    compare(table, used_broker_keys(users) | used_consumer_group_keys())
 
 
 def test_every_group_key_takes_effect_or_is_reported(users):
-    compare(honoured(CONFIG / "keys_groupconfig.inc", CONFIG / "keys_clientmetrics.inc"), {key for key in re.findall(KEY, users) if "." in key})
+    used = {key for key in re.findall(KEY, users) if "." in key} | used_consumer_group_keys()
+    compare(honoured(CONFIG / "keys_groupconfig.inc", CONFIG / "keys_clientmetrics.inc"), used)
