@@ -36,6 +36,9 @@ void PingMonitor::OnPing(const Ping& ping, std::function<void()>& on_end) {
     is_new = found == peers_.end() || found->second.ping.process != ping.process;
     if (is_new) found = peers_.insert_or_assign(node, Peer{ping, SilenceTimer(now)}).first;
     Peer& peer = found->second;
+    // A broker can be fenced for its silence only after a ping has named its registration.
+    if (ping.broker_epoch >= BrokerEpoch(0) && (is_new || peer.ping.broker_epoch != ping.broker_epoch))
+      log::LimitedInfo("server", "Broker {} will be fenced if its pings stop.", node.value());
     peer.ping = ping;
     peer.timer.OnPing(now);
     peer.fence_before = env::MonotonicTime();

@@ -13,11 +13,14 @@ DEFAULT_TIMEOUTS = dict.fromkeys(["broker.session.timeout.ms", "broker.heartbeat
 
 
 def await_pings(cluster):
-    """Waits until every Dohle controller has received a ping from every other Dohle node since the cluster started."""
+    """Waits until every Dohle controller has received a ping from every other Dohle node since the cluster started.
+
+    The ping of a broker counts only if the broker had registered before it.
+    """
     for voter in cluster.controllers():
         for node in cluster.nodes.values():
             if node is not voter and node.kind == voter.kind == DOHLE:
-                line = f"Watching the pings of node {node.node_id} "
+                line = f"Broker {node.node_id} will be fenced " if node.is_broker() else f"Watching the pings of node {node.node_id} "
                 eventually(lambda v=voter, text=line: text in v.log_path.read_text(), f"node {voter.node_id} watches node {node.node_id}")
 
 
