@@ -29,10 +29,11 @@ struct ConsumerGroupsConfig {
   Bounded session_timeout_ms;
   Bounded heartbeat_interval_ms;
   Bounded assignment_interval_ms;
-  bool assignment_interval_is_set = false;  // False if the interval has Kafka's default.
+  bool assignment_interval_is_set = false;  // True if the key is set, even to its default.
   int32_t max_size = 0;
   std::vector<std::string> assignors;  // Distinct results of ServerAssignorName(). The first is the default.
-  // These fields hold group.consumer.migration.policy.
+  // Whether group.consumer.migration.policy lets a group with members change from the classic protocol to the
+  // consumer protocol (upgrade), and back (downgrade).
   bool may_upgrade = false;
   bool may_downgrade = false;
 
