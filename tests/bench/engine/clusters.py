@@ -7,7 +7,7 @@ from bench.engine import servers
 from harness import broker as brokers
 from harness import certificates
 from harness.cluster import BOTH, Cluster
-from harness.process import Failure, die_with_parent
+from harness.process import Failure, die_with_parent, run
 
 NODE_IDS = (1, 2, 3)
 # The test harness lowers these settings, which would distort the results. None restores the default.
@@ -26,8 +26,13 @@ class _Apache(brokers.Apache):
 
 
 class _Baseline(brokers.Dohle):
-    def _executable(self):
-        return str(servers.Baseline.binary)
+    """Runs the build of Dohle's broker that --baseline names."""
+
+    def format(self, properties, *words):
+        run([servers.Baseline.binary, "storage", "format", *words, "-t", brokers.CLUSTER_ID, "-c", properties])
+
+    def command(self, properties):
+        return [str(servers.Baseline.binary), str(properties)]
 
 
 def new_cluster(kind, directory, overrides=None, network=None):

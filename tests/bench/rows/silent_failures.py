@@ -11,14 +11,14 @@ SETTLE_S = 3  # This is longer than the time after which a node connects again t
 
 def _failovers(trial, cluster, fail, is_controller):
     results = []
-    for _ in range(trial.sizes.failovers if trial.kind == "dohle" else 1):
+    for _ in range(1 if trial.kind == "apache" else trial.sizes.failovers):
         topic = trial.new_name()
         victim = place_victim(cluster, topic, leads=True, is_controller=is_controller)
         time.sleep(SETTLE_S)
         results.append({"led_s": seconds_until_served(cluster, topic, fail(victim))})
         trial.say(f"node {victim.node_id} has failed: {results[-1]}")
         # Dohle is more patient with a process that has recently paused. A new process has no such history.
-        if trial.kind == "dohle":
+        if trial.kind != "apache":
             cluster.restart(victim)
         cluster.await_brokers(120)
         cluster.await_whole(timeout_s=120)
