@@ -3,10 +3,12 @@
 import contextlib
 import itertools
 import shutil
+import time
 
 from bench.engine import clusters, servers, warmup
 from bench.engine.benchmark import NODE, TLS_NODE
 
+DELETION_WAIT_S = 5
 _numbers = itertools.count(1)
 
 
@@ -44,13 +46,34 @@ class SharedServers:
         self._stack = contextlib.ExitStack()
         self._group = None
         self._running = {}
+        self._loaded = set()  # The kinds whose running server has had a warm-up.
 
     def prepare_for(self, uses, kind):
-        """Stops the servers that must not run during a measurement with this value of Benchmark.uses."""
+        """Stops the servers that must not run during a measurement with this value of Benchmark.uses.
+
+        Also waits until the remaining nodes have removed the topics of the previous measurement.
+        """
         group = uses if uses in (NODE, TLS_NODE) else (uses, kind)
         if group != self._group:
             self.close()
         self._group = group
+        self.await_deletions()
+
+    def await_deletions(self):
+        """Waits a limited time until the shared single nodes have removed the files of their deleted topics.
+
+        A broker removes them in the background, which would add to the cost and the latency of the next window.
+        """
+        nodes = self._running.values() if self._group in (NODE, TLS_NODE) else ()
+        deadline = time.monotonic() + DELETION_WAIT_S
+        while any(any(node.directory.glob("data/*-delete")) for node in nodes) and time.monotonic() < deadline:
+            time.sleep(0.1)
+
+    def claim_first_warmup(self, kind):
+        """Returns True for the first call after the shared server of this kind has started, and otherwise False."""
+        first = kind in self._running and kind not in self._loaded
+        self._loaded.add(kind)
+        return first
 
     def node(self, kind):
         if kind not in self._running:
@@ -69,7 +92,7 @@ class SharedServers:
         return self._running[kind]
 
     def close(self):
-        self._running = {}
+        self._running, self._loaded = {}, set()
         self._stack.close()
 
 
@@ -125,14 +148,22 @@ class Trial:
         if self.kind != "bare":
             servers.load("delete", node.port, topic=name)
 
+    def await_deletions(self):
+        """Waits a limited time until the shared single nodes have removed the files of their deleted topics."""
+        self._shared.await_deletions()
+
     def warm_up(self, window, pids, limit_s):
         """Calls window(), which returns the cost of a short load, until Apache Kafka's cost is stable.
 
-        The other servers have no JIT compiler, so they get one window. Returns values to add to a result.
+        The warm-up ends after `limit_s`, except that the first load on a shared server may take as long as
+        Sizes.first_warmup_s. The other servers have no JIT compiler, so they get one window. Returns values to
+        add to a result.
         """
         if self._warmed:
             return {}
         if self.kind != "apache":
             window()
             return {}
+        if self._shared.claim_first_warmup(self.kind):
+            limit_s = max(limit_s, self.sizes.first_warmup_s)
         return warmup.warm_up(window, pids, limit_s, self.say)

@@ -24,6 +24,7 @@ def _powers_of_ten(last):
 def _point(trial, x, window):
     """Measures one point. Each point gets a warm-up of its own, because it can take other paths through the code."""
     warmup = trial.warm_up(lambda: window(0.5)["cpu_us_per_request"], [trial.node.pid], trial.sizes.node_warmup_s / 5)
+    trial.await_deletions()
     return {"x": x, **window(trial.sizes.window_s), **warmup, "mib": machine.resident_mib([trial.node.pid])}
 
 
