@@ -15,6 +15,8 @@ REQUESTS_PER_S = 10_000
 BATCH_BYTES = (100, 1000, 10_000, 100_000, 1_000_000)
 CODECS = ("none", "lz4", "snappy", "zstd", "gzip")
 MAX_NEW_PARTITIONS = 5000  # Apache Kafka limits the metadata records that one request may cause.
+# Before a point is measured, each partition gets this many batches. The fifth causes the first entry in the indexes.
+FIRST_BATCHES = 6
 
 
 def _powers_of_ten(last):
@@ -50,16 +52,19 @@ def _partitions(trial):
     for count in _powers_of_ten(trial.sizes.many_partitions):
         _grow(node, topic, previous, count)
         previous = count
+        if trial.kind == "apache":
+            # Apache Kafka creates the logs after it has responded, and a load would slow that down.
+            eventually(lambda n=count: len(list(node.directory.glob(f"data/{topic}-*"))) >= n, f"the broker creates {count} logs", 600, 0.5)
 
         def window(seconds, partitions=count):
             return _at_fixed_rate(node, topic, seconds, partitions=partitions, spread=1)
 
         def all_logs_exist(partitions=count):
-            # A batch has less than 1,200 bytes, so this load reaches every partition, however slow the broker is.
+            # A batch has less than 1,200 bytes, so this load reaches every partition often enough.
             return load("single", node.port, topic=topic, record_bytes=1024, partitions=partitions, spread=1, warmup=0,
-                        bytes=1200 * partitions)["errors"] == 0
+                        bytes=1200 * FIRST_BATCHES * partitions)["errors"] == 0
 
-        eventually(all_logs_exist, f"the broker accepts records for all {count} partitions", 120)
+        eventually(all_logs_exist, f"the broker accepts records for all {count} partitions", 300)
         results.append(_point(trial, count, window))
     os.sync()  # Otherwise the kernel would write these files during the next measurement.
     return results

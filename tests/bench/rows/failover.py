@@ -42,7 +42,7 @@ class Streams:
 
 def place_topic(trial, cluster, role):
     """Creates a topic with one partition. The active controller leads it only if `role` is "both"."""
-    controller = cluster.state.active_controller().node_id
+    controller = eventually(cluster.state.active_controller, "the quorum has a leader").node_id
     others = [i for i in cluster.nodes if i != controller]
     replicas = [controller, *others] if role == "both" else [*others, controller]
     topic = trial.new_name()
