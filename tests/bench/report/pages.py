@@ -42,13 +42,15 @@ def _about(results):
 
 
 def _summary(results, benchmarks):
-    measured = {(benchmark.name, row.key): (row, values) for benchmark, row, values in tables.measured_rows(results, benchmarks)}
+    measured = {(benchmark.name, row.key): (benchmark, row, values) for benchmark, row, values in tables.measured_rows(results, benchmarks)}
     lines = [["Measured on the same two cores", "Dohle", f"Apache Kafka {packages.KAFKA_VERSION}"]]
     for name, key, title in SUMMARY:
         if (name, key) in measured:
-            row, values = measured[name, key]
-            lines.append([title, *(verdicts.with_unit(values.get(kind), row.unit) for kind in ("dohle", "apache"))])
-    return tables.as_markdown(lines)
+            benchmark, row, values = measured[name, key]
+            lines.append([title, *(tables.cell(results, benchmark, kind, values.get(kind), row.unit) for kind in ("dohle", "apache"))])
+    table = tables.as_markdown(lines)
+    footnote = f"\n\n{tables.UNSTABLE} Apache Kafka's warm-up reached its time limit, so a longer one might improve this value."
+    return table + (footnote if tables.UNSTABLE in table else "")
 
 
 def _shortfalls(results, benchmarks):

@@ -71,7 +71,7 @@ def _image(trial):
 BENCHMARKS = [
     Benchmark("start", _start, "footprint", [Row("One node: time from the start to the first response", "ms", "ms", limit=50),
                                              Row("One idle node: resident memory", "mib", "MiB", limit=16)]),
-    Benchmark("three-idle", _idle_cluster, "footprint", [Row("Three idle nodes: resident memory", "mib", "MiB", limit=64)], slow=True),
+    Benchmark("three-idle", _idle_cluster, "footprint", [Row("Three idle nodes: resident memory", "mib", "MiB", limit=64)]),
     Benchmark("recovery", _recovery, "footprint",
               [Row("5 GB in 1,000 partitions: resident memory", "mib", "MiB", limit=64),
                Row("5 GB in 1,000 partitions: time to recover from `kill -9`", "ms", "ms", limit=1000)], slow=True),
