@@ -2,13 +2,16 @@
 
 import contextlib
 import itertools
+import math
 import shutil
 import time
 
 from bench.engine import clusters, servers, warmup
 from bench.engine.benchmark import NODE, TLS_NODE
+from bench.engine.sizes import MIB
 
-DELETION_WAIT_S = 5
+DELETION_WAIT_S = 13  # Dohle removes the files of deleted topics every 10 seconds, and Apache Kafka every second.
+NEGLIGIBLE_DELETION_BYTES = 100 * MIB
 _numbers = itertools.count(1)
 
 
@@ -32,6 +35,14 @@ def _new_node(kind, base, settings):
             yield server
         finally:
             server.kill()
+
+
+def _bytes_to_delete(nodes):
+    """Returns the size of the logs of deleted topics that the nodes have not removed yet."""
+    try:
+        return sum(path.stat().st_size for node in nodes for path in node.directory.glob("data/*-delete/*.log"))
+    except FileNotFoundError:  # A node is removing them right now.
+        return math.inf
 
 
 class SharedServers:
@@ -60,13 +71,19 @@ class SharedServers:
         self.await_deletions()
 
     def await_deletions(self):
-        """Waits a limited time until the shared single nodes have removed the files of their deleted topics.
+        """Waits a limited time until the shared servers have removed the files of large deleted topics.
 
         A broker removes them in the background, which would add to the cost and the latency of the next window.
         """
-        nodes = self._running.values() if self._group in (NODE, TLS_NODE) else ()
+        if self._group in (NODE, TLS_NODE):
+            nodes = list(self._running.values())
+        else:
+            nodes = [node for cluster, _ in self._running.values() for node in cluster.nodes.values()]
+        if not nodes:
+            return
+        time.sleep(0.3)  # A broker renames the directories of a topic after it has responded to DeleteTopics.
         deadline = time.monotonic() + DELETION_WAIT_S
-        while any(any(node.directory.glob("data/*-delete")) for node in nodes) and time.monotonic() < deadline:
+        while _bytes_to_delete(nodes) > NEGLIGIBLE_DELETION_BYTES and time.monotonic() < deadline:
             time.sleep(0.1)
 
     def claim_first_warmup(self, kind):
@@ -149,7 +166,7 @@ class Trial:
             servers.load("delete", node.port, topic=name)
 
     def await_deletions(self):
-        """Waits a limited time until the shared single nodes have removed the files of their deleted topics."""
+        """Waits a limited time until the shared servers have removed the files of large deleted topics."""
         self._shared.await_deletions()
 
     def warm_up(self, window, pids, limit_s):

@@ -13,6 +13,7 @@ _TEN_MB_PER_S = {"batch_bytes": 16384, "depth": 5, "rate": 10e6 / 16384}
 
 def _window(trial, cluster, configs=None, **flags):
     """Produces records of 1 KiB to a new topic, and returns the result with the CPU time of all nodes."""
+    trial.await_deletions()
     topic = clusters.create_spread_topic(cluster, trial.new_name(), 9, configs)
     pids = clusters.pids_of(cluster)
     load("produce", record_bytes=1024, batch_bytes=1024, seconds=0.2, **topic)  # This creates the files of the logs.
