@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import random
 import subprocess
 import sys
@@ -40,39 +41,58 @@ def _overloaded_cores():
 
 
 def _pause_at_random(nodes, chance, seconds):
-    """Pauses one node, two nodes or all nodes every few seconds, and returns the number of pauses."""
-    end, pauses = time.monotonic() + seconds, 0
+    """Pauses one node, two nodes or all nodes every few seconds, and yields the measured length of each pause in seconds."""
+    end = time.monotonic() + seconds
     while time.monotonic() < end:
+        began = time.monotonic()
         with contextlib.ExitStack() as stack:
             for node in chance.sample(nodes, chance.choice([1, 1, 1, 2, len(nodes)])):
                 stack.enter_context(frozen(node))
             time.sleep(chance.uniform(0.1, LONGEST_PAUSE_S))
-        pauses += 1
+        length = time.monotonic() - began
         time.sleep(chance.uniform(1, 8))
-    return pauses
+        yield length
+
+
+def _count_elections(nodes):
+    return sum(node.log_path.read_text().count("has become the leader of the metadata quorum") for node in nodes)
 
 
 def test_no_false_failover(testbed):
     """Overloaded cores, slow disks and short pauses cause no leader change for --chaos-seconds."""
     ground = Ground(testbed, "slow", THREE, **DEFAULT_TIMEOUTS)
     slow_disk = ground.directory / "slow-disk"
-    for node in ground.nodes.values():
-        node.environment.update({"LD_PRELOAD": str(packages.c_library(FAULTS / "slow_disk.c")), "SLOW_DISK": str(slow_disk)})
+    nodes, library = list(ground.nodes.values()), packages.c_library(FAULTS / "slow_disk.c")
+    for node in nodes:
+        node.environment.update({"LD_PRELOAD": str(library), "SLOW_DISK": str(slow_disk)})
     with ground:
+        for node in nodes:  # The dynamic linker only warns if it cannot load the library.
+            check(library.name in pathlib.Path(f"/proc/{node.pid}/maps").read_text(), f"node {node.node_id} has not loaded {library}")
         topic = ground.topic("steady")
         ground.load(topic, rate=50)
         await_pings(ground.cluster)
         ground.cluster.await_whole()
         before, epoch = ground.state.topics(), ground.state.quorum().epoch
+        elections, pauses = _count_elections(nodes), []
         slow_disk.write_text(f"{SLOWEST_DISK_MS}\n")
         with _overloaded_cores():
-            pauses = _pause_at_random(list(ground.nodes.values()), random.Random(testbed.seed), testbed.seconds)
+            for length in _pause_at_random(nodes, random.Random(testbed.seed), testbed.seconds):
+                pauses.append(length)
+                # A long run stops at the first failover. On an overloaded machine, a pause can last longer than intended.
+                when = f"after pause {len(pauses)}, which lasted {length:.2f} s"
+                check(not logged(ground.cluster, "has stopped sending pings"), f"a node was mistaken for a failed one {when}")
+                equal(elections, _count_elections(nodes), f"the number of elections in the metadata quorum {when}")
         slow_disk.unlink()
-        print(f"seed {testbed.seed}: {pauses} pauses in {testbed.seconds} s")
-        check(not logged(ground.cluster, "has stopped sending pings"), "a node was mistaken for a failed one")
+        print(f"seed {testbed.seed}: {len(pauses)} pauses of up to {max(pauses, default=0):.2f} s in {testbed.seconds} s, "
+              f"load average {os.getloadavg()[0]:.1f}")
+        # The brokers close idle connections after ten minutes, so the next requests must use new ones.
+        ground.state.close()
         equal(before, ground.state.topics(), "the leaders, leader epochs and in-sync replicas")
         equal(epoch, ground.state.quorum().epoch, "the epoch of the metadata quorum")
+        print("no leader has changed")
         equal([], ground.settle(topic), "the records whose sending failed")
+        # The checks above would also pass if the detection had stopped working.
+        check_failover(ground, frozen, leads=True, is_controller=False)
 
 
 def test_paused_cluster_blames_no_node(testbed):
