@@ -7,7 +7,10 @@
 // depend on it. It leaves all doubtful cases to those timeouts:
 //  - A node that has never pinged, or whose connection has closed, is not watched.
 //  - A node is not blamed for the time during which this node was stalled (see silence_timer.h).
-//  - If many nodes fall silent together, this node is probably the one that is cut off.
+//  - If half of the voters or more are overdue, this node is probably the one that is cut off, so it does nothing.
+//  - If more than half of the unfenced brokers are overdue, it may start an election but fences no broker.
+//
+// Each silence is judged once. The monitor watches the node again when its next ping arrives.
 //
 // This class is thread-safe.
 #pragma once
@@ -39,11 +42,15 @@ class PingMonitor : public metadata::QuorumListener {
       : controller_(controller), log_(log), env_(env) {}
 
   // Records a ping, whose sender the caller must have authorized. It must be called on the executor of the
-  // connection. `on_end` belongs to the connection and identifies it. The function sets `on_end`, which the
-  // connection must call when it closes. The pings of nodes that the metadata does not know are ignored.
+  // connection. A ping is ignored unless its node is a registered broker or a voter, or has been watched before.
+  //
+  // `on_end` is the callback that the connection must call when it closes, and its address identifies the
+  // connection. The function overwrites `on_end` without calling the previous callback. The connection must
+  // therefore carry the pings of only one node, and no broker heartbeats, whose handler also sets `on_end`.
   void OnPing(const Ping& ping, std::function<void()>& on_end);
 
-  // Fences the brokers that have just fallen silent, if this node has become the active controller.
+  // If this node has become the active controller, starts to fence the brokers that it found silent within the
+  // last three seconds. It does not wait for the result.
   env::Task<void> OnLeaderChange(metadata::QuorumLeader leader) override;
   // Ends all watches and waits for them. Call it after the metadata log and the controller listeners have stopped.
   env::Task<void> Stop();
@@ -63,7 +70,8 @@ class PingMonitor : public metadata::QuorumListener {
   void OnConnectionEnd(NodeId node, const void* connection);
   // Checks the timer of `node` until the node is silent, or until `watch` is no longer its current watch.
   env::Task<void> Watch(NodeId node, uint64_t watch, Hold);
-  // The next three functions require the mutex. A node that is not watched counts as reachable.
+  // The next three functions require the mutex. A node without an open ping connection counts as reachable, and
+  // so does this node.
   bool IsOverdue(NodeId node, env::MonotonicTime now) const;
   bool ReachesMajorityOfVoters(env::MonotonicTime now) const;
   bool ReachesHalfOfBrokers(env::MonotonicTime now) const;

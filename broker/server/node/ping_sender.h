@@ -4,8 +4,9 @@
 // A sender closes its connection if a ping is not acknowledged in time, and a closed connection ends the
 // voter's watch. A problem of one connection therefore causes no failover if the voter sees the close in time.
 //
-// Only voters receive pings. A node that is not a voter reports a missing acknowledgement to its
-// metadata log instead, so that it finds a new leader of the quorum without waiting for a timeout.
+// Only voters receive pings, so any other node cannot watch the leader of the quorum. Such a node tells its
+// metadata log when a voter stops acknowledging its pings. The log then looks for a new leader without waiting
+// for a timeout.
 //
 // The methods may be called on any executor. All state belongs to the executor that sends the pings.
 #pragma once
@@ -26,8 +27,8 @@ namespace dohle::server {
 struct PingSenderOptions {
   NodeId node_id = kNoNode;
   std::string cluster_id;
-  std::string
-      listener;  // The name of the controller listener. A voter that lacks it is pinged on its first one.
+  // The name of the controller listener. A voter that has no such listener is pinged on its first listener.
+  std::string listener;
   env::Executor* executor = nullptr;  // The executor that sends the pings.
 };
 
@@ -39,7 +40,8 @@ class PingSender {
 
   // Starts to ping the current voters and those that are added later. The metadata log must have been started.
   void Start();
-  // Closes all connections. The object may be destroyed when the task has finished.
+  // Closes all open connections, but does not wait for connection attempts. The object may be destroyed when the
+  // task has finished, whereas the executor and the transport must remain valid for those attempts.
   env::Task<void> Stop();
 
  private:

@@ -1,10 +1,10 @@
 // SilenceTimer decides when the pings of one node have been missing for so long that the node counts as failed.
 // A false verdict is worse than a late one, so the timer is cautious in two ways:
 //
-//  - It counts only the time during which its own thread was responsive. If a check runs late, pings may be
-//    waiting in the socket, and the silence is counted again from the start.
-//  - After a long gap between two pings, it tolerates twice that gap for a minute. A machine or a network that
-//    has just stalled is likely to stall again.
+//  - It counts only the time during which its own thread was responsive. If a check runs more than 200 ms late,
+//    pings may be waiting in the socket, and the silence is counted again from the start.
+//  - After a gap of up to five seconds between two pings, it tolerates twice that gap for a minute. A machine or a
+//    network that has just stalled is likely to stall again. A shorter gap within that minute is not remembered.
 //
 // The class reads no clock, and it is not thread-safe.
 #pragma once
