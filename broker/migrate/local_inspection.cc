@@ -7,14 +7,12 @@
 #include "broker/server/config/properties.h"
 #include "broker/server/tls/credentials.h"
 #include "broker/storage/file_names.h"
+#include "broker/storage/old_messages.h"
 #include "broker/storage/partition_directory.h"
 #include "lib/base/java_text.h"
 
 namespace dohle::migrate {
 namespace {
-
-// All record formats have their version at this position of a batch or a message.
-constexpr uint64_t kMagicPosition = 16;
 
 Status LoadSecurity(env::Env& env, const server::LoadedConfig& loaded) {
   const server::ListenersConfig& listeners = loaded.config.listeners;
@@ -39,7 +37,7 @@ StatusOr<bool> StartsWithOldRecords(env::FileSystem& file_system, const std::str
   const auto file = file_system.Open(path, env::OpenMode::kReadOnly);
   if (absl::IsNotFound(file.status())) return false;  // The running broker has just deleted the segment.
   DOHLE_RETURN_IF_ERROR(file.status());
-  std::string head(kMagicPosition + 1, '\0');
+  std::string head(storage::kMagicPosition + 1, '\0');
   DOHLE_ASSIGN_OR_RETURN(const size_t size, (*file)->ReadAt(0, head.data(), head.size()));
   // A preallocated segment consists of zeros.
   return size == head.size() && head.find_first_not_of('\0') != std::string::npos &&

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/storage/old_messages.h"
 #include "broker/storage/partition_listing.h"
 #include "broker/storage/producer_replay.h"
 #include "broker/storage/segment_recovery.h"
@@ -9,6 +10,13 @@
 
 namespace dohle::storage {
 namespace {
+
+// Calls CheckNoOldMessages() for the whole segment at `place`.
+Status CheckSegmentHasNoOldMessages(const SegmentPlace& place) {
+  DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                         place.file_system->Open(place.Path(kLogSuffix), env::OpenMode::kReadOnly));
+  return CheckNoOldMessages(*file, place, 0, UINT64_MAX);
+}
 
 // Builds the parts of one log. Load() shows the order of the steps.
 class LogLoader {
@@ -213,6 +221,8 @@ Status LogLoader::RecoverTail() {
       findings_.missing.push_back({Damage::Kind::kMissing, result.next_offset, next_base});
       continue;
     }
+    for (size_t later = i + 1; later < segments_.size(); ++later)
+      DOHLE_RETURN_IF_ERROR(CheckSegmentHasNoOldMessages(segments_.at(later).place()));
     truncated_ = true;
     while (segments_.size() > i + 1) {
       log::Warning(
@@ -275,6 +285,20 @@ StatusOr<Offset> LogLoader::FindLogEnd(ProducerSnapshotFiles& snapshots) {
 
 }  // namespace
 
-StatusOr<LogState> LoadLog(const LogOpenOptions& options) { return LogLoader(options).Load(); }
+StatusOr<LogState> LoadLog(const LogOpenOptions& options) {
+  StatusOr<LogState> state = LogLoader(options).Load();
+  if (!IndicatesDamage(state.status())) return state;
+  // The broker may delete a corrupt log, so a log with old messages must not be reported as corrupt.
+  const PartitionDirectory directory(*options.file_system, options.partition, options.directory);
+  DOHLE_ASSIGN_OR_RETURN(const auto entries, options.file_system->List(options.directory));
+  for (const env::DirectoryEntry& entry : entries) {
+    const auto name = ParseSegmentFileName(entry.name);
+    if (!name || entry.is_directory || (name->suffix != kLogSuffix && name->suffix != ".log.swap")) continue;
+    const Status checked = CheckSegmentHasNoOldMessages(
+        directory.PlaceOf(name->base_offset, name->suffix == kLogSuffix ? std::string_view() : kSwapSuffix));
+    if (!checked.ok() && !IndicatesDamage(checked)) return checked;
+  }
+  return state;
+}
 
 }  // namespace dohle::storage

@@ -47,7 +47,7 @@ struct LogState {
 };
 
 // Loads the files in `options.directory`. The result has at least one segment. See Log::Open() for the
-// errors. Blocks.
+// errors. Returns kFailedPrecondition if records from before Kafka 0.11 would be discarded. Blocks.
 StatusOr<LogState> LoadLog(const LogOpenOptions& options);
 
 }  // namespace dohle::storage

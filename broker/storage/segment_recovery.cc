@@ -1,6 +1,7 @@
 #include "broker/storage/segment_recovery.h"
 
 #include "broker/storage/batch_checks.h"
+#include "broker/storage/old_messages.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 
@@ -100,7 +101,10 @@ StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offs
   DOHLE_CHECK(start.position <= valid && valid <= size);
   result.scanned_bytes = valid - start.position;
   result.truncated_bytes = size - valid;
-  if (result.truncated_bytes > 0) DOHLE_RETURN_IF_ERROR(segment.CutTail(valid));
+  if (result.truncated_bytes > 0) {
+    DOHLE_RETURN_IF_ERROR(CheckNoOldMessages(*file, segment.place(), valid, size));
+    DOHLE_RETURN_IF_ERROR(segment.CutTail(valid));
+  }
   DOHLE_RETURN_IF_ERROR(segment.Seal());
   if (result.truncated_bytes > 0) DOHLE_RETURN_IF_ERROR(index.Sync());
   // A recovery writes the indexes of every log. Keeping thousands of them open until the first flush could

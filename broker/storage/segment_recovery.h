@@ -22,6 +22,8 @@ struct RecoveredSegment {
 //
 // The records of this segment below `synced` are known to have reached the disk. An invalid batch among them
 // is damage and not the result of a crash, so the intact batches behind it are kept.
+//
+// Returns kFailedPrecondition if the truncation would remove records from before Kafka 0.11.
 StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offset synced,
                                           int32_t index_interval_bytes,
                                           absl::FunctionRef<void(const BatchHeader&)> on_batch);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/storage/old_messages.h"
 #include "lib/base/check.h"
 
 namespace dohle::storage {
@@ -107,22 +108,29 @@ Status SegmentRepair::CopyLocalBatches(uint64_t max_bytes) {
 }
 
 // Finds the first intact local batch at or after `position` whose base offset is at least `min_offset`.
+// Fails if the hole contains records from before Kafka 0.11, because the copy would omit them.
 StatusOr<SegmentRepair::Hole> SegmentRepair::FindEndOfHole(uint64_t position, Offset min_offset) const {
   DOHLE_CHECK(view_.file != nullptr);
   // A batch with a wrong epoch ends the hole too, and then becomes a hole of its own.
   BatchRules rules;
   rules.end_offset = end_offset();
   rules.gaps_allowed = true;
+  Hole hole{end_offset(), view_.size_bytes};
   while (true) {
     DOHLE_ASSIGN_OR_RETURN(
         const std::optional<uint64_t> found,
         FindIntactBatch(*view_.file, position, view_.size_bytes, min_offset, end_offset() - 1));
-    if (!found) return Hole{end_offset(), view_.size_bytes};
+    if (!found) break;
     CheckedBatchReader reader(*view_.file, *found, view_.size_bytes, min_offset, rules, kBatchHeaderBytes);
     DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
-    if (!batch.empty()) return Hole{*FirstOffset(batch), *found};
+    if (!batch.empty()) {
+      hole = Hole{*FirstOffset(batch), *found};
+      break;
+    }
     position = *found + 1;
   }
+  DOHLE_RETURN_IF_ERROR(CheckNoOldMessages(*view_.file, view_.Place(), position_, hole.end_position));
+  return hole;
 }
 
 // Continues with the local batch behind the hole.
@@ -260,6 +268,8 @@ Status SegmentRepair::WriteBuffer() {
 
 Status SegmentRepair::Complete() {
   DOHLE_CHECK(buffer_.empty() && position_ <= view_.size_bytes);
+  if (view_.file != nullptr && position_ < view_.size_bytes)
+    DOHLE_RETURN_IF_ERROR(CheckNoOldMessages(*view_.file, view_.Place(), position_, view_.size_bytes));
   changed_ = changed_ || position_ != view_.size_bytes;
   DOHLE_RETURN_IF_ERROR(copy_->Seal());
   DOHLE_RETURN_IF_ERROR(copy_->Sync());

@@ -38,7 +38,8 @@ class SegmentRepair {
   SegmentRepair(const SegmentRepair&) = delete;
   SegmentRepair& operator=(const SegmentRepair&) = delete;
 
-  // Copies about `max_bytes`. It stops early if it needs a batch from another replica.
+  // Copies about `max_bytes`. It stops early if it needs a batch from another replica. This function and
+  // Offer() return kFailedPrecondition if the repair would remove records from before Kafka 0.11.
   Status Step(uint64_t max_bytes);
 
   // Returns the offset that must be fetched from another replica before the next Step(), if there is one.
