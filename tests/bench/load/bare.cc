@@ -27,10 +27,13 @@ constexpr int64_t kFileBytes = int64_t{512} << 20;
 // with the kernel's auto-tuned buffer, because the receiver reads the data while it is still in the
 // processor's cache.
 constexpr int kSendBufferBytes = 102'400;
-constexpr size_t kFetchFileBytes = size_t{256} << 20;
+// The brokers serve 1 GB from eight partitions. The connections of the bare loop also read separate regions of that
+// size, because connections that read the same bytes would find them in the processor's cache.
+constexpr size_t kFetchRegions = 8;
+constexpr size_t kFetchRegionBytes = 125'000'000;
 
 struct Client {
-  std::unique_ptr<char[]> in = std::make_unique<char[]>(kBufferBytes);
+  std::unique_ptr<char[]> in = std::make_unique_for_overwrite<char[]>(kBufferBytes);
   size_t received = 0;
   int file = -1;
   int64_t file_end = 0;
@@ -42,14 +45,7 @@ struct Client {
 
 class Server {
  public:
-  Server(std::string directory, const std::string& batch)
-      : directory_(std::move(directory)), batch_bytes_(batch.size()) {
-    fetch_file_ = CreateFile(directory_ + "/fetch");
-    for (size_t at = 0; at < kFetchFileBytes; at += batch.size()) {
-      if (pwrite(fetch_file_, batch.data(), batch.size(), static_cast<off_t>(at)) < 0) Die("pwrite");
-      fetch_end_ = at + batch.size();
-    }
-  }
+  Server(std::string directory, const std::string& batch) : directory_(std::move(directory)), batch_(batch) {}
 
   [[noreturn]] void Run() {
     signal(SIGPIPE, SIG_IGN);  // sendfile() has no equivalent of MSG_NOSIGNAL.
@@ -75,6 +71,15 @@ class Server {
 
  private:
   std::string PathOf(int fd) const { return fmt::format("{}/{}.log", directory_, fd); }
+
+  size_t region_bytes() const { return kFetchRegionBytes / batch_.size() * batch_.size(); }
+
+  void CreateFetchFile() {
+    fetch_file_ = CreateFile(directory_ + "/fetch");
+    for (size_t at = 0; at < kFetchRegions * region_bytes(); at += batch_.size()) {
+      if (pwrite(fetch_file_, batch_.data(), batch_.size(), static_cast<off_t>(at)) < 0) Die("pwrite");
+    }
+  }
 
   void Accept() {
     const int fd = AcceptConnection(listener_);
@@ -171,7 +176,10 @@ class Server {
     r.Bytes(9);
     r.UVarint();
     const std::string_view topic = r.CompactString();
-    const size_t slice_bytes = std::max<size_t>(1, max_bytes / batch_bytes_) * batch_bytes_;
+    r.UVarint();
+    const size_t region_start = static_cast<uint32_t>(r.I32()) % kFetchRegions * region_bytes();
+    const size_t slice_bytes = std::max<size_t>(1, max_bytes / batch_.size()) * batch_.size();
+    if (fetch_file_ < 0) CreateFetchFile();
     Writer w;
     w.I32(0);
     w.I32(correlation);
@@ -192,7 +200,9 @@ class Server {
     w.UVarint(slice_bytes + 1);
     c.header = w.Take();
     PutI32(c.header, 0, static_cast<int32_t>(c.header.size() - 4 + slice_bytes + kTail.size()));
-    if (static_cast<size_t>(c.slice_at) + slice_bytes > fetch_end_) c.slice_at = 0;
+    const auto next = static_cast<size_t>(c.slice_at);
+    if (next < region_start || next + slice_bytes > region_start + region_bytes())
+      c.slice_at = static_cast<off_t>(region_start);
     c.slice_left = slice_bytes;
     c.answering = true;
   }
@@ -219,13 +229,12 @@ class Server {
   // The three empty sets of tagged fields that end the partition, the topic and the response.
   static constexpr std::string_view kTail{"\0\0\0", 3};
 
-  std::string directory_;
+  const std::string directory_;
+  const std::string batch_;
   std::unordered_map<int, Client> connections_;
   const int epoll_ = epoll_create1(EPOLL_CLOEXEC);
   int listener_ = -1;
   int fetch_file_ = -1;
-  size_t batch_bytes_;
-  size_t fetch_end_ = 0;
 };
 
 }  // namespace

@@ -8,8 +8,8 @@
 namespace dohle::bench {
 
 // Listens on a free loopback port, prints {"port": N}, and serves until the process is killed. Each
-// connection writes to its own file in `directory`. Fetch requests read a file that is filled with copies of
-// `batch`.
+// connection writes to its own file in `directory`. The first Fetch request creates a file of 1 GB that is filled
+// with copies of `batch`. The file has eight regions, and partition p reads region p modulo 8.
 [[noreturn]] void ServeBare(const std::string& directory, const std::string& batch);
 
 }  // namespace dohle::bench

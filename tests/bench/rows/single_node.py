@@ -40,7 +40,9 @@ def fetch(max_bytes=MIB, tls=False):
     """Returns a measurement in which 8 connections read from the page cache."""
     def measure(trial):
         with trial.new_topic(trial.node, 8) as topic:
-            if trial.kind != "bare":
+            if trial.kind == "bare":
+                load("fetch", trial.node.port, topic=topic, bytes=MIB, warmup=0)  # The first request creates the records.
+            else:
                 load("produce", trial.node.port, topic=topic, record_bytes=1024, bytes=trial.sizes.fetch_data, warmup=0)
             flags = {"topic": topic, "max_bytes": max_bytes, "seconds": trial.sizes.window_s, **_flags(trial.node, tls)}
             [result] = warm_round(trial, lambda: load("fetch", **flags), "cpu_s_per_gb")
