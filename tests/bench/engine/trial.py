@@ -10,7 +10,7 @@ from bench.engine import clusters, servers, warmup
 from bench.engine.benchmark import NODE, TLS_NODE
 from bench.engine.sizes import MIB
 
-DELETION_WAIT_S = 13  # Dohle removes the files of deleted topics every 10 seconds, and Apache Kafka every second.
+DELETION_WAIT_S = 10
 NEGLIGIBLE_DELETION_BYTES = 100 * MIB
 _numbers = itertools.count(1)
 
