@@ -435,12 +435,13 @@ env::Task<void> KraftLog::PublishLoop(Hold) {
 // This loop handles the time-based trigger. PublishLoop() checks the size-based trigger.
 env::Task<void> KraftLog::SnapshotLoop(Hold) {
   while (!co_await stop_.SleepFor(kSnapshotCheckInterval)) {
-    bool due = false;
-    {
-      const env::LaneGuard in_lane = co_await lane_.Enter();
-      if (!member_.failed()) co_await log_.RecordCommittedOffset(member_.raft());
-      due = SnapshotDue();
-    }
+    env::LaneGuard in_lane = co_await lane_.Enter();
+    std::optional<env::Task<void>> write;
+    if (!member_.failed()) write.emplace(log_.RecordCommittedOffset(member_.raft()));
+    const bool due = SnapshotDue();
+    // On a slow disk, the write would keep the quorum's fetches waiting long enough to cause an election.
+    in_lane.Leave();
+    if (write) co_await *std::move(write);
     if (due) co_await TakeSnapshotOrWarn(member_.tasks().Take());
   }
 }

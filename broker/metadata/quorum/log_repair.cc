@@ -170,17 +170,21 @@ Status LogRepair::CheckTruncation(Offset offset) const {
       offset.value(), checkpoint_.committed_offset.value(), directory_);
 }
 
-Status LogRepair::Record(const Checkpoint& checkpoint) {
+bool LogRepair::Advance(const Checkpoint& checkpoint) {
   DOHLE_CHECK(0 <= checkpoint.other_voters && checkpoint.other_voters <= checkpoint.voters);
-  if (in_progress_ || checkpoint.committed_offset <= checkpoint_.committed_offset) {
-    return OkStatus();
-  }
-  DOHLE_RETURN_IF_ERROR(options_.file_system->WriteFileAtomically(
+  if (in_progress_ || checkpoint.committed_offset < checkpoint_.committed_offset) return false;
+  if (checkpoint.committed_offset == checkpoint_.committed_offset && !last_write_failed_) return false;
+  checkpoint_ = checkpoint;
+  return true;
+}
+
+Status LogRepair::Write(const Checkpoint& checkpoint) {
+  Status written = options_.file_system->WriteFileAtomically(
       PathOf(kCheckpointFile),
       fmt::format(R"({{"committedOffset":{},"voters":{},"otherVoters":{}}})",
-                  checkpoint.committed_offset.value(), checkpoint.voters, checkpoint.other_voters)));
-  checkpoint_ = checkpoint;
-  return OkStatus();
+                  checkpoint.committed_offset.value(), checkpoint.voters, checkpoint.other_voters));
+  last_write_failed_ = !written.ok();
+  return written;
 }
 
 }  // namespace dohle::metadata

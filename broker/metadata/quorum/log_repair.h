@@ -50,10 +50,14 @@ class LogRepair {
   // remove records that are known to be committed. Only a quorum that has lost its log can ask for that.
   Status CheckTruncation(Offset offset) const;
 
+  // Makes `checkpoint` the current checkpoint and returns true, after which the caller must store it with
+  // Write(). Returns false and does nothing if a repair is in progress, or if the offset is not above the current
+  // one. After a failed Write(), it accepts the current offset again, so that the write is retried.
+  bool Advance(const Checkpoint& checkpoint);
   // Replaces the file `committed-offset` durably with `checkpoint`, which the next start verifies the log
-  // against. It does nothing and returns OK if a repair is in progress, or
-  // if the offset is not above the stored one. After an error of the file system, the old file remains valid.
-  Status Record(const Checkpoint& checkpoint);
+  // against. After an error of the file system, the old file remains valid. Unlike the other methods, this one may
+  // run on another thread while the object is in use, but it must not overlap with itself or with Advance().
+  Status Write(const Checkpoint& checkpoint);
 
  private:
   std::string PathOf(std::string_view name) const;
@@ -67,6 +71,7 @@ class LogRepair {
   const std::string directory_;
   Checkpoint checkpoint_;
   bool in_progress_ = false;
+  bool last_write_failed_ = false;
 };
 
 }  // namespace dohle::metadata

@@ -149,8 +149,13 @@ env::Task<void> QuorumLog::RecordCommittedOffset(const raft::Raft& raft) {
   const auto voters = static_cast<int64_t>(raft.voters().voters.size());
   const LogRepair::Checkpoint checkpoint{std::min(raft.high_watermark(), store_.log().recovery_point()),
                                          voters, voters - (raft.is_voter() ? 1 : 0)};
-  absl::AnyInvocable<Status()> record = [this, checkpoint] { return repair_.Record(checkpoint); };
-  const Status recorded = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(record));
+  return WriteCheckpoint(repair_.Advance(checkpoint) ? std::optional(checkpoint) : std::nullopt);
+}
+
+env::Task<void> QuorumLog::WriteCheckpoint(std::optional<LogRepair::Checkpoint> checkpoint) {
+  if (!checkpoint) co_return;
+  absl::AnyInvocable<Status()> write = [this, checkpoint] { return repair_.Write(*checkpoint); };
+  const Status recorded = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(write));
   // The previous value remains valid, so a failure only makes the next check less thorough.
   if (!recorded.ok()) {
     log::Warning(kLogModule, "Cannot record the committed offset of the metadata log: {}", Message(recorded));

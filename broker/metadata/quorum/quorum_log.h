@@ -44,7 +44,9 @@ class QuorumLog {
 
   // Executes `plan` on an I/O thread. The caller need not hold the lane.
   env::Task<Status> Sync(storage::FlushPlan plan) const;
-  // Records how much of the log is committed and synced, so that the next start can recognize damage.
+  // Stores how much of the log is committed and synced, so that the next start can recognize damage. The call
+  // itself needs the lane and only captures the offset. The returned task writes the file. The caller may leave
+  // the lane before it awaits the task, and must await it before the next call.
   env::Task<void> RecordCommittedOffset(const raft::Raft& raft);
   // Registers the snapshot `id`, which this node has written, and deletes the files that are now obsolete.
   // `snapshots` lists all snapshot files, oldest first.
@@ -61,6 +63,8 @@ class QuorumLog {
   LogRepair& repair() { return repair_; }
 
  private:
+  env::Task<void> WriteCheckpoint(std::optional<LogRepair::Checkpoint> checkpoint);
+
   // Returns `state`, with the configured static voters filled in if its kraft.version is 0.
   ControlState WithStaticVoters(ControlState state) const;
   kafka::RecordBatchBuilder NewBatch(LeaderEpoch epoch, bool control) const;
