@@ -11,6 +11,9 @@ set(DOHLE_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, 'address;un
 # Object files do not contain the path of the checkout, so that all checkouts can share one compiler cache.
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}=.)
 
+# A call of a shared library's function then needs one jump instead of two.
+add_compile_options(-fno-plt)
+
 add_library(dohle_options INTERFACE)
 target_include_directories(dohle_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/generated)
 target_compile_options(dohle_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor

@@ -2,18 +2,9 @@
 
 namespace dohle::env {
 
-void LaneGuard::Leave() {
-  if (lane_ == nullptr) return;
-  context_->lane = nullptr;
-  std::exchange(lane_, nullptr)->Release();
-}
-
 bool Lane::EnterOrQueue(Entry* entry) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  if (!held_) {
-    held_ = true;
-    return true;
-  }
+  if (state_.exchange(State::kContended, std::memory_order_acquire) == State::kFree) return true;
   if (last_ == nullptr) {
     first_ = entry;
   } else {
@@ -23,20 +14,22 @@ bool Lane::EnterOrQueue(Entry* entry) {
   return false;
 }
 
-void Lane::Release() {
+bool Lane::HandOver() {
   Entry* next = nullptr;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     next = first_;
     if (next == nullptr) {
-      held_ = false;
-      return;
+      // The lane must not become free before the mutex is unlocked, because its next user may destroy it.
+      state_.store(State::kOccupied, std::memory_order_relaxed);
+      return false;
     }
     first_ = next->next_;
     if (first_ == nullptr) last_ = nullptr;
   }
   // The lane is handed to the next waiter without becoming free, so that a new arrival cannot jump the queue.
   next->context_->executor->Resume(next->coroutine_);
+  return true;
 }
 
 void Lane::Abandon(Entry* entry) {

@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <coroutine>
+#include <cstdint>
 #include <mutex>
 #include <utility>
 
@@ -31,7 +32,7 @@ class [[nodiscard]] LaneGuard {
   ~LaneGuard() { Leave(); }
 
   // Leaves the lane before the end of the scope. Further calls do nothing.
-  void Leave();
+  inline void Leave();
 
  private:
   friend class Lane;
@@ -45,7 +46,7 @@ class Lane {
  public:
   Lane() = default;
   Lane(const Lane&) = delete;
-  ~Lane() { DOHLE_CHECK(!held_); }
+  ~Lane() { DOHLE_CHECK(state_.load() == State::kFree); }
 
   class Entry {
    public:
@@ -63,7 +64,7 @@ class Lane {
       context_->lane = lane_;
       coroutine_ = caller;
       waiting_ = true;
-      return !lane_->EnterOrQueue(this);
+      return !lane_->TryEnter() && !lane_->EnterOrQueue(this);
     }
     LaneGuard await_resume() {
       waiting_ = false;
@@ -83,17 +84,41 @@ class Lane {
 
  private:
   friend class LaneGuard;
+  // kContended means that the lane is occupied and that the queue may have entries.
+  enum class State : uint8_t { kFree, kOccupied, kContended };
+
+  bool TryEnter() {
+    State expected = State::kFree;
+    return state_.compare_exchange_strong(expected, State::kOccupied, std::memory_order_acquire);
+  }
   // Returns true if the lane was free and has been entered. Otherwise queues `entry` and returns false. The
   // coroutine is then resumed on its own executor when its turn comes.
   bool EnterOrQueue(Entry* entry);
-  void Release();
+  void Release() {
+    for (;;) {
+      State expected = State::kOccupied;
+      if (state_.compare_exchange_strong(expected, State::kFree, std::memory_order_release)) return;
+      if (HandOver()) return;
+    }
+  }
+  // Gives a contended lane to the first waiter and returns true. If there is no waiter, it sets the state to
+  // kOccupied and returns false. The caller then still holds the lane, and must try to release it again.
+  bool HandOver();
   void Abandon(Entry* entry);
 
-  // Guards the three fields below. It is held only briefly, and never while the lane's user runs.
+  // Without contention, entering and leaving each cost one atomic operation.
+  std::atomic<State> state_{State::kFree};
+  // Guards the queue, and every change of the state to or from kContended. It is held only briefly, and never
+  // while the lane's user runs.
   std::mutex mutex_;
-  bool held_ = false;
   Entry* first_ = nullptr;
   Entry* last_ = nullptr;
 };
+
+void LaneGuard::Leave() {
+  if (lane_ == nullptr) return;
+  context_->lane = nullptr;
+  std::exchange(lane_, nullptr)->Release();
+}
 
 }  // namespace dohle::env
