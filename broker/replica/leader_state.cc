@@ -43,11 +43,12 @@ void LeaderState::OnAppend(const storage::AppendResult& result, Notifications& n
 }
 
 bool LeaderState::OnFetch(const FollowerFetch& fetch, Notifications& notifications, Proposal& proposal) {
-  if (replication_.OnFetch(fetch, View(), context_.broker_state) != FollowerFetchResult::kAccepted)
+  const LeaderView view = View();
+  if (replication_.OnFetch(fetch, view, context_.broker_state) != FollowerFetchResult::kAccepted)
     return false;
-  proposal = replication_.BlocksCommits(fetch.follower, View())
-                 ? replication_.ProposeShrinking(View())
-                 : replication_.ProposeExpansion(fetch.follower, View(), context_.broker_state);
+  proposal = replication_.BlocksCommits(fetch.follower, view)
+                 ? replication_.ProposeShrinking(view)
+                 : replication_.ProposeExpansion(fetch.follower, view, context_.broker_state);
   UpdateHighWatermark(notifications);
   CompleteDeletions(notifications);
   return true;

@@ -4,14 +4,6 @@ namespace dohle::replica {
 namespace {
 
 constexpr size_t kChunkBytes = 256 * 1024;
-// The distance between two probes. The kernel evicts parts of a file independently, so one probe is not
-// enough.
-constexpr uint64_t kProbedBytes = 64 * 1024;
-
-bool ByteIsCached(const env::FileSlice& slice, uint64_t at) {
-  char byte = 0;
-  return slice.file->ReadAtIfCached(slice.position + at, &byte, 1).ok();
-}
 
 // Reads the log as far as known damage allows, and reports new damage. Returns kAborted if the reader
 // should retry after a repair.
@@ -92,6 +84,8 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   if (options.follower || !rules.read_below_high_watermark) read.upper_bound = log.log_end_offset();
   DOHLE_CHECK(read.upper_bound <= log.log_end_offset());
   fetched.at_end = options.offset >= read.upper_bound;
+  // A consumer without a fetch session asks for all its partitions every time, and most have no new records.
+  if (options.offset == log.log_end_offset() && !local.damage().damaged()) return true;
   read.min_one_batch = options.min_one_batch;
   read.may_block = may_block;
   read.aborted_transactions = options.read_committed && rules.list_aborted_transactions;
@@ -118,14 +112,6 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
     local.ReportFailure("fetch", result.status());
   }
   return true;
-}
-
-bool SeemsCached(const env::FileSlice& slice) {
-  if (slice.length == 0) return true;
-  for (uint64_t at = 0; at < slice.length; at += kProbedBytes) {
-    if (!ByteIsCached(slice, at)) return false;
-  }
-  return ByteIsCached(slice, slice.length - 1);
 }
 
 void LoadIntoPageCache(const env::FileSlice& slice) {

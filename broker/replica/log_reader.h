@@ -77,10 +77,6 @@ FetchError CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, Lead
 bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& options, bool may_block,
                   FetchedPartition& fetched);
 
-// Returns true if `slice` appears to be in the page cache. It probes one byte in every 64 KiB and does not
-// block. A false positive only causes a short wait in sendfile.
-bool SeemsCached(const env::FileSlice& slice);
-
 // Reads `slice` into the page cache, so that sendfile does not block an event loop (architecture, decision
 // 5). It must run on an I/O thread. Read errors are ignored, because the sender will encounter them too.
 void LoadIntoPageCache(const env::FileSlice& slice);

@@ -329,7 +329,7 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
       fetched.records.length == 0 || (!fetched.has_more && options.offset >= local_.log().recovery_point());
   LeaveAndNotify(in_lane, std::move(notifications));
   Send(std::move(proposal));
-  if (!fresh && !SeemsCached(fetched.records))
+  if (!fresh && !fetched.records.file->SeemsCached(fetched.records.position, fetched.records.length))
     co_await OnIoThread(local_.pool(), [&fetched] { LoadIntoPageCache(fetched.records); });
   co_return fetched;
 }

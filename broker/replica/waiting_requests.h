@@ -64,7 +64,7 @@ struct Notifications {
 };
 
 // Leaves the lane, and then delivers `notifications`.
-inline void LeaveAndNotify(env::LaneGuard& in_lane, Notifications notifications) {
+inline void LeaveAndNotify(env::LaneGuard& in_lane, Notifications&& notifications) {
   in_lane.Leave();
   for (const auto& consumer : notifications.consumers) consumer->AddReadable(notifications.readable_bytes);
   for (const auto& follower : notifications.followers) follower->AddReadable(notifications.appended_bytes);

@@ -6,8 +6,19 @@ namespace dohle::env {
 namespace {
 
 constexpr const char* kDeviceFailure = "dohle/device-failure";
+// The distance between two probes. The kernel evicts parts of a file independently, so one probe is not enough.
+constexpr uint64_t kProbeDistanceBytes = 64 * 1024;
 
 }  // namespace
+
+bool File::SeemsCached(uint64_t position, uint64_t length) const {
+  if (length == 0) return true;
+  char byte = 0;
+  for (uint64_t at = 0; at < length - 1; at += kProbeDistanceBytes) {
+    if (!ReadAtIfCached(position + at, &byte, 1).ok()) return false;
+  }
+  return ReadAtIfCached(position + length - 1, &byte, 1).ok();
+}
 
 Status MarkDeviceFailure(Status status) {
   status.SetPayload(kDeviceFailure, absl::Cord());

@@ -41,6 +41,10 @@ class File {
   // cache. At the end of the file it usually returns kUnavailable too, but it may return 0 on an in-memory
   // file system. May return fewer bytes than the file contains.
   virtual StatusOr<size_t> ReadAtIfCached(uint64_t position, char* buffer, size_t n) const = 0;
+  // Returns true if the `length` bytes at `position` appear to be in the page cache, and never waits for the
+  // device. The result is only a hint, because the kernel may evict the bytes at any time. The default
+  // implementation probes one byte in every 64 KiB.
+  virtual bool SeemsCached(uint64_t position, uint64_t length) const;
   // Writes the concatenation of `parts` at `position` with a gathered write. After an error, an unspecified
   // part of the data has been written, and the caller should truncate the file.
   virtual Status WriteAt(uint64_t position, std::span<const std::string_view> parts) = 0;

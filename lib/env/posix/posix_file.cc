@@ -2,12 +2,15 @@
 
 #include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <optional>
 
 #include "lib/env/posix/errno_status.h"
 
@@ -21,7 +24,32 @@ bool LivesInMemory(int fd) {
   return ::fstatfs(fd, &info) == 0 && (info.f_type == TMPFS_MAGIC || info.f_type == RAMFS_MAGIC);
 }
 
+// Returns the number of cached pages that overlap a range of a file. Returns nullopt before Linux 6.5, and if a
+// seccomp profile refuses the call. The C library has no wrapper for cachestat(2).
+std::optional<uint64_t> CountCachedPages(int fd, uint64_t position, uint64_t length) {
+  constexpr int kCachestat = 451;  // The number is the same on x86-64 and ARM64.
+  const std::array<uint64_t, 2> range = {position, length};
+  std::array<uint64_t, 5> counts = {};  // The first field of struct cachestat is nr_cache.
+  if (::syscall(kCachestat, fd, range.data(), counts.data(), 0) != 0) return std::nullopt;
+  return counts[0];
+}
+
 }  // namespace
+
+bool PosixFile::SeemsCached(uint64_t position, uint64_t length) const {
+  // A short range needs only two probes, which cost no more than counting its pages.
+  constexpr uint64_t kMinCountedBytes = 128 * 1024;
+  if (length < kMinCountedBytes) return File::SeemsCached(position, length);
+  static const auto kPageBytes = static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+  const uint64_t last = position + length - 1;
+  const uint64_t cached_pages = CountCachedPages(fd_.get(), position, length).value_or(0);
+  // Some file systems keep their pages elsewhere, so a count of zero proves nothing.
+  if (cached_pages == 0) return File::SeemsCached(position, length);
+  // Unlike a probe, the count does not make the calling thread allocate pages and start a read ahead.
+  if (cached_pages < last / kPageBytes - position / kPageBytes + 1) return false;
+  // The count includes pages that are still being read ahead. The last page is usually the last to arrive.
+  return File::SeemsCached(last, 1);
+}
 
 StatusOr<size_t> PosixFile::ReadAt(uint64_t position, char* buffer, size_t n) const {
   size_t done = 0;

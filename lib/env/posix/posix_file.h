@@ -14,6 +14,7 @@ class PosixFile : public File {
 
   StatusOr<size_t> ReadAt(uint64_t position, char* buffer, size_t n) const override;
   StatusOr<size_t> ReadAtIfCached(uint64_t position, char* buffer, size_t n) const override;
+  bool SeemsCached(uint64_t position, uint64_t length) const override;
   using File::WriteAt;
   Status WriteAt(uint64_t position, std::span<const std::string_view> parts) override;
   Status Truncate(uint64_t size) override;

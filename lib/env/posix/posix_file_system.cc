@@ -105,7 +105,10 @@ bool IsDirectory(int directory, const dirent& entry) {
 }  // namespace
 
 StatusOr<std::unique_ptr<File>> PosixFileSystem::Open(const std::string& path, OpenMode mode) {
-  UniqueFd fd(::open(path.c_str(), FlagsOf(mode) | O_CLOEXEC, kFileMode));
+  // Without O_NOATIME, the first read after each append would write the inode. Only a file's owner may use the flag.
+  const int flags = FlagsOf(mode) | O_CLOEXEC;
+  UniqueFd fd(::open(path.c_str(), flags | O_NOATIME, kFileMode));
+  if (!fd.valid() && errno == EPERM) fd = UniqueFd(::open(path.c_str(), flags, kFileMode));
   if (!fd.valid()) return ErrnoStatus(errno, "open", path);
   return std::make_unique<PosixFile>(std::move(fd), path);
 }

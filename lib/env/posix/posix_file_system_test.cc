@@ -2,8 +2,10 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <linux/magic.h>
 #include <sys/resource.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -65,6 +67,18 @@ TEST_F(PosixFileSystemTest, WritesGatheredAndReadsBack) {
   }
   ASSERT_TRUE(file->Truncate(5).ok());
   EXPECT_EQ(*file->Size(), 5u);
+}
+
+TEST_F(PosixFileSystemTest, ReportsWhetherARangeIsCached) {
+  constexpr uint64_t kBytes = 1 << 20;
+  auto file = MustOpen("a", OpenMode::kCreate);
+  ASSERT_TRUE(file->WriteAt(0, std::string(kBytes, 'x')).ok());
+  for (const uint64_t length : {uint64_t{0}, uint64_t{1}, uint64_t{70'000}, kBytes - 1})
+    EXPECT_TRUE(file->SeemsCached(1, length)) << length;
+  struct statfs info{};
+  ASSERT_EQ(::statfs(Path("a").c_str(), &info), 0);
+  if (info.f_type == TMPFS_MAGIC) return;  // This file system has no pages that could be missing.
+  EXPECT_FALSE(file->SeemsCached(kBytes / 2, kBytes)) << "The second half is beyond the end of the file.";
 }
 
 TEST_F(PosixFileSystemTest, EmptyCachedReadReturnsZero) {
