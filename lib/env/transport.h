@@ -51,6 +51,9 @@ class Connection {
   // Writes a prefix of the concatenation of `parts` without waiting, and returns the size of that prefix.
   // After kWouldBlock, await Writable and try again.
   virtual IoResult TryWrite(std::span<const std::string_view> parts) = 0;
+  // Writes like TryWrite(), but may hold the bytes back, so that they share a packet with the following bytes.
+  // After all of `parts` has been written, the caller must call TrySend() with a slice that is not empty.
+  virtual IoResult TryWriteBeforeSend(std::span<const std::string_view> parts) { return TryWrite(parts); }
   // Sends the part of `slice` that follows its first `done` bytes, without copying if the transport supports
   // that. Returns kFailed if the file ends before the slice does.
   virtual IoResult TrySend(const FileSlice& slice, uint64_t done) = 0;

@@ -11,6 +11,8 @@ using kafka::ErrorCode;
 using kafka::FetchResponse;
 using replica::FetchedPartition;
 
+constexpr size_t kReservedPartitions = 16;
+
 // Adds the aborted transactions that a read_committed consumer must skip.
 void AddAborted(const FetchedPartition& fetched, FetchResponse::PartitionData* data) {
   data->aborted_transactions.emplace();
@@ -84,6 +86,8 @@ void AddToResponse(FetchItem& item, bool read_committed, FetchResponse* response
     FetchResponse::FetchableTopicResponse topic;
     topic.topic = kafka::Text::Copy(key.topic);
     topic.topic_id = key.topic_id;
+    // Most responses have one topic. With many topics, reserving for each of them would waste memory.
+    if (response->responses.empty()) topic.partitions.reserve(kReservedPartitions);
     response->responses.push_back(std::move(topic));
   }
   response->responses.back().partitions.push_back(ToResponse(item, read_committed));

@@ -23,7 +23,10 @@ int64_t SessionBytes(const FetchRequest& request) {
 }
 
 std::vector<FetchPartitionRequest> Requested(const FetchRequest& request) {
+  size_t count = 0;
+  for (const auto& topic : request.topics) count += topic.partitions.size();
   std::vector<FetchPartitionRequest> requested;
+  requested.reserve(count);
   for (const auto& topic : request.topics) {
     for (const auto& partition : topic.partitions) {
       FetchPartitionRequest one;

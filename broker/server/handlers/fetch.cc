@@ -84,6 +84,19 @@ size_t CountFetchEntries(const FetchRequest& request) {
          CountPartitionEntries(request.forgotten_topics_data, &Forgotten::topic, &Forgotten::partitions);
 }
 
+// Returns false if no partition occurs twice. A short list is checked without the hash table that a merge needs.
+bool MayHaveRepeatedPartitions(const std::vector<FetchPartitionRequest>& requested) {
+  constexpr size_t kMaxComparedPartitions = 64;
+  if (requested.size() > kMaxComparedPartitions) return true;
+  for (size_t i = 1; i < requested.size(); ++i) {
+    const FetchPartitionKey& key = requested[i].key;
+    for (size_t earlier = 0; earlier < i; ++earlier) {
+      if (requested[earlier].key.partition == key.partition && requested[earlier].key == key) return true;
+    }
+  }
+  return false;
+}
+
 // Keeps one entry for each partition, as a fetch session and Apache Kafka do. The entry has the position of
 // the first occurrence and the values of the last one.
 env::Task<void> MergeRepeatedPartitions(std::vector<FetchPartitionRequest>& requested) {
@@ -106,7 +119,7 @@ env::Task<void> Resolve(const FetchComponents& components, std::vector<FetchPart
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (FetchPartitionRequest& one : requested) {
     if (slice.IsOver()) co_await slice.Pause();
-    FetchItem item;
+    FetchItem& item = items.emplace_back();
     const FetchPartitionKey& key = one.key;
     item.partition = FindReplica(components, key, uses_topic_ids);
     if (item.partition == nullptr) {
@@ -115,7 +128,6 @@ env::Task<void> Resolve(const FetchComponents& components, std::vector<FetchPart
       RecordLeader(*components.metadata.Current(), &item, one.key, uses_topic_ids);
     }
     item.request = std::move(one);
-    items.push_back(std::move(item));
   }
 }
 
@@ -428,7 +440,8 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
   if (!context.ChargeMemory(MemoryOfItems(requested))) co_return response;
   if (use.session != nullptr && !request.forgotten_topics_data.empty())
     co_await RemoveListener(components, request, reader.uses_topic_ids, poll.listener);
-  if (use.session == nullptr && requested.size() > 1) co_await MergeRepeatedPartitions(requested);
+  if (use.session == nullptr && MayHaveRepeatedPartitions(requested))
+    co_await MergeRepeatedPartitions(requested);
   std::vector<FetchItem> items;
   co_await Resolve(components, std::move(requested), reader.uses_topic_ids, items);
   co_await ReadOrWait(context, components, request, reader, poll, use.session.get(), items);

@@ -10,6 +10,7 @@
 #include "broker/server/network/limits.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
+#include "lib/env/yield.h"
 
 namespace dohle::server {
 namespace {
@@ -240,7 +241,11 @@ bool ClientConnection::CanReadNextRequest() const {
   if (stream_->closed()) return true;
   if (exchanges_.size() >= kMaxInFlightRequestsPerConnection) return false;
   if (memory_.used_bytes() > kMaxConnectionMemoryBytes && (writing_ || !exchanges_.empty())) return false;
-  return exchanges_.empty() || exchanges_.back()->done || exchanges_.back()->context.next_allowed();
+  if (exchanges_.empty()) return true;
+  const InFlightRequest& last = *exchanges_.back();
+  // A request that follows a closing one would take effect without ever getting a response.
+  if (last.context.close_reason()) return false;
+  return last.done || last.context.next_allowed();
 }
 
 void ClientConnection::WakeReader() {
@@ -268,6 +273,8 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     if (info_.muted_until > last_active_) co_await WaitWhileMuted();
     StatusOr<Frame> frame = co_await frames_.Next();
     if (!frame.ok()) {
+      // The deferred write was queued earlier, so it runs before this coroutine continues.
+      if (write_deferred_) co_await env::Yield();
       CloseAfterReadError(frame.status());
       break;
     }
@@ -326,14 +333,22 @@ env::Task<void> ClientConnection::HandleRequest(std::shared_ptr<ClientConnection
     DiscardFinishedExchanges();
     co_return;
   }
+  bool may_defer = !memory_.memory_is_short() && !exchange->context.close_reason();
   if (exchange->response) {
     exchange->response_bytes = MemoryOf(*exchange->response);
     memory_.Charge(exchange->response_bytes);
+    may_defer = may_defer && exchange->response_bytes <= kMaxDeferredResponseBytes;
     const bool must_queue = writing_ || exchange != exchanges_.front().get();
     if (must_queue && exchange->response_bytes > kMemoryAllowanceBytes && memory_.must_not_keep_memory())
       CloseForMemory();  // This destroys `exchange`.
   }
   WakeReader();
+  if (may_defer && !writing_) {
+    if (std::exchange(write_deferred_, true)) co_return;
+    co_await env::Yield();
+    write_deferred_ = false;
+    last_active_ = stream_->executor().clock().Now();
+  }
   if (!writing_) co_await WriteResponses(std::move(self));
 }
 
@@ -473,7 +488,9 @@ env::Task<Status> ClientConnection::WriteBatch(const Responses& responses) {
         parts[n] = pieces[first + n].bytes;
         ++n;
       }
-      result = stream_->TryWrite({parts.data(), n});
+      const bool slice_follows = first + n < pieces.size() && pieces[first + n].slice != nullptr;
+      result = slice_follows ? stream_->TryWriteBeforeSend({parts.data(), n})
+                             : stream_->TryWrite({parts.data(), n});
       if (result.kind == env::IoResult::Kind::kDone) Advance(pieces, &first, result.bytes);
     }
     if (result.kind == env::IoResult::Kind::kDone) {

@@ -319,6 +319,18 @@ TEST_F(ClientConnectionTest, SendsEarlierResponsesBeforeClosing) {
   EXPECT_EQ(Send(Request(1, "echo a") + Request(2, "bye") + Request(3, "echo c"), 1000).get(), expected);
 }
 
+TEST_F(ClientConnectionTest, DoesNotRunRequestsThatFollowAClosingRequest) {
+  const std::string expected = Answers({{1, "a"}});
+  EXPECT_EQ(Send(Request(1, "echo a") + Request(2, "bye") + Request(3, "open x"), 1000).get(), expected);
+  EXPECT_FALSE(gates_.IsOpen("x"));
+}
+
+TEST_F(ClientConnectionTest, SendsDeferredResponsesBeforeClosingOnAnInvalidFrame) {
+  const std::string invalid("\xff\xff\xff\xff", 4);
+  EXPECT_EQ(Send(Request(1, "echo a") + Request(2, "echo b") + invalid, 1000).get(),
+            Answers({{1, "a"}, {2, "b"}}));
+}
+
 TEST_F(ClientConnectionTest, ClosesOnAFrameThatIsTooLarge) {
   EXPECT_EQ(Send(std::string("\x7f\xff\xff\xff", 4), 1).get(), "");
   EXPECT_EQ(Send(std::string("\xff\xff\xff\xff", 4), 1).get(), "");

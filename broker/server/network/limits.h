@@ -37,8 +37,14 @@ inline constexpr size_t kMaxPiecesPerWrite = 64;
 inline constexpr uint64_t kMaxCopiedSliceBytes = 32 * 1024;
 inline constexpr uint64_t kMaxCopiedBytes = 64 * 1024;
 
-// The maximum initial capacity of the buffer for a Fetch response. The buffer grows if necessary.
-inline constexpr size_t kMaxReservedResponseBytes = 16 * 1024;
+// The maximum initial capacity of the buffer for a Fetch response. It holds the headers of about 20 partitions, and
+// grows if necessary.
+inline constexpr size_t kMaxReservedResponseBytes = 1024;
+
+// A response of at most this size, not counting file slices, waits until the event loop has served its other
+// ready requests. The responses of a connection that finish in the meantime are then sent in one write. No
+// response is deferred while memory is short.
+inline constexpr size_t kMaxDeferredResponseBytes = 2 * 1024;
 
 // The default memory budget of the clients of a broker (queued.max.request.bytes). A separate inter-broker
 // listener has a budget of the same size.

@@ -16,6 +16,9 @@ template <typename Interface>
 class ForwardingConnection : public Interface {
  public:
   env::IoResult TryWrite(std::span<const std::string_view> parts) override { return inner_->TryWrite(parts); }
+  env::IoResult TryWriteBeforeSend(std::span<const std::string_view> parts) override {
+    return inner_->TryWriteBeforeSend(parts);
+  }
   env::IoResult TrySend(const env::FileSlice& slice, uint64_t done) override {
     return inner_->TrySend(slice, done);
   }

@@ -74,7 +74,13 @@ IoResult PosixConnection::TryRead(char* buffer, size_t n) {
   }
 }
 
-IoResult PosixConnection::TryWrite(std::span<const std::string_view> parts) {
+IoResult PosixConnection::TryWrite(std::span<const std::string_view> parts) { return Write(parts, 0); }
+
+IoResult PosixConnection::TryWriteBeforeSend(std::span<const std::string_view> parts) {
+  return Write(parts, MSG_MORE);
+}
+
+IoResult PosixConnection::Write(std::span<const std::string_view> parts, int flags) {
   if (closed()) return kFailed;
   if (!may_write_) return kWouldBlock;
   std::array<iovec, kPartsPerCall> vector;
@@ -84,7 +90,7 @@ IoResult PosixConnection::TryWrite(std::span<const std::string_view> parts) {
   message.msg_iov = vector.data();
   message.msg_iovlen = count;
   for (;;) {
-    const ssize_t put = ::sendmsg(fd_.get(), &message, MSG_NOSIGNAL);
+    const ssize_t put = ::sendmsg(fd_.get(), &message, MSG_NOSIGNAL | flags);
     if (put >= 0) return Done(put);
     if (errno == EINTR) continue;
     if (errno != EAGAIN) return kFailed;

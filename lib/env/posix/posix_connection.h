@@ -19,6 +19,7 @@ class PosixConnection final : public Connection, public KernelTls, private Event
 
   IoResult TryRead(char* buffer, size_t n) override;
   IoResult TryWrite(std::span<const std::string_view> parts) override;
+  IoResult TryWriteBeforeSend(std::span<const std::string_view> parts) override;
   IoResult TrySend(const FileSlice& slice, uint64_t done) override;
   void WhenReadable(std::coroutine_handle<> waiter) override;
   void WhenWritable(std::coroutine_handle<> waiter) override;
@@ -34,6 +35,8 @@ class PosixConnection final : public Connection, public KernelTls, private Event
   int TakeError();
 
  private:
+  // Calls sendmsg with `flags` and MSG_NOSIGNAL.
+  IoResult Write(std::span<const std::string_view> parts, int flags);
   void OnEvents(uint32_t epoll_events) override;
   IoResult SendCopied(const FileSlice& slice, uint64_t done);
 
