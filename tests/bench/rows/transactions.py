@@ -32,7 +32,7 @@ def _replicated(trial):
 
 BENCHMARKS = [
     *map(_one_producer, (1, 10, 50)),
-    _commits("commit-32", 32, 1, [Row("32 transactional producers: time between two commits", "ms_per_commit", "ms", to_apache=1 / 4),
+    _commits("commit-32", 32, 1, [Row("32 transactional producers: inverse of their total commit rate", "ms_per_commit", "ms", to_apache=1 / 4),
                                   Row("32 transactional producers: CPU time of a commit", "cpu_us_per_request", "µs", to_apache=1 / 2)],
              slow=False),
     Benchmark("three-commit", _replicated, "replication",
