@@ -239,13 +239,9 @@ void ClientConnection::UpdateHandlerWait() {
 
 bool ClientConnection::CanReadNextRequest() const {
   if (stream_->closed()) return true;
-  if (exchanges_.size() >= kMaxInFlightRequestsPerConnection) return false;
+  if (closing_ || exchanges_.size() >= kMaxInFlightRequestsPerConnection) return false;
   if (memory_.used_bytes() > kMaxConnectionMemoryBytes && (writing_ || !exchanges_.empty())) return false;
-  if (exchanges_.empty()) return true;
-  const InFlightRequest& last = *exchanges_.back();
-  // A request that follows a closing one would take effect without ever getting a response.
-  if (last.context.close_reason()) return false;
-  return last.done || last.context.next_allowed();
+  return exchanges_.empty() || exchanges_.back()->done || exchanges_.back()->context.next_allowed();
 }
 
 void ClientConnection::WakeReader() {
@@ -284,6 +280,8 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
       co_await WaitWhileMuted();
       holds_muted_request_ = false;
     }
+    // A request that follows a closing one would take effect without ever getting a response.
+    if (closing_) co_await NextRequestAllowed{this};
     if (info_.closed) break;
     has_sent_request_ = true;
     last_active_ = clock.Now();
@@ -333,7 +331,8 @@ env::Task<void> ClientConnection::HandleRequest(std::shared_ptr<ClientConnection
     DiscardFinishedExchanges();
     co_return;
   }
-  bool may_defer = !memory_.memory_is_short() && !exchange->context.close_reason();
+  if (exchange->context.close_reason()) closing_ = true;
+  bool may_defer = !memory_.memory_is_short() && !closing_;
   if (exchange->response) {
     exchange->response_bytes = MemoryOf(*exchange->response);
     memory_.Charge(exchange->response_bytes);

@@ -155,6 +155,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   std::coroutine_handle<> reader_;  // The Serve() coroutine while it is suspended in NextRequestAllowed.
   std::unique_ptr<env::StopSignal> mute_interrupt_;  // It is created when the connection is first muted.
   bool holds_muted_request_ = false;  // True while a request that has been read waits for the mute to end.
+  bool closing_ = false;  // True if a request has asked to close the connection after the earlier responses.
   bool writing_ = false;
   bool write_deferred_ = false;  // True while a coroutine has yielded and will then call WriteResponses().
   bool has_sent_request_ = false;

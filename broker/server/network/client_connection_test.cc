@@ -325,6 +325,15 @@ TEST_F(ClientConnectionTest, DoesNotRunRequestsThatFollowAClosingRequest) {
   EXPECT_FALSE(gates_.IsOpen("x"));
 }
 
+TEST_F(ClientConnectionTest, DoesNotRunRequestsWhileAClosingRequestWaitsBehindALongPoll) {
+  auto received = Send(Request(1, "poll a") + Request(2, "bye") + Request(3, "open x"), 1000);
+  // The server reads the three requests in one turn of its event loop, before the long poll can continue.
+  while (gates_.waiters("a") == 0) std::this_thread::yield();
+  gates_.Open("a");
+  EXPECT_EQ(received.get(), Answers({{1, "a"}}));
+  EXPECT_FALSE(gates_.IsOpen("x"));
+}
+
 TEST_F(ClientConnectionTest, SendsDeferredResponsesBeforeClosingOnAnInvalidFrame) {
   const std::string invalid("\xff\xff\xff\xff", 4);
   EXPECT_EQ(Send(Request(1, "echo a") + Request(2, "echo b") + invalid, 1000).get(),
