@@ -72,6 +72,22 @@ TEST(LogRepairTest, ADamagedSnapshotIsReplacedOnVotersAndObservers) {
   }
 }
 
+TEST(LogRepairTest, AFailedCheckpointWriteIsRetriedWithTheSameOffset) {
+  env::SimWorld world(34);
+  MetadataLogOptions options;
+  options.file_system = &world.AddNode("node", 1).env().file_system;
+  options.log_dir = "/data";
+  LogRepair repair(options);
+  const LogRepair::Checkpoint checkpoint{Offset(5), 3, 2};
+  ASSERT_TRUE(repair.Advance(checkpoint));
+  ASSERT_FALSE(repair.Write(checkpoint).ok()) << "The log directory does not exist yet.";
+
+  ASSERT_TRUE(options.file_system->CreateDirectories(kLogDirectory).ok());
+  ASSERT_TRUE(repair.Advance(checkpoint));
+  ASSERT_EQ(repair.Write(checkpoint), OkStatus());
+  EXPECT_FALSE(repair.Advance(checkpoint));
+}
+
 TEST(LogRepairTest, TheOnlyCopyIsLeftAsItIs) {
   env::SimWorld world(33);
   testing::TestQuorum quorum(world, {.voters = 1});
