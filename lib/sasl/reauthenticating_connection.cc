@@ -162,6 +162,7 @@ class ReauthenticatingConnection final : public env::Connection {
 
   bool closed() const override { return session_->stream->closed(); }
   void SetBufferBytes(int send, int receive) override { session_->stream->SetBufferBytes(send, receive); }
+  void AcknowledgeNow() override { session_->stream->AcknowledgeNow(); }
   const env::Endpoint& peer() const override { return session_->stream->peer(); }
   env::Executor& executor() override { return session_->stream->executor(); }
 

@@ -72,6 +72,7 @@ class TlsConnection final : public env::Connection {
   void Close() override;
   bool closed() const override { return stream_->closed(); }
   void SetBufferBytes(int send, int receive) override { stream_->SetBufferBytes(send, receive); }
+  void AcknowledgeNow() override { stream_->AcknowledgeNow(); }
   const env::Endpoint& peer() const override { return stream_->peer(); }
   env::Executor& executor() override { return stream_->executor(); }
 

@@ -145,6 +145,8 @@ env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {
     const std::span<char> space = frame.writable().subspan(filled);
     const env::IoResult got = connection_.TryRead(space.data(), space.size());
     if (got.kind == env::IoResult::Kind::kWouldBlock) {
+      // With TLS, librdkafka writes a request in several pieces, and some versions use Nagle's algorithm.
+      connection_.AcknowledgeNow();
       account_.BeginWait(MemoryAccount::Wait::kInput);
       co_await env::Readable{&connection_};
       continue;
@@ -162,7 +164,10 @@ env::Task<StatusOr<Frame>> FrameReader::Next() {
     const env::IoResult got = connection_.TryRead(t_chunk.data(), max_bytes);
     if (got.kind == env::IoResult::Kind::kWouldBlock) {
       waited_ = true;
-      if (!buffered_.empty()) account_.BeginWait(MemoryAccount::Wait::kInput);
+      if (!buffered_.empty()) {
+        connection_.AcknowledgeNow();
+        account_.BeginWait(MemoryAccount::Wait::kInput);
+      }
       co_await env::Readable{&connection_};
       continue;
     }

@@ -27,6 +27,7 @@ class ForwardingConnection : public Interface {
   void Close() override { inner_->Close(); }
   bool closed() const override { return inner_->closed(); }
   void SetBufferBytes(int send, int receive) override { inner_->SetBufferBytes(send, receive); }
+  void AcknowledgeNow() override { inner_->AcknowledgeNow(); }
   const env::Endpoint& peer() const override { return inner_->peer(); }
   env::Executor& executor() override { return inner_->executor(); }
 

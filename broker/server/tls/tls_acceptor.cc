@@ -180,6 +180,7 @@ class TlsAcceptor::Stream final : public SecureStream {
   void Close() override { handshake_->Fail(absl::UnavailableError("the connection was closed")); }
   bool closed() const override { return connection_.closed(); }
   void SetBufferBytes(int send, int receive) override { connection_.SetBufferBytes(send, receive); }
+  void AcknowledgeNow() override { connection_.AcknowledgeNow(); }
   const env::Endpoint& peer() const override { return connection_.peer(); }
   env::Executor& executor() override { return connection_.executor(); }
 

@@ -132,6 +132,12 @@ void PosixConnection::SetBufferBytes(int send, int receive) {
   if (receive >= 0) ::setsockopt(fd_.get(), SOL_SOCKET, SO_RCVBUF, &receive, sizeof(receive));
 }
 
+void PosixConnection::AcknowledgeNow() {
+  if (closed()) return;
+  const int enabled = 1;
+  ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_QUICKACK, &enabled, sizeof(enabled));
+}
+
 bool PosixConnection::StartEncrypting(const TrafficKey& key) {
   // Until it has a key, the kernel's TLS layer passes all bytes through.
   if (closed() || ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_ULP, "tls", sizeof("tls")) != 0) return false;

@@ -25,6 +25,7 @@ class PosixConnection final : public Connection, public KernelTls, private Event
   void WhenWritable(std::coroutine_handle<> waiter) override;
   void Close() override;
   void SetBufferBytes(int send, int receive) override;
+  void AcknowledgeNow() override;
   bool closed() const override { return !fd_.valid(); }
   const Endpoint& peer() const override { return peer_; }
   Executor& executor() override { return loop_; }
