@@ -6,7 +6,6 @@ import pathlib
 import resource
 import socket
 import ssl
-import time
 
 import pytest
 
@@ -280,23 +279,6 @@ def test_kafka_configs_replaces_a_key_store(testbed, authority):
     equal(renewed.der(), _served(broker.port, broker.tls), "the certificate after a restart")
     check(PASSWORD not in described + broker.log_path.read_text(), "the password has leaked")
     equal([], [line for line in broker.log_path.read_text().splitlines() if "ssl." in line and "is ignored" in line], "the warnings")
-
-
-@pytest.mark.parametrize("split", [2, 8], ids=["in_the_size", "in_the_header"])
-def test_a_request_in_several_records_does_not_wait_for_a_delayed_acknowledgement(testbed, authority, split):
-    """The socket uses Nagle's algorithm, so it holds back the later records until the broker has acknowledged the first."""
-    broker = _secure_broker(testbed, authority).start()
-    request, durations = bytes.fromhex("0000000a0012000000000001ffff"), []  # This is ApiVersions v0.
-    with broker.tls.wrap_socket(socket.create_connection(("localhost", broker.port), 10 * PATIENCE), server_hostname="localhost") as stream:
-        for _ in range(100):
-            began = time.monotonic()
-            stream.sendall(request[:split])
-            stream.sendall(request[split:])
-            check(stream.recv(16384), "the broker closed the connection")
-            durations.append(time.monotonic() - began)
-    # Linux delays an acknowledgement for at least 40 ms. A busy machine may delay some requests too, but not most of them.
-    prompt = sum(duration < 0.035 for duration in durations)
-    check(prompt > 50, f"only {prompt} of {len(durations)} requests had a prompt response")
 
 
 def _client_hello(context):

@@ -15,6 +15,30 @@ namespace {
 
 using namespace std::string_literals;
 
+// Reads from another connection, and counts the calls of AcknowledgeNow().
+class CountingConnection : public env::Connection {
+ public:
+  CountingConnection(env::Connection& inner, int& acknowledgements)
+      : inner_(inner), acknowledgements_(acknowledgements) {}
+
+  void AcknowledgeNow() override { ++acknowledgements_; }
+  env::IoResult TryRead(char* buffer, size_t n) override { return inner_.TryRead(buffer, n); }
+  env::IoResult TryWrite(std::span<const std::string_view> parts) override { return inner_.TryWrite(parts); }
+  env::IoResult TrySend(const env::FileSlice& slice, uint64_t done) override {
+    return inner_.TrySend(slice, done);
+  }
+  void WhenReadable(std::coroutine_handle<> waiter) override { inner_.WhenReadable(waiter); }
+  void WhenWritable(std::coroutine_handle<> waiter) override { inner_.WhenWritable(waiter); }
+  void Close() override { inner_.Close(); }
+  bool closed() const override { return inner_.closed(); }
+  const env::Endpoint& peer() const override { return inner_.peer(); }
+  env::Executor& executor() override { return inner_.executor(); }
+
+ private:
+  env::Connection& inner_;
+  int& acknowledgements_;
+};
+
 // Sends bytes over one simulated connection, and records the result of the FrameReader at the other end.
 class FrameReaderTest : public testing::Test {
  protected:
@@ -29,7 +53,8 @@ class FrameReaderTest : public testing::Test {
   }
   env::Task<void> Read() {
     MemoryAccount account(budget_, "client", stream_->executor());
-    FrameReader reader(*stream_, 100 << 20, account);
+    CountingConnection connection(*stream_, acknowledgements_);
+    FrameReader reader(connection, 100 << 20, account);
     StatusOr<Frame> frame = co_await reader.Next();
     if (frame.ok()) {
       result_ = std::string(frame->bytes());
@@ -60,6 +85,7 @@ class FrameReaderTest : public testing::Test {
   env::SimNode& client_ = world_.AddNode("client", 1);
   const std::shared_ptr<MemoryBudget> budget_ = std::make_shared<MemoryBudget>(256 << 20, 100 << 20);
   int64_t used_in_pause_ = -1;
+  int acknowledgements_ = 0;
   std::unique_ptr<env::Listener> listener_;
   std::unique_ptr<env::Connection> stream_;
   std::optional<StatusOr<std::string>> result_;
@@ -69,6 +95,22 @@ TEST_F(FrameReaderTest, ReassemblesFragmentedFrame) {
   Run("\0\0\0\x05he"s, absl::Seconds(50), "llo");
   ASSERT_TRUE(result_->ok()) << result_->status();
   EXPECT_EQ(**result_, "hello");
+}
+
+// A client that uses Nagle's algorithm sends the rest of a request only after this acknowledgement.
+TEST_F(FrameReaderTest, AcknowledgesAPartialRequest) {
+  Run("\0\0\0\x05he"s, absl::Seconds(1), "llo");
+  EXPECT_GT(acknowledgements_, 0);
+}
+
+TEST_F(FrameReaderTest, AcknowledgesAPartialSize) {
+  Run("\0\0"s, absl::Seconds(1), "\0\x05hello"s);
+  EXPECT_GT(acknowledgements_, 0);
+}
+
+TEST_F(FrameReaderTest, LeavesTheAcknowledgementOfAWholeRequestToTheResponse) {
+  Run("\0\0\0\x05hello"s, absl::Seconds(1), "");
+  EXPECT_EQ(acknowledgements_, 0);
 }
 
 TEST_F(FrameReaderTest, ALargeFrameIsChargedAsItArrives) {
