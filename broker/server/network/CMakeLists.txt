@@ -2,7 +2,7 @@
 dohle_library(broker_network
   SRCS background_dispatch.cc client_connection.cc connection_quotas.cc connection_rate.cc dispatcher.cc
        eviction_policy.cc frame_reader.cc kafka_server.cc memory_account.cc memory_budget.cc message_codec.cc
-       request_context.cc
+       request_context.cc response_pieces.cc
   DEPS kafka env broker_metrics)
 
 dohle_test(broker_network_test

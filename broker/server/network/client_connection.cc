@@ -8,6 +8,7 @@
 
 #include "broker/server/network/background_dispatch.h"
 #include "broker/server/network/limits.h"
+#include "broker/server/network/response_pieces.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 #include "lib/env/yield.h"
@@ -390,91 +391,15 @@ env::Task<void> ClientConnection::WriteResponses([[maybe_unused]] std::shared_pt
   WakeReader();
 }
 
-namespace {
-
-// The unsent part of a contiguous piece of a response.
-struct Piece {
-  std::string_view bytes;                 // The bytes to send, if the piece is in memory.
-  const env::FileSlice* slice = nullptr;  // The file range to send, if `bytes` is empty.
-  uint64_t done = 0;
-};
-
-// Splits responses into pieces for writing. Small file ranges are copied into memory, so that they are sent
-// in the same write and the same packet as the surrounding bytes.
-class Pieces {
- public:
-  explicit Pieces(MemoryAccount& memory) : memory_(memory) {}
-  Pieces(const Pieces&) = delete;
-  Pieces& operator=(const Pieces&) = delete;
-  ~Pieces() { memory_.Release(charged_bytes_); }
-
-  // Charges the copies and the list of pieces. This is only necessary if they outlive the current turn.
-  void ChargeOnce() {
-    if (charged_bytes_ > 0) return;
-    charged_bytes_ = copied_ + all.size() * sizeof(Piece);
-    memory_.Charge(charged_bytes_);
-  }
-
-  void Add(const kafka::EncodedMessage& message) {
-    const std::string_view bytes = message.bytes;
-    size_t position = 0;
-    for (const kafka::Splice& splice : message.splices) {
-      if (splice.position > position) all.push_back({bytes.substr(position, splice.position - position)});
-      position = splice.position;
-      if (const auto* slice = std::get_if<env::FileSlice>(&splice.what)) {
-        if (slice->length > 0 && !TryCopy(*slice)) all.push_back({{}, slice});
-      } else if (const auto* view = std::get_if<std::string_view>(&splice.what)) {
-        if (!view->empty()) all.push_back({*view});
-      }
-    }
-    if (position < bytes.size()) all.push_back({bytes.substr(position)});
-  }
-
-  absl::InlinedVector<Piece, 8> all;
-
- private:
-  bool TryCopy(const env::FileSlice& slice) {
-    if (slice.length > kMaxCopiedSliceBytes || copied_ + slice.length > kMaxCopiedBytes) return false;
-    if (memory_.memory_is_short()) return false;
-    auto bytes = std::make_unique_for_overwrite<char[]>(slice.length);
-    const StatusOr<size_t> got = slice.file->ReadAtIfCached(slice.position, bytes.get(), slice.length);
-    if (!got.ok() || *got != slice.length) return false;
-    copied_ += slice.length;
-    all.push_back({std::string_view(bytes.get(), slice.length)});
-    copies_.push_back(std::move(bytes));
-    return true;
-  }
-
-  MemoryAccount& memory_;
-  size_t charged_bytes_ = 0;
-  absl::InlinedVector<std::unique_ptr<char[]>, 2> copies_;
-  uint64_t copied_ = 0;
-};
-
-// Advances past the `bytes` that a gathered write has sent.
-void Advance(std::span<Piece> pieces, size_t* first, size_t bytes) {
-  while (bytes > 0) {
-    Piece& piece = pieces[*first];
-    if (bytes < piece.bytes.size()) {
-      piece.bytes.remove_prefix(bytes);
-      return;
-    }
-    bytes -= piece.bytes.size();
-    ++*first;
-  }
-}
-
-}  // namespace
-
 env::Task<Status> ClientConnection::WriteBatch(const Responses& responses) {
-  Pieces to_send(memory_);
+  ResponsePieces to_send(memory_);
   for (const kafka::EncodedMessage& response : responses) to_send.Add(response);
-  const std::span<Piece> pieces(to_send.all);
+  const std::span<ResponsePiece> pieces = to_send.pieces();
   size_t first = 0;
   while (first < pieces.size()) {
     env::IoResult result;
     if (pieces[first].slice != nullptr) {
-      Piece& piece = pieces[first];
+      ResponsePiece& piece = pieces[first];
       result = stream_->TrySend(*piece.slice, piece.done);
       if (result.kind == env::IoResult::Kind::kDone) {
         piece.done += result.bytes;
@@ -490,7 +415,7 @@ env::Task<Status> ClientConnection::WriteBatch(const Responses& responses) {
       const bool slice_follows = first + n < pieces.size() && pieces[first + n].slice != nullptr;
       result = slice_follows ? stream_->TryWriteBeforeSend({parts.data(), n})
                              : stream_->TryWrite({parts.data(), n});
-      if (result.kind == env::IoResult::Kind::kDone) Advance(pieces, &first, result.bytes);
+      if (result.kind == env::IoResult::Kind::kDone) to_send.SkipWrittenBytes(&first, result.bytes);
     }
     if (result.kind == env::IoResult::Kind::kDone) {
       metrics_.outgoing_bytes.Increment(result.bytes);
