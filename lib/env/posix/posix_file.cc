@@ -37,7 +37,7 @@ std::optional<uint64_t> CountCachedPages(int fd, uint64_t position, uint64_t len
 }  // namespace
 
 bool PosixFile::SeemsCached(uint64_t position, uint64_t length) const {
-  // A short range needs only two probes, which cost no more than counting its pages.
+  // A short range needs at most three probes, which cost no more than counting its pages.
   constexpr uint64_t kMinCountedBytes = 128 * 1024;
   if (length < kMinCountedBytes) return File::SeemsCached(position, length);
   static const auto kPageBytes = static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));

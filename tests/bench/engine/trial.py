@@ -10,7 +10,7 @@ from bench.engine import clusters, servers, warmup
 from bench.engine.benchmark import NODE, TLS_NODE
 from bench.engine.sizes import MIB
 
-DELETION_WAIT_S = 10
+DELETION_WAIT_S = 10  # The longest time to wait until the servers have removed the files of deleted topics.
 NEGLIGIBLE_DELETION_BYTES = 100 * MIB
 _numbers = itertools.count(1)
 
