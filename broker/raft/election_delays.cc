@@ -9,6 +9,10 @@ namespace {
 
 constexpr int64_t kSlotsInElectionTimeout = 50;
 constexpr int64_t kPreVotesInElectionTimeout = 5;
+// The first rounds often fail only because the other voters have not yet noticed that the leader has failed.
+constexpr int64_t kShortPreVotes = 3;
+// The longest round then lasts about as long as the longest election timeout.
+constexpr int64_t kMaxPreVoteDoublings = 3;
 constexpr int64_t kSlotsPerSuccessor = 5;
 constexpr int64_t kMaxBackoffDoublings = 10;
 
@@ -23,7 +27,9 @@ int64_t ElectionDelays::RandomTimeoutMs() {
 }
 
 int64_t ElectionDelays::ShortPreVoteTimeoutMs() const {
-  return timeouts_.election_timeout_ms / kPreVotesInElectionTimeout + slot_ms();
+  const int64_t doublings =
+      std::clamp<int64_t>(lost_elections_ + 1 - kShortPreVotes, 0, kMaxPreVoteDoublings);
+  return (timeouts_.election_timeout_ms / kPreVotesInElectionTimeout + slot_ms()) << doublings;
 }
 
 int64_t ElectionDelays::StaggeredDelayMs(const VoterSet& voters, NodeId leader) {

@@ -21,7 +21,7 @@ class ElectionDelays {
   // Returns a random duration between one and two election timeouts.
   int64_t RandomTimeoutMs();
   // Returns how long a pre-vote round lasts if there is no leader. A prospective node does not fetch, so the
-  // round is short.
+  // first rounds are short. Later rounds get longer, so that voters with a slow round trip can still win one.
   int64_t ShortPreVoteTimeoutMs() const;
   // Returns the delay when `leader` is known to have resigned or died. All voters learn this at about the
   // same time. Each voter therefore gets its own time slot, so that the first can win before the next starts.

@@ -144,6 +144,18 @@ TEST_P(RaftFailoverTime, AfterLeaderIsPartitioned) {
   EXPECT_LT(times.back(), 8000);
 }
 
+// A round trip takes longer than the first pre-vote rounds last, as it may on an overloaded machine.
+TEST_P(RaftFailoverTime, WhenMessagesAreSlow) {
+  const std::vector<int64_t> times = Times(GetParam(), [](Failover* failover) {
+    failover->cluster->conditions().min_delay_ms = 120;
+    failover->cluster->conditions().max_delay_ms = 130;
+    failover->cluster->Kill(failover->killed);
+    return failover->MeasureMs();
+  });
+  Print("slow messages", times);
+  EXPECT_LT(times.back(), 8000);
+}
+
 INSTANTIATE_TEST_SUITE_P(Voters, RaftFailoverTime, testing::Values(3, 5));
 
 }  // namespace
