@@ -1,6 +1,7 @@
 #include "broker/storage/index_file.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/base/check.h"
 
@@ -8,6 +9,8 @@ namespace dohle::storage {
 namespace {
 
 constexpr size_t kSearchedBytes = 4096;
+// A fetch starts slightly before the entry at which the previous fetch ended.
+constexpr uint64_t kEntriesBeforeHint = 8;
 
 bool AllZero(std::string_view bytes) {
   return std::all_of(bytes.begin(), bytes.end(), [](char c) { return c == 0; });
@@ -89,12 +92,20 @@ StatusOr<IndexFile::Prefix> IndexFile::FindPrefix(const SegmentPlace& place,
   const uint64_t at_once = buffer.size() / entry_size_;
   uint64_t low = 0;
   uint64_t high = count();
+  // A consumer reads a segment from front to back, so the first read covers the entries after the previous result.
+  bool use_hint = previous_prefix_count_ > 0 && previous_prefix_count_ <= high;
   while (low < high) {
-    // A range of a few hundred entries is read at once, because a system call costs more than searching them.
-    const uint64_t left = high - low;
-    const uint64_t first = left <= at_once ? low : low + left / 2;
-    DOHLE_ASSIGN_OR_RETURN(const std::string_view entries,
-                           Entries(place, first, left <= at_once ? left : 1, buffer.data()));
+    uint64_t first = low + (high - low) / 2;
+    uint64_t wanted = 1;
+    if (high - low <= at_once) {
+      // A range of a few hundred entries is read at once, because a system call costs more than searching them.
+      first = low;
+      wanted = high - low;
+    } else if (std::exchange(use_hint, false)) {
+      first = previous_prefix_count_ - std::min<uint64_t>(previous_prefix_count_, kEntriesBeforeHint);
+      wanted = std::min(at_once, high - first);
+    }
+    DOHLE_ASSIGN_OR_RETURN(const std::string_view entries, Entries(place, first, wanted, buffer.data()));
     const uint64_t read = entries.size() / entry_size_;
     DOHLE_CHECK(read > 0 && first + read <= high);  // Otherwise, the search would not terminate.
     uint64_t belonging = 0;
@@ -113,6 +124,7 @@ StatusOr<IndexFile::Prefix> IndexFile::FindPrefix(const SegmentPlace& place,
     if (belonging > 0) low = first + belonging;
   }
   DOHLE_CHECK(prefix.count <= count());
+  previous_prefix_count_ = static_cast<uint32_t>(prefix.count);
   return prefix;
 }
 

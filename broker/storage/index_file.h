@@ -67,7 +67,7 @@ class IndexFile {
     std::array<char, kMaxEntrySize> last{};  // The last entry of the prefix, if `count` is positive.
   };
   // Finds the leading entries that satisfy `belongs` by binary search. All such entries must precede the
-  // others.
+  // others. If the result lies shortly after that of the previous search, a single read finds it.
   StatusOr<Prefix> FindPrefix(const SegmentPlace& place,
                               absl::FunctionRef<bool(std::string_view entry)> belongs);
   // Returns between 1 and `n` entries, starting at entry `i`. The result points into this object or into
@@ -89,6 +89,8 @@ class IndexFile {
   uint64_t written_ = 0;  // The number of entries in the file.
   uint64_t file_size_ = 0;
   std::string_view suffix_;
+  // The result of the previous search. It only selects the entries that the next search reads first.
+  uint32_t previous_prefix_count_ = 0;
   uint8_t entry_size_;
   bool loaded_ = false;
 };

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "broker/storage/sparse_index.h"
 #include "broker/storage/testing/test_directory.h"
+#include "broker/storage/testing/test_segments.h"
 #include "lib/env/posix/posix_file_system.h"
 
 namespace dohle::storage {
@@ -76,6 +78,47 @@ TEST(IndexFileTest, FindsWrittenAndBufferedEntries) {
       }
     }
   }
+}
+
+class IndexSearchTest : public testing::SegmentsFixture {
+ protected:
+  static constexpr int kEntries = 20'000;
+
+  IndexSearchTest() {
+    EXPECT_TRUE(index_.Create(place_).ok());
+    for (int i = 1; i <= kEntries; ++i) index_.Add(place_, EntryOf(i));
+    EXPECT_TRUE(index_.Write(place_).ok());
+  }
+  StatusOr<OffsetPosition> Search(int i) {
+    return index_.LastWhere(place_, [i](OffsetPosition entry) { return entry.offset <= EntryOf(i).offset; });
+  }
+
+  const SegmentPlace place_ = directory_.PlaceOf(Offset(100));
+  SparseIndex<OffsetPosition> index_;
+};
+
+TEST_F(IndexSearchTest, ASequentialReaderNeedsOneReadForEachSearch) {
+  ASSERT_TRUE(Search(1).ok());
+  for (int i = 256; i <= kEntries; i += 256) {
+    for (const int wanted : {i, i - 1}) {
+      const int second_read_fails = disk_.AddFault({.op = env::DiskOp::kRead, .skip = 1});
+      ASSERT_EQ(Search(wanted).value_or(OffsetPosition()), EntryOf(wanted)) << wanted;
+      disk_.RemoveFault(second_read_fails);
+    }
+  }
+}
+
+TEST_F(IndexSearchTest, TheResultDoesNotDependOnThePreviousSearch) {
+  const std::vector<int> entries = {0,       1, 7, 8, 9, 503, 504, 505, 513, 10'000, 10'504, kEntries - 1,
+                                    kEntries};
+  for (const int previous : entries) {
+    for (const int wanted : entries) {
+      ASSERT_TRUE(Search(previous).ok());
+      ASSERT_EQ(*Search(wanted), EntryOf(wanted)) << previous << " " << wanted;
+    }
+  }
+  index_.Rewind(10'000);
+  EXPECT_EQ(*Search(kEntries), EntryOf(10'000));
 }
 
 }  // namespace

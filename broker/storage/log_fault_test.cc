@@ -42,6 +42,14 @@ class LogFaultTest : public ::testing::Test {
     log_ = *std::move(opened);
     return OkStatus();
   }
+  // Reopens the log and appends one batch. The next append gets the first index entry since then, for which
+  // it has to read the time index.
+  void RestartAndAppend() {
+    const Offset end = log_->log_end_offset();
+    ASSERT_TRUE(log_->Close().ok());
+    ASSERT_TRUE(Open(end.value(), /*clean=*/true).ok());
+    ASSERT_TRUE(Append().ok());
+  }
   Status Append(int count = 5, int64_t timestamp_ms = 1000) {
     std::string batch = SimpleBatch(count, timestamp_ms, 50);
     return log_->Append({batch.data(), batch.size()}, AppendOrigin::kClient, LeaderEpoch(0), 1).status();
@@ -226,9 +234,8 @@ TEST_F(LogFaultTest, NonBlockingReadReturnsUnavailableWhenNotCached) {
 }
 
 TEST_F(LogFaultTest, AnAppendWhoseIndexEntryFailsLeavesNoTrace) {
-  for (int64_t i = 0; i < 4; ++i) ASSERT_TRUE(Append(5, 1000 + i * 10).ok());
-  // The flush writes all buffered index entries, so that the next append has to read the index file.
-  Flush();
+  for (int64_t i = 0; i < 3; ++i) ASSERT_TRUE(Append(5, 1000 + i * 10).ok());
+  RestartAndAppend();
   const Offset end = log_->log_end_offset();
   const auto newest = log_->MaxTimestamp();
   ASSERT_TRUE(newest.ok() && newest->has_value());
@@ -253,8 +260,8 @@ TEST_F(LogFaultTest, RemovesRemainsOfFailedAppendBeforeNextAppend) {
   ASSERT_TRUE(Append(5).ok());
   const uint64_t size = FileSize("/d/t-0/00000000000000000000.log");
   // The batch is written, its indexing fails, and the truncation that should remove it fails as well.
-  for (int64_t i = 0; i < 3; ++i) ASSERT_TRUE(Append(5, 1000 + i * 10).ok());
-  Flush();
+  for (int64_t i = 0; i < 2; ++i) ASSERT_TRUE(Append(5, 1000 + i * 10).ok());
+  RestartAndAppend();
   disk_.AddFault(
       {.pattern = "*.timeindex", .op = env::DiskOp::kRead, .kind = env::DiskFaultKind::kTooManyFiles});
   const int uncut = disk_.AddFault({.pattern = "*.log", .op = env::DiskOp::kTruncate});
@@ -269,8 +276,8 @@ TEST_F(LogFaultTest, RemovesRemainsOfFailedAppendBeforeNextAppend) {
 }
 
 TEST_F(LogFaultTest, ASegmentIsNotSealedOverTheRemainsOfAFailedAppend) {
-  for (int64_t i = 0; i < 4; ++i) ASSERT_TRUE(Append(5, 1000 + i * 10).ok());
-  Flush();
+  for (int64_t i = 0; i < 3; ++i) ASSERT_TRUE(Append(5, 1000 + i * 10).ok());
+  RestartAndAppend();
   disk_.AddFault(
       {.pattern = "*.timeindex", .op = env::DiskOp::kRead, .kind = env::DiskFaultKind::kTooManyFiles});
   disk_.AddFault({.pattern = "*.log", .op = env::DiskOp::kTruncate});

@@ -37,10 +37,12 @@ StatusOr<bool> PointsToItsBatch(const OffsetPosition& entry, const env::File& fi
 void SegmentIndex::Begin() {
   for (IndexFile* index : both()) index->Begin();
   progress_.max_timestamp = TimestampOffset::SegmentStart(place_.base_offset);
+  progress_.indexed_timestamp_ms.reset();
   progress_.bytes_since_entry = 0;
 }
 
 Status SegmentIndex::Create() {
+  progress_.indexed_timestamp_ms.reset();  // Even a failed call discards the buffered entries.
   for (IndexFile* index : both()) DOHLE_RETURN_IF_ERROR(index->Create(place_));
   Begin();
   return OkStatus();
@@ -93,8 +95,13 @@ StatusOr<bool> SegmentIndex::LastTimestampIsPlausible(bool has_batches) {
 }
 
 Status SegmentIndex::IndexMaxTimestamp() {
-  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset last, times_.Last(place_));
-  if (progress_.max_timestamp->timestamp_ms > last.timestamp_ms) times_.Add(place_, *progress_.max_timestamp);
+  if (!progress_.indexed_timestamp_ms.has_value()) {
+    DOHLE_ASSIGN_OR_RETURN(const TimestampOffset last, times_.Last(place_));
+    progress_.indexed_timestamp_ms = last.timestamp_ms;
+  }
+  if (progress_.max_timestamp->timestamp_ms <= *progress_.indexed_timestamp_ms) return OkStatus();
+  times_.Add(place_, *progress_.max_timestamp);
+  progress_.indexed_timestamp_ms = progress_.max_timestamp->timestamp_ms;
   return OkStatus();
 }
 
@@ -150,6 +157,7 @@ Status SegmentIndex::AddAll(const env::File& file, uint64_t size) {
 
 Status SegmentIndex::TruncateTo(Offset offset) {
   DOHLE_CHECK(loaded());  // Otherwise, the entries would stay in the files.
+  progress_.indexed_timestamp_ms.reset();
   DOHLE_RETURN_IF_ERROR(offsets_.TruncateTo(place_, offset));
   DOHLE_RETURN_IF_ERROR(times_.TruncateTo(place_, offset));
   progress_.first_timestamp_ms.reset();
@@ -189,6 +197,7 @@ StatusOr<OffsetPosition> SegmentIndex::RewindBelow(Offset trusted, const env::Fi
   DOHLE_ASSIGN_OR_RETURN(const uint64_t time_count,
                          times_.CountAscending(place_, count == 0 ? place_.base_offset : start.offset + 1));
   times_.Rewind(time_count);
+  progress_.indexed_timestamp_ms.reset();
   DOHLE_RETURN_IF_ERROR(LoadMaxTimestamp());
   progress_.bytes_since_entry = 0;
   return start;

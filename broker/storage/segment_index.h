@@ -103,6 +103,9 @@ class SegmentIndex {
 
     std::optional<TimestampOffset> max_timestamp;
     std::optional<int64_t> first_timestamp_ms;
+    // The timestamp of the last entry in the time index, or -1 if that index is empty. It spares an append
+    // from reading the entry back, which could block the event loop. Every removal of entries must reset it.
+    std::optional<int64_t> indexed_timestamp_ms;
     uint64_t bytes_since_entry = 0;
   };
   std::array<IndexFile*, 2> both() { return {&offsets_, &times_}; }

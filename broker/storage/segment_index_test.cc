@@ -23,6 +23,33 @@ TEST_F(SegmentIndexTest, IndexesPositionsAndRisingTimestamps) {
   EXPECT_EQ(index.max_timestamp()->timestamp_ms, 300);
 }
 
+TEST_F(SegmentIndexTest, AnAppendDoesNotReadTheTimeIndex) {
+  AddSegment({100, 300});
+  disk_.AddFault({.pattern = "*.timeindex", .op = env::DiskOp::kRead});
+  for (const int64_t timestamp_ms : {200, 300, 400}) Append(testing::SimpleBatch(1, timestamp_ms));
+  EXPECT_EQ(segments_.active().index().time_index_bytes(), 2 * TimestampOffset::kBytes);
+}
+
+TEST_F(SegmentIndexTest, IndexesALowerTimestampAfterATruncation) {
+  AddSegment({100, 200, 900});
+  Segment& segment = segments_.active();
+  end_ = segment.RemoveBatchesFrom(Offset(2)).value();
+  ASSERT_TRUE(segment.FinishTruncation(end_).ok());
+  Append(testing::SimpleBatch(1, 300));
+  EXPECT_EQ(segment.index().LookupTimestamp(900)->timestamp_ms, 300);
+}
+
+TEST_F(SegmentIndexTest, SealsWithTheGreatestTimestampAfterAFailedRebuild) {
+  AddSegment({100, 200});
+  Append(testing::SimpleBatch(1, 900));
+  Segment& segment = segments_.active();
+  disk_.AddFault({.pattern = "*.timeindex", .op = env::DiskOp::kOpen, .times = 1});
+  ASSERT_FALSE(segment.RebuildIndexes().ok());
+  ASSERT_TRUE(segment.EnsureIndexesLoaded().ok());
+  ASSERT_TRUE(segment.Seal().ok());
+  EXPECT_EQ(segment.index().LookupTimestamp(900)->timestamp_ms, 900);
+}
+
 TEST_F(SegmentIndexTest, ADamagedBatchInTheTailRequestsARebuild) {
   AddSegment({100, 300, 200, 150});
   Overwrite(PathOf(0, kLogSuffix), 2 * batch_bytes_, std::string(kBatchHeaderBytes, '\0'));
