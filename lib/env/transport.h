@@ -73,9 +73,10 @@ class Connection {
     static_cast<void>(send);
     static_cast<void>(receive);
   }
-  // Acknowledges the bytes that have arrived, which TCP would otherwise delay for 40 ms (RFC 1122, 4.2.3.2). Call
-  // it before waiting for the rest of a message, because a peer that uses Nagle's algorithm holds the rest back
-  // until then. Implementations may ignore this call.
+  // Acknowledges the bytes that have arrived. TCP may otherwise delay the acknowledgement (RFC 1122, 4.2.3.2),
+  // on Linux by at least 40 ms, and a peer that uses Nagle's algorithm holds back the rest of its message until
+  // then. The effect does not last, so call this method each time before waiting for the rest of a message.
+  // Implementations may ignore this call.
   virtual void AcknowledgeNow() {}
 
   virtual const Endpoint& peer() const = 0;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "broker/server/network/memory_account.h"
+#include "broker/server/network/testing/counting_connection.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/env/sleep.h"
 
@@ -15,46 +16,21 @@ namespace {
 
 using namespace std::string_literals;
 
-// Reads from another connection, and counts the calls of AcknowledgeNow().
-class CountingConnection : public env::Connection {
- public:
-  CountingConnection(env::Connection& inner, int& acknowledgements)
-      : inner_(inner), acknowledgements_(acknowledgements) {}
-
-  void AcknowledgeNow() override { ++acknowledgements_; }
-  env::IoResult TryRead(char* buffer, size_t n) override { return inner_.TryRead(buffer, n); }
-  env::IoResult TryWrite(std::span<const std::string_view> parts) override { return inner_.TryWrite(parts); }
-  env::IoResult TrySend(const env::FileSlice& slice, uint64_t done) override {
-    return inner_.TrySend(slice, done);
-  }
-  void WhenReadable(std::coroutine_handle<> waiter) override { inner_.WhenReadable(waiter); }
-  void WhenWritable(std::coroutine_handle<> waiter) override { inner_.WhenWritable(waiter); }
-  void Close() override { inner_.Close(); }
-  bool closed() const override { return inner_.closed(); }
-  const env::Endpoint& peer() const override { return inner_.peer(); }
-  env::Executor& executor() override { return inner_.executor(); }
-
- private:
-  env::Connection& inner_;
-  int& acknowledgements_;
-};
-
 // Sends bytes over one simulated connection, and records the result of the FrameReader at the other end.
 class FrameReaderTest : public testing::Test {
  protected:
   FrameReaderTest() {
-    auto listener = server_.env().transport.Listen({"", 9092}, server_.env().executors,
-                                                   [this](std::unique_ptr<env::Connection> stream) {
-                                                     stream_ = std::move(stream);
-                                                     env::Spawn(stream_->executor(), Read());
-                                                   });
+    auto listener = server_.env().transport.Listen(
+        {"", 9092}, server_.env().executors, [this](std::unique_ptr<env::Connection> stream) {
+          stream_ = std::make_unique<CountingConnection>(std::move(stream), acknowledgements_);
+          env::Spawn(stream_->executor(), Read());
+        });
     EXPECT_TRUE(listener.ok());
     listener_ = *std::move(listener);
   }
   env::Task<void> Read() {
     MemoryAccount account(budget_, "client", stream_->executor());
-    CountingConnection connection(*stream_, acknowledgements_);
-    FrameReader reader(connection, 100 << 20, account);
+    FrameReader reader(*stream_, 100 << 20, account);
     StatusOr<Frame> frame = co_await reader.Next();
     if (frame.ok()) {
       result_ = std::string(frame->bytes());

@@ -6,6 +6,7 @@
 #include <deque>
 
 #include "broker/server/network/kafka_server.h"
+#include "broker/server/network/testing/counting_connection.h"
 #include "broker/server/tls/optional_tls.h"
 #include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/run_in_world.h"
@@ -38,8 +39,9 @@ class TlsAcceptorTest : public ::testing::Test {
                                std::make_shared<FairWorkerPool>(env.blocking_pool, 1), kMaxUnfinished);
     KafkaServerOptions options;
     options.listeners = {
-        {"SSL", {"", 9093}, kafka::SecurityProtocol::kSsl, [=](std::unique_ptr<env::Connection> raw) {
-           return acceptor.Accept(std::move(raw), credentials);
+        {"SSL", {"", 9093}, kafka::SecurityProtocol::kSsl, [=, this](std::unique_ptr<env::Connection> raw) {
+           return acceptor.Accept(std::make_unique<CountingConnection>(std::move(raw), acknowledgements_),
+                                  credentials);
          }}};
     if (optional) options.listeners[0].secure = WithOptionalTls(options.listeners[0].secure);
     options.inter_broker_listener = "SSL";
@@ -105,6 +107,7 @@ class TlsAcceptorTest : public ::testing::Test {
   env::Executor& executor_ = *client_node_.env().executors.front();
   const tls::Identity authority_ = tls::NewAuthority("CA");
   ConnectionLimits limits_;
+  int acknowledgements_ = 0;
   const Dispatcher dispatcher_{{{kafka::ApiKey::kHeartbeat, {3, 3}, {3, 3}, &ServePrincipal}}};
   std::unique_ptr<KafkaServer> server_;
   std::deque<std::unique_ptr<env::Connection>> connections_;
@@ -114,6 +117,14 @@ TEST_F(TlsAcceptorTest, RequestsHaveTheMappedPrincipal) {
   EXPECT_EQ(PrincipalOf("alice"), "User:ALICE");
   EXPECT_EQ(PrincipalOf("bob"), "<closed>") << "no rule matches";
   EXPECT_EQ(OpenAfter(2 * kHandshakeTimeout), 1);
+}
+
+TEST_F(TlsAcceptorTest, AcknowledgesTheFirstRecordOfAnIncompleteRequest) {
+  tls::TlsTransport transport(client_node_.env().transport, client_node_.env().blocking_pool,
+                              [&] { return ContextOf("alice"); });
+  env::RunInWorld(world_, executor_, Exchange(&transport, std::string("\0\0\0\x20half", 8), false));
+  ASSERT_EQ(OpenAfter(absl::Seconds(1)), 1);
+  EXPECT_GE(acknowledgements_, 1);
 }
 
 TEST_F(TlsAcceptorTest, ClosesOtherProtocolsAndHugeHellosAtOnce) {
