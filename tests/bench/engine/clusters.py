@@ -10,12 +10,12 @@ from harness.cluster import BOTH, Cluster
 from harness.process import Failure, die_with_parent, run
 
 NODE_IDS = (1, 2, 3)
-# The test harness lowers these settings, which would distort the results. None restores the default.
+# The test harness changes these settings, which would distort the results. None restores the default.
 DEFAULTS = dict.fromkeys([
     "broker.session.timeout.ms", "broker.heartbeat.interval.ms", "group.initial.rebalance.delay.ms",
     "log.retention.check.interval.ms", "offsets.topic.num.partitions", "transaction.state.log.num.partitions",
     "group.consumer.min.session.timeout.ms", "group.consumer.session.timeout.ms",
-    "group.consumer.min.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms"])
+    "group.consumer.min.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms", "dohle.event.loops"])
 
 
 class _Apache(brokers.Apache):

@@ -8,6 +8,8 @@ import re
 import resource
 import time
 
+from bench.engine.sizes import MIB
+
 
 def cpu_s(pids):
     """Returns the CPU time that the processes have used, with a resolution of nanoseconds."""
@@ -47,14 +49,19 @@ def evict(paths):
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def touch_memory(size_bytes):
-    """Allocates memory and releases it again.
+@contextlib.contextmanager
+def warm_free_memory(size_bytes):
+    """Keeps about `size_bytes` of the free memory cheap to use while the context is active.
 
-    In a virtual machine, the first use of memory after a while is several times as expensive. That cost would
-    otherwise be attributed to the server that fills the page cache next.
+    A virtual machine may return free blocks of 2 MiB to its host after two seconds. The next use of such a block
+    can cost more than the server's own work, and would be attributed to the server that fills the page cache.
+    This function therefore touches the memory, and releases all of it except for one page in each megabyte.
     """
     size_bytes = min(size_bytes, _field("/proc/meminfo", "MemAvailable") * 1024 // 2)
-    mmap.mmap(-1, size_bytes, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE).close()
+    with mmap.mmap(-1, size_bytes, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE) as memory:
+        for start in range(0, size_bytes - mmap.PAGESIZE, MIB):
+            memory.madvise(mmap.MADV_DONTNEED, start + mmap.PAGESIZE, MIB - mmap.PAGESIZE)
+        yield
 
 
 def raise_file_limit():

@@ -9,7 +9,9 @@ from harness.process import Failure
 
 
 def rounds_of(benchmark, sizes):
-    return sizes.rounds if benchmark.rounds else 1
+    if not benchmark.rounds:
+        return 1
+    return sizes.bare_loop_rounds if "bare" in benchmark.servers else sizes.rounds
 
 
 def applies(benchmark, kind):

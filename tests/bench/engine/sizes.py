@@ -13,13 +13,15 @@ class Sizes:
     def __init__(self, quick=False, seconds=None):
         self.quick = quick
         self.rounds = 1 if quick or seconds else 3
+        # On a single node, the targets that refer to the bare loop are narrower than the noise of one round.
+        self.bare_loop_rounds = 1 if quick or seconds else 7
         self.window_s = seconds or (1 if quick else 2)  # The window of a load on a single node.
         self.cluster_window_s = seconds or (2 if quick else 8)
         self.window_bytes = GB // 4 if quick else 3 * GB // 2
         # The longest warm-ups of Apache Kafka. The first load on a new node or cluster needs the most time.
-        self.first_warmup_s = 4 if quick else 180
-        self.cluster_warmup_s = 4 if quick else 45
-        self.node_warmup_s = 2 if quick else 20
+        self.first_warmup_s = 4 if quick else 600
+        self.cluster_warmup_s = 4 if quick else 180
+        self.node_warmup_s = 2 if quick else 60
         self.fetch_data = GB // 4 if quick else GB
         self.big_load = GB // 2 if quick else 5 * GB
         self.many_partitions = 1000 if quick else 10_000

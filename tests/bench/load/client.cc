@@ -69,7 +69,9 @@ struct Connection {
   size_t received = 0;
   int32_t correlation = 0;
   int32_t answered = 0;
-  bool good = false;  // Whether the connection has had a successful response.
+  bool good = false;      // Whether the connection has had a successful response.
+  bool readable = false;  // Whether the connection is waiting for its turn to read.
+  bool hung_up = false;   // Whether the server has closed the connection. epoll reports that only once.
 };
 
 class Loop {
@@ -86,15 +88,17 @@ class Loop {
     }
     while (!over_) {
       epoll_event events[256];
-      const timespec timeout = UntilDue();
+      const timespec timeout = readable_.empty() ? UntilDue() : timespec{};
       const int n = epoll_pwait2(epoll_, events, 256, &timeout, nullptr);
       now_ = MonotonicNs();
       if (plan_.rate > 0) PumpDue();
       for (int e = 0; e < n; ++e) {
         const size_t i = events[e].data.u64;
-        if ((events[e].events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0) Receive(i);
+        if ((events[e].events & (EPOLLRDHUP | EPOLLERR | EPOLLHUP)) != 0) connections_[i].hung_up = true;
+        if ((events[e].events & EPOLLIN) != 0 || connections_[i].hung_up) MarkReadable(i);
         if ((events[e].events & EPOLLOUT) != 0) Pump(i);
       }
+      ReceiveInTurns();
       Turn();
     }
     close(epoll_);
@@ -110,7 +114,7 @@ class Loop {
       const int fd = c.channel.emplace(port, plan_.tls).fd();
       fcntl(fd, F_SETFL, O_NONBLOCK);
       epoll_event event{};
-      event.events = EPOLLIN | EPOLLOUT | EPOLLET;
+      event.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
       event.data.u64 = i;
       epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event);
     }
@@ -192,12 +196,23 @@ class Loop {
     }
   }
 
-  void Receive(size_t i) {
-    Connection& c = connections_[i];
-    while (true) {
-      const std::optional<size_t> got =
-          c.channel->Receive(c.in.data() + c.received, c.in.size() - c.received);
-      if (!got) return;
+  void MarkReadable(size_t i) {
+    if (!std::exchange(connections_[i].readable, true)) readable_.push_back(i);
+  }
+
+  // Reads once from each readable connection. Reading one connection until it would block would starve the
+  // others for as long as the server keeps up with it, and their wait would count as the server's latency.
+  void ReceiveInTurns() {
+    for (size_t remaining = readable_.size(); remaining > 0; --remaining) {
+      const size_t i = readable_.front();
+      readable_.pop_front();
+      Connection& c = connections_[i];
+      c.readable = false;
+      const size_t space = c.in.size() - c.received;
+      const std::optional<size_t> got = c.channel->Receive(c.in.data() + c.received, space);
+      if (!got) continue;
+      // A short read has drained a plain socket, whereas TLS returns one record at a time.
+      if (*got == space || plan_.tls || c.hung_up) MarkReadable(i);
       c.received += *got;
       TakeFrames(i);
       Pump(i);
@@ -243,6 +258,7 @@ class Loop {
   const Plan& plan_;
   Workload& workload_;
   std::vector<Connection> connections_;
+  std::deque<size_t> readable_;  // The connections that may have unread bytes, in the order of their turns.
   Measured measured_;
   int epoll_ = -1;
   int64_t start_ = 0;

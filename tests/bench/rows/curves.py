@@ -1,6 +1,7 @@
 """Measures how the cost of producing to a single node grows with one parameter at a time."""
 
 import contextlib
+import functools
 import os
 import resource
 
@@ -86,33 +87,36 @@ def _connections(trial):
         return [_point(trial, count, lambda seconds, n=count: window(seconds, n)) for count in counts]
 
 
-def _at_full_speed(trial, seconds, **flags):
+def _at_full_speed(trial, node, seconds, **flags):
     """Produces to a new topic. The limit on the bytes keeps the kernel from throttling the writes to the disk's speed."""
     size = int(trial.sizes.window_bytes * min(seconds / trial.sizes.window_s, 1)) // 2
-    with trial.new_topic(trial.node, 8) as topic:
-        machine.touch_memory(3 * size // 2)
-        return load("produce", trial.node.port, topic=topic, pid=trial.node.pid, warmup=0.05, seconds=seconds, bytes=size, **flags)
+    with trial.new_topic(node, 8) as topic, machine.warm_free_memory(3 * size // 2):
+        return load("produce", node.port, topic=topic, pid=node.pid, warmup=0.05, seconds=seconds, bytes=size, **flags)
 
 
 def _batch_sizes(trial):
     """Uses records of 100 bytes, except in the smallest batch, whose headers take 70 bytes."""
-    return [_point(trial, size, lambda seconds, n=size: _at_full_speed(trial, seconds, batch_bytes=n, record_bytes=min(n - 70, 100)))
-            for size in BATCH_BYTES]
+    def window(seconds, size):
+        return _at_full_speed(trial, trial.node, seconds, batch_bytes=size, record_bytes=min(size - 70, 100))
+    return [_point(trial, size, functools.partial(window, size=size)) for size in BATCH_BYTES]
 
 
 def _codecs(trial):
     values = records.write(trial.directory)
-    return [_point(trial, codec, lambda seconds, c=codec: _at_full_speed(trial, seconds, values=values, codec=c)) for codec in CODECS]
+    return [_point(trial, codec, functools.partial(_at_full_speed, trial, trial.node, values=values, codec=codec)) for codec in CODECS]
 
 
 def _threads(trial):
-    results = []
+    results, values = [], records.write(trial.directory)
     for threads in (1, 2):
         with trial.new_node({"dohle.event.loops": str(threads)}) as node:
             node.start()
             with trial.new_topic(node, 64) as topic:
                 flags = {"topic": topic, "connections": 64, "partitions": 64, "pid": node.pid, "warmup": 0.3, "seconds": trial.sizes.window_s}
-                results += [{"x": str(threads), **load("single", node.port, **flags)} for _ in range(trial.sizes.rounds)]
+                small = [load("single", node.port, **flags) for _ in range(trial.sizes.rounds)]
+            for result in small:
+                compressed = _at_full_speed(trial, node, trial.sizes.window_s, values=values, codec="lz4")
+                results.append({"x": str(threads), **result, "lz4_mb_per_s": compressed["mb_per_s"]})
     return results
 
 
@@ -125,5 +129,6 @@ BENCHMARKS = [
     Benchmark("curve-connections", _connections, "curves", _PER_REQUEST, uses=NODE, axis="Connections"),
     Benchmark("curve-partitions", _partitions, "curves", [*_PER_REQUEST, _MEMORY], uses=NODE, axis="Partitions"),
     Benchmark("curve-threads", _threads, "curves",
-              [*_PER_REQUEST, Row("Throughput", "requests_per_s", "requests/s", higher_is_better=True)], servers=("dohle",), axis="Event loops"),
+              [*_PER_REQUEST, Row("Throughput", "requests_per_s", "requests/s", higher_is_better=True),
+               Row("Throughput with lz4", "lz4_mb_per_s", "MB/s", higher_is_better=True)], servers=("dohle",), axis="Event loops"),
 ]

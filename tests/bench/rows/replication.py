@@ -1,5 +1,6 @@
 """Measures the cost of replication on three nodes, with acks=all."""
 
+import contextlib
 import time
 
 from bench.engine import clusters, machine
@@ -17,11 +18,10 @@ def _window(trial, cluster, configs=None, **flags):
     topic = clusters.create_spread_topic(cluster, trial.new_name(), 9, configs)
     pids = clusters.pids_of(cluster)
     load("produce", record_bytes=1024, batch_bytes=1024, seconds=0.2, **topic)  # This creates the files of the logs.
-    if "bytes" in flags:
-        machine.touch_memory(4 * flags["bytes"])
-    before = machine.cpu_s(pids)
-    result = load("produce", record_bytes=1024, **topic, **flags)
-    cpu_s = machine.cpu_s(pids) - before
+    with machine.warm_free_memory(4 * flags["bytes"]) if "bytes" in flags else contextlib.nullcontext():
+        before = machine.cpu_s(pids)
+        result = load("produce", record_bytes=1024, **topic, **flags)
+        cpu_s = machine.cpu_s(pids) - before
     cluster.state.delete_topic(topic["topic"])
     return {**result, "cpu_s": cpu_s, "cpu_s_per_gb": cpu_s / (result["bytes"] * 1e-9)}
 

@@ -1,5 +1,7 @@
 """Measures Produce and Fetch requests on a single node, next to the bare loop."""
 
+import os
+
 from bench.engine import machine
 from bench.engine.benchmark import NODE, WITH_BARE_LOOP, Benchmark, Row
 from bench.engine.servers import load
@@ -29,8 +31,7 @@ def produce(record_bytes, tls=False):
     """Returns a measurement in which 8 connections produce batches of 64 KiB at full speed."""
     def measure(trial):
         def window():
-            with trial.new_topic(trial.node, 8) as topic:
-                machine.touch_memory(3 * trial.sizes.window_bytes // 2)
+            with trial.new_topic(trial.node, 8) as topic, machine.warm_free_memory(3 * trial.sizes.window_bytes // 2):
                 return load("produce", topic=topic, record_bytes=record_bytes, bytes=trial.sizes.window_bytes, **_flags(trial.node, tls))
         return warm_round(trial, window, "cpu_s_per_gb")
     return measure
@@ -44,6 +45,7 @@ def fetch(max_bytes=MIB, tls=False):
                 load("fetch", trial.node.port, topic=topic, bytes=MIB, warmup=0)  # The first request creates the records.
             else:
                 load("produce", trial.node.port, topic=topic, record_bytes=1024, bytes=trial.sizes.fetch_data, warmup=0)
+            os.sync()  # Otherwise the flush of these records would become part of the measurement.
             flags = {"topic": topic, "max_bytes": max_bytes, "seconds": trial.sizes.window_s, **_flags(trial.node, tls)}
             [result] = warm_round(trial, lambda: load("fetch", **flags), "cpu_s_per_gb")
             return [result if tls else _with_open_loop(result, "fetch", FETCH_RATE, **flags)]
