@@ -114,8 +114,9 @@ coordinator::GroupConfig ToGroupConfig(const server::BrokerConfig& config) {
 replica::ReplicaSetOptions ToReplicaSetOptions(const server::BrokerConfig& config, size_t executors) {
   replica::ReplicaSetOptions options;
   options.node_id = config.node_id;
+  // By default, one core has no executor, and recovery should use that core too.
   options.recovery_threads =
-      std::max(config.logs.num_recovery_threads_per_data_dir, static_cast<int32_t>(executors));
+      std::max(config.logs.num_recovery_threads_per_data_dir, static_cast<int32_t>(executors) + 1);
   return options;
 }
 

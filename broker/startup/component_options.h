@@ -28,7 +28,7 @@ controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& conf
                                                 std::vector<metadata::ListenerEndpoint> endpoints);
 server::ControllerChannelOptions ToChannelOptions(const server::BrokerConfig& config);
 coordinator::GroupConfig ToGroupConfig(const server::BrokerConfig& config);
-// `executors` is the number of executors, which is the minimum number of recovery threads.
+// `executors` is the number of executors. Recovery uses at least one more thread than that.
 replica::ReplicaSetOptions ToReplicaSetOptions(const server::BrokerConfig& config, size_t executors);
 // Returns the memory budget of one compaction.
 uint64_t CleanerMemoryBytes(const server::BrokerConfig& config);

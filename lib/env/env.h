@@ -20,7 +20,7 @@ struct Env {
   FileSystem& file_system;
   Transport& transport;
   BlockingPool& blocking_pool;
-  std::vector<Executor*> executors;  // There is at least one executor, and by default one per core.
+  std::vector<Executor*> executors;  // There is at least one executor.
   // An executor for long computations, which would delay the connections of the other executors. May be null.
   Executor* background_executor = nullptr;
 };

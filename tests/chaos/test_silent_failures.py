@@ -60,7 +60,7 @@ def _count_elections(nodes):
 
 def test_no_false_failover(testbed):
     """Overloaded cores, slow disks and short pauses cause no leader change for --chaos-seconds."""
-    ground = Ground(testbed, "slow", THREE, **DEFAULT_TIMEOUTS)
+    ground = Ground(testbed, "slow", THREE, **DEFAULT_TIMEOUTS, **{"dohle.event.loops": None})
     slow_disk = ground.directory / "slow-disk"
     nodes, library = list(ground.nodes.values()), packages.c_library(FAULTS / "slow_disk.c")
     for node in nodes:

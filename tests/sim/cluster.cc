@@ -33,7 +33,8 @@ env::Task<void> StartBroker(Broker* broker, std::shared_ptr<std::optional<Status
 Cluster::Cluster(env::SimWorld& world, ClusterOptions options) : world_(world), options_(options) {
   for (int i = 0; i < options.nodes; ++i) {
     Member member;
-    member.node = &world.AddNode(fmt::format("broker-{}", i + 1), 2);
+    // The second node has a single event loop, which is the default on two cores.
+    member.node = &world.AddNode(fmt::format("broker-{}", i + 1), i == 1 ? 1 : 2);
     nodes_.push_back(std::move(member));
   }
 }

@@ -161,7 +161,7 @@ struct DohleConfig {
   std::string metrics_host;
   std::string log_level;
   std::string log_format;
-  int32_t event_loops = 0;  // 0 means one event loop for each core.
+  int32_t event_loops = 0;  // 0 means one fewer than the number of cores, but at least one.
   int32_t io_threads = 0;   // 0 selects the broker's default.
 };
 

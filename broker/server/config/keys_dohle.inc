@@ -40,6 +40,6 @@
  "Whether a TLS listener also accepts plaintext. With prefer and allow, it does. With allow, this node also connects "
  "in plaintext to that listener of other nodes. Use them only while a cluster switches between plaintext and TLS."},
 {"dohle.event.loops", kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPublic,
- "The number of event loops, each of which has its own thread. Use 0 for one per core."},
+ "The number of event loops, each of which has its own thread. Use 0 for one fewer than the number of cores, but at least one."},
 {"dohle.io.threads", kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPublic,
  "The number of threads for syncs, uncached reads and recovery. Use 0 to let the broker choose."},

@@ -81,7 +81,7 @@ struct PosixEnv::Parts {
         pool(std::max(options.io_threads, 1)),
         transport(resolver_threads, options.resolve) {
     const int cores = static_cast<int>(std::thread::hardware_concurrency());
-    const int count = options.event_loops > 0 ? options.event_loops : std::max(cores, 1);
+    const int count = options.event_loops > 0 ? options.event_loops : DefaultEventLoopCount(cores);
     for (int i = 0; i < count; ++i) {
       loops.push_back(std::make_unique<EventLoop>(clock, i));
       env.executors.push_back(loops.back().get());
@@ -152,6 +152,8 @@ void PosixEnv::ExitOnNextSignal() {
   for (const int signal : {SIGINT, SIGTERM}) ::signal(signal, SIG_DFL);
   ::pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
 }
+
+int DefaultEventLoopCount(int cores) { return std::max(cores - 1, 1); }
 
 std::string LocalHostName() {
   std::array<char, 256> name{};

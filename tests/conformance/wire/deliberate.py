@@ -15,8 +15,8 @@ NOT_FINALIZED = {
     "streams.version": STREAMS,
 }
 
-# The harness sets this key only for Dohle. DescribeConfigs must not return any other key that Apache Kafka lacks.
-OWN_CONFIGS = ("metrics.port",)
+# The harness sets these keys only for Dohle. DescribeConfigs must not return any other key that Apache Kafka lacks.
+OWN_CONFIGS = ("metrics.port", "dohle.event.loops")
 
 # Maps (scenario, prefix of the request) to (pattern in Apache Kafka's response, replacement, reason).
 ANSWERS = {

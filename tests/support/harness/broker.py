@@ -223,7 +223,8 @@ class Dohle(Broker):
     name = "dohle"
 
     def __init__(self, directory, overrides=None):
-        super().__init__(directory, {"metrics.port": "0", **(overrides or {})})
+        # On two cores, the default is a single event loop, which would hide the races between loops.
+        super().__init__(directory, {"metrics.port": "0", "dohle.event.loops": "2", **(overrides or {})})
 
     def format(self, properties, *words):
         run([dohle_executable(), "storage", "format", *words, "-t", CLUSTER_ID, "-c", properties])

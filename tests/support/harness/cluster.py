@@ -120,6 +120,8 @@ class Node:
         listeners += [f"CONTROLLER://{self.controller_address}"] if self.is_controller() else []
         self.program.overrides.update({
             **_SETTINGS,
+            # One node has a single event loop, which is the default on two cores. The others have two.
+            **({"dohle.event.loops": "1"} if self.node_id == 2 and self.kind == DOHLE else {}),
             **self.cluster.quorum_properties(),
             "process.roles": self.roles,
             "node.id": str(self.node_id),
