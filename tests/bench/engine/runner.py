@@ -11,7 +11,7 @@ from harness.process import Failure
 def rounds_of(benchmark, sizes):
     if not benchmark.rounds:
         return 1
-    return sizes.bare_loop_rounds if "bare" in benchmark.servers else sizes.rounds
+    return sizes.noisy_rounds if "bare" in benchmark.servers else sizes.rounds
 
 
 def applies(benchmark, kind):

@@ -107,16 +107,19 @@ def _codecs(trial):
 
 
 def _threads(trial):
+    """Runs both nodes side by side. They take turns, so that a slow phase of the machine affects them alike."""
     results, values = [], records.write(trial.directory)
-    for threads in (1, 2):
-        with trial.new_node({"dohle.event.loops": str(threads)}) as node:
-            node.start()
+    with trial.new_node({"dohle.event.loops": "1"}) as one, trial.new_node({"dohle.event.loops": "2"}) as two:
+        one.start()
+        two.start()
+        turns = [("1", one), ("2", two)] * trial.sizes.noisy_rounds
+        for threads, node in turns:
             with trial.new_topic(node, 64) as topic:
-                flags = {"topic": topic, "connections": 64, "partitions": 64, "pid": node.pid, "warmup": 0.3, "seconds": trial.sizes.window_s}
-                small = [load("single", node.port, **flags) for _ in range(trial.sizes.rounds)]
-            for result in small:
-                compressed = _at_full_speed(trial, node, trial.sizes.window_s, values=values, codec="lz4")
-                results.append({"x": str(threads), **result, "lz4_mb_per_s": compressed["mb_per_s"]})
+                results.append({"x": threads, **load("single", node.port, topic=topic, connections=64, partitions=64, pid=node.pid,
+                                                     warmup=0.3, seconds=trial.sizes.window_s)})
+        # The deletion of these larger topics would disturb the loads above, so they come last.
+        for result, (_, node) in zip(results, turns):
+            result["lz4_mb_per_s"] = _at_full_speed(trial, node, trial.sizes.window_s, values=values, codec="lz4")["mb_per_s"]
     return results
 
 
