@@ -48,6 +48,6 @@ BENCHMARKS = [
     Benchmark("cold-read", _measure, "cold-read",
               [Row("p99 of produce without the consumer", "alone_p99_ms", "ms"),
                Row("p99 of produce while a consumer reads 5 GB from the disk", "p99_ms", "ms"),
-               Row("Growth of the p99 of produce during that read", "growth", "times", limit=1.5),
+               Row("Growth of the p99 of produce during a read from the disk", "growth", "times", limit=1.5),
                Row("Throughput of the consumer that reads from the disk", "read_mb_per_s", "MB/s", higher_is_better=True)], uses=NODE),
 ]

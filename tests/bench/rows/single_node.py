@@ -66,6 +66,11 @@ def _benchmark(name, measure, rows, slow=False):
     return Benchmark(name, measure, "single-node", rows, uses=NODE, servers=WITH_BARE_LOOP, rounds=True, slow=slow)
 
 
+def _produce_rows(record_size, to_bare):
+    title = f"Produce 64 KiB batches of {record_size} records"
+    return [Row(title, "cpu_s_per_gb", "CPU-s/GB", to_bare=to_bare), Row(f"{title}: throughput", "mb_per_s", "MB/s", higher_is_better=True)]
+
+
 _SMALL = "One 100 B record in each request, 64 connections"
 _FETCH = "Fetch 1 MiB from the page cache"
 BENCHMARKS = [
@@ -76,8 +81,8 @@ BENCHMARKS = [
     _benchmark("single-1", _single(1),
                [Row("One 100 B record in each request, 1 connection: CPU time of a request", "cpu_us_per_request", "µs"),
                 Row("One 100 B record in each request, 1 connection: p50", "p50_ms", "ms")], slow=True),
-    _benchmark("produce-100", produce(100), [Row("Produce 64 KiB batches of 100 B records", "cpu_s_per_gb", "CPU-s/GB", to_bare=1.25)]),
-    _benchmark("produce-1k", produce(1024), [Row("Produce 64 KiB batches of 1 KiB records", "cpu_s_per_gb", "CPU-s/GB", to_bare=1.15)]),
+    _benchmark("produce-100", produce(100), _produce_rows("100 B", to_bare=1.25)),
+    _benchmark("produce-1k", produce(1024), _produce_rows("1 KiB", to_bare=1.15)),
     _benchmark("fetch", fetch(),
                [Row(_FETCH, "cpu_s_per_gb", "CPU-s/GB", to_bare=1.15),
                 Row(f"{_FETCH}: p99 at full speed", "p99_ms", "ms", to_apache=1 / 2),
