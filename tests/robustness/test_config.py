@@ -256,7 +256,7 @@ def test_ignored_settings_are_reported(new_node):
 
 @pytest.mark.quick
 def test_own_keys_are_described_only_if_set_or_requested(new_node):
-    node = new_node({"dohle.io.threads": "2"}).start()
+    node = new_node({"dohle.io.threads": "2", "dohle.event.loops": None}).start()
     equal(["dohle.io.threads"], [key for key in node.describe(BROKER, "1") if key.startswith("dohle.")], "Dohle's keys")
     equal({"dohle.log.level": "info"}, node.describe(BROKER, "1", ["dohle.log.level"]), "a requested key")
 
