@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/server/network/forwarding_connection.h"
 #include "broker/server/tls/tls_acceptor.h"
 #include "lib/env/deadline.h"
 
@@ -10,32 +11,6 @@ namespace dohle::server {
 namespace {
 
 constexpr char kFirstByteOfTls = 0x16;
-
-// Implements `Interface` by passing every call to another connection.
-template <typename Interface>
-class ForwardingConnection : public Interface {
- public:
-  env::IoResult TryWrite(std::span<const std::string_view> parts) override { return inner_->TryWrite(parts); }
-  env::IoResult TryWriteBeforeSend(std::span<const std::string_view> parts) override {
-    return inner_->TryWriteBeforeSend(parts);
-  }
-  env::IoResult TrySend(const env::FileSlice& slice, uint64_t done) override {
-    return inner_->TrySend(slice, done);
-  }
-  void WhenReadable(std::coroutine_handle<> waiter) override { inner_->WhenReadable(waiter); }
-  void WhenWritable(std::coroutine_handle<> waiter) override { inner_->WhenWritable(waiter); }
-  void Close() override { inner_->Close(); }
-  bool closed() const override { return inner_->closed(); }
-  void SetBufferBytes(int send, int receive) override { inner_->SetBufferBytes(send, receive); }
-  void AcknowledgeNow() override { inner_->AcknowledgeNow(); }
-  const env::Endpoint& peer() const override { return inner_->peer(); }
-  env::Executor& executor() override { return inner_->executor(); }
-
- protected:
-  explicit ForwardingConnection(std::unique_ptr<env::Connection> inner) : inner_(std::move(inner)) {}
-
-  std::unique_ptr<env::Connection> inner_;
-};
 
 // Returns a byte that has already been read from a connection, followed by the rest of its stream.
 class RewoundConnection final : public ForwardingConnection<env::Connection> {
