@@ -13,6 +13,7 @@ export JOBS
 SECONDS_EACH ?= 60
 SIM_SECONDS ?= 120
 SEEDS ?= 200
+COMBINATIONS ?= 20000
 SOURCES = git ls-files --cached --others --exclude-standard -- '*.h' '*.cc'
 NINJA = ninja -j $(JOBS)
 CTEST = ctest --output-on-failure --no-tests=error -j $(JOBS)
@@ -121,8 +122,9 @@ sanitizers: deps-build deps-test deps-check  ## Runs the C++ tests under the add
 fuzz: deps-build deps-test deps-check  ## Fuzzes every decoder for SECONDS_EACH seconds
 	@tests/fuzz/run $(SECONDS_EACH)
 
-sim: build  ## Runs the simulations with new seeds: the broker's for SIM_SECONDS, the others with SEEDS seeds
+sim: build  ## Runs the simulations with new seeds: the broker's for SIM_SECONDS, COMBINATIONS of damage, the others with SEEDS seeds
 	@DOHLE_SIM_FIRST=$${DOHLE_SIM_FIRST:-$$(date +%s)} DOHLE_SIM_SECONDS=$(SIM_SECONDS) DOHLE_SIM_SEEDS=$(SEEDS) \
+	  DOHLE_DAMAGE_COMBINATIONS=$(COMBINATIONS) \
 	  DOHLE_TEST_SCALE=full ctest --test-dir build --output-on-failure -L sim --no-tests=error
 
 bench: deps-test-all configure programs  ## Measures Dohle beside Apache Kafka and a bare loop, and updates docs/performance.md (ARGS=--help)

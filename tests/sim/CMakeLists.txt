@@ -7,13 +7,14 @@ dohle_library(sim_workload
   DEPS broker kafka_client env_sim)
 add_subdirectory(groups)
 add_subdirectory(transactions)
+add_subdirectory(damage)
 
 dohle_test(sim_test SRCS sim_test.cc DEPS sim_groups sim_transactions LABELS sim TIMEOUT 3600)
 dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_groups sim_transactions LABELS sim long TIMEOUT 3600)
 # The simulations allocate heavily, and they take about 25% longer with the C library's allocator, which suits
 # the broker better. Sanitizer and fuzzing builds have their own allocator.
 if(NOT DOHLE_SANITIZE AND NOT DOHLE_FUZZ)
-  foreach(test sim_test sim_rules_test)
+  foreach(test sim_test sim_rules_test sim_damage_test)
     target_sources(${test} PRIVATE allocator.cc)
     target_link_libraries(${test} PRIVATE PkgConfig::JEMALLOC)
   endforeach()

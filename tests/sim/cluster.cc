@@ -15,6 +15,7 @@ namespace dohle::sim {
 namespace {
 
 constexpr uint16_t kControllerPort = 9093;
+constexpr char kClusterId[] = "c2ltdWxhdGVkY2x1c3RlcgA";
 
 env::Task<void> StopBroker(Broker* broker, std::shared_ptr<bool> over) {
   co_await broker->StopAsync();
@@ -84,10 +85,15 @@ void Cluster::AddQuorum(size_t i, server::ConfigMap* properties) const {
   config["controller.listener.names"] = "CONTROLLER";
   config["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT";
   std::vector<std::string> quorum;
+  std::vector<std::string> founders;
   for (size_t n = 0; n < controllers(); ++n) {
     const std::string endpoint = fmt::format("{}:{}", host(n), kControllerPort);
     quorum.push_back(options_.dynamic_quorum ? endpoint : fmt::format("{}@{}", n + 1, endpoint));
+    founders.push_back(fmt::format("{}@{}:{}", n + 1, endpoint, ToString(FirstDirectory(n))));
   }
+  if (options_.auto_format) config["dohle.cluster.id"] = kClusterId;
+  if (options_.auto_format && options_.dynamic_quorum && options_.initial_controllers)
+    config["dohle.initial.controllers"] = absl::StrJoin(founders, ",");
   config[options_.dynamic_quorum ? "controller.quorum.bootstrap.servers" : "controller.quorum.voters"] =
       absl::StrJoin(quorum, ",");
   const size_t replicas = std::min<size_t>(3, size());
@@ -137,7 +143,7 @@ server::LoadedConfig Cluster::ReadConfig(size_t i) const {
 // Formats the disk with the shared cluster id, as an administrator does before the first start.
 void Cluster::Format(size_t i) {
   metadata::FormatOptions options;
-  options.cluster_id = "c2ltdWxhdGVkY2x1c3RlcgA";
+  options.cluster_id = kClusterId;
   options.node_id = NodeId(static_cast<int32_t>(i + 1));
   options.log_dirs = {"/data"};
   options.metadata_log_dir = "/data";
@@ -160,7 +166,7 @@ void Cluster::Start(size_t i) {
   if (member.condemned) LoseDisk(i);
   if (!member.node->running()) member.node->Restart();
   env::Env& env = member.node->env();
-  if (size() > 1 && !std::exchange(member.formatted, true)) Format(i);
+  if (size() > 1 && !options_.auto_format && !std::exchange(member.formatted, true)) Format(i);
   member.failed = std::make_shared<bool>(false);
   member.broker = std::make_unique<Broker>(
       env, Config(i), member.node->name(), [failed = member.failed](const Status&) { *failed = true; },
@@ -205,7 +211,7 @@ void Cluster::LoseDisk(size_t i) {
 
 void Cluster::SuperviseOne(size_t i) {
   Member& member = nodes_[i];
-  if (member.broker != nullptr && *member.failed) RestartCleanly(i, absl::ZeroDuration());
+  if (member.broker != nullptr && *member.failed) RestartCleanly(i, options_.restart_delay);
   if (member.stop) {
     longest_stop_ = std::max(longest_stop_, world_.now() - member.stop->asked_at);
     if (!*member.stop->over) return;
@@ -219,7 +225,8 @@ void Cluster::SuperviseOne(size_t i) {
   if (member.started->ok()) return;
   log::Info("sim", "Node {} failed to start: {}", member.node->name(), Message(*member.started));
   Crash(i, env::SimNode::CrashKind::kProcess);
-  Start(i);
+  member.start_at = world_.now() + options_.restart_delay;
+  if (options_.restart_delay == absl::ZeroDuration()) Start(i);
 }
 
 void Cluster::Supervise() {

@@ -21,6 +21,12 @@ struct ClusterOptions {
   int controllers = 0;
   // Uses kraft.version 1, so that voters can be added and removed.
   bool dynamic_quorum = false;
+  // Sets dohle.cluster.id, so that the brokers format every empty disk themselves.
+  bool auto_format = false;
+  // Whether the brokers of an automatically formatted dynamic quorum get dohle.initial.controllers.
+  bool initial_controllers = true;
+  // The time before a broker that has failed or could not start is started again.
+  absl::Duration restart_delay;
   bool flush_every_message = false;  // Sets log.flush.interval.messages=1.
   bool small_fetches = false;        // Shrinks replica fetches, so that followers need many to catch up.
   bool long_idle_intervals = false;  // Lengthens the replica fetch wait and the metadata idle interval.

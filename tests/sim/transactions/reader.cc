@@ -92,8 +92,8 @@ env::Task<StatusOr<FetchedEntries>> FetchEntries(Client* client, FetchOptions op
     for (const auto& aborted : *data.aborted_transactions)
       fetched.aborted.emplace(aborted.first_offset, aborted.producer_id);
   }
-  const Status decoded =
-      DecodeBatches(data.records ? data.records->contiguous() : std::string_view(), options, &fetched);
+  if (data.records) fetched.batches = std::string(data.records->contiguous());
+  const Status decoded = DecodeBatches(fetched.batches, options, &fetched);
   if (decoded.ok()) co_return fetched;
   co_return MakeStatus(StatusCode::kDataLoss, "{} is invalid after offset {}: {}",
                        ToString(options.partition), options.offset, Message(decoded));

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "tests/sim/client.h"
@@ -18,7 +19,7 @@ struct FetchOptions {
   bool read_committed = true;
 };
 
-// The decoded response to a fetch. It contains nothing below the fetch offset.
+// The decoded response to a fetch. It has no entries below the fetch offset.
 struct FetchedEntries {
   int64_t next_offset = 0;
   int64_t high_watermark = 0;
@@ -26,6 +27,7 @@ struct FetchedEntries {
   std::vector<LogEntry> entries;            // The records and markers of transactions.
   std::vector<StateRecord> state_records;   // The records of __transaction_state.
   std::multimap<int64_t, int64_t> aborted;  // The producer ids of the aborted transactions, by first offset.
+  std::string batches;  // The undecoded batches. The first one may begin below the fetch offset.
 };
 
 // Fetches one partition from its leader. Returns kUnavailable for an error code, and kDataLoss for records

@@ -1,0 +1,31 @@
+// Runs a short workload on three simulated nodes and stops all of them. The result is a plain value, so many
+// combinations of damage can start from it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tests/sim/cluster.h"
+#include "tests/sim/damage/ledger.h"
+#include "tests/sim/transactions/history.h"
+
+namespace dohle::sim {
+
+struct StoppedCluster {
+  std::string description;
+  ClusterOptions options;
+  absl::Duration age;  // The simulated time at which the last node stopped.
+  DiskImages disks;
+  std::vector<DiskImages> backups;  // The disks at earlier times, oldest first.
+  std::optional<size_t> lagging;    // The node that was down during the last part of the workload.
+  Ledger ledger;                    // Every record has Copy::kNone.
+  TransactionHistory history;
+  int64_t group_offset = -1;  // The last offset that kCopierGroup has committed.
+};
+
+// Returns the cluster that `seed` determines, or an error if the workload failed.
+StatusOr<StoppedCluster> RunAndStopCluster(uint64_t seed);
+
+}  // namespace dohle::sim
