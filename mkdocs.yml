@@ -115,6 +115,7 @@ nav:
       - reference/broker-configuration.md
       - reference/commands.md
       - metrics.md
+      - durability.md
       - robustness.md
       - repository/CHANGELOG.md
   - Design:

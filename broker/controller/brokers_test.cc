@@ -275,10 +275,9 @@ TEST_F(BrokersTest, UncleanShutdownRemovesBrokerFromElr) {
   EXPECT_EQ(cluster.Partition("alone").elr, Ids({1}));
   EXPECT_EQ(Register(Registration(1, 78, -1)), ErrorCode::kNone);
   EXPECT_TRUE(cluster.Partition("alone").elr.empty());
-  // The last known leader is still the best candidate, but the election is unclean.
+  // The last known leader may have lost records that the other replica still has.
   Heartbeat(Request(1));
-  EXPECT_EQ(cluster.Partition("alone").leader, NodeId(1));
-  EXPECT_EQ(cluster.Partition("alone").leader_recovery_state, LeaderRecoveryState::kRecovering);
+  EXPECT_EQ(cluster.Partition("alone").leader, kNoNode);
 }
 
 TEST_F(BrokersTest, LastKnownLeaderIsElectedAfterDirectoryAssignment) {

@@ -279,6 +279,7 @@ env::Task<StatusOr<kafka::BrokerHeartbeatResponse>> Controller::BrokerHeartbeat(
         sessions_->SetControlledShutdownOffset(broker, LastOffset(context, decision));
       if (decision.response.should_shut_down && !decision.more) sessions_->EndSession(broker);
       elect |= decision.has_more_elections;
+      elect |= runner_->log_reports().Update(context.image, request);
     }
     return {{std::move(decision.records), decision.more}, decision.response};
   };

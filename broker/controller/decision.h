@@ -26,11 +26,14 @@ struct VoterState {
   bool caught_up = false;
 };
 
+class LogReports;
+
 struct DecisionContext {
   const MetadataImage& image;  // Includes all appended records, whether or not they are committed.
   const ControllerConfig& config;
   const ConfigValidator& validator;
   env::Random& random;
+  const LogReports& log_reports;  // See unclean_recovery.h.
   // The offset that the first record of this decision will get.
   Offset next_offset;
   // The time on the monotonic clock.

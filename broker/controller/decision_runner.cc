@@ -87,7 +87,8 @@ Status CheckReplayable(const MetadataImage& image, const metadata::EncodedRecord
 
 DecisionContext DecisionRunner::ContextOf(const metadata::WriteContext& write) const {
   const int64_t now_ms = env_.clock.Now().nanoseconds() / 1'000'000;
-  return {write.image, config_, validator_, env_.random, write.next_offset, now_ms, env_.clock.WallTimeMs()};
+  return {write.image,  config_,           validator_, env_.random,
+          log_reports_, write.next_offset, now_ms,     env_.clock.WallTimeMs()};
 }
 
 std::vector<VoterState> DecisionRunner::Voters() const {

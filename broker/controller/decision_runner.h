@@ -13,6 +13,7 @@
 #include "absl/functional/any_invocable.h"
 #include "broker/controller/client_request_queue.h"
 #include "broker/controller/decision.h"
+#include "broker/controller/unclean_recovery.h"
 #include "broker/metadata/metadata_log.h"
 #include "lib/env/env.h"
 
@@ -71,6 +72,8 @@ class DecisionRunner {
 
   // Returns the voters of the metadata quorum. Their progress is only known if this node is the leader.
   std::vector<VoterState> Voters() const;
+  // Returns the reports that every decision sees in its context. Only decisions may use them.
+  LogReports& log_reports() { return log_reports_; }
 
  private:
   using Encode = absl::AnyInvocable<StatusOr<metadata::EncodedRecords>(const metadata::WriteContext&)>;
@@ -85,6 +88,7 @@ class DecisionRunner {
   metadata::MetadataLog& log_;
   const ConfigValidator& validator_;
   env::Env& env_;
+  LogReports log_reports_;
   std::atomic<int32_t> active_epoch_ = kNotActive;
   const std::shared_ptr<ClientRequestQueue> client_requests_ = std::make_shared<ClientRequestQueue>();
 };

@@ -106,7 +106,8 @@ TEST_F(ElectionsTest, TopicSettingOverridesClusterDefault) {
   EXPECT_EQ(cluster.Partition("careful").leader, kNoNode);
 }
 
-TEST_F(ElectionsTest, ElectsLastKnownLeaderOnlyIfUnique) {
+TEST_F(ElectionsTest, ElectsLastKnownLeaderAmongApacheKafkaBrokersOnlyIfUnique) {
+  for (const int broker : {1, 2, 3}) cluster.ReportLogs(broker, std::nullopt);
   MakeLeaderless(0, Ids({2, 3}));
   EXPECT_EQ(Do(ElectForLeaderless(cluster.Context())), 0u);
   MakeLeaderless(0, Ids({3}));

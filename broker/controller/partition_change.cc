@@ -5,6 +5,7 @@
 
 #include "broker/controller/replica_lists.h"
 #include "broker/controller/restart_permits.h"
+#include "broker/controller/unclean_recovery.h"
 #include "broker/metadata/delta.h"
 #include "broker/metadata/image_writer.h"
 
@@ -20,6 +21,7 @@ class Builder {
   Builder(const DecisionContext& context, const PartitionView& partition, const PartitionChange& change)
       : context_(context),
         change_(change),
+        view_(partition),
         partition_(partition.state),
         min_isr_(static_cast<size_t>(partition.settings.min_isr)),
         elr_enabled_(context.image.features.elr_enabled()),
@@ -46,10 +48,7 @@ class Builder {
     BumpEpochForIsrShrink();
     SetLastKnownLeader();
     SetAssignment();
-    const LeaderRecoveryState recovery =
-        change_.leader_recovery_state.value_or(partition_.leader_recovery_state);
-    if (recovery != partition_.leader_recovery_state)
-      record_.leader_recovery_state = static_cast<int8_t>(recovery);
+    SetRecoveryState();
     if (IsNoOp()) return std::nullopt;
     CheckInvariants();
     return VersionedRecord{std::move(record_),
@@ -58,7 +57,7 @@ class Builder {
 
  private:
   void CompleteReassignment() {
-    if (removing_.empty() && adding_.empty()) return;
+    if ((removing_.empty() && adding_.empty()) || NeedsUncleanRecovery(partition_)) return;
     const Replicas replicas = Without(replicas_, removing_);
     const Replicas isr = Without(isr_, removing_);
     if (replicas.empty() || isr.empty()) return;
@@ -109,7 +108,8 @@ class Builder {
            HasOnlineDirectory(context_.image, id, directory);
   }
   bool IsValid(NodeId id) const {
-    // A member of the ELR or a last known leader may have been reassigned away in the meantime.
+    if (NeedsUncleanRecovery(partition_)) return false;
+    // A member of the ELR may have been reassigned away in the meantime.
     return Contains(replicas_, id) && (Contains(isr_, id) || (isr_.empty() && Contains(elr_, id))) &&
            CanLead(id);
   }
@@ -125,18 +125,21 @@ class Builder {
     for (const NodeId id : replicas_) {
       if (IsValid(id)) return {id, false};
     }
-    if (CanElectLastKnownLeader()) return {partition_.last_known_elr.front(), true};
-    if (change_.election == Election::kUnclean) {
-      for (const NodeId id : replicas_) {
-        if (CanLead(id)) return {id, true};
+    return ChooseUnclean();
+  }
+  // Chooses among the replicas that are not known to be complete.
+  Leader ChooseUnclean() const {
+    const bool may_lose_records = change_.election == Election::kUnclean;
+    if (!may_lose_records && !NeedsUncleanRecovery(partition_)) return {};
+    const LogComparison logs = partition_.leader == kNoNode ? CompareLogs(context_, view_) : LogComparison();
+    if (!may_lose_records && !logs.awaited.empty()) return {};
+    for (const Replicas* candidates : {&logs.best, &logs.behind, &replicas_}) {
+      for (const NodeId id : *candidates) {
+        if (Contains(replicas_, id) && CanLead(id)) return {id, true};
       }
+      if (!may_lose_records) break;
     }
     return {};
-  }
-  bool CanElectLastKnownLeader() const {
-    const Replicas& known = partition_.last_known_elr;
-    return elr_enabled_ && elr_.empty() && isr_.empty() && known.size() == 1 &&
-           Contains(replicas_, known.front()) && CanLead(known.front());
   }
 
   void Elect() {
@@ -184,6 +187,15 @@ class Builder {
     } else if (record_.leader >= 0 && !known.empty()) {
       record_.last_known_elr = std::vector<int32_t>{};
     }
+  }
+
+  void SetRecoveryState() {
+    LeaderRecoveryState recovery = change_.leader_recovery_state.value_or(partition_.leader_recovery_state);
+    // The last member stays in the ISR although it may have lost records. See NeedsUncleanRecovery().
+    if (!elr_enabled_ && change_.broker.unclean_shutdown && isr_.empty() && replicas_.size() > 1)
+      recovery = LeaderRecoveryState::kRecovering;
+    if (recovery != partition_.leader_recovery_state)
+      record_.leader_recovery_state = static_cast<int8_t>(recovery);
   }
 
   void SetAssignment() {
@@ -260,6 +272,7 @@ class Builder {
 
   const DecisionContext& context_;
   const PartitionChange& change_;
+  const PartitionView& view_;
   const PartitionRegistration& partition_;
   const size_t min_isr_;
   const bool elr_enabled_;

@@ -15,8 +15,8 @@ inline constexpr int32_t kKeepLeader = -2;
 
 enum class Election : uint8_t {
   kPreferred,  // Elects the first replica if it can lead, and otherwise behaves like kOnline.
-  kOnline,     // Keeps the current leader if possible, and otherwise elects from the ISR or the ELR.
-  kUnclean,    // Behaves like kOnline, but elects any live replica as a last resort.
+  kOnline,     // Keeps the leader, or elects from the ISR or the ELR, or compares all logs.
+  kUnclean,    // Behaves like kOnline, but elects the best live replica as a last resort.
 };
 
 // A change of a broker's state that affects leaders and ISRs. It is not part of the image yet.

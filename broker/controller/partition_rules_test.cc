@@ -116,6 +116,7 @@ class History {
     // A broker never cancels a controlled shutdown.
     request.want_shut_down = shut_down || Broker(id).in_controlled_shutdown;
     request.cordoned_log_dirs.reset();
+    cluster_.log_reports.Update(cluster_.image(), request);
     const HeartbeatDecision decided = DecideHeartbeat(cluster_.Context(), sessions_, kNoOffset, request);
     sessions_.Touch(id, request.current_metadata_offset, cluster_.now_ms);
     cluster_.Replay(decided.records);
@@ -222,7 +223,8 @@ class History {
       EXPECT_TRUE(partition.last_known_elr.empty());
       return;
     }
-    // A partition may only be leaderless if no replica can lead.
+    // A partition may only be leaderless if no replica that is known to be complete can lead.
+    if (NeedsUncleanRecovery(partition) && partition.replicas.size() > 1) return;
     for (const NodeId id : partition.isr) EXPECT_FALSE(cluster_.image().cluster.IsActive(id));
     if (!partition.isr.empty()) return;
     for (const NodeId id : partition.elr) {

@@ -6,7 +6,9 @@
 #include "broker/controller/elections.h"
 #include "broker/controller/heartbeats.h"
 #include "broker/controller/registrations.h"
-#include "lib/base/log.h"
+#include "broker/controller/replica_lists.h"
+#include "broker/controller/unclean_recovery.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::controller {
 
@@ -14,6 +16,18 @@ void PeriodicTasks::Reset(const DecisionContext& context) {
   next_balance_ms_ = context.now_ms + context.config.leader_imbalance_check_interval_ms;
   next_leaderless_ms_ = context.now_ms + context.config.unclean_leader_election_interval_ms;
   last_token_sweep_ms_ = context.now_ms;
+  logged_waits_.clear();
+}
+
+void PeriodicTasks::LogWaitingPartitions(const DecisionContext& context) {
+  std::vector<std::string> waits = DescribeWaitingPartitions(context);
+  for (const std::string& wait : Without(waits, logged_waits_)) {
+    log::LimitedWarning("controller",
+                        "{} Bring the missing replicas online. If they are lost for good, request an unclean "
+                        "leader election, which gives up the records that only they have.",
+                        wait);
+  }
+  logged_waits_ = std::move(waits);
 }
 
 Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& context,
@@ -51,6 +65,7 @@ Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& contex
     decision.records = std::move(removals.records);
     if (!decision.records.empty()) return decision;
   }
+  LogWaitingPartitions(context);
   // A session that begins during the wait cannot expire before a full session timeout has passed.
   int64_t next_ms = std::min(now_ms + config.session_timeout_ms, next_leaderless_ms_);
   if (config.auto_leader_rebalance) next_ms = std::min(next_ms, next_balance_ms_);

@@ -23,6 +23,10 @@ class PeriodicTasks {
   Decision<PeriodicResult> DecideNext(const DecisionContext& context, const BrokerSessions& sessions);
 
  private:
+  // Logs what the partitions without a leader are waiting for, unless that is unchanged since the last call.
+  void LogWaitingPartitions(const DecisionContext& context);
+
+  std::vector<std::string> logged_waits_;
   // The times of the next preferred leader election and of the next election for leaderless partitions, in
   // milliseconds on the monotonic clock.
   int64_t next_balance_ms_ = 0;

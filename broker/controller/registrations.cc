@@ -109,7 +109,7 @@ ApiError CheckRegistration(const DecisionContext& context, const BrokerSessions&
 
 // Removes the broker's previous incarnation from the partitions. Returns false if the batch is full.
 bool AppendShutdown(const DecisionContext& context, NodeId broker, bool clean, RecordList* records) {
-  if (clean || !context.image.features.elr_enabled()) return RemoveFromIsrs(context, broker, records);
+  if (clean) return RemoveFromIsrs(context, broker, records);
   return RemoveFromIsrsAndElrs(context, broker, /*unclean_shutdown=*/true, records);
 }
 
@@ -164,6 +164,13 @@ Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext
   if (request.rack.has_value()) broker.rack = std::string(request.rack->view());
   if (context.metadata_version() >= kDirectoryAssignmentVersion) broker.log_dirs = request.log_dirs;
   if (existing != nullptr && existing->incarnation_id == request.incarnation_id) {
+    // A process reuses the incarnation ID of a predecessor that never learned its epoch. It may have found since
+    // then that records are missing.
+    if (existing->fenced && request.previous_broker_epoch < 0) {
+      const bool clean = !context.config.rules.unclean_shutdown_clears_elr;
+      decision.more = !AppendShutdown(context, id, clean, &decision.records);
+      if (decision.more) return decision;
+    }
     broker.fenced = existing->fenced;
     broker.in_controlled_shutdown = existing->in_controlled_shutdown;
     broker.epoch = existing->epoch;

@@ -2,6 +2,7 @@
 
 #include "broker/replica/closing_logs.h"
 #include "broker/storage/disk_diagnosis.h"
+#include "broker/storage/set_aside.h"
 #include "lib/base/log.h"
 #include "lib/env/time_slice.h"
 
@@ -104,6 +105,23 @@ env::Task<void> LogDirectories::RemoveDueFiles() {
     for (const std::string& path : due) {
       Status removed = logs_.RemovePath(path);
       if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
+    }
+  };
+  co_await OnIoThread(env_.blocking_pool, remove);
+}
+
+env::Task<void> LogDirectories::RemoveExpiredSetAside() {
+  std::vector<std::string> paths;
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  for (const auto& directory : logs_.directories()) {
+    if (!directory->offline()) paths.push_back(directory->path());
+  }
+  in_lane.Leave();
+  auto remove = [&] {
+    for (const std::string& path : paths) {
+      const Status removed = storage::RemoveExpiredSetAside(env_.file_system, path, env_.clock.WallTimeMs());
+      if (!removed.ok())
+        log::Error("replica", "Cannot remove old stray logs from {}: {}", path, Message(removed));
     }
   };
   co_await OnIoThread(env_.blocking_pool, remove);

@@ -67,6 +67,8 @@ class LogDirectories : public StorageListener {
   env::Task<void> DropCheckpointsOfRemovedLogs(std::optional<DirectoryId> only = std::nullopt);
   // Removes the files and directories whose deletion delay has elapsed.
   env::Task<void> RemoveDueFiles();
+  // Removes the records that have been set aside for long enough (see storage/set_aside.h).
+  env::Task<void> RemoveExpiredSetAside();
 
   // Implements StorageListener. It takes all partitions in `directory` offline asynchronously.
   void DirectoryFailed(const DirectoryId& directory, const TopicPartition& partition,

@@ -2,6 +2,7 @@
 
 #include "broker/replica/fetched_batches.h"
 #include "broker/storage/recovered_tail.h"
+#include "broker/storage/set_aside.h"
 #include "lib/base/log.h"
 
 namespace dohle::replica {
@@ -21,9 +22,9 @@ Offset TruncationOffset(const storage::Log& log, Offset high_watermark, storage:
   return std::min(leaders.end_offset, ours.end_offset == kNoOffset ? end : ours.end_offset);
 }
 
-// Discards the log and restarts it at `offset`, which comes from the leader and may therefore be invalid.
-Status RestartLog(storage::Log& log, Offset offset) {
-  if (offset >= Offset(0)) return log.TruncateFullyAndStartAt(offset);
+// Checks an offset that comes from the leader.
+Status CheckNotNegative(Offset offset) {
+  if (offset >= Offset(0)) return OkStatus();
   return MakeStatus(StatusCode::kInvalidArgument, "the leader sent the negative offset {}", offset.value());
 }
 
@@ -110,20 +111,35 @@ env::Task<Status> ReplicaFollower::Truncate(LeaderEpoch leader_epoch,
                  ToString(local_.name()), log.log_end_offset().value(), local_.high_watermark().value());
   }
   local_.OnTruncation();
+  unconfirmed_end_ = std::min(unconfirmed_end_, log.log_end_offset());
   co_return truncated;
+}
+
+Status ReplicaFollower::RemoveRecords(Offset from, absl::FunctionRef<Status()> remove) {
+  storage::Log& log = local_.log();
+  const Offset first = std::max(from, log.log_start_offset());
+  if (first >= std::max(local_.high_watermark(), unconfirmed_end_)) return remove();
+  return storage::SetAsideAndTruncate(log, from, remove);
 }
 
 env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,
                                                        storage::EpochEnd leader_epoch_end) {
-  auto truncate = [&](storage::Log& log) {
+  auto truncate = [&](storage::Log& log) -> Status {
     const Offset target = TruncationOffset(log, local_.high_watermark(), leader_epoch_end);
-    return target < log.log_start_offset() ? RestartLog(log, target) : log.TruncateTo(target);
+    DOHLE_RETURN_IF_ERROR(CheckNotNegative(target));
+    return RemoveRecords(target, [&] {
+      return target < log.log_start_offset() ? log.TruncateFullyAndStartAt(target) : log.TruncateTo(target);
+    });
   };
   co_return co_await Truncate(leader_epoch, truncate);
 }
 
 env::Task<Status> ReplicaFollower::RestartAt(LeaderEpoch leader_epoch, Offset offset) {
-  auto truncate = [offset](storage::Log& log) { return RestartLog(log, offset); };
+  auto truncate = [&](storage::Log& log) -> Status {
+    DOHLE_RETURN_IF_ERROR(CheckNotNegative(offset));
+    // Retention or DeleteRecords has removed the records below the leader's log start offset.
+    return RemoveRecords(offset, [&] { return log.TruncateFullyAndStartAt(offset); });
+  };
   co_return co_await Truncate(leader_epoch, truncate);
 }
 

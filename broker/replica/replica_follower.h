@@ -1,5 +1,5 @@
 // Applies the responses of a partition's leader to the local log. It appends fetched records, and truncates
-// records that the leader does not have.
+// records that the leader does not have. Records that may be committed are set aside first (storage/set_aside.h).
 //
 // Methods that return a Task enter the partition's lane, and the others are thread-safe.
 #pragma once
@@ -26,7 +26,11 @@ class ReplicaFollower {
  public:
   // The arguments must outlive the object.
   ReplicaFollower(LocalLog& local, const ReplicaRole& role, LogFlusher& flusher, LogMove& log_move)
-      : local_(local), role_(role), flusher_(flusher), log_move_(log_move) {}
+      : local_(local),
+        role_(role),
+        flusher_(flusher),
+        log_move_(log_move),
+        unconfirmed_end_(local.log().log_end_offset()) {}
 
   // Returns the position from which this replica should fetch next.
   env::Task<FetchPosition> Position();
@@ -65,11 +69,17 @@ class ReplicaFollower {
   Status NotFollowerError(LeaderEpoch leader_epoch) const;
   // Runs the blocking function `truncate` in the lane, and updates the state that depends on the log end.
   env::Task<Status> Truncate(LeaderEpoch leader_epoch, absl::FunctionRef<Status(storage::Log&)> truncate);
+  // Calls `remove`, which removes the records from the offset `from` on, after it has set aside those that may be
+  // committed. It runs within Truncate().
+  Status RemoveRecords(Offset from, absl::FunctionRef<Status()> remove);
 
   LocalLog& local_;
   const ReplicaRole& role_;
   LogFlusher& flusher_;
   LogMove& log_move_;
+  // The end of the records that the previous process left behind. They may all be committed, because the checkpoint of
+  // the high watermark can be outdated or damaged.
+  Offset unconfirmed_end_;
   std::atomic<uint64_t> pending_checkpoint_token_{0};
 };
 

@@ -82,9 +82,10 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   const bool all = own_registration_.ObserveImage(*update.after) || update.changes.everything;
   const std::vector<AssignedPartition> changed = ChangedPartitions(update, options_.node_id, all);
   if (own_registration_.begun())
-    co_await unloadable_.Remove(unloadable_.FindReplaceable(changed), default_config_->file_delete_delay_ms);
+    co_await unloadable_.Remove(unloadable_.FindReplaceable(changed), std::nullopt);
   co_await CreateMissingLogs(update, changed);
   co_await SetLeadership(changed);
+  co_await leaderless_.Update(*update.after, changed);
   co_await ApplyBrokerChanges(update);
   if (!first) co_await ApplyConfigChanges(update);
   mover_.set_image(update.after);

@@ -8,6 +8,7 @@
 
 #include "broker/metadata/own_registration.h"
 #include "broker/metadata/publisher.h"
+#include "broker/replica/leaderless_logs.h"
 #include "broker/replica/log_compactor.h"
 #include "broker/replica/log_maintenance.h"
 #include "broker/replica/log_mover.h"
@@ -78,6 +79,7 @@ class ReplicaSet : public metadata::MetadataPublisher {
   LogMover& mover() { return mover_; }
   LogMaintenance& maintenance() { return maintenance_; }
   LogCompactor& compactor() { return compactor_; }
+  LeaderlessLogs::Report leaderless_logs() const { return leaderless_.Current(); }
 
   std::string_view name() const override { return "replicas"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
@@ -122,9 +124,10 @@ class ReplicaSet : public metadata::MetadataPublisher {
   ReplicationQuota leader_quota_{ReplicationQuota::Side::kLeader, options_.node_id};
   ReplicationQuota follower_quota_{ReplicationQuota::Side::kFollower, options_.node_id};
   ReplicaFetchers* fetchers_ = nullptr;
-  // Only Publish() uses the members below.
+  // Only Publish() changes the members below.
   metadata::OwnRegistration own_registration_{options_.node_id, options_.incarnation_id};
   UnloadableLogs unloadable_{options_.node_id, env_, directories_};
+  LeaderlessLogs leaderless_{partitions_, unloadable_};
   // The configuration of topics without overrides. It is null until the first Publish().
   std::shared_ptr<const storage::LogConfig> default_config_;
 };

@@ -1,5 +1,6 @@
 #include "broker/replica/unloadable_logs.h"
 
+#include "broker/storage/set_aside.h"
 #include "lib/base/log.h"
 
 namespace dohle::replica {
@@ -59,15 +60,17 @@ std::vector<storage::LoadFailure> UnloadableLogs::FindReplaceable(
     if (partition.leader == node_id_ || partition.InIsr(node_id_) ||
         std::ranges::count(partition.elr, node_id_) > 0)
       continue;
-    log::Warning("replica",
-                 "The log in {} is corrupt and will be removed. Its leader, broker {}, has a complete copy.",
-                 found->second.path, partition.leader.value());
+    log::Warning(
+        "replica",
+        "The log in {} is corrupt and will be set aside. Its leader, broker {}, has a complete copy.",
+        found->second.path, partition.leader.value());
     replaceable.push_back(found->second);
   }
   return replaceable;
 }
 
-env::Task<void> UnloadableLogs::Remove(std::vector<storage::LoadFailure> failures, int64_t delay_ms) {
+env::Task<void> UnloadableLogs::Remove(std::vector<storage::LoadFailure> failures,
+                                       std::optional<int64_t> delay_ms) {
   // Renaming any other log would remove the files of a partition that is in service.
   for (const storage::LoadFailure& failure : failures) DOHLE_CHECK(Contains(failure.partition));
   // A log on an offline disk cannot be removed. LogRegistry::Load() handles it when the disk has returned.
@@ -91,14 +94,18 @@ env::Task<void> UnloadableLogs::Remove(std::vector<storage::LoadFailure> failure
     forgotten.emplace(failure.directory_id, std::move(written));
   }
   env::LaneGuard in_lane = co_await directories_.EnterLane();
-  const int64_t due_ms = env_.clock.WallTimeMs() + delay_ms;
+  const int64_t now_ms = env_.clock.WallTimeMs();
+  const auto kind =
+      delay_ms ? storage::PartitionDirectoryKind::kDelete : storage::PartitionDirectoryKind::kStray;
   auto remove = [&] {
     for (const storage::LoadFailure& failure : failures) {
       Status removed = forgotten.at(failure.directory_id);
       if (removed.ok()) {
-        StatusOr<std::string> path = directories_.registry().RemoveUnloaded(failure);
+        StatusOr<std::string> path = directories_.registry().RemoveUnloaded(failure, kind);
         removed = path.status();
-        if (path.ok()) directories_.RemoveLater(*std::move(path), due_ms);
+        if (path.ok() && delay_ms) directories_.RemoveLater(*path, now_ms + *delay_ms);
+        // A directory that cannot be marked is merely kept for longer.
+        if (path.ok() && !delay_ms) (void)storage::MarkSetAside(env_.file_system, *path);
       }
       if (removed.ok()) {
         logs_.erase(failure.partition);

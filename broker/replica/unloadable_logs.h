@@ -16,6 +16,10 @@ class UnloadableLogs {
       : node_id_(node_id), env_(env), directories_(directories) {}
 
   bool Contains(const TopicPartition& partition) const { return logs_.contains(partition); }
+  // Returns true if the log could not be loaded because of its content, and not because of its disk.
+  bool IsCorrupt(const TopicPartition& partition) const {
+    return Contains(partition) && logs_.at(partition).corrupt();
+  }
   void Add(const storage::LoadFailure& failure) { logs_[failure.partition] = failure; }
   // Handles a log that failed to load. If `image` does not assign it to this broker, it is renamed to
   // "-stray". Otherwise, it is added and an error is logged. The caller must be in the lane of the
@@ -29,10 +33,12 @@ class UnloadableLogs {
   // registration of this process, because older metadata may not show yet that the replica was in sync.
   std::vector<storage::LoadFailure> FindReplaceable(const std::vector<AssignedPartition>& changed) const;
   // Renames the logs in `failures`, so that new logs can be created for their partitions, and schedules their
-  // removal after `delay_ms`. Each log must be in this object, and the caller must not be in a lane. A log in
+  // removal after `delay_ms`. Without a delay, the logs are set aside (see storage/set_aside.h).
+  //
+  // Each log must be in this object, and the caller must not be in a lane. A log in
   // an offline directory is forgotten without being renamed. Any other log that cannot be renamed stays in
   // this object.
-  env::Task<void> Remove(std::vector<storage::LoadFailure> failures, int64_t delay_ms);
+  env::Task<void> Remove(std::vector<storage::LoadFailure> failures, std::optional<int64_t> delay_ms);
 
  private:
   // Returns true if the log is not assigned to this broker and no longer blocks a new log with the same name.

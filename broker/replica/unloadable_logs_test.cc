@@ -95,7 +95,11 @@ TEST_F(UnloadableLogsTest, RemovesCorruptLogOncePartitionDoesNotDependOnIt) {
   EXPECT_EQ(Summary(4).log_end_offset, Offset(600));
   EXPECT_TRUE(Follows("2: 2"));
   CreateFiles();
-  EXPECT_EQ(Directories(), (Names{"t-0", "t-0-delete", "t-1", "t-2", "t-3", "t-4"}));
+  EXPECT_EQ(Directories(), (Names{"t-0", "t-0-stray", "t-1", "t-2", "t-3", "t-4"}));
+  // The controller learns that it need not wait for the log of the partition that has no leader.
+  ASSERT_EQ(replicas_->leaderless_logs()->size(), 1u);
+  EXPECT_EQ(replicas_->leaderless_logs()->front().partition_index, 3);
+  EXPECT_EQ(replicas_->leaderless_logs()->front().log_end_offset, -1);
   // Replica 1 is no longer an eligible leader replica.
   away(1, kTwo).elr.clear();
   Publish();

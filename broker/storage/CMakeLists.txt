@@ -7,7 +7,7 @@ dohle_library(broker_storage
        producer_snapshot_files.cc producer_state.cc recovered_tail.cc retention.cc segment.cc segment_index.cc
        segment_list.cc segment_place.cc segment_recovery.cc segment_repair.cc segment_verifier.cc
        old_messages.cc retention_headroom.cc segment_view.cc stored_log.cc timestamp_search.cc
-       transaction_index.cc
+       transaction_index.cc set_aside.cc
   DEPS kafka env base)
 
 dohle_test(broker_storage_test

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/controller/decision.h"
+#include "broker/controller/unclean_recovery.h"
 #include "broker/metadata/delta.h"
 #include "broker/metadata/format.h"
 #include "broker/metadata/image_writer.h"
@@ -124,6 +125,13 @@ class TestCluster {
     Replay({std::move(record), 0});
   }
 
+  // Records a heartbeat of `broker` with `logs`. An Apache Kafka broker sends nullopt.
+  void ReportLogs(int broker, std::optional<std::vector<LeaderlessLog>> logs) {
+    log_reports.Update(image(), {.broker_id = broker,
+                                 .broker_epoch = image().cluster.Broker(NodeId(broker))->epoch.value(),
+                                 .leaderless_logs = std::move(logs)});
+  }
+
   // ---- Running decisions
 
   const metadata::MetadataImage& image() const { return delta_.image(); }
@@ -131,7 +139,7 @@ class TestCluster {
     return *image().topics.Partition(topic, PartitionIndex(index));
   }
   DecisionContext Context() {
-    return {image(), config, validator, random, next_offset, now_ms, wall_ms, voters};
+    return {image(), config, validator, random, log_reports, next_offset, now_ms, wall_ms, voters};
   }
 
   void Replay(const VersionedRecord& record) {
@@ -152,6 +160,7 @@ class TestCluster {
   ControllerConfig config;
   AnyConfig validator;
   SeededRandom random{1};
+  LogReports log_reports;
   Offset next_offset{1000};
   int64_t now_ms = 0;
   int64_t wall_ms = 1'000'000;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/replica/metadata_changes.h"
 #include "broker/server/node/controller_channel.h"
 
 namespace dohle::server {
@@ -17,7 +18,10 @@ bool IsAnotherBrokerShuttingDown(const metadata::MetadataImage& image, NodeId ow
 env::Task<void> AwaitedHeartbeats::Publish(const metadata::MetadataUpdate& update) {
   const metadata::BrokerRegistration* own = update.after->cluster.Broker(own_id_);
   const bool registered = own != nullptr && own->fenced && update.changes.brokers.contains(own_id_);
-  awaited_ = registered || IsAnotherBrokerShuttingDown(*update.after, own_id_);
+  const bool leaderless = std::ranges::any_of(
+      replica::ChangedPartitions(update, own_id_, update.changes.everything),
+      [](const replica::AssignedPartition& each) { return each.registration->leader == kNoNode; });
+  awaited_ = registered || leaderless || IsAnotherBrokerShuttingDown(*update.after, own_id_);
   co_return;
 }
 

@@ -80,8 +80,12 @@ env::Task<StatusOr<Registration::HeartbeatResult>> Registration::SendHeartbeat(b
   request.broker_epoch = epoch_.Get().value();
   reported_offset_ = log_.applied_offset();
   request.current_metadata_offset = reported_offset_.value();
-  if (options_.replicas != nullptr)
+  if (options_.replicas != nullptr) {
     request.offline_log_dirs = options_.replicas->directories().offline()->ids;
+    const replica::LeaderlessLogs::Report logs = options_.replicas->leaderless_logs();
+    request.leaderless_logs = *logs;
+    reported_logs_ = logs;
+  }
   if (options_.cordoned_log_dirs && log_.cache().Current()->features.metadata_version() >= kCordoning)
     request.cordoned_log_dirs = options_.cordoned_log_dirs();
   request.want_fence = false;
@@ -181,6 +185,9 @@ env::Task<void> Registration::HeartbeatLoop() {
   const auto ended = ended_;
   absl::Duration pause = options_.heartbeat_interval;
   while (!stopped_) {
+    // An election may be waiting for logs that were described while the last heartbeat was in flight.
+    if (options_.replicas != nullptr && options_.replicas->leaderless_logs() != reported_logs_)
+      pause = std::min(pause, kRetryInterval);
     // The wait ends early on a leader change, so that a new active controller gets a heartbeat immediately.
     co_await controller_.WaitForChange(pause);
     if (!stopped_) pause = co_await HeartbeatOrRegister();

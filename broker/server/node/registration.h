@@ -109,6 +109,7 @@ class Registration {
   bool fenced_ = false;             // Whether the last heartbeat response reported the broker as fenced.
   Offset reported_offset_{-1};      // The metadata offset that the last heartbeat reported.
   bool directories_known_ = false;  // True if the metadata had the correct directory for every replica.
+  std::shared_ptr<const void> reported_logs_;  // Identifies the leaderless logs in the last heartbeat.
   std::atomic<bool> stopped_{false};
   std::shared_ptr<env::OneShot<bool>> ended_;  // Set when the heartbeat loop has ended.
 };

@@ -5,6 +5,8 @@
 namespace dohle::kafka::generator {
 namespace {
 
+constexpr int kFirstExtensionTag = 10000;
+
 constexpr std::string_view kPrintersSource = R"(// Generated from lib/kafka/schema.
 #include "lib/kafka/messages/metadata_record.h"
 #include "lib/kafka/printer.h"
@@ -31,6 +33,8 @@ std::string PrintFields(const std::string& type, const Struct& fields) {
       "\nstatic void PrintFields([[maybe_unused]] Printer& out, [[maybe_unused]] const " + type + "& m) {\n";
   for (const Field& field : fields.fields) {
     const std::string method = field.base == Base::kBytes ? "BytesField" : "Field";
+    // A message that does not use an extension is printed with the same fields as in Apache Kafka.
+    if (field.tag >= kFirstExtensionTag) text += "  if (m." + field.name + ".has_value())";
     text += "  out." + method + "(\"" + field.name + "\", m." + field.name + ");\n";
   }
   return text + "}\n";

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -115,11 +116,21 @@ ConditionValue Unreachable(const ClusterObservation& s) {
 }
 
 ConditionValue PartitionsOffline(const ClusterObservation& s) {
+  std::set<int32_t> absent;
+  for (const PartitionInfo& partition : s.topology.partitions) {
+    if (partition.leader != kNoNode) continue;
+    for (const NodeId replica : partition.replicas) absent.insert(replica.value());
+  }
+  for (const BrokerSummary& broker : s.summary.brokers) absent.erase(broker.id);
+  std::string message = fmt::format("The cluster has {} without a leader.",
+                                    CountText(s.summary.offline_partitions, "partition"));
+  if (!absent.empty()) {
+    message += fmt::format(
+        " The election is waiting for broker {}, which may have records that no other replica has.",
+        fmt::join(absent, " and broker "));
+  }
   // A partition with a single replica is offline for as long as its broker restarts.
-  return {true, kReasonOffline,
-          fmt::format("The cluster has {} without a leader.",
-                      CountText(s.summary.offline_partitions, "partition")),
-          /*transient=*/IsChangeInProgress(s) || !AllReady(s)};
+  return {true, kReasonOffline, std::move(message), /*transient=*/IsChangeInProgress(s) || !AllReady(s)};
 }
 
 // Returns true if repeating the request that ended with `failure` may well succeed.

@@ -36,6 +36,15 @@ TEST_F(ClusterStatusTest, ReportsHealthyCluster) {
             "Ready\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=False Healthy\n");
 }
 
+TEST_F(ClusterStatusTest, NamesTheBrokersForWhichOfflinePartitionsWait) {
+  cluster_.status.cluster_id = "id";
+  observation_.summary.offline_partitions = 1;
+  observation_.topology.partitions.emplace_back().replicas = {NodeId(0), NodeId(2)};
+  EXPECT_THAT(StatusOf(observation_, 1000).conditions,
+              testing::Contains(
+                  testing::Field(&api::Condition::message, testing::HasSubstr("waiting for broker 2,"))));
+}
+
 TEST_F(ClusterStatusTest, ScaleSubresourceCountsOnlyBrokers) {
   // Otherwise a Pod that only has the cluster label, such as a client, would count as an idle broker.
   EXPECT_EQ(StatusOf(observation_, 1000).selector,

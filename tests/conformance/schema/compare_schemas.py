@@ -14,6 +14,8 @@ import sys
 import zipfile
 
 LAST = 32767
+# Dohle adds these tagged fields, which Apache Kafka skips.
+EXTENSIONS = {("BrokerHeartbeatRequest", "leaderless_logs")}
 JARS = {  # For each jar, maps Kafka's message types to their names in Dohle's schemas.
     "kafka-clients": {},
     "kafka-metadata": {"metadata": "metadata_record"},
@@ -178,7 +180,8 @@ def parse_schema(path):
             scopes.append(("struct " + words[1] + ".", versions))
             continue
         facts = parse_field(words, outer)
-        message.add(prefix + words[0], **facts)
+        if (message.name, (prefix + words[0]).split(".")[0]) not in EXTENSIONS:
+            message.add(prefix + words[0], **facts)
         scopes.append((prefix + words[0] + ".", facts["versions"]))
     return message
 

@@ -1,0 +1,163 @@
+#include "broker/controller/unclean_recovery.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <tuple>
+
+#include "broker/controller/replica_lists.h"
+
+namespace dohle::controller {
+namespace {
+
+constexpr size_t kMaxNamedPartitions = 5;
+
+using ReplicaLogs = std::vector<std::pair<NodeId, const LeaderlessLog*>>;
+
+// Sorts `logs` by their committed records, and adds their replicas to `comparison`.
+void RankLogs(ReplicaLogs& logs, LogComparison& comparison) {
+  int64_t highest_start = 0;
+  for (const auto& [id, log] : logs) highest_start = std::max(highest_start, log->log_start_offset);
+  // A log with a batch of some epoch contains everything that was committed in earlier epochs, so the epoch counts
+  // more than the length. A log that retention has emptied has no epoch, but only committed records are deleted, so
+  // it is ahead of every log that ends before its start.
+  const auto rank = [&](const ReplicaLogs::value_type& each) {
+    const LeaderlessLog& log = *each.second;
+    return std::tuple(log.log_end_offset >= highest_start, log.last_batch_epoch, log.log_end_offset,
+                      !log.damaged);
+  };
+  std::ranges::stable_sort(logs, std::greater<>(), rank);
+  for (const auto& each : logs)
+    (rank(each) == rank(logs.front()) ? comparison.best : comparison.behind).push_back(each.first);
+}
+
+std::string BrokersText(const Replicas& brokers, std::string_view conjunction) {
+  return fmt::format("broker {}", fmt::join(ToIds(Sorted(brokers)), fmt::format(" {} broker ", conjunction)));
+}
+
+std::string ReasonForWaiting(const DecisionContext& context, const PartitionView& partition) {
+  const PartitionRegistration& state = partition.state;
+  Replicas complete = state.isr.empty() ? state.elr : state.isr;
+  if (NeedsUncleanRecovery(state)) {
+    const LogComparison comparison = CompareLogs(context, partition);
+    if (!comparison.awaited.empty()) {
+      return fmt::format(
+          "No replica is known to be complete, so the controller is waiting to compare the log on {}.",
+          BrokersText(comparison.awaited, "and"));
+    }
+    complete = comparison.best;
+  }
+  if (complete.empty()) return "No replica is known to be complete, and the logs cannot be compared.";
+  return fmt::format("The controller is waiting for the most complete replica, which is on {}.",
+                     BrokersText(complete, "or"));
+}
+
+}  // namespace
+
+bool LogReports::Update(const MetadataImage& image, const kafka::BrokerHeartbeatRequest& heartbeat) {
+  std::erase_if(reports_, [&](const auto& entry) { return image.cluster.Broker(entry.first) == nullptr; });
+  Report& report = reports_[NodeId(heartbeat.broker_id)];
+  const bool first = report.broker_epoch != BrokerEpoch(heartbeat.broker_epoch);
+  report = {BrokerEpoch(heartbeat.broker_epoch), heartbeat.leaderless_logs.has_value()};
+  if (!report.supported) return first;
+  for (const LeaderlessLog& log : *heartbeat.leaderless_logs) {
+    const PartitionIndex index(log.partition_index);
+    const TopicImage* topic = image.topics.Find(log.topic_id);
+    const PartitionRegistration* partition = topic == nullptr ? nullptr : topic->Partition(index);
+    if (partition != nullptr && partition->leader == kNoNode &&
+        partition->HasReplica(NodeId(heartbeat.broker_id)))
+      report.logs[{log.topic_id, index}] = log;
+  }
+  return !report.logs.empty();
+}
+
+const LogReports::Report* LogReports::CurrentReport(const metadata::BrokerRegistration& broker) const {
+  const auto found = reports_.find(broker.id);
+  return found != reports_.end() && found->second.broker_epoch == broker.epoch ? &found->second : nullptr;
+}
+
+const LeaderlessLog* LogReports::Find(const metadata::BrokerRegistration& broker,
+                                      const PartitionView& partition) const {
+  const Report* report = CurrentReport(broker);
+  if (report == nullptr) return nullptr;
+  const auto found = report->logs.find({partition.topic.id, partition.index});
+  if (found == report->logs.end()) return nullptr;
+  return LeaderEpoch(found->second.current_leader_epoch) == partition.state.leader_epoch ? &found->second
+                                                                                         : nullptr;
+}
+
+bool LogReports::CannotReport(const metadata::BrokerRegistration& broker) const {
+  const Report* report = CurrentReport(broker);
+  return report != nullptr && !report->supported;
+}
+
+bool NeedsUncleanRecovery(const PartitionRegistration& partition) {
+  if (partition.leader != kNoNode || !partition.elr.empty()) return false;
+  return partition.isr.empty() ||
+         partition.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering;
+}
+
+LogComparison CompareLogs(const DecisionContext& context, const PartitionView& partition) {
+  const PartitionRegistration& state = partition.state;
+  DOHLE_CHECK(state.leader == kNoNode);
+  if (state.replicas.size() == 1) return {.best = state.replicas};
+  LogComparison comparison;
+  ReplicaLogs logs;
+  Replicas incomparable, unloadable;
+  for (const NodeId id : state.replicas) {
+    const metadata::BrokerRegistration* broker = context.image.cluster.Broker(id);
+    if (broker == nullptr) continue;
+    const LeaderlessLog* log = context.log_reports.Find(*broker, partition);
+    if (context.log_reports.CannotReport(*broker)) {
+      incomparable.push_back(id);
+    } else if (log == nullptr) {
+      comparison.awaited.push_back(id);
+    } else if (log->log_end_offset < 0) {
+      unloadable.push_back(id);
+    } else {
+      logs.emplace_back(id, log);
+    }
+  }
+  // A log that cannot be loaded is no intact copy, but an administrator may be able to save most of its records.
+  // The election therefore proceeds without such logs only if they are a minority.
+  if (2 * unloadable.size() >= state.replicas.size())
+    comparison.awaited.insert(comparison.awaited.end(), unloadable.begin(), unloadable.end());
+  RankLogs(logs, comparison);
+  if (incomparable.empty()) return comparison;
+
+  const Replicas& last_leader = state.isr.empty() ? state.last_known_elr : state.isr;
+  if (last_leader.size() != 1) {
+    comparison.best.clear();
+  } else if (Contains(incomparable, last_leader.front())) {
+    comparison.best = last_leader;
+  } else if (std::ranges::all_of(logs, [](const auto& each) { return each.second->log_end_offset == 0; })) {
+    comparison.best = incomparable;
+  }
+  return comparison;
+}
+
+std::vector<std::string> DescribeWaitingPartitions(const DecisionContext& context) {
+  struct Waiting {
+    std::vector<std::string> names;
+    size_t count = 0;
+  };
+  std::map<std::string, Waiting> by_reason;
+  const auto waits = [](const PartitionRegistration& partition) {
+    return partition.leader == kNoNode && partition.replicas.size() > 1;
+  };
+  VisitPartitions(context, waits, [&](const PartitionView& partition) {
+    Waiting& waiting = by_reason[ReasonForWaiting(context, partition)];
+    if (++waiting.count <= kMaxNamedPartitions)
+      waiting.names.push_back(fmt::format("{}-{}", partition.topic.name, partition.index.value()));
+    return true;
+  });
+  std::vector<std::string> sentences;
+  for (const auto& [reason, waiting] : by_reason) {
+    const size_t others = waiting.count - waiting.names.size();
+    sentences.push_back(fmt::format("There is no leader for {}{}. {}", fmt::join(waiting.names, ", "),
+                                    others == 0 ? "" : fmt::format(" and {} more", others), reason));
+  }
+  return sentences;
+}
+
+}  // namespace dohle::controller

@@ -1,0 +1,76 @@
+// Chooses the leader of a partition when no replica is known to have all committed records. That happens if all
+// in-sync and eligible leader replicas have shut down uncleanly, for example in a power failure. The followers
+// truncate their logs to match the new leader, so the controller first compares the logs (KIP-966).
+//
+// Each heartbeat of a broker describes its replicas of the partitions that have no leader. Such a log cannot
+// change until a leader is elected or the broker restarts. The reports travel in heartbeats, because a controller
+// may have neither a route to the brokers' listeners nor credentials for them.
+//
+// Unlike KIP-966, the controller waits for all replicas and has no timeout. Any replica may hold the last intact
+// copy of a record, even one that had left the ISR.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/controller/decision.h"
+#include "lib/kafka/messages/broker_heartbeat_request.h"
+
+namespace dohle::controller {
+
+using LeaderlessLog = kafka::BrokerHeartbeatRequest::LeaderlessLog;
+
+// Stores the logs that each broker described in its last heartbeat. This state is not in the metadata log, so a
+// new active controller collects it again. This class is not thread-safe.
+class LogReports {
+ public:
+  // Replaces the report of the broker that sent `heartbeat`. The caller must have checked its broker epoch.
+  // Returns true if the heartbeat may allow an election.
+  bool Update(const MetadataImage& image, const kafka::BrokerHeartbeatRequest& heartbeat);
+  // Returns the log that the current process of `broker` reported in the current leader epoch of `partition`, or
+  // null if there is no such report. The result is valid until the next Update().
+  const LeaderlessLog* Find(const metadata::BrokerRegistration& broker, const PartitionView& partition) const;
+  // Returns true if the current process of `broker` sends heartbeats without reports, as Apache Kafka does.
+  bool CannotReport(const metadata::BrokerRegistration& broker) const;
+
+ private:
+  struct Report {
+    BrokerEpoch broker_epoch{-1};
+    bool supported = false;
+    std::map<std::pair<TopicId, PartitionIndex>, LeaderlessLog> logs;
+  };
+  const Report* CurrentReport(const metadata::BrokerRegistration& broker) const;
+
+  std::map<NodeId, Report> reports_;
+};
+
+// Returns true if `partition` has no leader and no replica that is known to be complete.
+//
+// Without eligible leader replicas, the ISR never becomes empty. If its last member shuts down uncleanly, the
+// controller records that in the leader recovery state instead.
+bool NeedsUncleanRecovery(const PartitionRegistration& partition);
+
+struct LogComparison {
+  // The replicas with the most complete log so far. They are equally good, and are in order of preference.
+  Replicas best;
+  // The other replicas that have reported a log, starting with the most complete one.
+  Replicas behind;
+  // The replicas whose logs are still unknown. An election may lose committed records unless this is empty.
+  Replicas awaited;
+};
+
+// Compares the reported logs of `partition`, which must have no leader. A broker that an administrator has
+// unregistered is not awaited.
+//
+// The logs of Apache Kafka brokers cannot be compared. Such a replica is the best one if it was the last leader,
+// as in Apache Kafka, or if the reported logs have never held a record.
+LogComparison CompareLogs(const DecisionContext& context, const PartitionView& partition);
+
+// Returns sentences for the controller's log that say for which brokers the replicated partitions without a leader
+// are waiting. Partitions that wait for the same brokers share one sentence.
+std::vector<std::string> DescribeWaitingPartitions(const DecisionContext& context);
+
+}  // namespace dohle::controller

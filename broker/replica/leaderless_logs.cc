@@ -1,0 +1,39 @@
+#include "broker/replica/leaderless_logs.h"
+
+namespace dohle::replica {
+
+env::Task<void> LeaderlessLogs::Update(const metadata::MetadataImage& image,
+                                       const std::vector<AssignedPartition>& changed) {
+  size_t changes = std::erase_if(logs_, [&](const auto& entry) {
+    const metadata::TopicImage* topic = image.topics.Find(entry.first.topic_id);
+    const auto* partition = topic == nullptr ? nullptr : topic->Partition(entry.first.partition);
+    return partition == nullptr || partition->leader_epoch.value() != entry.second.current_leader_epoch;
+  });
+  for (const AssignedPartition& each : changed) {
+    if (each.registration->leader != kNoNode || each.registration->replicas.size() == 1) continue;
+    Description description{.topic_id = each.topic->id,
+                            .partition_index = each.partition.value(),
+                            .current_leader_epoch = each.registration->leader_epoch.value()};
+    if (const std::shared_ptr<Partition> partition = partitions_.Find(each.topic->id, each.partition)) {
+      LocalLog& local = partition->local_log();
+      env::LaneGuard in_lane = co_await local.EnterLane();
+      if (!local.usable()) continue;
+      const storage::Log& log = local.log();
+      // The latest epoch of a former leader may have no records, and then says nothing about its log.
+      description.last_batch_epoch = log.EpochForOffset(log.log_end_offset() - 1).value();
+      description.log_start_offset = log.log_start_offset().value();
+      description.log_end_offset = log.log_end_offset().value();
+      description.damaged = local.damaged();
+    } else if (!unloadable_.IsCorrupt({each.topic->name, each.partition})) {
+      continue;
+    }
+    logs_[{each.topic->id, each.partition}] = description;
+    ++changes;
+  }
+  if (changes == 0) co_return;
+  auto report = std::make_shared<std::vector<Description>>();
+  for (const auto& [key, description] : logs_) report->push_back(description);
+  current_.store(std::move(report));
+}
+
+}  // namespace dohle::replica

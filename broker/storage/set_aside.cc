@@ -1,0 +1,122 @@
+#include "broker/storage/set_aside.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "lib/base/log.h"
+
+namespace dohle::storage {
+namespace {
+
+constexpr uint64_t kSetAsideChunkBytes = 1 << 20;
+
+std::string UnusedStrayPath(const Log& log) {
+  for (uint64_t attempt = 0;; ++attempt) {
+    const Uuid unique(static_cast<uint64_t>(log.log_end_offset().value()), attempt);
+    std::string path =
+        RenamedPartitionDirectory(log.directory(), log.partition(), PartitionDirectoryKind::kStray, unique);
+    if (!log.file_system().Exists(path)) return path;
+  }
+}
+
+std::string SegmentPathIn(const std::string& directory, Offset base_offset) {
+  return env::JoinPath(directory, SegmentFileName(base_offset, kLogSuffix));
+}
+
+// Copies the end of `segment`, from the batch that contains `from` on, into `directory`.
+Status CopySegmentTail(Segment& segment, Offset from, const std::string& directory) {
+  StatusOr<std::optional<BatchPosition>> found = segment.Find(from);
+  // The whole segment is copied if damage hides the position of the batch.
+  if (IndicatesDamage(found.status()))
+    found = std::optional(BatchPosition{.base_offset = segment.base_offset()});
+  DOHLE_ASSIGN_OR_RETURN(const std::optional<BatchPosition> first, std::move(found));
+  if (!first) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> source, segment.FileToRead());
+  const std::string path =
+      SegmentPathIn(directory, std::clamp(first->base_offset, segment.base_offset(), from));
+  DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> copy,
+                         segment.place().file_system->Open(path, env::OpenMode::kCreateExclusive));
+  std::string chunk(std::min(kSetAsideChunkBytes, segment.size() - first->position), '\0');
+  for (uint64_t position = first->position; position < segment.size(); position += chunk.size()) {
+    DOHLE_ASSIGN_OR_RETURN(const size_t bytes, source->ReadAt(position, chunk.data(), chunk.size()));
+    DOHLE_RETURN_IF_ERROR(copy->WriteAt(position - first->position, std::string_view(chunk.data(), bytes)));
+  }
+  return copy->Sync();
+}
+
+// Fills `directory`, and appends the base offset of each segment whose file it has moved to `moved`.
+Status FillSetAside(Log& log, Offset from, const std::string& directory, std::vector<Offset>& moved) {
+  env::FileSystem& file_system = log.file_system();
+  DOHLE_RETURN_IF_ERROR(file_system.CreateDirectories(directory));
+  DOHLE_RETURN_IF_ERROR(MarkSetAside(file_system, directory));
+  DOHLE_RETURN_IF_ERROR(file_system.SyncDirectory(env::ParentPath(directory)));
+  // The newest segment moves first, so that a crash leaves no gap in the log.
+  for (size_t i = log.segment_count(); i-- > 0;) {
+    Segment& segment = log.segments().at(i);
+    const Offset base = segment.base_offset();
+    if (base <= from) {
+      if (segment.size() > 0) DOHLE_RETURN_IF_ERROR(CopySegmentTail(segment, from, directory));
+      break;
+    }
+    if (!segment.has_files()) continue;
+    DOHLE_RETURN_IF_ERROR(segment.SyncWrittenFiles());
+    DOHLE_RETURN_IF_ERROR(
+        file_system.Rename(SegmentPathIn(log.directory(), base), SegmentPathIn(directory, base)));
+    moved.push_back(base);
+  }
+  return file_system.SyncDirectory(directory);
+}
+
+}  // namespace
+
+Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> truncate) {
+  const std::string directory = UnusedStrayPath(log);
+  const Offset start = std::max(from, log.log_start_offset());
+  const Offset end = log.log_end_offset();
+  const uint64_t bytes = log.size_bytes();
+  std::vector<Offset> moved;
+  Status status = FillSetAside(log, from, directory, moved);
+  if (status.ok()) status = truncate();
+  if (status.ok()) {
+    log::Warning("storage",
+                 "The leader of {} does not have the offsets {} to {} of this replica, which may have been "
+                 "committed. They were moved to {}, and will be removed in seven days.",
+                 ToString(log.partition()), start.value(), end.value() - 1, directory);
+    return status;
+  }
+  // The segments that the log has kept need their files again.
+  for (auto base = moved.rbegin(); base != moved.rend(); ++base) {
+    const SegmentList& segments = log.segments();
+    const std::string path = SegmentPathIn(log.directory(), *base);
+    if (!segments.HasBase(*base) || !segments.at(segments.IndexOf(*base)).has_files() ||
+        log.file_system().Exists(path))
+      continue;
+    const Status restored = log.file_system().Rename(SegmentPathIn(directory, *base), path);
+    if (!restored.ok())
+      return env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "{}", Message(restored)));
+  }
+  // Otherwise, every failed attempt would leave another copy behind.
+  if (log.size_bytes() == bytes && !env::IsDeviceFailure(status))
+    (void)log.file_system().RemoveRecursively(directory);
+  return status;
+}
+
+Status MarkSetAside(env::FileSystem& file_system, const std::string& path) {
+  return file_system.Open(env::JoinPath(path, kSetAsideFile), env::OpenMode::kCreate).status();
+}
+
+Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms) {
+  DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(log_directory));
+  for (const env::DirectoryEntry& entry : entries) {
+    const std::optional<PartitionDirectoryName> name = ParsePartitionDirectoryName(entry.name);
+    if (!name || name->kind != PartitionDirectoryKind::kStray) continue;
+    const std::string path = env::JoinPath(log_directory, entry.name);
+    const StatusOr<int64_t> marked_ms = file_system.ModifiedTimeMs(env::JoinPath(path, kSetAsideFile));
+    if (!marked_ms.ok() || now_ms - *marked_ms < kSetAsideRetentionMs) continue;
+    log::Info("storage", "Removing {}, whose records were set aside more than seven days ago.", path);
+    DOHLE_RETURN_IF_ERROR(file_system.RemoveRecursively(path));
+  }
+  return OkStatus();
+}
+
+}  // namespace dohle::storage

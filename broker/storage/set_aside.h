@@ -1,0 +1,34 @@
+// Keeps records that a replica has to give up although they may be committed, so that an administrator can still
+// read them. They move to a directory "TOPIC-PARTITION.<32 hex digits>-stray" next to the log, which Apache Kafka
+// ignores too. The file kSetAsideFile in that directory marks it for removal after kSetAsideRetentionMs.
+//
+// All functions block, so they must run on an I/O thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/function_ref.h"
+#include "broker/storage/log.h"
+
+namespace dohle::storage {
+
+inline constexpr std::string_view kSetAsideFile = "dohle-set-aside";
+inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
+
+// Durably sets aside the batches of `log` from the one that contains `from` on, and then calls `truncate`, which must
+// remove them from the log. Whole segments are moved, so at most one segment needs additional space.
+//
+// If the batches cannot be set aside, it returns that error without calling `truncate`. Otherwise, it returns the
+// result of `truncate`. The caller must be in the lane of the log.
+Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> truncate);
+
+// Starts the retention time of the stray partition directory `path`.
+Status MarkSetAside(env::FileSystem& file_system, const std::string& path);
+
+// Removes the directories in `log_directory` that were marked at least kSetAsideRetentionMs before the wall time
+// `now_ms`. Stray directories without a mark are kept.
+Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms);
+
+}  // namespace dohle::storage
