@@ -25,7 +25,16 @@ VerificationRequest SuspicionAt(Offset offset) { return {.from = offset, .max_by
 }  // namespace
 
 void DamageTracker::Load(const storage::LoadFindings& findings) {
-  for (const Damage& damage : findings.missing) Add(damage);
+  for (const Damage& damage : findings.missing) {
+    if (entries_.size() == kMaxEntries) {
+      // A loss must not be dropped, because no reader finds it again in a compacted log.
+      Damage& last = entries_.back().damage;
+      last = {damage.kind, std::min(last.first_offset, damage.first_offset),
+              std::max(last.end_offset, damage.end_offset)};
+    } else if (Add(damage)) {
+      entries_.back().lost = true;
+    }
+  }
   for (const Offset offset : findings.suspects) RequestVerification(SuspicionAt(offset));
   for (const Damage& damage : findings.checkpointed) {
     // An entry whose verification did not fit into the queue would stay in the checkpoint forever.
@@ -72,10 +81,11 @@ void DamageTracker::Trim(Offset log_start_offset, Offset log_end_offset) {
   if (std::erase_if(entries_, is_empty) > 0) checkpoint_outdated_ = true;
 }
 
-ReadDecision DamageTracker::DecideRead(Offset offset, bool has_peers) const {
+ReadDecision DamageTracker::DecideRead(Offset offset, bool has_peers, bool from_follower) const {
   ReadDecision decision;
   for (const Entry& entry : entries_) {
-    const bool repair_pending = has_peers && entry.state == State::kRepairPending;
+    const bool keeps_waiting = entry.lost && entry.state == State::kOverdue && !from_follower;
+    const bool repair_pending = has_peers && (entry.state == State::kRepairPending || keeps_waiting);
     // Without a repair, a client can still use the records behind a gap and those with a wrong epoch.
     if (offset >= entry.damage.end_offset ||
         (!repair_pending && entry.damage.kind != Damage::Kind::kUnreadable))
@@ -97,6 +107,14 @@ bool DamageTracker::ExpectsRepair() const {
 
 bool DamageTracker::HasRepairableDamage() const {
   return std::ranges::any_of(entries_, [](const Entry& entry) { return entry.state != State::kAbandoned; });
+}
+
+Offset DamageTracker::FirstRepairableOffset() const {
+  Offset first(INT64_MAX);
+  for (const Entry& entry : entries_) {
+    if (entry.state != State::kAbandoned) first = std::min(first, entry.damage.first_offset);
+  }
+  return first;
 }
 
 std::optional<VerificationRequest> DamageTracker::TakeVerificationRequest(int64_t now_ms) {
@@ -148,7 +166,8 @@ bool DamageTracker::RecordFailure(const Damage& damage, Failure failure, int64_t
   const auto entry = std::ranges::find(entries_, damage, &Entry::damage);
   if (entry == entries_.end()) return false;
   DOHLE_CHECK(entry->failures < kMaxFailures || entry->state == State::kAbandoned);
-  if (entry->first_attempt_ms == kNever) entry->first_attempt_ms = now_ms;
+  if (entry->first_attempt_ms == kNever || (entry->lost && failure == Failure::kBlocked))
+    entry->first_attempt_ms = now_ms;
   entry->next_attempt_ms = now_ms + std::min(kMaxRetryDelayMs, kFirstRetryDelayMs << entry->attempts);
   if ((kFirstRetryDelayMs << entry->attempts) < kMaxRetryDelayMs) ++entry->attempts;
   if (failure == Failure::kFailed) ++entry->failures;

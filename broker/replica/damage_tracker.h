@@ -56,8 +56,9 @@ class DamageTracker {
   static constexpr size_t kMaxEntries = 32;
 
   enum class Failure : uint8_t {
-    kPostponed,   // Another replica did not respond, or the log has changed in the meantime.
-    kFailed,      // No other replica has an intact copy, or the local disk has refused the copy.
+    kBlocked,    // Another replica did not respond, or the local disk has no space for lost records.
+    kPostponed,  // Another replica has not committed the records yet, or the log has changed in the meantime.
+    kFailed,     // No other replica has an intact copy, or the local disk has refused the copy.
     kImpossible,  // The partition has no other replica.
   };
 
@@ -92,7 +93,11 @@ class DamageTracker {
   void Trim(Offset log_start_offset, Offset log_end_offset);
 
   // Decides how to respond to a fetch at `offset`. `has_peers` is true if the partition has other replicas.
-  ReadDecision DecideRead(Offset offset, bool has_peers) const;
+  //
+  // A consumer never skips the records that Load() has reported as lost while their repair can still succeed.
+  // A follower skips them only after all replicas have responded for kMaxRetriableMs without providing them,
+  // because the high watermark may be unable to advance without that follower.
+  ReadDecision DecideRead(Offset offset, bool has_peers, bool from_follower = false) const;
 
   // Decides how to respond to a fetch whose read of the log has just failed. Returns true if the client
   // should receive a retriable error because a repair is likely, and false if it should receive the read
@@ -107,6 +112,8 @@ class DamageTracker {
 
   // Returns true if any damage is known that has not been abandoned.
   bool HasRepairableDamage() const;
+  // Returns the lowest offset of such damage, or INT64_MAX if there is none.
+  Offset FirstRepairableOffset() const;
 
   // Removes and returns the oldest verification request. Returns nothing if there is none, or if the pause
   // after the previous verification has not ended. The caller verifies the range, passes any damage to Add(),
@@ -157,7 +164,7 @@ class DamageTracker {
     // The first attempt to repair the range was at least kMaxRetriableMs ago, and all attempts have failed.
     // The repairer keeps trying, but clients are no longer asked to retry. A fetch of unreadable batches
     // receives CORRUPT_MESSAGE. A fetch at a gap or at a batch with a wrong leader epoch receives the stored
-    // records.
+    // records, unless the gap is a known loss (see DecideRead()).
     kOverdue,
     // No further attempt is made until the broker restarts. Fetches are handled as for kOverdue.
     kAbandoned
@@ -165,6 +172,7 @@ class DamageTracker {
   struct Entry {
     storage::Damage damage;
     State state = State::kRepairPending;
+    bool lost = false;  // True if the range is a gap that compaction cannot explain.
     bool reported = false;
     int attempts = 0;
     int failures = 0;

@@ -34,6 +34,20 @@ TEST(DamageTrackerTest, ReadersAreNotKeptWaitingForUnreachablePeers) {
   EXPECT_EQ(tracker.NextRepair(60'000), kGap);
 }
 
+TEST(DamageTrackerTest, LostRecordsAreNotSkippedWhileAReplicaMayHaveThem) {
+  DamageTracker tracker;
+  tracker.Load({.missing = {kGap}});
+  const auto action = [&tracker](bool follower) {
+    return tracker.DecideRead(Offset(20), true, follower).action;
+  };
+  for (const int64_t now_ms : {0, 100'000}) tracker.RecordFailure(kGap, Failure::kBlocked, now_ms);
+  EXPECT_EQ(action(/*follower=*/true), Action::kRetry);
+  tracker.RecordFailure(kGap, Failure::kPostponed, 200'000);
+  EXPECT_EQ(action(/*follower=*/true), Action::kServe);
+  EXPECT_EQ(action(/*follower=*/false), Action::kRetry);
+  EXPECT_EQ(tracker.FirstRepairableOffset(), Offset(20));
+}
+
 TEST(DamageTrackerTest, ARepairThatKeepsFailingIsAbandoned) {
   DamageTracker tracker;
   tracker.Add(kCorrupt);

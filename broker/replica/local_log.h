@@ -61,6 +61,8 @@ class LocalLog {
   bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
   bool needs_repair() const { return needs_repair_.load(std::memory_order_relaxed); }
   uint32_t repair_count() const { return repair_count_.load(std::memory_order_relaxed); }
+  // Sets PartitionCheckpoint::compacting for the following checkpoints.
+  void set_compacting(bool compacting) { compacting_ = compacting; }
 
   // The remaining methods must be called in the lane.
 
@@ -88,7 +90,8 @@ class LocalLog {
   bool GapsExpected() const {
     return log().config().cleanup_compact || cleaned_to_ || damage_.gaps_confirmed();
   }
-  // Returns the offsets that the log directory's checkpoint files should contain. The log must be usable.
+  // Returns the offsets that the log directory's checkpoint files should contain, and the
+  // inventory for its manifest. The caller adds the topic id. The log must be usable.
   storage::PartitionCheckpoint Checkpoint() const;
   // Returns the listeners of the consumers that wait for the high watermark.
   FetchListeners& consumers() { return consumers_; }
@@ -135,6 +138,7 @@ class LocalLog {
   std::atomic<std::shared_ptr<const DirectoryId>> directory_id_;
   std::atomic<uint64_t> unflushed_bytes_{0};
   std::atomic<int64_t> unflushed_since_ms_{0};
+  std::atomic<bool> compacting_{false};
   std::atomic<bool> damaged_{false};
   std::atomic<bool> needs_repair_{false};
   std::atomic<uint32_t> repair_count_{0};

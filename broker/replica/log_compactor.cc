@@ -147,7 +147,10 @@ env::Task<void> LogCompactor::CleanLogs() {
     std::shared_ptr<Partition> partition = co_await FindDirtiest();
     if (partition == nullptr) co_return;
     const uint32_t repair_count = partition->local_log().repair_count();
+    // After a crash, the segments that this round has replaced must not be mistaken for lost ones.
+    partition->local_log().set_compacting(true);
     auto cleaned = co_await Clean(*partition);
+    partition->local_log().set_compacting(false);
     if (!cleaned.ok()) {
       if (absl::IsCancelled(cleaned.status())) co_return;
       skipped_logs_.insert(partition->name());

@@ -201,6 +201,7 @@ env::Task<Status> LogDirectories::ShutDown(BrokerEpoch broker_epoch, Uuid unackn
   (void)co_await CloseLogs(env_.blocking_pool, logs, threads_);
   storage::LogRegistry::DirectoryFailures unclosed;
   for (size_t i = 0; i < logs.size(); ++i) {
+    checkpoints[i].inventory = logs[i].log->Inventory();
     if (!logs[i].closed.ok()) unclosed.emplace(checkpoints[i].directory_id, logs[i].closed);
   }
   auto mark = [&] { return logs_.ShutDown(checkpoints, broker_epoch, unacknowledged_incarnation, unclosed); };

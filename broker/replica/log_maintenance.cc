@@ -21,8 +21,10 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
   auto maintain = [&]() -> Status {
     Status rolled = log.MaybeRoll(now_ms);
     if (env::IsDeviceFailure(rolled)) return rolled;
+    // The timestamps of damaged records are unknown, and the followers would adopt the new log start offset.
+    const Offset limit = std::min(local.high_watermark(), local.damage().FirstRepairableOffset());
     // On a full disk, a roll fails until retention has deleted old segments.
-    Status retained = log.ApplyRetention(now_ms, local.high_watermark()).status();
+    Status retained = log.ApplyRetention(now_ms, limit).status();
     return retained.ok() ? rolled : retained;
   };
   const Offset old_start = log.log_start_offset();

@@ -8,13 +8,15 @@ constexpr size_t kChunkBytes = 256 * 1024;
 // Reads the log as far as known damage allows, and reports new damage. Returns kAborted if the reader
 // should retry after a repair.
 StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& role,
-                                            storage::ReadOptions read, bool from_debugging_replica) {
+                                            storage::ReadOptions read, const FetchOptions& fetch) {
+  const bool from_debugging_replica = fetch.from_debugging_replica;
   storage::Log& log = local.log();
   DamageTracker& damage = local.damage();
   const bool waits_for_repair = role.leadership().replicas.size() > 1 && !from_debugging_replica;
   const auto retry_later = [] { return MakeStatus(StatusCode::kAborted, "the records are being repaired"); };
   if (damage.damaged() && read.offset >= log.log_start_offset()) {
-    const ReadDecision decision = damage.DecideRead(read.offset, waits_for_repair);
+    const ReadDecision decision =
+        damage.DecideRead(read.offset, waits_for_repair, fetch.follower.has_value());
     if (decision.action == ReadDecision::Action::kRetry) return retry_later();
     if (decision.action == ReadDecision::Action::kCorrupt)
       return MakeStatus(StatusCode::kDataLoss, "offset {} in {} is corrupt", read.offset.value(),
@@ -89,7 +91,7 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   read.min_one_batch = options.min_one_batch;
   read.may_block = may_block;
   read.aborted_transactions = options.read_committed && rules.list_aborted_transactions;
-  auto result = ReadUndamaged(local, role, read, options.from_debugging_replica);
+  auto result = ReadUndamaged(local, role, read, options);
   if (result.ok()) {
     // A partial batch is useless to the client, so no records are returned. The partition then comes earlier
     // in the next fetch.

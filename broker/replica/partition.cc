@@ -422,7 +422,7 @@ env::Task<PartitionSummary> Partition::Summarize() {
 env::Task<std::vector<storage::PartitionCheckpoint>> Partition::Checkpoints() {
   std::vector<storage::PartitionCheckpoint> checkpoints;
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  if (local_.usable()) checkpoints.push_back(local_.Checkpoint());
+  if (local_.usable()) checkpoints.emplace_back(local_.Checkpoint()).topic_id = topic_id_;
   if (checkpoints.empty() || log_move_.future() == nullptr) co_return checkpoints;
   // The next start uses the entry for the future log only if the copy is complete and has replaced the
   // current log.
@@ -430,6 +430,7 @@ env::Task<std::vector<storage::PartitionCheckpoint>> Partition::Checkpoints() {
   future.directory_id = log_move_.future()->directory_id();
   DOHLE_CHECK(future.directory_id != checkpoints.front().directory_id);
   future.recovery_point = log_move_.future()->progress().recovery_point;
+  future.inventory = {};
   future.log_start_offset = local_.log().log_start_offset();
   if (future.cleaned_to) future.cleaned_to = std::min(*future.cleaned_to, future.recovery_point);
   checkpoints.push_back(std::move(future));

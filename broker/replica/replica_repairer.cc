@@ -50,6 +50,7 @@ struct ReplicaRepairer::Attempt {
   std::unique_ptr<PeerReader> reader;
   std::unique_ptr<storage::SegmentRepair> repair;  // Null until a peer has provided the damaged batch.
   bool in_sync_peer_has_copy = false;
+  bool peer_unreachable = false;
 };
 
 ReplicaRepairer::ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
@@ -188,6 +189,8 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
   if (absl::IsCancelled(result)) return;
   const bool is_temporary = absl::IsUnavailable(result) || absl::IsAborted(result);
   Failure failure = is_temporary ? Failure::kPostponed : Failure::kFailed;
+  const bool lacks_space = absl::IsResourceExhausted(result) && damage.kind == Damage::Kind::kMissing;
+  if (lacks_space || (is_temporary && attempt.peer_unreachable)) failure = Failure::kBlocked;
   if (attempt.leadership.replicas.size() <= 1) failure = Failure::kImpossible;
   if (replica.damage.RecordFailure(damage, failure, NowMs())) {
     log::Error(
@@ -244,13 +247,18 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
   bool in_sync_peer_responded = false;
   bool peer_may_have_records = false;
   // A leader knows that the offset is committed, and its followers have no other source for the batch.
-  const bool absence_is_final = attempt.leadership.leader == node_id_ && offset < attempt.high_watermark;
+  // If they have a part of a lost range, the repair is completed after they have skipped the rest.
+  const bool partly_restored = attempt.damage->kind == Damage::Kind::kMissing && attempt.repair != nullptr &&
+                               attempt.repair->changed();
+  const bool absence_is_final =
+      attempt.leadership.leader == node_id_ && offset < attempt.high_watermark && !partly_restored;
   const std::vector<NodeId> peers = PeersOf(attempt.leadership, node_id_);
   for (const NodeId peer : peers) {
     if (throttle_.stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
     const bool in_sync = Contains(attempt.leadership.in_sync_replicas, peer);
     StatusOr<std::string> batches = co_await attempt.reader->Read(peer, key, offset);
     const bool unavailable = absl::IsUnavailable(batches.status());
+    attempt.peer_unreachable = attempt.peer_unreachable || unavailable;
     const bool absent = absl::IsNotFound(batches.status());
     if (unavailable || (absent && !absence_is_final))
       failure = MakeStatus(StatusCode::kUnavailable, "{}", Message(batches.status()));

@@ -47,6 +47,7 @@ bool CheckpointsListUnknownLogs(const storage::LogRegistry& logs) {
     const auto is_elsewhere = [&](const auto& entry) {
       return logs.DirectoryOf(entry.first) != directory->properties().directory_id;
     };
+    if (std::ranges::any_of(directory->manifest(), is_elsewhere)) return true;
     for (const auto* offsets : {&directory->recovery_points(), &directory->log_start_offsets()}) {
       if (std::any_of(offsets->begin(), offsets->end(), is_elsewhere)) return true;
     }
@@ -121,6 +122,10 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
     unloadable_.OnLoadFailure(*update.after, failure);
   const storage::OffsetCheckpoint high_watermarks = logs.ReadHighWatermarks();
   std::vector<std::shared_ptr<Partition>> found;
+  // The recovery point of a shortened log must be lowered before new records take the lost offsets.
+  const bool lost_records = std::ranges::any_of(report.logs, [](const storage::LoadedLog& loaded) {
+    return loaded.log->load_findings() != nullptr && loaded.log->load_findings()->lost_flushed_records;
+  });
   for (storage::LoadedLog& loaded : report.logs) {
     const std::optional<TopicId> topic_id =
         TopicIdOfLog(*update.after, options_.node_id, loaded.partition, loaded.topic_id);
@@ -142,7 +147,7 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
   }
   std::ranges::sort(found, {}, &Partition::name);
   partitions_.Add(std::move(found));
-  const bool checkpoints_outdated = CheckpointsListUnknownLogs(logs);
+  const bool checkpoints_outdated = lost_records || CheckpointsListUnknownLogs(logs);
   in_lane.Leave();
   if (checkpoints_outdated) co_await directories_.DropCheckpointsOfRemovedLogs();
   co_await mover_.Resume(std::move(report.moves));

@@ -7,6 +7,7 @@ dohle_library(broker_storage
        producer_snapshot_files.cc producer_state.cc recovered_tail.cc retention.cc segment.cc segment_index.cc
        segment_list.cc segment_place.cc segment_recovery.cc segment_repair.cc segment_verifier.cc
        old_messages.cc retention_headroom.cc segment_view.cc stored_log.cc timestamp_search.cc
+       leader_epoch_scan.cc log_manifest.cc lost_segments.cc
        transaction_index.cc set_aside.cc
   DEPS kafka env base)
 
@@ -18,5 +19,5 @@ dohle_test(broker_storage_test
        partition_listing_test.cc producer_replay_test.cc recovered_tail_test.cc retention_test.cc
        segment_index_test.cc segment_list_test.cc segment_recovery_test.cc segment_repair_test.cc
        retention_headroom_test.cc timestamp_search_test.cc transaction_index_test.cc unsynced_files_test.cc
-       old_messages_test.cc
+       old_messages_test.cc log_damage_test.cc
   DEPS broker_storage env_posix env_sim)

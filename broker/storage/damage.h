@@ -41,7 +41,8 @@ struct LoadFindings {
   std::vector<Damage> missing;
   // Offsets at which the log should be verified.
   std::vector<Offset> suspects;
-  // True if the log ends below its recovery point, so that flushed records have disappeared.
+  // True if flushed records have disappeared since the previous process has used the log. The log then ends
+  // below its recovery point, or `missing` has a new entry.
   bool lost_flushed_records = false;
   // True if the directory contains a damage checkpoint from an earlier run. Its entries are included in
   // `suspects` and may be out of date, so the file must be rewritten or removed after they have been

@@ -25,6 +25,8 @@ inline constexpr std::string_view kSwapSuffix = ".swap";
 inline constexpr std::string_view kRepairSuffix = ".repair.cleaned";
 inline constexpr std::string_view kLeaderEpochFile = "leader-epoch-checkpoint";
 inline constexpr std::string_view kPartitionMetadataFile = "partition.metadata";
+// An offset completes the name of this file. See PartitionDirectory::MarkFirstSegment().
+inline constexpr std::string_view kFirstSegmentMarkerPrefix = "dohle-first-segment-";
 
 // Returns a file name such as "00000000000000000042.log".
 std::string SegmentFileName(Offset base_offset, std::string_view suffix);

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/crc32c.h"
+#include "lib/kafka/endian.h"
 
 namespace dohle::storage {
 
@@ -55,6 +57,18 @@ EpochEnd LeaderEpochCache::EndOffsetFor(LeaderEpoch epoch, Offset log_end_offset
   if (higher == entries_.begin()) return {epoch, higher->start_offset};
   DOHLE_CHECK((higher - 1)->start_offset < higher->start_offset);
   return {(higher - 1)->epoch, higher->start_offset};
+}
+
+uint32_t LeaderEpochCache::CrcBelow(Offset end_offset) const {
+  uint32_t crc = 0;
+  for (const EpochStart& entry : entries_) {
+    if (entry.start_offset >= end_offset) break;
+    char bytes[sizeof(int32_t) + sizeof(int64_t)];
+    kafka::StoreBigEndian<int32_t>(bytes, entry.epoch.value());
+    kafka::StoreBigEndian<int64_t>(bytes + sizeof(int32_t), entry.start_offset.value());
+    crc = Crc32cExtend(crc, {bytes, sizeof(bytes)});
+  }
+  return crc;
 }
 
 }  // namespace dohle::storage

@@ -40,6 +40,8 @@ class LeaderEpochCache {
   // LeaderEpochFileCache.endOffsetFor. If `epoch` precedes all entries, it is returned with the first start
   // offset. If it is negative or newer than all entries, the result is {kNoLeaderEpoch, kNoOffset}.
   EpochEnd EndOffsetFor(LeaderEpoch epoch, Offset log_end_offset) const;
+  // Returns a checksum of the entries that start below `end_offset`.
+  uint32_t CrcBelow(Offset end_offset) const;
 
  private:
   std::vector<EpochStart> entries_;

@@ -1,6 +1,5 @@
 #include "broker/storage/leader_epoch_store.h"
 
-#include "broker/storage/batch_scanner.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -63,24 +62,6 @@ Status LeaderEpochStore::AddTo(FlushPlan& plan) {
   }
   directory_.MarkChanged();  // Save() replaces the file with a rename.
   return OkStatus();
-}
-
-StatusOr<LeaderEpochCache> ScanLeaderEpochs(const SegmentList& segments) {
-  LeaderEpochCache epochs;
-  for (size_t i = 0; i < segments.size(); ++i) {
-    Segment& segment = segments.at(i);
-    if (segment.size() == 0) continue;
-    DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, segment.FileToRead());
-    BatchScanner scanner(*file, 0, segment.size());
-    while (true) {
-      DOHLE_ASSIGN_OR_RETURN(const bool more, scanner.Next());
-      if (!more) break;
-      const BatchHeader& header = scanner.header();
-      if (header.leader_epoch > epochs.latest()) epochs.Assign(header.leader_epoch, header.base_offset);
-    }
-    segment.CloseFiles();
-  }
-  return epochs;
 }
 
 }  // namespace dohle::storage

@@ -67,7 +67,4 @@ class LeaderEpochStore {
   std::shared_ptr<env::File> unsynced_file_;  // The descriptor of the last write, until a flush takes it.
 };
 
-// Reads the leader epochs from the headers of all batches in `segments`. Blocks.
-StatusOr<LeaderEpochCache> ScanLeaderEpochs(const SegmentList& segments);
-
 }  // namespace dohle::storage

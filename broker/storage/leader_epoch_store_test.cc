@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/storage/leader_epoch_scan.h"
 #include "broker/storage/testing/test_segments.h"
 
 namespace dohle::storage {

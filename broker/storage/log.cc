@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/storage/leader_epoch_scan.h"
 #include "broker/storage/producer_replay.h"
 #include "broker/storage/retention.h"
 #include "lib/base/check.h"
@@ -36,6 +37,7 @@ StatusOr<std::unique_ptr<Log>> Log::Open(const LogOpenOptions& options) {
 std::unique_ptr<Log> Log::Begin(const LogOpenOptions& options, const TopicId& topic_id) {
   LogState state{std::make_unique<PartitionDirectory>(*options.file_system, options.partition,
                                                       options.directory, topic_id)};
+  state.directory->EnableFirstSegmentMarker(Offset(0));
   state.segments.Begin(Offset(0), options.now_ms);
   return std::unique_ptr<Log>(new Log(std::move(state), options));
 }
@@ -46,6 +48,17 @@ Status Log::CreateFiles() {
   DOHLE_RETURN_IF_ERROR(segments_.active().CreateFiles());
   directory_->MarkChanged();
   return OkStatus();
+}
+
+LogInventory Log::Inventory() const {
+  LogInventory inventory{.epochs_crc = epochs().CrcBelow(recovery_point()),
+                         .latest_snapshot = snapshots_.digest()};
+  inventory.segments.reserve(segments_.size());
+  for (size_t i = 0; i < segments_.size(); ++i) inventory.segments.push_back(segments_.at(i).Inventory());
+  // The next start must read these segments again, so that it also finds the undecided transactions.
+  for (const UndecidedRange& range : segments_.undecided())
+    inventory.segments[segments_.IndexOf(range.damage_offset)].transaction_index.reset();
+  return inventory;
 }
 
 std::optional<AppendResult> Log::CheckProducers(const ParsedBatches& batches, AppendOrigin origin) const {
@@ -353,6 +366,8 @@ Status Log::TruncateFullyAndStartAt(Offset offset) {
   // The segment is added in memory first, so that the log has an active segment even if the disk is too full
   // to create its files.
   segments_.Begin(offset, last_flush_ms_);
+  segments_.ClearUndecided(Offset(0), Offset(INT64_MAX));
+  directory_->MarkFirstSegment(offset);
   producers_.Clear();
   producers_.set_end_offset(offset);
   offsets_ = LogOffsets(offset);
@@ -372,6 +387,7 @@ Status Log::AdvanceLogStartOffset(Offset offset) {
                       ToString(partition()), log_end_offset().value());
   if (offset <= log_start_offset()) return OkStatus();
   offsets_.SetStart(offset);
+  segments_.ClearUndecided(Offset(0), offset + 1);
   epochs_.Truncate(offset, std::nullopt);
   producers_.OnHighWatermark(offset);
   return OkStatus();
@@ -393,6 +409,7 @@ StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark) {
     DOHLE_CHECK(segments_.size() > 1 && segments_.at(1).base_offset() <= high_watermark);
     log::Info("storage", "Deleting the segment at offset {1} of {0} because of {2}.", ToString(partition()),
               segments_.at(0).base_offset().value(), plan.reason);
+    directory_->MarkFirstSegment(segments_.at(1).base_offset());
     done = segments_.Delete(0);
     if (done.ok()) ++removed;
   }
@@ -454,6 +471,12 @@ Status Log::InstallRepaired(const Segment& copy, bool has_new_transactions) {
   // The next write repeats the replay, as it does after a failed truncation.
   if (!replayed.ok()) truncation_unfinished_ = true;
   return replayed;
+}
+
+void Log::MarkComplete(Offset base_offset) {
+  const size_t i = segments_.IndexOf(base_offset);
+  segments_.at(i).set_lost_from(std::nullopt);
+  segments_.ClearUndecided(base_offset, segments_.EndOf(i, log_end_offset()));
 }
 
 Status Log::RebuildEpochs() {

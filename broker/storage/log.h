@@ -59,6 +59,8 @@ class Log {
 
   // Returns the problems that Open() noticed, or null if there were none.
   const LoadFindings* load_findings() const { return findings_ == LoadFindings() ? nullptr : &findings_; }
+  // Describes the files of the log for the manifest of its log directory. It performs no I/O.
+  LogInventory Inventory() const;
   // Stores `damage` in the log's directory, where the next Open() finds it. Blocks.
   Status SaveDamage(std::span<const Damage> damage) {
     return WriteDamageCheckpoint(file_system(), directory(), damage);
@@ -214,6 +216,8 @@ class Log {
   // state and the transaction indexes are then rebuilt from that segment on, because a recovery may have skipped
   // those batches.
   Status InstallRepaired(const Segment& copy, bool has_new_transactions);
+  // Records that a repair has made the inactive segment at `base_offset` complete, or has found it complete.
+  void MarkComplete(Offset base_offset);
   // Replaces the leader epochs with those in the batches.
   Status RebuildEpochs();
   // Takes over the state of `source` that cannot be rebuilt from the batches, such as the leader epochs and

@@ -69,6 +69,9 @@ StatusOr<Cleanliness> LogCleaner::MeasureCleanliness(Log& log, std::optional<Off
 StatusOr<std::unique_ptr<LogCleaner>> LogCleaner::Plan(Log& log, const Cleanliness& cleanliness,
                                                        const CleaningLimits& limits, const HashKey& hash_key,
                                                        int64_t now_ms) {
+  if (!log.segments().undecided().empty())
+    return MakeStatus(StatusCode::kDataLoss, "damage hides the outcome of a transaction in {}",
+                      ToString(log.partition()));
   auto round = std::unique_ptr<LogCleaner>(new LogCleaner(log, cleanliness, limits, hash_key, now_ms));
   DOHLE_ASSIGN_OR_RETURN(round->segments_, InactiveSegments(log, false));
   std::erase_if(round->segments_, [&](const SegmentToClean& segment) {

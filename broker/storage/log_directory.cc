@@ -44,7 +44,46 @@ StatusOr<std::unique_ptr<LogDirectory>> LogDirectory::Open(env::FileSystem& file
   DOHLE_RETURN_IF_ERROR(directory->ReadCleanShutdownMark());
   DOHLE_ASSIGN_OR_RETURN(directory->recovery_points_, directory->ReadLenient(kRecoveryPointCheckpoint));
   DOHLE_ASSIGN_OR_RETURN(directory->log_start_offsets_, directory->ReadLenient(kLogStartCheckpoint));
+  DOHLE_RETURN_IF_ERROR(directory->ReadManifest());
   return directory;
+}
+
+Status LogDirectory::ReadManifest() {
+  const std::string path = env::JoinPath(path_, kLogManifestFile);
+  const StatusOr<std::string> bytes = file_system_.ReadFileToString(path, UINT64_MAX);
+  StatusOr<LogManifest> manifest = bytes.ok() ? ParseLogManifest(*bytes) : bytes.status();
+  knows_its_logs_ = manifest.ok() || !recovery_points_.empty();
+  if (manifest.ok()) manifest_ = std::move(*manifest);
+  if (!IndicatesDamage(manifest.status())) return manifest.status();
+  if (bytes.ok())
+    log::Warning("storage", "Verifying the logs against their batches, because {} is corrupt: {}", path,
+                 Message(manifest.status()));
+  return OkStatus();
+}
+
+void LogDirectory::ForgetPreviousProcess() {
+  previous_broker_epoch_ = BrokerEpoch(-1);
+  unacknowledged_incarnation_ = Uuid();
+}
+
+std::optional<Offset> LogDirectory::ConfirmOffset(const TopicPartition& partition,
+                                                  std::optional<Offset> stored,
+                                                  std::optional<Offset> PartitionCheckpoint::* field) const {
+  const auto entry = manifest_.find(partition);
+  if (entry == manifest_.end() || OffsetOf(recovery_points_, partition) > entry->second.recovery_point)
+    return stored;
+  const std::optional<Offset>& confirmed = entry->second.*field;
+  return stored ? std::optional(std::min(*stored, confirmed.value_or(Offset(0)))) : confirmed;
+}
+
+StatusOr<OffsetCheckpoint> LogDirectory::ReadHighWatermarks() const {
+  DOHLE_ASSIGN_OR_RETURN(OffsetCheckpoint offsets, ReadLenient(kHighWatermarkCheckpoint));
+  for (const auto& [partition, entry] : manifest_) {
+    if (const auto confirmed =
+            ConfirmOffset(partition, OffsetOf(offsets, partition), &PartitionCheckpoint::high_watermark))
+      offsets[partition] = *confirmed;
+  }
+  return offsets;
 }
 
 Status LogDirectory::ReadCleanShutdownMark() {
@@ -84,8 +123,7 @@ StatusOr<std::vector<StoredPartition>> LogDirectory::ListPartitions() const {
   return partitions;
 }
 
-Status LogDirectory::WriteIfChanged(std::string_view name, const OffsetCheckpoint& offsets) {
-  const std::string text = EncodeOffsetCheckpoint(offsets);
+Status LogDirectory::WriteIfChanged(std::string_view name, const std::string& text) {
   const size_t hash = std::hash<std::string>()(text);
   const auto written = written_.find(name);
   if (written != written_.end() && written->second == hash) return OkStatus();
@@ -115,18 +153,25 @@ Status LogDirectory::WriteCheckpoints(const std::vector<PartitionCheckpoint>& pa
     if (partition.high_watermark) high_watermarks[partition.partition] = *partition.high_watermark;
     if (partition.cleaned_to) cleaned[partition.partition] = *partition.cleaned_to;
   };
-  // Logs that could not be loaded get no recovery point, so that the next start recovers them completely.
-  for (const auto& [name, partition] : unloaded_) add(partition);
+  // Logs that could not be loaded get no recovery point, so that the next start recovers them.
+  std::vector<const PartitionCheckpoint*> listed;
+  for (const auto& [name, partition] : unloaded_) {
+    add(partition);
+    if (const auto entry = manifest_.find(name); entry != manifest_.end()) listed.push_back(&entry->second);
+  }
   for (const PartitionCheckpoint& partition : partitions) {
     if (partition.directory_id != properties_.directory_id) continue;
     recovery_points[partition.partition] = partition.recovery_point;
     add(partition);
+    listed.push_back(&partition);
   }
-  DOHLE_RETURN_IF_ERROR(WriteIfChanged(kRecoveryPointCheckpoint, recovery_points));
-  DOHLE_RETURN_IF_ERROR(WriteIfChanged(kLogStartCheckpoint, log_starts));
+  // The manifest comes first, so that a crash cannot make it older than the checkpoints.
+  DOHLE_RETURN_IF_ERROR(WriteIfChanged(kLogManifestFile, EncodeLogManifest(listed)));
+  DOHLE_RETURN_IF_ERROR(WriteIfChanged(kRecoveryPointCheckpoint, EncodeOffsetCheckpoint(recovery_points)));
+  DOHLE_RETURN_IF_ERROR(WriteIfChanged(kLogStartCheckpoint, EncodeOffsetCheckpoint(log_starts)));
   DOHLE_RETURN_IF_ERROR(file_system_.WriteFileAtomically(env::JoinPath(path_, kHighWatermarkCheckpoint),
                                                          EncodeOffsetCheckpoint(high_watermarks)));
-  return WriteIfChanged(kCleanerCheckpoint, cleaned);
+  return WriteIfChanged(kCleanerCheckpoint, EncodeOffsetCheckpoint(cleaned));
 }
 
 Status LogDirectory::MarkCleanShutdown(BrokerEpoch broker_epoch, const Uuid& unacknowledged_incarnation) {

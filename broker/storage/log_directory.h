@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/storage/checkpoint_file.h"
+#include "broker/storage/log_manifest.h"
 #include "broker/storage/meta_properties.h"
 #include "broker/storage/partition_directory.h"
 #include "lib/base/ids.h"
@@ -38,16 +39,6 @@ struct StoredPartition {
   std::string path;
 };
 
-// The checkpoint entries of one partition. The replica layer collects them from the partitions' lanes.
-struct PartitionCheckpoint {
-  TopicPartition partition;
-  DirectoryId directory_id;
-  Offset recovery_point;
-  std::optional<Offset> log_start_offset;  // It is set if Log::needs_log_start_checkpoint() is true.
-  std::optional<Offset> high_watermark;
-  std::optional<Offset> cleaned_to;  // The offset below which the log is compacted.
-};
-
 class LogDirectory {
  public:
   // Locks the directory and reads its meta.properties and checkpoints. It also removes the clean shutdown
@@ -67,14 +58,20 @@ class LogDirectory {
   // response to its registration. Otherwise, it returns zero. The new process reuses the id, because the
   // controller may have registered it with a broker epoch that this node never received.
   const Uuid& unacknowledged_incarnation() const { return unacknowledged_incarnation_; }
-  // These two methods return the checkpoints as Open() has read them.
+  // Resets the two values above, because the directory has lost records since that shutdown.
+  void ForgetPreviousProcess();
+  // Returns false if neither the manifest nor the recovery point checkpoint could be read. It is then unknown
+  // which logs the directory should contain.
+  bool knows_its_logs() const { return knows_its_logs_; }
+  // These three methods return the files as Open() has read them. A missing or corrupt file has no entries.
+  const LogManifest& manifest() const { return manifest_; }
   const OffsetCheckpoint& recovery_points() const { return recovery_points_; }
   const OffsetCheckpoint& log_start_offsets() const { return log_start_offsets_; }
 
   // Lists the partition directories, except for that of the metadata log.
   StatusOr<std::vector<StoredPartition>> ListPartitions() const;
 
-  // Writes the four checkpoint files. `partitions` must contain every partition in this directory, because
+  // Writes the manifest and the four checkpoint files. `partitions` must contain every partition in this directory, because
   // all other entries are dropped (but see KeepCheckpointsOf()). Partitions of other directories are ignored.
   //
   // A file is written only if its content has changed. The exception is the high watermark checkpoint, which
@@ -87,7 +84,13 @@ class LogDirectory {
   // them.
   void KeepCheckpointsOf(const TopicPartition& partition);
   void ForgetCheckpointsOf(const TopicPartition& partition) { unloaded_.erase(partition); }
-  StatusOr<OffsetCheckpoint> ReadHighWatermarks() const { return ReadLenient(kHighWatermarkCheckpoint); }
+  // Returns the checkpointed high watermarks after ConfirmOffset().
+  StatusOr<OffsetCheckpoint> ReadHighWatermarks() const;
+  // Returns `stored`, which is a high watermark or a cleaner offset from a checkpoint, but at most the value of
+  // `field` in the manifest. A value that is too low is harmless for both. The manifest also replaces a missing
+  // value. It is ignored if it is older than the recovery point checkpoint.
+  std::optional<Offset> ConfirmOffset(const TopicPartition& partition, std::optional<Offset> stored,
+                                      std::optional<Offset> PartitionCheckpoint::* field) const;
   StatusOr<OffsetCheckpoint> ReadCleanerOffsets() const { return ReadLenient(kCleanerCheckpoint); }
   // Writes the clean shutdown file, which lets the next start skip recovery. All logs must be closed and the
   // checkpoints must be written. The next start returns the arguments from previous_broker_epoch() and
@@ -104,8 +107,9 @@ class LogDirectory {
   LogDirectory(env::FileSystem& file_system, std::string path)
       : file_system_(file_system), path_(std::move(path)) {}
   Status ReadCleanShutdownMark();
+  Status ReadManifest();
   StatusOr<OffsetCheckpoint> ReadLenient(std::string_view name) const;
-  Status WriteIfChanged(std::string_view name, const OffsetCheckpoint& offsets);
+  Status WriteIfChanged(std::string_view name, const std::string& text);
 
   env::FileSystem& file_system_;
   std::string path_;
@@ -116,6 +120,8 @@ class LogDirectory {
   bool offline_ = false;
   BrokerEpoch previous_broker_epoch_{-1};
   Uuid unacknowledged_incarnation_;
+  bool knows_its_logs_ = false;
+  LogManifest manifest_;
   OffsetCheckpoint recovery_points_;
   OffsetCheckpoint log_start_offsets_;
   std::map<TopicPartition, PartitionCheckpoint> unloaded_;

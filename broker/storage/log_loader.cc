@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/storage/leader_epoch_scan.h"
+#include "broker/storage/lost_segments.h"
 #include "broker/storage/old_messages.h"
 #include "broker/storage/partition_listing.h"
 #include "broker/storage/producer_replay.h"
@@ -10,6 +12,10 @@
 
 namespace dohle::storage {
 namespace {
+
+// A log that shows no trace of transactions is searched for abort markers only up to this size. Otherwise, the
+// first start on a directory of Apache Kafka would read all its records.
+constexpr uint64_t kMaxBytesSearchedWithoutTrace = 4 << 20;
 
 // Calls CheckNoOldMessages() for the whole segment at `place`.
 Status CheckSegmentHasNoOldMessages(const SegmentPlace& place) {
@@ -26,7 +32,27 @@ class LogLoader {
 
  private:
   Status OpenSegments(const PartitionListing& listing);
-  Status RestoreMissingSegments(std::set<Offset> lost);
+  StatusOr<bool> EndsAt(Offset offset);
+  Status ConfirmLogStart(const PartitionListing& listing);
+  bool MayHaveBeenCompactedSinceManifest(const PartitionListing& listing) const;
+  Status RestoreMissingSegments(const PartitionListing& listing);
+  Status FindLostRecords(const PartitionListing& listing);
+  Status RecordLoss(Offset first, Offset end);
+  Status LoadEpochs(const LogOffsets& offsets, const Status& checkpoint_read);
+  StatusOr<bool> ConfirmTransactionIndex(size_t i, Offset log_end);
+  StatusOr<ProducerStates> LoadProducers(const LogOffsets& offsets, ProducerSnapshotFiles& snapshots);
+  const SegmentInventory* InventoryOf(const Segment& segment) const {
+    return manifest_ == nullptr ? nullptr : manifest_->inventory.Find(segment.base_offset());
+  }
+  // Returns true if the log is or was compacted.
+  bool MayHaveGaps() const {
+    return options_.config->cleanup_compact || options_.cleaned_to ||
+           (manifest_ != nullptr && manifest_->cleaned_to);
+  }
+  // Returns true if the manifest was written together with the recovery point checkpoint or later.
+  bool manifest_is_current() const {
+    return manifest_ != nullptr && manifest_->recovery_point == options_.recovery_point;
+  }
   Status AddToDamageCheckpoint(const Damage& damage);
   Status LoadDamageCheckpoint();
   StatusOr<RecoveredSegment> Recover(size_t i, Offset trusted,
@@ -37,10 +63,13 @@ class LogLoader {
   StatusOr<Offset> FindLogEnd(ProducerSnapshotFiles& snapshots);
 
   LogOpenOptions options_;
+  const PartitionCheckpoint* const manifest_ = options_.manifest;
   std::unique_ptr<PartitionDirectory> directory_ =
       std::make_unique<PartitionDirectory>(*options_.file_system, options_.partition, options_.directory);
   SegmentList segments_{*directory_};
   LeaderEpochStore epochs_{*directory_};
+  RecoverySetAside set_aside_{*directory_};
+  EpochCollector unsynced_epochs_;
   LoadFindings findings_;
   uint64_t scanned_bytes_ = 0;
   // The first transaction marker that the recovery has found in the part of the log that was not synced.
@@ -51,8 +80,6 @@ class LogLoader {
 StatusOr<LogState> LogLoader::Load() {
   const Status epochs_read = epochs_.Load();
   if (!epochs_read.ok() && !IndicatesDamage(epochs_read)) return epochs_read;
-  const bool epochs_missing =
-      options_.has_checkpoints && epochs_.cache().entries().empty() && options_.recovery_point > Offset(0);
 
   DOHLE_ASSIGN_OR_RETURN(const PartitionListing listing, CleanUpAndList(*directory_));
   const std::set<Offset> snapshot_offsets = listing.OffsetsOf(kSnapshotSuffix);
@@ -60,20 +87,14 @@ StatusOr<LogState> LogLoader::Load() {
   DOHLE_RETURN_IF_ERROR(OpenSegments(listing));
   if (!options_.clean_shutdown) DOHLE_RETURN_IF_ERROR(RecoverTail());
   DOHLE_ASSIGN_OR_RETURN(const Offset end, FindLogEnd(snapshots));
-  findings_.lost_flushed_records = options_.has_checkpoints && end < options_.recovery_point;
+  if (options_.has_checkpoints && end < options_.recovery_point) findings_.lost_flushed_records = true;
+  directory_->MarkFirstSegment(segments_.at(0).base_offset());
+  if (listing.has_damage_checkpoint) DOHLE_RETURN_IF_ERROR(LoadDamageCheckpoint());
   const LogOffsets offsets(std::max(options_.log_start_offset, segments_.at(0).base_offset()), end,
                            options_.clean_shutdown ? end : std::min(options_.recovery_point, end),
                            scanned_bytes_);
 
-  // Apache Kafka leaves an empty checkpoint file next to a log that has no records, which is no damage.
-  if (!epochs_read.ok() && end > offsets.start())
-    log::Warning("storage",
-                 "Rebuilding the leader epochs from the batches, because their checkpoint is corrupt: {}",
-                 Message(epochs_read));
-  if (!epochs_read.ok() || epochs_missing) {
-    DOHLE_ASSIGN_OR_RETURN(LeaderEpochCache scanned, ScanLeaderEpochs(segments_));
-    epochs_.Replace(std::move(scanned));
-  }
+  DOHLE_RETURN_IF_ERROR(LoadEpochs(offsets, epochs_read));
   if (!options_.clean_shutdown) {
     // It is unknown which directory entries the previous process has synced, so the next flush syncs them
     // all.
@@ -84,18 +105,7 @@ StatusOr<LogState> LogLoader::Load() {
 
   // A snapshot beyond the log end shows that records were lost, even if the log ends at a batch boundary.
   if (snapshots.latest() > end) truncated_ = true;
-  // After a power failure, a snapshot may have survived although the transaction index lacks the entries of
-  // earlier markers. Without that snapshot, the replay rebuilds them.
-  if (first_unsynced_marker_) DOHLE_RETURN_IF_ERROR(snapshots.RemoveAbove(*first_unsynced_marker_));
-  ProducerStates producers;
-  producers.set_end_offset(end);
-  // A clean shutdown writes a snapshot for every log with records. If it is missing, the log is replayed.
-  if (!options_.clean_shutdown || snapshots.latest() || segments_.bytes() > 0) {
-    DOHLE_RETURN_IF_ERROR(ReplayProducers(segments_, offsets, options_.now_ms,
-                                          options_.config->producer_id_expiration_ms, snapshots, producers,
-                                          findings_.suspects));
-  }
-  if (listing.has_damage_checkpoint) DOHLE_RETURN_IF_ERROR(LoadDamageCheckpoint());
+  DOHLE_ASSIGN_OR_RETURN(ProducerStates producers, LoadProducers(offsets, snapshots));
   epochs_.CloseFile();  // Keeping the files of thousands of logs open could exhaust the descriptors.
   // The removal of files that describe lost records must be durable. Otherwise, a power failure could restore
   // them after the log has reused those offsets.
@@ -109,8 +119,16 @@ Status LogLoader::OpenSegments(const PartitionListing& listing) {
   const std::set<Offset> with_transactions = listing.OffsetsOf(kTransactionIndexSuffix);
   for (const Offset base : listing.OffsetsOf(kLogSuffix))
     DOHLE_RETURN_IF_ERROR(segments_.Open(base, with_transactions.contains(base), options_.now_ms));
-  if (options_.has_checkpoints && !listing.removal_interrupted && !segments_.empty())
-    DOHLE_RETURN_IF_ERROR(RestoreMissingSegments(listing.OffsetsOf(kIndexSuffix)));
+  if (options_.has_checkpoints) {
+    directory_->EnableFirstSegmentMarker(listing.first_segment_marker);
+    // The clean shutdown file may be left over from an earlier shutdown, or the log may be damaged.
+    if (options_.clean_shutdown) {
+      DOHLE_ASSIGN_OR_RETURN(options_.clean_shutdown, EndsAt(options_.recovery_point));
+    }
+    DOHLE_RETURN_IF_ERROR(ConfirmLogStart(listing));
+    if (!segments_.empty()) DOHLE_RETURN_IF_ERROR(RestoreMissingSegments(listing));
+    DOHLE_RETURN_IF_ERROR(FindLostRecords(listing));
+  }
   for (const ListedFile& file : listing.files) {
     const bool is_index = file.suffix == kIndexSuffix || file.suffix == kTimeIndexSuffix ||
                           file.suffix == kTransactionIndexSuffix;
@@ -120,45 +138,121 @@ Status LogLoader::OpenSegments(const PartitionListing& listing) {
   return OkStatus();
 }
 
-// Puts an empty segment in the place of each one that has disappeared, so that a repair can fill it. Without
-// this, the loss of the first segment would raise the log start offset, and followers would delete their
-// copies. `lost` initially contains the base offsets of all offset indexes.
-Status LogLoader::RestoreMissingSegments(std::set<Offset> lost) {
-  std::erase_if(lost, [this](Offset base) { return segments_.HasBase(base); });
-  // The first leader epoch starts at the log start offset, which reveals a first segment that left no index.
-  if (!epochs_.cache().entries().empty()) {
-    const Offset start = std::max(epochs_.cache().entries().front().start_offset, options_.log_start_offset);
-    if (start < segments_.at(0).base_offset() && (lost.empty() || start < *lost.begin())) lost.insert(start);
+// Returns true if the headers of the last batches are intact and end at `offset`.
+StatusOr<bool> LogLoader::EndsAt(Offset offset) {
+  if (segments_.empty()) return false;
+  const StatusOr<Offset> end = segments_.active().ReadNextOffset();
+  if (!end.ok() && !IndicatesDamage(end.status())) return end.status();
+  return end.ok() && *end == offset &&
+         (segments_.active().size() == 0 || offset > segments_.active().base_offset());
+}
+
+// Replaces the checkpointed log start offset with one that a second file confirms.
+Status LogLoader::ConfirmLogStart(const PartitionListing& listing) {
+  LogStartEvidence evidence{.checkpoint = options_.log_start_offset, .marker = listing.first_segment_marker};
+  evidence.first_segment = segments_.empty() ? evidence.marker : segments_.at(0).base_offset();
+  const Offset stored = std::max(evidence.checkpoint, evidence.first_segment);
+  if (manifest_ != nullptr) {
+    const std::vector<SegmentInventory>& listed = manifest_->inventory.segments;
+    evidence.manifest =
+        manifest_->log_start_offset.value_or(listed.empty() ? Offset(0) : listed[0].base_offset);
   }
-  for (const Offset base : lost) {
-    if (base >= std::min(options_.recovery_point, segments_.active().base_offset())) break;
-    const bool is_first = base < segments_.at(0).base_offset();
-    const size_t next = is_first ? 0 : segments_.IndexOf(base) + 1;
-    const Offset end = segments_.at(next).base_offset();
-    DOHLE_CHECK(base < end);
-    if (end <= options_.log_start_offset) continue;
-    if (!is_first) {
-      // The index may be left over from a segment that compaction has merged into the previous one.
-      const StatusOr<Offset> previous_end = segments_.at(next - 1).ReadNextOffset();
-      segments_.at(next - 1).CloseFiles();
-      if (!previous_end.ok() || *previous_end > base) continue;
+  if (!epochs_.cache().entries().empty()) {
+    evidence.first_epoch = epochs_.cache().entries().front().start_offset;
+  } else if (const std::set<Offset> indexes = listing.OffsetsOf(kIndexSuffix);
+             stored > Offset(0) && (indexes.empty() || *indexes.begin() >= evidence.first_segment)) {
+    // A log without records has no epochs.
+    DOHLE_ASSIGN_OR_RETURN(const bool has_no_records, EndsAt(stored));
+    if (has_no_records) evidence.first_epoch = stored;
+  }
+  options_.log_start_offset = ConfirmedLogStart(evidence);
+  if (options_.log_start_offset < stored)
+    log::Warning("storage",
+                 "{} appears to start at offset {}, but no second file confirms that. Using offset {}.",
+                 ToString(options_.partition), stored.value(), options_.log_start_offset.value());
+  return OkStatus();
+}
+
+// Returns true if compaction can explain why the segments differ from those in the manifest.
+bool LogLoader::MayHaveBeenCompactedSinceManifest(const PartitionListing& listing) const {
+  if (!MayHaveGaps()) return false;
+  return !manifest_is_current() || manifest_->compacting || options_.cleaned_to > manifest_->cleaned_to ||
+         listing.compaction_completed;
+}
+
+// Puts an empty segment in the place of each one that has disappeared, so that a repair can fill it.
+Status LogLoader::RestoreMissingSegments(const PartitionListing& listing) {
+  std::set<Offset> bases = listing.OffsetsOf(kLogSuffix);
+  if (!listing.compaction_completed) bases.merge(listing.OffsetsOf(kIndexSuffix));
+  if (manifest_ != nullptr && !MayHaveBeenCompactedSinceManifest(listing)) {
+    for (const SegmentInventory& segment : manifest_->inventory.segments) {
+      if (segment.bytes > 0) bases.insert(segment.base_offset);
+    }
+  }
+  // The log start offset may be in the middle of a batch, whereas the marker is the base offset of a segment.
+  if (options_.log_start_offset < *bases.begin()) {
+    const Offset marked = std::min(options_.log_start_offset, listing.first_segment_marker);
+    bases.insert(directory_->PlaceOf(marked).CanHold(*bases.begin()) ? marked : options_.log_start_offset);
+  }
+  for (auto base = std::prev(bases.upper_bound(options_.log_start_offset));
+       *base < segments_.active().base_offset(); ++base) {
+    if (segments_.HasBase(*base)) continue;
+    if (*base > segments_.at(0).base_offset()) {
+      // Compaction may have merged the segment into the previous one.
+      Segment& previous = segments_.at(segments_.IndexOf(*base));
+      const StatusOr<Offset> previous_end = previous.ReadNextOffset();
+      previous.CloseFiles();
+      if (previous_end.ok() && *previous_end > *base) continue;
     }
     // The empty segment hides the loss from the next start, so the loss is recorded first.
-    const Damage damage{Damage::Kind::kMissing, std::max(base, options_.log_start_offset), end};
-    DOHLE_RETURN_IF_ERROR(AddToDamageCheckpoint(damage));
-    DOHLE_RETURN_IF_ERROR(segments_.Create(base, options_.now_ms));
-    DOHLE_CHECK(segments_.at(next).base_offset() == base);
-    segments_.at(next).set_maybe_has_transaction_index(true);
-    findings_.missing.push_back(damage);
+    DOHLE_RETURN_IF_ERROR(RecordLoss(*base, *std::next(base)));
+    DOHLE_RETURN_IF_ERROR(segments_.Create(*base, options_.now_ms));
+    Segment& created = segments_.at(segments_.IndexOf(*base));
+    created.set_maybe_has_transaction_index(true);
+    created.set_lost_from(*base);
   }
   return OkStatus();
+}
+
+// Examines the segments that differ from the manifest. RecoverTail() examines those that were not synced.
+Status LogLoader::FindLostRecords(const PartitionListing& listing) {
+  for (size_t i = 0; i < segments_.size(); ++i) {
+    Segment& segment = segments_.at(i);
+    const SegmentInventory* listed = InventoryOf(segment);
+    const bool unchanged = listed != nullptr && listed->bytes == segment.size();
+    if (unchanged && listed->first_batch_crc != 0) {
+      segment.set_first_batch_crc(listed->first_batch_crc);
+    } else if (segment.size() > 0) {
+      DOHLE_ASSIGN_OR_RETURN(const uint32_t crc, ReadFirstBatchCrc(segment.place()));
+      segment.set_first_batch_crc(crc);
+    }
+    const Offset end = segments_.EndOf(i, Offset(INT64_MAX));
+    if (segment.lost_from() || end > options_.recovery_point || end <= options_.log_start_offset) continue;
+    if (segments_.is_active(i) || (unchanged && end <= manifest_->recovery_point)) continue;
+    const bool gap_is_loss =
+        !MayHaveGaps() || (listed != nullptr && !MayHaveBeenCompactedSinceManifest(listing));
+    DOHLE_ASSIGN_OR_RETURN(const std::optional<Offset> lost, FindLostTail(segment, end, gap_is_loss));
+    segment.CloseFiles();
+    segment.set_lost_from(lost);
+    if (lost) DOHLE_RETURN_IF_ERROR(RecordLoss(*lost, end));
+  }
+  return OkStatus();
+}
+
+Status LogLoader::RecordLoss(Offset first, Offset end) {
+  const Damage damage{Damage::Kind::kMissing, std::max(first, options_.log_start_offset), end};
+  if (damage.first_offset >= end) return OkStatus();
+  findings_.missing.push_back(damage);
+  return AddToDamageCheckpoint(damage);
 }
 
 // A full disk must not keep the log offline, so only a device failure is an error. The repairer writes the
 // checkpoint again later.
 Status LogLoader::AddToDamageCheckpoint(const Damage& damage) {
   std::vector<Damage> all = ReadDamageCheckpoint(*options_.file_system, options_.directory);
-  if (std::ranges::find(all, damage) == all.end()) all.push_back(damage);
+  if (std::ranges::find(all, damage) != all.end()) return OkStatus();
+  all.push_back(damage);
+  findings_.lost_flushed_records = true;
   Status saved = WriteDamageCheckpoint(*options_.file_system, options_.directory, all);
   if (saved.ok() || env::IsDeviceFailure(saved)) return saved;
   log::Warning("storage", "The damage checkpoint of {} was not updated: {}", ToString(options_.partition),
@@ -174,9 +268,15 @@ Status LogLoader::LoadDamageCheckpoint() {
     findings_.checkpointed.push_back(damage);
     if (damage.kind != Damage::Kind::kMissing) continue;
     // A verification would mistake the gap for the result of compaction.
-    const auto found = segments_.at(segments_.IndexOf(damage.first_offset)).Find(damage.first_offset);
+    Segment& segment = segments_.at(segments_.IndexOf(damage.first_offset));
+    if (segment.lost_from() || &segment == &segments_.active() ||
+        damage.end_offset <= options_.log_start_offset)
+      continue;
+    const auto found = segment.Find(damage.first_offset);
     if (!found.ok() && !IndicatesDamage(found.status())) return found.status();
-    if (found.ok() && !found->has_value()) findings_.missing.push_back(damage);
+    if (!found.ok() || found->has_value()) continue;
+    findings_.missing.push_back(damage);
+    segment.set_lost_from(damage.first_offset);
   }
   return OkStatus();
 }
@@ -189,23 +289,33 @@ Offset LogLoader::SyncedEnd(size_t i) const {
 
 StatusOr<RecoveredSegment> LogLoader::Recover(size_t i, Offset trusted,
                                               absl::FunctionRef<void(const BatchHeader&)> on_batch) {
-  auto result =
-      RecoverSegment(segments_.at(i), trusted, SyncedEnd(i), options_.config->index_interval_bytes, on_batch);
+  const Offset known_end =
+      options_.has_checkpoints ? segments_.EndOf(i, options_.recovery_point) : Offset(INT64_MAX);
+  auto result = RecoverSegment(segments_.at(i), trusted, SyncedEnd(i), options_.config->index_interval_bytes,
+                               on_batch, known_end, options_.has_checkpoints ? &set_aside_ : nullptr);
   if (result.ok() && result->damaged_offset) findings_.suspects.push_back(*result->damaged_offset);
   return result;
 }
 
 Status LogLoader::RecoverTail() {
-  const bool epochs_loaded = !epochs_.cache().entries().empty();
-  for (size_t i = segments_.FirstToFlush(options_.recovery_point); i < segments_.size(); ++i) {
+  // A recovery point that the manifest does not confirm protects records from truncation, but the records
+  // below it are checked and synced.
+  const Offset trusted = manifest_ == nullptr ? options_.recovery_point : manifest_->recovery_point;
+  for (size_t i = segments_.FirstToFlush(trusted); i < segments_.size(); ++i) {
+    if (segments_.at(i).lost_from()) continue;
     const auto on_batch = [&](const BatchHeader& header) {
-      // The checkpoint already covers synced batches, whose epoch field may be damaged.
-      if (!epochs_loaded || header.base_offset >= SyncedEnd(i)) epochs_.OnBatch(header);
+      if (!options_.has_checkpoints) {
+        epochs_.OnBatch(header);
+      } else if (header.last_offset() >= options_.recovery_point) {
+        unsynced_epochs_.Add(header);
+      }
       if (header.control() && header.transactional() && header.base_offset >= SyncedEnd(i) &&
           !first_unsynced_marker_)
         first_unsynced_marker_ = header.base_offset;
     };
-    DOHLE_ASSIGN_OR_RETURN(const RecoveredSegment result, Recover(i, options_.recovery_point, on_batch));
+    DOHLE_ASSIGN_OR_RETURN(const RecoveredSegment result, Recover(i, trusted, on_batch));
+    if (trusted < SyncedEnd(i)) DOHLE_RETURN_IF_ERROR(segments_.at(i).Sync());
+    segments_.at(i).CloseFiles();
     scanned_bytes_ += result.scanned_bytes;
     const Offset next_base = segments_.EndOf(i, result.next_offset);
     // A crash can lose the tail of a segment without leaving a torn batch. The only sign is then a gap before
@@ -216,9 +326,10 @@ Status LogLoader::RecoverTail() {
         next_base > std::max(result.next_offset, options_.recovery_point) && !options_.was_cleaned;
     const bool lost_tail = next_base < result.next_offset || hole;
     if (result.truncated_bytes == 0 && !lost_tail) continue;
-    if (!segments_.is_active(i) && next_base == SyncedEnd(i) && result.next_offset < next_base) {
+    if (!segments_.is_active(i) && next_base == SyncedEnd(i)) {
       // The whole segment was synced, so its end was damaged later and the following segments are valid.
-      findings_.missing.push_back({Damage::Kind::kMissing, result.next_offset, next_base});
+      if (result.next_offset < next_base) segments_.at(i).set_lost_from(result.next_offset);
+      DOHLE_RETURN_IF_ERROR(RecordLoss(result.next_offset, next_base));
       continue;
     }
     for (size_t later = i + 1; later < segments_.size(); ++later)
@@ -229,8 +340,21 @@ Status LogLoader::RecoverTail() {
           "storage",
           "Removing the segment at offset {1} of {0} because it does not continue the previous segment.",
           ToString(options_.partition), segments_.active().base_offset().value());
+      if (options_.has_checkpoints && segments_.active().size() > 0)
+        DOHLE_RETURN_IF_ERROR(set_aside_.Move(segments_.active()));
       DOHLE_RETURN_IF_ERROR(segments_.Delete(segments_.size() - 1));
     }
+  }
+  // If no batch follows lost records that were not synced, their leader epochs are unknown. The log then ends
+  // before them.
+  while (segments_.size() > 1 && segments_.active().size() == 0 &&
+         segments_.active().base_offset() > options_.recovery_point &&
+         segments_.at(segments_.size() - 2).lost_from()) {
+    std::erase_if(findings_.missing,
+                  [this](const Damage& lost) { return lost.end_offset >= segments_.active().base_offset(); });
+    truncated_ = true;
+    DOHLE_RETURN_IF_ERROR(segments_.Delete(segments_.size() - 1));
+    segments_.active().set_lost_from(std::nullopt);
   }
   if (scanned_bytes_ > 0)
     log::Debug("storage", "Recovered {} by scanning {} bytes.", ToString(options_.partition), scanned_bytes_);
@@ -241,9 +365,7 @@ Status LogLoader::RecoverTail() {
 StatusOr<Offset> LogLoader::ReadLogEnd() {
   Segment& active = segments_.active();
   StatusOr<Offset> end = active.ReadNextOffset();
-  const bool end_is_known = options_.has_checkpoints && options_.clean_shutdown;
-  if (absl::IsDataLoss(end.status()) || (end.ok() && *end < active.base_offset()) ||
-      (end_is_known && end.ok() && *end != options_.recovery_point)) {
+  if (absl::IsDataLoss(end.status()) || (end.ok() && *end < active.base_offset())) {
     // The shutdown was clean, so the tail or its index was damaged afterwards.
     DOHLE_RETURN_IF_ERROR(
         Recover(segments_.size() - 1, active.base_offset(), [](const BatchHeader&) {}).status());
@@ -253,12 +375,6 @@ StatusOr<Offset> LogLoader::ReadLogEnd() {
   if (*end < active.base_offset())
     return MakeStatus(StatusCode::kDataLoss, "{} ends below its base offset",
                       active.place().Path(kLogSuffix));
-  if (end_is_known && *end == options_.recovery_point && *end < options_.log_start_offset) {
-    log::Warning("storage",
-                 "Ignoring the checkpointed log start offset {} of {}, because the log ends at {}.",
-                 options_.log_start_offset.value(), ToString(options_.partition), end->value());
-    options_.log_start_offset = Offset(0);
-  }
   return end;
 }
 
@@ -281,6 +397,91 @@ StatusOr<Offset> LogLoader::FindLogEnd(ProducerSnapshotFiles& snapshots) {
   DOHLE_RETURN_IF_ERROR(segments_.Create(options_.log_start_offset, options_.now_ms));
   directory_->MarkCreated();
   return options_.log_start_offset;
+}
+
+// The epochs of the synced batches come from the checkpoint if it is correct, and the others from the batches.
+Status LogLoader::LoadEpochs(const LogOffsets& offsets, const Status& checkpoint_read) {
+  LeaderEpochCache epochs = epochs_.cache();
+  bool correct = checkpoint_read.ok();
+  if (options_.has_checkpoints) {
+    // Only the checkpoint knows the epochs of lost batches.
+    Offset end = offsets.recovery_point();
+    for (const Damage& lost : findings_.missing) end = std::clamp(lost.end_offset, end, offsets.end());
+    epochs.TruncateFromStart(offsets.start());
+    epochs.TruncateFromEnd(end);
+    correct = manifest_ != nullptr && !manifest_->inventory.segments.empty() &&
+              end == manifest_->recovery_point && epochs.CrcBelow(end) == manifest_->inventory.epochs_crc;
+    if (!correct) {
+      DOHLE_ASSIGN_OR_RETURN(correct, EpochsMatchBatches(epochs, segments_, offsets.start(), end));
+    }
+    for (const Offset ignored : unsynced_epochs_.AppendTo(epochs)) findings_.suspects.push_back(ignored);
+  }
+  if (!correct) {
+    // Apache Kafka leaves an empty checkpoint file next to a log that has no records, which is no damage.
+    if (offsets.end() > offsets.start())
+      log::Warning("storage",
+                   "Rebuilding the leader epochs from the batches, because {} is missing or corrupt.",
+                   directory_->PathOf(kLeaderEpochFile));
+    DOHLE_ASSIGN_OR_RETURN(epochs, ScanLeaderEpochs(segments_));
+  }
+  if (correct && epochs.entries() == epochs_.cache().entries()) return OkStatus();
+  epochs_.Replace(std::move(epochs));
+  if (!correct || truncated_) epochs_.TrySave();
+  return OkStatus();
+}
+
+// Returns true if the transaction index of segment `i` is correct for all markers below the recovery point. It
+// drops the later entries that the manifest does not confirm, because the replay adds them again.
+StatusOr<bool> LogLoader::ConfirmTransactionIndex(size_t i, Offset log_end) {
+  Segment& segment = segments_.at(i);
+  const SegmentInventory* listed = InventoryOf(segment);
+  const Offset end = segments_.EndOf(i, log_end);
+  std::optional<FileDigest> expected;
+  if (listed != nullptr && end <= manifest_->recovery_point) {
+    if (listed->bytes == segment.size() || segment.lost_from()) expected = listed->transaction_index;
+  } else if (!segment.lost_from()) {
+    if (listed != nullptr && manifest_is_current()) expected = listed->transaction_index;
+    if (segment.base_offset() >= options_.recovery_point) expected = FileDigest();
+    if (expected && segment.maybe_has_transaction_index())
+      DOHLE_RETURN_IF_ERROR(ShortenTransactionIndex(segment.place(), expected->bytes));
+  }
+  DOHLE_ASSIGN_OR_RETURN(const FileDigest found, segment.LoadTransactionIndexDigest());
+  return found == expected;
+}
+
+StatusOr<ProducerStates> LogLoader::LoadProducers(const LogOffsets& offsets,
+                                                  ProducerSnapshotFiles& snapshots) {
+  std::vector<size_t> unconfirmed;
+  uint64_t unconfirmed_bytes = 0;
+  bool has_transactions = false;
+  for (size_t i = 0; options_.has_checkpoints && i < segments_.size(); ++i) {
+    const SegmentInventory* listed = InventoryOf(segments_.at(i));
+    has_transactions = has_transactions || segments_.at(i).maybe_has_transaction_index() ||
+                       (listed != nullptr && listed->transaction_index != FileDigest());
+    DOHLE_ASSIGN_OR_RETURN(const bool confirmed, ConfirmTransactionIndex(i, offsets.end()));
+    if (confirmed) continue;
+    unconfirmed.push_back(i);
+    unconfirmed_bytes += segments_.at(i).size();
+  }
+  if (manifest_ != nullptr) snapshots.set_digest(manifest_->inventory.latest_snapshot);
+  // After a power failure, a snapshot may have survived although the transaction index lacks the entries of
+  // earlier markers. Without that snapshot, the replay rebuilds them.
+  if (first_unsynced_marker_) DOHLE_RETURN_IF_ERROR(snapshots.RemoveAbove(*first_unsynced_marker_));
+  ProducerStates producers;
+  producers.set_end_offset(offsets.end());
+  // A clean shutdown writes a snapshot for every log with records. If it is missing, the log is replayed.
+  if (!options_.clean_shutdown || snapshots.latest() || segments_.bytes() > 0) {
+    DOHLE_RETURN_IF_ERROR(ReplayProducers(segments_, offsets, options_.now_ms,
+                                          options_.config->producer_id_expiration_ms, snapshots, producers,
+                                          findings_.suspects));
+  }
+  const auto has_marker = [](const auto& producer) { return producer.second.coordinator_epoch >= 0; };
+  if (has_transactions || unconfirmed_bytes <= kMaxBytesSearchedWithoutTrace ||
+      std::ranges::any_of(producers.producers(), has_marker))
+    DOHLE_RETURN_IF_ERROR(
+        RebuildTransactionIndexes(segments_, unconfirmed, offsets.end(), snapshots, findings_.suspects));
+  segments_.ClearUndecided(Offset(0), offsets.start() + 1);
+  return producers;
 }
 
 }  // namespace

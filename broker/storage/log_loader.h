@@ -1,6 +1,9 @@
 // Loads a Log from its directory. It completes interrupted compactions, opens the segments, recovers the tail
 // after a crash, and rebuilds the producer state and the leader epochs.
 //
+// With the checkpoints of a log directory, it trusts no single file. It compares the files with the manifest
+// (log_manifest.h), and reads the batches only where the two disagree.
+//
 // It corresponds to Kafka's LogLoader. Kafka scans each segment that has records above the recovery point
 // from its beginning, whereas this loader starts scanning at the recovery point.
 #pragma once
@@ -11,6 +14,7 @@
 #include "broker/storage/damage.h"
 #include "broker/storage/leader_epoch_store.h"
 #include "broker/storage/log_config.h"
+#include "broker/storage/log_manifest.h"
 #include "broker/storage/log_offsets.h"
 #include "broker/storage/producer_snapshot_files.h"
 
@@ -33,6 +37,10 @@ struct LogOpenOptions {
   // files with them, and treats invalid or missing records below the recovery point as damage.
   bool has_checkpoints = false;
   int64_t now_ms = 0;  // The wall time.
+  // The log's entry in the manifest, or null. It requires `has_checkpoints` and must outlive the call. Its
+  // recovery point must not exceed `recovery_point`. Files that it does not confirm are verified or rebuilt.
+  const PartitionCheckpoint* manifest = nullptr;
+  std::optional<Offset> cleaned_to;  // The value from the cleaner checkpoint, if there is one.
 };
 
 // The parts from which a Log is constructed. They refer to `directory`.

@@ -119,7 +119,16 @@ Status CollectAborted(const SegmentList& segments, size_t index, Offset upper_bo
 StatusOr<ReadResult> ReadBatches(SegmentList& segments, const LogOffsets& offsets,
                                  const LeaderEpochCache& epochs, const ReadOptions& options) {
   DOHLE_CHECK(offsets.start() <= options.offset && options.offset <= offsets.end());
-  const Offset upper_bound = std::min(options.upper_bound, offsets.end());
+  Offset upper_bound = std::min(options.upper_bound, offsets.end());
+  for (const UndecidedRange& range : segments.undecided()) {
+    if (!options.aborted_transactions || options.offset >= range.damage_offset) continue;
+    if (options.offset >= range.first_offset)
+      return MakeStatus(
+          StatusCode::kDataLoss,
+          "the outcome of the transaction at offset {} is unknown, because offset {} is damaged",
+          range.first_offset.value(), range.damage_offset.value());
+    upper_bound = std::min(upper_bound, range.first_offset);
+  }
   size_t i = segments.IndexOf(options.offset);
   // Compaction may have removed the last batches of a segment. The read then continues in the next one.
   for (; options.offset < upper_bound && i < segments.size() && segments.at(i).base_offset() < upper_bound;

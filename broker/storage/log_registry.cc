@@ -116,9 +116,9 @@ env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config
   for (int i = 0; i < parallel; ++i) {
     auto done = std::make_shared<env::OneShot<bool>>();
     workers.push_back(done);
-    pool.Submit([this, done, next, &logs, &config_of, now_ms] {
+    pool.Submit([this, done, next, &logs, &config_of, &belongs, now_ms] {
       for (size_t n = (*next)++; n < logs.size(); n = (*next)++)
-        OpenStoredLog(file_system_, config_of(logs[n].stored.partition.topic), now_ms, logs[n]);
+        OpenStoredLog(file_system_, config_of(logs[n].stored.partition.topic), belongs, now_ms, logs[n]);
       done->Set(true);
     });
   }
@@ -128,7 +128,9 @@ env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config
     return true;
   };
   co_await env::RunBlocking<bool>(pool, flush);
-  lost_records_ = DetectLostRecords(directories_, logs);
+  if (DetectLostRecords(directories_, logs, belongs)) {
+    for (const auto& directory : directories_) directory->ForgetPreviousProcess();
+  }
   for (StoredLog& found : logs) {
     if (found.status.ok()) {
       DOHLE_CHECK(found.log != nullptr);
@@ -369,7 +371,6 @@ bool LogRegistry::MarkOffline(const DirectoryId& id) {
 }
 
 BrokerEpoch LogRegistry::previous_broker_epoch() const {
-  if (lost_records_) return BrokerEpoch(-1);
   BrokerEpoch epoch = directories_.front()->previous_broker_epoch();
   for (const auto& directory : directories_) {
     if (directory->previous_broker_epoch() != epoch) return BrokerEpoch(-1);

@@ -61,9 +61,7 @@ struct LoadReport {
 class LogRegistry {
  public:
   using ConfigOf = std::function<std::shared_ptr<const LogConfig>(const std::string& topic)>;
-  // Returns true if the log with the topic id `stored` is assigned to this broker. `stored` is zero if
-  // unknown.
-  using IsAssigned = std::function<bool(const TopicPartition&, const TopicId& stored)>;
+  using IsAssigned = storage::IsAssigned;
 
   // Locks and opens the log directories in `paths`. A directory that has an I/O error or is write-protected
   // is skipped and listed in offline_paths(). The call fails after any other error, if no directory is
@@ -174,7 +172,6 @@ class LogRegistry {
 
   env::FileSystem& file_system_;
   env::Random& random_;
-  bool lost_records_ = false;
   std::vector<std::unique_ptr<LogDirectory>> directories_;
   std::vector<std::string> offline_paths_;
   absl::flat_hash_map<TopicPartition, DirectoryId> placement_;

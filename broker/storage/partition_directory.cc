@@ -121,6 +121,23 @@ Status PartitionDirectory::Rename(const std::string& path) {
   return OkStatus();
 }
 
+void PartitionDirectory::MarkFirstSegment(Offset base_offset) {
+  if (marked_first_segment_.value_or(base_offset) == base_offset) return;
+  const auto path_of = [this](Offset offset) {
+    return PathOf(fmt::format("{}{}", kFirstSegmentMarkerPrefix, offset.value()));
+  };
+  Status marked = file_system_.Rename(path_of(*marked_first_segment_), path_of(base_offset));
+  if (absl::IsNotFound(marked))
+    marked = file_system_.Open(path_of(base_offset), env::OpenMode::kCreate).status();
+  if (marked.ok()) {
+    marked_first_segment_ = base_offset;
+    MarkChanged();
+  } else {
+    log::Warning("storage", "Cannot record the first segment of {}: {}", ToString(partition_),
+                 Message(marked));
+  }
+}
+
 void PartitionDirectory::AddTo(FlushPlan& plan) const {
   if (entries_.pending()) plan.directories.push_back(path_);
   if (parent_entries_.pending()) plan.directories.push_back(env::ParentPath(path_));

@@ -80,6 +80,14 @@ class PartitionDirectory {
   // Syncs the directory's entries immediately. Blocks.
   Status Sync() const { return file_system_.SyncDirectory(path_); }
 
+  // Records that the segments below `base_offset` are deleted on purpose, so that the next start does not
+  // consider them lost. The offset is stored in the name of an empty file, because a rename needs no space and
+  // reaches the disk in order with the deletions. A failure is only logged, because the next checkpoint
+  // records the same fact. It does nothing before EnableFirstSegmentMarker(). Blocks.
+  void MarkFirstSegment(Offset base_offset);
+  // `stored` is the offset of the existing marker, or 0 if there is none.
+  void EnableFirstSegmentMarker(Offset stored) { marked_first_segment_ = stored; }
+
   // Makes the next flush sync the directory, because a file in it was created or renamed.
   void MarkChanged() { entries_.Add(); }
   // Makes the next flush sync the parent directory as well.
@@ -103,6 +111,7 @@ class PartitionDirectory {
   const TopicPartition partition_;
   std::string path_;
   std::optional<TopicId> topic_id_to_write_;
+  std::optional<Offset> marked_first_segment_;
   ChangeCount entries_;
   ChangeCount parent_entries_;  // The changes of this directory's entry in its parent.
 };

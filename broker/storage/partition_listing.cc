@@ -1,24 +1,24 @@
 #include "broker/storage/partition_listing.h"
 
+#include "broker/storage/checkpoint_file.h"
 #include "broker/storage/damage.h"
-#include "broker/storage/segment.h"
+#include "broker/storage/lost_segments.h"
+#include "broker/storage/old_messages.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
 namespace {
 
-// A repair never removes a segment, so its files do not affect the segments and swap files next to them.
-bool IsUnfinishedRemoval(std::string_view name) {
-  if (name.ends_with(kRepairSuffix)) return false;
-  return name.ends_with(kCleanedSuffix) || name.ends_with(kDeletedSuffix) || name.ends_with(kSwapSuffix);
-}
-
 StatusOr<PartitionListing> ListFiles(const PartitionDirectory& directory) {
   DOHLE_ASSIGN_OR_RETURN(const auto entries, directory.file_system().List(directory.path()));
   PartitionListing listing;
   for (const env::DirectoryEntry& entry : entries) {
-    listing.removal_interrupted |= IsUnfinishedRemoval(entry.name);
     listing.has_damage_checkpoint |= entry.name == kDamageCheckpointFile;
+    if (entry.name.starts_with(kFirstSegmentMarkerPrefix)) {
+      const Offset marked(
+          ParseNumber<int64_t>(entry.name.substr(kFirstSegmentMarkerPrefix.size())).value_or(0));
+      listing.first_segment_marker = std::max(listing.first_segment_marker, marked);
+    }
     if (const auto parts = ParseSegmentFileName(entry.name))
       listing.files.push_back(
           {entry.name, parts->base_offset, std::string(parts->suffix), entry.is_directory});
@@ -31,7 +31,8 @@ StatusOr<PartitionListing> ListFiles(const PartitionDirectory& directory) {
 Status RemoveTemporaryFiles(const PartitionDirectory& directory, std::vector<ListedFile>& files) {
   Offset first_cleaned(INT64_MAX);
   for (const ListedFile& file : files) {
-    if (file.suffix.ends_with(kCleanedSuffix) && IsUnfinishedRemoval(file.name))
+    // A repair never removes a segment, so its files do not affect the swap files next to them.
+    if (file.suffix.ends_with(kCleanedSuffix) && !file.name.ends_with(kRepairSuffix))
       first_cleaned = std::min(first_cleaned, file.base_offset);
   }
   const auto is_temporary = [first_cleaned](const ListedFile& file) {
@@ -56,7 +57,12 @@ Status FinishSwaps(const PartitionDirectory& directory, const std::vector<Listed
     if (file.suffix != ".log.swap") continue;
     DOHLE_ASSIGN_OR_RETURN(const auto swapped,
                            Segment::Open(directory.PlaceOf(file.base_offset, kSwapSuffix), /*created_ms=*/0));
-    DOHLE_ASSIGN_OR_RETURN(const Offset next, swapped->ReadNextOffset());
+    if (IndicatesDamage(swapped->ReadNextOffset().status())) {
+      DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> bytes, swapped->FileToRead());
+      DOHLE_RETURN_IF_ERROR(CheckNoOldMessages(*bytes, swapped->place(), 0, swapped->size()));
+    }
+    // The loader finds the damage of the installed segment, so it must not prevent the installation.
+    DOHLE_ASSIGN_OR_RETURN(const Offset next, ScanNextOffset(*swapped));
     first = std::min(first, file.base_offset);
     end = std::max(end, next);
   }
@@ -92,7 +98,7 @@ StatusOr<PartitionListing> CleanUpAndList(const PartitionDirectory& directory) {
   if (std::ranges::none_of(listing.files, is_swap)) return listing;
   DOHLE_RETURN_IF_ERROR(FinishSwaps(directory, listing.files));
   DOHLE_ASSIGN_OR_RETURN(listing, ListFiles(directory));
-  listing.removal_interrupted = true;
+  listing.compaction_completed = true;
   return listing;
 }
 

@@ -23,8 +23,9 @@ struct PartitionListing {
   std::set<Offset> OffsetsOf(std::string_view suffix) const;
 
   std::vector<ListedFile> files;
-  // True if a deletion or a compaction was interrupted. This leaves the same traces as a lost segment.
-  bool removal_interrupted = false;
+  // True if an interrupted compaction was completed. It may have left indexes that have no segment.
+  bool compaction_completed = false;
+  Offset first_segment_marker{0};  // See PartitionDirectory::MarkFirstSegment().
   // True if the directory contains the file `dohle-damage-checkpoint`. That file lists the ranges of the log
   // that are known to be damaged, so that a restarted broker checks them again (see damage.h).
   bool has_damage_checkpoint = false;

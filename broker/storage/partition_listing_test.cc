@@ -16,7 +16,7 @@ TEST_F(PartitionListingTest, InstallsSwapFilesAndRemovesTemporaryFiles) {
        {PathOf(1, ".log"), PathOf(2, ".log"), PathOf(0, ".log.deleted"), PathOf(2, ".log.cleaned")})
     ASSERT_TRUE(file_system_.WriteFileAtomically(path, "").ok());
   const PartitionListing listing = CleanUpAndList(directory_).value();
-  EXPECT_TRUE(listing.removal_interrupted);
+  EXPECT_TRUE(listing.compaction_completed);
   EXPECT_EQ(listing.OffsetsOf(kLogSuffix), (std::set<Offset>{Offset(0), Offset(2)}));
   EXPECT_EQ(listing.files.size(), 4u);
 }
@@ -24,7 +24,7 @@ TEST_F(PartitionListingTest, InstallsSwapFilesAndRemovesTemporaryFiles) {
 TEST_F(PartitionListingTest, AnInterruptedRepairIsNotARemoval) {
   ASSERT_TRUE(Segment::Create(directory_.PlaceOf(Offset(0), kRepairSuffix), 0).ok());
   const PartitionListing listing = CleanUpAndList(directory_).value();
-  EXPECT_FALSE(listing.removal_interrupted);
+  EXPECT_FALSE(listing.compaction_completed);
   EXPECT_TRUE(listing.files.empty());
 }
 

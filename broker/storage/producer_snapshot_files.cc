@@ -106,6 +106,7 @@ Status ProducerSnapshotFiles::Take(const ProducerStates& states) {
   unsynced_.push_back(std::move(file));
   ++g_unsynced_snapshots;
   offsets_.push_back(offset);
+  digest_ = {offset, Crc32c(bytes)};
   bytes_since_ = 0;
   return OkStatus();
 }
@@ -118,22 +119,40 @@ Status ProducerSnapshotFiles::RemoveIf(absl::FunctionRef<bool(Offset)> condition
   return OkStatus();
 }
 
+StatusOr<SnapshotDigest> ProducerSnapshotFiles::Read(Offset offset, ProducerStates& states) const {
+  states.Clear();
+  // The size grows with the number of producers. The default limit of 64 MiB is too small for 1.5 million.
+  DOHLE_ASSIGN_OR_RETURN(const std::string bytes,
+                         directory_.file_system().ReadFileToString(PathOf(offset), UINT64_MAX));
+  DOHLE_RETURN_IF_ERROR(DecodeSnapshot(bytes, states));
+  const SnapshotDigest digest{offset, Crc32c(bytes)};
+  if (offset == digest_.offset && digest.crc != digest_.crc)
+    return MakeStatus(StatusCode::kDataLoss,
+                      "the producer snapshot is not the one that the broker has written");
+  states.set_end_offset(offset);
+  return digest;
+}
+
+Status ProducerSnapshotFiles::ReadLatest(Offset start, Offset end, ProducerStates& states) const {
+  for (auto offset = offsets_.rbegin(); offset != offsets_.rend() && *offset >= start; ++offset) {
+    if (*offset > end) continue;
+    if (Status read = Read(*offset, states).status(); !IndicatesDamage(read)) return read;
+  }
+  states.Clear();
+  states.set_end_offset(start);
+  return OkStatus();
+}
+
 Status ProducerSnapshotFiles::LoadLatest(Offset start, Offset end, ProducerStates& states) {
   DOHLE_CHECK(start <= end && std::ranges::is_sorted(offsets_));
   DOHLE_RETURN_IF_ERROR(RemoveIf([&](Offset offset) { return offset > end || offset <= start; }));
   while (!offsets_.empty()) {
     const std::string path = PathOf(offsets_.back());
-    states.Clear();
-    // The size grows with the number of producers. The default limit of 64 MiB is too small for 1.5 million.
-    auto bytes = directory_.file_system().ReadFileToString(path, UINT64_MAX);
-    Status loaded = bytes.ok() ? DecodeSnapshot(*bytes, states) : bytes.status();
-    if (loaded.ok()) {
-      states.set_end_offset(offsets_.back());
-      return OkStatus();
-    }
-    if (!IndicatesDamage(loaded)) return loaded;
+    const StatusOr<SnapshotDigest> loaded = Read(offsets_.back(), states);
+    if (loaded.ok()) digest_ = *loaded;
+    if (!IndicatesDamage(loaded.status())) return loaded.status();
     log::Warning("storage", "Cannot load {}: {}. Using the previous producer snapshot.", path,
-                 Message(loaded));
+                 Message(loaded.status()));
     DOHLE_RETURN_IF_ERROR(directory_.file_system().Remove(path));
     offsets_.pop_back();
   }

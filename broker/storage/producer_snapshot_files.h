@@ -30,6 +30,12 @@ class ProducerSnapshotFiles {
   // snapshot. If there is none, `states` becomes empty with the end offset `start`. Snapshots outside this
   // range and corrupt snapshots are deleted.
   Status LoadLatest(Offset start, Offset end, ProducerStates& states);
+  // Does the same as LoadLatest(), but also accepts a snapshot at `start`, and deletes nothing.
+  Status ReadLatest(Offset start, Offset end, ProducerStates& states) const;
+  // Identifies the snapshot that was last written or loaded. A snapshot that has the offset of this digest
+  // but another content counts as corrupt.
+  const SnapshotDigest& digest() const { return digest_; }
+  void set_digest(const SnapshotDigest& digest) { digest_ = digest; }
   // Deletes every snapshot that is neither the latest nor at the base offset of a segment.
   Status RemoveStrays(const SegmentList& segments);
   Status RemoveBelow(Offset offset) {
@@ -60,11 +66,14 @@ class ProducerSnapshotFiles {
  private:
   static constexpr uint64_t kSnapshotIntervalBytes = 16 << 20;
   std::string PathOf(Offset offset) const { return directory_.PlaceOf(offset).Path(kSnapshotSuffix); }
+  // Replaces `states` with the snapshot at `offset`.
+  StatusOr<SnapshotDigest> Read(Offset offset, ProducerStates& states) const;
   Status RemoveIf(absl::FunctionRef<bool(Offset)> condition);
 
   const PartitionDirectory& directory_;
   std::vector<Offset> offsets_;  // The offsets of the files, in ascending order.
   uint64_t bytes_since_ = 0;     // The number of bytes appended to the log since the last snapshot.
+  SnapshotDigest digest_;
   std::vector<std::shared_ptr<env::File>> unsynced_;
 };
 

@@ -12,8 +12,7 @@ StatusOr<std::vector<bool>> FindExpired(const SegmentList& segments, Offset log_
   for (size_t i = 0; i < segments.size(); ++i) {
     Segment& segment = segments.at(i);
     if (segment.size() == 0) continue;
-    DOHLE_ASSIGN_OR_RETURN(const int64_t largest_ms, segment.LargestTimestampMs());
-    expired[i] = now_ms - largest_ms > config.retention_ms;
+    DOHLE_ASSIGN_OR_RETURN(expired[i], segment.IsOlderThan(now_ms - config.retention_ms));
     if (expired[i] || config.retention_bytes >= 0 || segment.base_offset() <= log_start) continue;
     expired.resize(i);
     break;

@@ -1,6 +1,7 @@
 #include "broker/storage/segment.h"
 
 #include <algorithm>
+#include <numeric>
 
 #include "broker/storage/batch_scanner.h"
 #include "broker/storage/damage.h"
@@ -28,7 +29,14 @@ std::unique_ptr<Segment> Segment::Begin(const SegmentPlace& place, int64_t creat
   segment->has_files_ = false;
   segment->index_.Begin();
   segment->maybe_transaction_index_ = false;
+  segment->transaction_index_digest_ = FileDigest();
+  segment->max_timestamp_verified_ = true;
   return segment;
+}
+
+SegmentInventory Segment::Inventory() const {
+  return {base_offset(), lost_from_ ? SegmentInventory::kIncomplete : size_, size_ > 0 ? first_batch_crc_ : 0,
+          transaction_index_digest_};
 }
 
 Status Segment::CreateFiles() {
@@ -93,6 +101,7 @@ Status Segment::Append(const ParsedBatches& batches, int32_t index_interval_byte
     // The records are already written, so a failure is ignored. If the disk is full, the index entries stay
     // buffered and are written later.
     if (index_.write_due()) (void)index_.Write();
+    if (size_ == 0) first_batch_crc_ = kafka::RecordBatchView(batches.bytes).crc();
     size_ += batches.bytes.size();
     return done;
   }
@@ -165,6 +174,7 @@ Status Segment::ReplaceFilesWith(const Segment& copy) {
   DOHLE_RETURN_IF_ERROR(file_system.SyncDirectory(*place_.directory));
   DOHLE_RETURN_IF_ERROR(file_system.Rename(from.Path(kLogSuffix), place_.Path(kLogSuffix)));
   Reload(copy.size_);
+  first_batch_crc_ = copy.first_batch_crc_;
   DOHLE_RETURN_IF_ERROR(file_system.SyncDirectory(*place_.directory));
   DOHLE_RETURN_IF_ERROR(file_system.Rename(from.Path(kIndexSuffix), place_.Path(kIndexSuffix)));
   DOHLE_RETURN_IF_ERROR(file_system.Rename(from.Path(kTimeIndexSuffix), place_.Path(kTimeIndexSuffix)));
@@ -175,6 +185,7 @@ Status Segment::AddAbortedTransaction(const AbortedTransactionEntry& entry) {
   maybe_transaction_index_ = true;
   last_abort_offset_ = entry.last_offset;
   unwritten_aborts_.push_back(entry);
+  if (transaction_index_digest_) transaction_index_digest_ = ExtendDigest(*transaction_index_digest_, entry);
   return WriteAbortedTransactions();
 }
 
@@ -204,11 +215,37 @@ Status Segment::VisitAbortedTransactions(Offset from, AbortedVisitor visit) {
 
 Status Segment::TruncateAbortedTransactions(Offset offset) {
   if (!maybe_transaction_index_) return OkStatus();
+  transaction_index_digest_.reset();
   std::erase_if(unwritten_aborts_,
                 [offset](const AbortedTransactionEntry& entry) { return entry.last_offset >= offset; });
   // The truncation may remove the file, so the descriptor must not be used afterwards.
   if (const auto written = std::exchange(transaction_index_, nullptr)) DOHLE_RETURN_IF_ERROR(written->Sync());
-  return TruncateTransactionIndex(place_, offset);
+  DOHLE_RETURN_IF_ERROR(TruncateTransactionIndex(place_, offset));
+  return LoadTransactionIndexDigest().status();
+}
+
+StatusOr<FileDigest> Segment::LoadTransactionIndexDigest() {
+  FileDigest digest;
+  if (maybe_transaction_index_) {
+    DOHLE_ASSIGN_OR_RETURN(digest, ReadTransactionIndexDigest(place_));
+  }
+  transaction_index_digest_ =
+      std::accumulate(unwritten_aborts_.begin(), unwritten_aborts_.end(), digest, ExtendDigest);
+  return *transaction_index_digest_;
+}
+
+Status Segment::ReplaceAbortedTransactions(std::vector<AbortedTransactionEntry> entries) {
+  const FileDigest wanted = std::accumulate(entries.begin(), entries.end(), FileDigest(), ExtendDigest);
+  DOHLE_ASSIGN_OR_RETURN(const FileDigest stored, LoadTransactionIndexDigest());
+  if (stored == wanted) return OkStatus();
+  log::Info("storage", "Rebuilding {} from the transaction markers.", place_.Path(kTransactionIndexSuffix));
+  DOHLE_RETURN_IF_ERROR(ShortenTransactionIndex(place_, 0));
+  maybe_transaction_index_ = true;
+  last_abort_offset_ = Offset(INT64_MAX);
+  unwritten_aborts_ = std::move(entries);
+  transaction_index_digest_ = wanted;
+  const Status written = WriteAbortedTransactions();
+  return written.ok() || absl::IsResourceExhausted(written) ? SyncWrittenFiles() : written;
 }
 
 Status Segment::LoadFirstTimestamp() {
@@ -257,8 +294,9 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
       if (at_entry && header.base_offset > start.offset) break;
       DOHLE_CHECK(scanner.position() + static_cast<uint64_t>(header.size()) <= size_);
       if (header.last_offset() >= offset)
-        return BatchPosition{scanner.position(), static_cast<uint64_t>(header.size()), header.base_offset,
-                             header.last_offset(), header.leader_epoch};
+        return BatchPosition{scanner.position(),  static_cast<uint64_t>(header.size()),
+                             header.base_offset,  header.last_offset(),
+                             header.leader_epoch, header.max_timestamp};
     }
     if (attempt == 1) break;
     if (!may_block)
@@ -296,12 +334,38 @@ StatusOr<Offset> Segment::ReadNextOffset() {
   }
 }
 
+StatusOr<int64_t> Segment::ScanTimestamps(uint64_t position) {
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, FileToRead());
+  BatchScanner scanner(*file, position, size_);
+  for (int64_t greatest_ms = -1;; greatest_ms = std::max(greatest_ms, scanner.header().max_timestamp)) {
+    const StatusOr<bool> more = scanner.Next();
+    if (!more.ok() && !IndicatesDamage(more.status())) return more.status();
+    if (!more.ok() || !*more) return greatest_ms;
+  }
+}
+
+// An entry that is too high is left to the scrubber, because the header may be the damaged one of the two.
+StatusOr<bool> Segment::LastTimestampIsPlausible() {
+  DOHLE_ASSIGN_OR_RETURN(const bool ascending, index_.LastTimestampIsPlausible(size_ > 0));
+  if (!ascending || size_ == 0) return ascending;
+  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset last, index_.LookupTimestamp(INT64_MAX));
+  DOHLE_ASSIGN_OR_RETURN(const OffsetPosition tail, index_.LastPosition());
+  // The indexes of a shortened segment are the evidence of the loss, so they must not be rebuilt.
+  if (tail.position >= size_) return true;
+  const StatusOr<std::optional<BatchPosition>> batch = Find(last.offset);
+  if (!batch.ok() && !IndicatesDamage(batch.status())) return batch.status();
+  if (batch.ok() && batch->has_value() && (*batch)->max_timestamp_ms > last.timestamp_ms) return false;
+  DOHLE_ASSIGN_OR_RETURN(const int64_t tail_ms, ScanTimestamps(tail.position));
+  return tail_ms <= last.timestamp_ms;
+}
+
 StatusOr<TimestampOffset> Segment::MaxTimestamp() {
   if (!index_.max_timestamp().has_value()) {
     DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
-    DOHLE_ASSIGN_OR_RETURN(const bool plausible, index_.LastTimestampIsPlausible(size_ > 0));
+    DOHLE_ASSIGN_OR_RETURN(const bool plausible, LastTimestampIsPlausible());
     if (!plausible) DOHLE_RETURN_IF_ERROR(RebuildIndexes());
     DOHLE_RETURN_IF_ERROR(index_.LoadMaxTimestamp());
+    CloseFiles();  // A search or a retention check may visit thousands of segments.
   }
   return *index_.max_timestamp();
 }
@@ -310,6 +374,19 @@ StatusOr<int64_t> Segment::LargestTimestampMs() {
   DOHLE_ASSIGN_OR_RETURN(const TimestampOffset max, MaxTimestamp());
   if (max.timestamp_ms >= 0) return max.timestamp_ms;
   return place_.file_system->ModifiedTimeMs(place_.Path(kLogSuffix));
+}
+
+StatusOr<bool> Segment::IsOlderThan(int64_t cutoff_ms) {
+  DOHLE_ASSIGN_OR_RETURN(const int64_t largest_ms, LargestTimestampMs());
+  if (largest_ms >= cutoff_ms || max_timestamp_verified_) return largest_ms < cutoff_ms;
+  DOHLE_ASSIGN_OR_RETURN(const int64_t modified_ms,
+                         place_.file_system->ModifiedTimeMs(place_.Path(kLogSuffix)));
+  if (modified_ms < cutoff_ms) return true;
+  DOHLE_ASSIGN_OR_RETURN(const int64_t scanned_ms, ScanTimestamps(0));
+  if (scanned_ms > largest_ms) DOHLE_RETURN_IF_ERROR(RebuildIndexes());
+  max_timestamp_verified_ = true;
+  CloseFiles();
+  return scanned_ms < cutoff_ms;
 }
 
 Status Segment::Seal() {
@@ -349,6 +426,7 @@ StatusOr<Offset> Segment::RemoveBatchesFrom(Offset offset) {
 }
 
 Status Segment::FinishTruncation(Offset end_offset) {
+  if (lost_from_ >= end_offset) lost_from_.reset();
   if (!has_files_) return OkStatus();
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
   DOHLE_RETURN_IF_ERROR(index_.TruncateTo(end_offset));

@@ -22,6 +22,7 @@ struct BatchPosition {
   Offset base_offset;
   Offset last_offset;
   LeaderEpoch leader_epoch;
+  int64_t max_timestamp_ms = -1;
 };
 
 // A Segment is owned by its Log and is not thread-safe.
@@ -43,6 +44,12 @@ class Segment {
   const SegmentPlace& place() const { return place_; }
   Offset base_offset() const { return place_.base_offset; }
   uint64_t size() const { return size_; }
+  // Describes the files for the manifest. It performs no I/O.
+  SegmentInventory Inventory() const;
+  void set_first_batch_crc(uint32_t crc) { first_batch_crc_ = crc; }
+  // Returns the offset from which on the batches of this segment are known to be lost, if there is one.
+  std::optional<Offset> lost_from() const { return lost_from_; }
+  void set_lost_from(std::optional<Offset> offset) { lost_from_ = offset; }
 
   // Appends and indexes `batches`, which must not be empty. On failure, the segment is unchanged. Any partial
   // write is removed from the file, at the latest before the next append.
@@ -73,6 +80,9 @@ class Segment {
   // Returns the timestamp that retention uses. That is the greatest timestamp, or the file's modification
   // time if no batch has a timestamp.
   StatusOr<int64_t> LargestTimestampMs();
+  // Returns true if LargestTimestampMs() is below `cutoff_ms`. The time index alone is not enough evidence for
+  // a deletion, so the file's modification time or the batch headers must confirm it. Blocks.
+  StatusOr<bool> IsOlderThan(int64_t cutoff_ms);
 
   // Completes the indexes when the segment is rolled or closed. It adds the final time index entry, writes
   // both indexes, and truncates them to their used size.
@@ -119,6 +129,11 @@ class Segment {
   Status VisitAbortedTransactions(Offset from, AbortedVisitor visit);
   // Removes the aborted transactions whose markers are at or above `offset` from the transaction index.
   Status TruncateAbortedTransactions(Offset offset);
+  // Makes `entries` the content of the transaction index. It writes and syncs the file only if that differs.
+  // On a full disk, the entries stay in memory. Blocks.
+  Status ReplaceAbortedTransactions(std::vector<AbortedTransactionEntry> entries);
+  // Reads the transaction index and returns its digest, which Inventory() reports from then on. Blocks.
+  StatusOr<FileDigest> LoadTransactionIndexDigest();
   bool maybe_has_transaction_index() const { return maybe_transaction_index_; }
   void set_maybe_has_transaction_index(bool maybe) { maybe_transaction_index_ = maybe; }
 
@@ -136,6 +151,10 @@ class Segment {
   Segment(const SegmentPlace& place, int64_t created_ms) : place_(place), created_ms_(created_ms) {}
   Status RemovePartialWrite();
   Status LoadFirstTimestamp();
+  // Returns the greatest timestamp in the batch headers from `position` up to the end or the first damage.
+  StatusOr<int64_t> ScanTimestamps(uint64_t position);
+  // Returns false if the batches contradict the last entry of the time index. It reads only a few headers.
+  StatusOr<bool> LastTimestampIsPlausible();
   // Forgets everything that was read from the files. The log file now has `size` bytes.
   void Reload(uint64_t size);
 
@@ -146,6 +165,12 @@ class Segment {
   std::shared_ptr<env::File> transaction_index_;           // Null unless it has unsynced writes.
   std::vector<AbortedTransactionEntry> unwritten_aborts_;  // The entries that the transaction index lacks.
   Offset last_abort_offset_{INT64_MAX};  // An upper bound for the markers in the transaction index.
+  // It covers the file and `unwritten_aborts_`, and is absent if the file has not been read.
+  std::optional<FileDigest> transaction_index_digest_;
+  std::optional<Offset> lost_from_;
+  uint32_t first_batch_crc_ = 0;
+  // True if the greatest timestamp comes from the batches, and not only from the time index.
+  bool max_timestamp_verified_ = false;
   uint64_t size_ = 0;
   int64_t created_ms_;
   bool maybe_transaction_index_ = true;

@@ -35,6 +35,12 @@ uint64_t SegmentList::bytes() const {
   return sum;
 }
 
+void SegmentList::ClearUndecided(Offset from, Offset end) {
+  std::erase_if(undecided_, [=](const UndecidedRange& range) {
+    return from <= range.damage_offset && range.damage_offset < end;
+  });
+}
+
 void SegmentList::Insert(std::unique_ptr<Segment> segment) {
   const Offset base = segment->base_offset();
   const size_t i = empty() || base < at(0).base_offset() ? 0 : IndexOf(base) + 1;
@@ -92,6 +98,8 @@ Status SegmentList::Replace(const CleanedSegment& cleaned, int64_t now_ms) {
   for (size_t i = 0; i < cleaned.replaced_segments; ++i) DOHLE_RETURN_IF_ERROR(Delete(first));
   DOHLE_RETURN_IF_ERROR(directory_.PlaceOf(base, kSwapSuffix).RenameFiles(""));
   DOHLE_RETURN_IF_ERROR(Open(base, cleaned.has_transaction_index, now_ms));
+  // Without the digest, the next start verifies the index against the batches.
+  (void)at(first).LoadTransactionIndexDigest();
   recent_.Clear();
   return directory_.Sync();
 }

@@ -51,6 +51,12 @@ struct CleanedSegment {
   bool has_transaction_index = false;
 };
 
+// Records whose transactions may have been committed or aborted by a marker that is damaged or lost.
+struct UndecidedRange {
+  Offset first_offset;   // The start of the oldest transaction that was open at the damage.
+  Offset damage_offset;  // The start of the damage, which is also the exclusive end of the range.
+};
+
 // Owns the segments of a log, whose base offsets are strictly ascending. The list is never empty once the log
 // is open. A const list still lends mutable segments, because reading a segment opens its files and loads its
 // indexes. The methods that return a status block. This class is not thread-safe.
@@ -80,6 +86,12 @@ class SegmentList {
   bool HasBase(Offset offset) const { return !empty() && at(IndexOf(offset)).base_offset() == offset; }
   uint64_t bytes() const;
   RecentPositions& recent() { return recent_; }
+  // Returns the ranges that the transaction indexes cannot describe until the damage is repaired. Neither
+  // read_committed consumers nor compaction may read them.
+  const std::vector<UndecidedRange>& undecided() const { return undecided_; }
+  void AddUndecided(const UndecidedRange& range) { undecided_.push_back(range); }
+  // Forgets the ranges whose damage starts in [from, end).
+  void ClearUndecided(Offset from, Offset end);
 
   // Returns the number of truncations and repairs. A change invalidates the flushes, compactions and
   // verifications that were planned earlier.
@@ -124,6 +136,7 @@ class SegmentList {
   PartitionDirectory& directory_;
   std::vector<std::unique_ptr<Segment>> segments_;
   RecentPositions recent_;
+  std::vector<UndecidedRange> undecided_;
   uint64_t generation_ = 0;
   std::vector<std::string> deleted_files_;
 };

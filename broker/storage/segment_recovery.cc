@@ -1,5 +1,7 @@
 #include "broker/storage/segment_recovery.h"
 
+#include <bit>
+
 #include "broker/storage/batch_checks.h"
 #include "broker/storage/old_messages.h"
 #include "lib/base/check.h"
@@ -25,13 +27,20 @@ StatusOr<OffsetPosition> FindScanStart(Segment& segment, const env::File& file, 
 
 // The CRC does not cover the base offset, but the neighbours of a batch determine it: if the batch exactly
 // fills the offsets between them, it must start where the previous one ends.
-Status RestoreBaseOffset(const Segment& segment, env::File& file, uint64_t position, Offset expected,
-                         Offset synced, BatchHeader& header) {
+// Returns false if the base offset is damaged and cannot be restored.
+StatusOr<bool> CheckBaseOffset(const Segment& segment, env::File& file, uint64_t position, Offset expected,
+                               Offset synced, Offset known_end, BatchHeader& header) {
   const Offset restored_end = expected + header.last_offset_delta + 1;
-  if (restored_end > synced) return OkStatus();
   const uint64_t end = position + static_cast<uint64_t>(header.size());
   DOHLE_ASSIGN_OR_RETURN(const auto following, ReadBatchHeader(file, end, segment.size()));
-  if (restored_end != (following ? following->base_offset : synced)) return OkStatus();
+  const bool one_bit_differs =
+      std::has_single_bit(static_cast<uint64_t>(header.base_offset.value() ^ expected.value()));
+  const bool fills_gap = restored_end == (following ? following->base_offset : synced);
+  if (!fills_gap || (restored_end > synced && !one_bit_differs)) {
+    if (following)
+      return following->base_offset < restored_end || following->base_offset >= header.next_offset();
+    return header.next_offset() <= known_end || (!one_bit_differs && expected >= synced);
+  }
   log::Warning("storage",
                "The batch at position {} of {} has the damaged base offset {}. Restoring offset {}.",
                position, segment.place().Path(kLogSuffix), header.base_offset.value(), expected.value());
@@ -39,7 +48,8 @@ Status RestoreBaseOffset(const Segment& segment, env::File& file, uint64_t posit
   kafka::StoreBigEndian(bytes, expected.value());
   DOHLE_RETURN_IF_ERROR(file.WriteAt(position, std::string_view(bytes, sizeof(bytes))));
   header.base_offset = expected;
-  return file.Sync();
+  DOHLE_RETURN_IF_ERROR(file.Sync());
+  return true;
 }
 
 // Advances `position` and `next_offset` past the invalid bytes at `position`. Returns false if that is not
@@ -67,7 +77,8 @@ StatusOr<bool> SkipDamage(const env::File& file, uint64_t size, Offset synced, u
 
 StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offset synced,
                                           int32_t index_interval_bytes,
-                                          absl::FunctionRef<void(const BatchHeader&)> on_batch) {
+                                          absl::FunctionRef<void(const BatchHeader&)> on_batch,
+                                          Offset known_end, RecoverySetAside* set_aside) {
   SegmentIndex& index = segment.index();
   const Status loaded = index.Load();
   DOHLE_RETURN_IF_ERROR(absl::IsNotFound(loaded) ? index.Create() : loaded);
@@ -79,11 +90,13 @@ StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offs
   std::optional<WholeBatchReader> reader(std::in_place, *file, valid, size);
   while (valid < size) {
     DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader->Next());
-    const bool whole = !batch.empty() && BatchCrcMatches(batch);
+    bool whole = !batch.empty() && BatchCrcMatches(batch);
     BatchHeader header = whole ? DecodeBatchHeader(batch.data()) : BatchHeader();
     const bool offset_is_known = valid == 0 || valid > start.position;
-    if (whole && offset_is_known && header.base_offset != result.next_offset)
-      DOHLE_RETURN_IF_ERROR(RestoreBaseOffset(segment, *file, valid, result.next_offset, synced, header));
+    if (whole && offset_is_known && header.base_offset != result.next_offset) {
+      DOHLE_ASSIGN_OR_RETURN(
+          whole, CheckBaseOffset(segment, *file, valid, result.next_offset, synced, known_end, header));
+    }
     if (!whole || header.base_offset < result.next_offset || !segment.place().CanHold(header.last_offset())) {
       const Offset damaged = result.next_offset;
       DOHLE_ASSIGN_OR_RETURN(const bool skipped, SkipDamage(*file, size, synced, valid, result.next_offset));
@@ -103,6 +116,11 @@ StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offs
   result.truncated_bytes = size - valid;
   if (result.truncated_bytes > 0) {
     DOHLE_RETURN_IF_ERROR(CheckNoOldMessages(*file, segment.place(), valid, size));
+    if (set_aside != nullptr) {
+      DOHLE_ASSIGN_OR_RETURN(const auto intact, FindIntactBatch(*file, valid, size, segment.base_offset(),
+                                                                segment.base_offset() + INT32_MAX));
+      if (intact) DOHLE_RETURN_IF_ERROR(set_aside->CopyTail(segment, *intact));
+    }
     DOHLE_RETURN_IF_ERROR(segment.CutTail(valid));
   }
   DOHLE_RETURN_IF_ERROR(segment.Seal());

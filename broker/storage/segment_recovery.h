@@ -6,6 +6,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "broker/storage/segment.h"
+#include "broker/storage/set_aside.h"
 
 namespace dohle::storage {
 
@@ -23,9 +24,15 @@ struct RecoveredSegment {
 // The records of this segment below `synced` are known to have reached the disk. An invalid batch among them
 // is damage and not the result of a crash, so the intact batches behind it are kept.
 //
+// A last batch that follows a gap and ends above `known_end` has no successor that confirms its base offset. It
+// counts as invalid if damage can explain the gap. `set_aside`, unless it is null, receives the intact
+// batches that the truncation removes.
+//
 // Returns kFailedPrecondition if the truncation would remove records from before Kafka 0.11.
 StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offset synced,
                                           int32_t index_interval_bytes,
-                                          absl::FunctionRef<void(const BatchHeader&)> on_batch);
+                                          absl::FunctionRef<void(const BatchHeader&)> on_batch,
+                                          Offset known_end = Offset(INT64_MAX),
+                                          RecoverySetAside* set_aside = nullptr);
 
 }  // namespace dohle::storage

@@ -150,7 +150,9 @@ bool SegmentRepair::AcceptGap(Offset peer_offset) {
   if (!view_.rules.gaps_allowed) {
     // Only the same gap in both replicas shows that the topic was once compacted.
     const bool is_tail = hole_->end_offset == end_offset();
-    if (position_ != hole_->end_position || (!is_tail && peer_offset != hole_->end_offset)) return false;
+    // The remains of a shortened segment must not make the repair discard the batches that it has fetched.
+    const bool drops_bytes = position_ != hole_->end_position && !(is_tail && changed_);
+    if (drops_bytes || (!is_tail && peer_offset != hole_->end_offset)) return false;
     view_.rules.gaps_allowed = true;
   }
   CloseHole();
@@ -200,7 +202,10 @@ StatusOr<bool> SegmentRepair::Offer(std::string_view batches) {
   if (const std::optional<Damage> damage = CheckBatch(batch, next_offset_, successor, view_.rules)) {
     // If two replicas store the same bytes, the batch is right and the leader epoch checkpoint is wrong.
     DOHLE_ASSIGN_OR_RETURN(const bool confirmed, MatchesLocalBytes(batch));
-    if (!confirmed || damage->kind != Damage::Kind::kWrongEpoch) return false;
+    // The checkpoint may also have been rebuilt while the offered batch was missing or had a damaged epoch.
+    const bool between_neighbours = view_.rules.epochs.EpochFor(next_offset_ - 1) <= header.leader_epoch &&
+                                    (header.leader_epoch <= view_.rules.epochs.EpochFor(hole_->end_offset));
+    if (!(confirmed || between_neighbours) || damage->kind != Damage::Kind::kWrongEpoch) return false;
     view_.rules.epochs = {};
     epochs_wrong_ = true;
   }
@@ -222,7 +227,9 @@ Status SegmentRepair::CopyFetchedBatch(std::string_view batch) {
     return OkStatus();
   }
   changed_ = true;
-  fetched_transactions_ = fetched_transactions_ || DecodeBatchHeader(batch.data()).transactional();
+  const BatchHeader header = DecodeBatchHeader(batch.data());
+  fetched_transactions_ = fetched_transactions_ || header.transactional();
+  epochs_wrong_ = epochs_wrong_ || view_.rules.epochs.EpochFor(header.last_offset()) != header.leader_epoch;
   hole_->has_intact_records = false;
   // The fetched batch may reveal that the search for the end of the hole has found a false batch.
   while (hole_->end_position < view_.size_bytes) {
@@ -282,6 +289,7 @@ Status SegmentRepair::Install(Log& log) {
   if (view_.FindIn(log) == nullptr)
     return MakeStatus(StatusCode::kAborted, "the segment changed during the repair");
   if (changed_) DOHLE_RETURN_IF_ERROR(log.InstallRepaired(*copy_, fetched_transactions_));
+  log.MarkComplete(base_offset());
   return epochs_wrong_ ? log.RebuildEpochs() : OkStatus();
 }
 

@@ -332,7 +332,7 @@ TEST_F(SegmentRepairTest, AWrongEpochCheckpointIsRebuilt) {
   ASSERT_TRUE(
       file_system_.WriteFileAtomically("/log/leader-epoch-checkpoint", "0\n4\n0 0\n1 4\n2 12\n3 18\n").ok());
   Restart();
-  ExpectRepairable();
+  EXPECT_FALSE(Verify().has_value());
   EXPECT_EQ(log_->EndOffsetForEpoch(LeaderEpoch(0)).end_offset, Offset(6));
 }
 

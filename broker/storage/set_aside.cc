@@ -10,13 +10,33 @@ namespace {
 
 constexpr uint64_t kSetAsideChunkBytes = 1 << 20;
 
-std::string UnusedStrayPath(const Log& log) {
+std::string UnusedStrayPath(env::FileSystem& file_system, const std::string& directory,
+                            const TopicPartition& partition, Offset offset) {
   for (uint64_t attempt = 0;; ++attempt) {
-    const Uuid unique(static_cast<uint64_t>(log.log_end_offset().value()), attempt);
+    const Uuid unique(static_cast<uint64_t>(offset.value()), attempt);
     std::string path =
-        RenamedPartitionDirectory(log.directory(), log.partition(), PartitionDirectoryKind::kStray, unique);
-    if (!log.file_system().Exists(path)) return path;
+        RenamedPartitionDirectory(directory, partition, PartitionDirectoryKind::kStray, unique);
+    if (!file_system.Exists(path)) return path;
   }
+}
+
+Status CreateSetAsideDirectory(env::FileSystem& file_system, const std::string& directory) {
+  DOHLE_RETURN_IF_ERROR(file_system.CreateDirectories(directory));
+  DOHLE_RETURN_IF_ERROR(MarkSetAside(file_system, directory));
+  return file_system.SyncDirectory(env::ParentPath(directory));
+}
+
+// Durably copies the bytes of `segment` from `start` on into the new file `path`.
+Status CopySegmentBytes(Segment& segment, uint64_t start, const std::string& path) {
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> source, segment.FileToRead());
+  DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> copy,
+                         segment.place().file_system->Open(path, env::OpenMode::kCreateExclusive));
+  std::string chunk(std::min(kSetAsideChunkBytes, segment.size() - start), '\0');
+  for (uint64_t position = start; position < segment.size(); position += chunk.size()) {
+    DOHLE_ASSIGN_OR_RETURN(const size_t bytes, source->ReadAt(position, chunk.data(), chunk.size()));
+    DOHLE_RETURN_IF_ERROR(copy->WriteAt(position - start, std::string_view(chunk.data(), bytes)));
+  }
+  return copy->Sync();
 }
 
 std::string SegmentPathIn(const std::string& directory, Offset base_offset) {
@@ -31,25 +51,15 @@ Status CopySegmentTail(Segment& segment, Offset from, const std::string& directo
     found = std::optional(BatchPosition{.base_offset = segment.base_offset()});
   DOHLE_ASSIGN_OR_RETURN(const std::optional<BatchPosition> first, std::move(found));
   if (!first) return OkStatus();
-  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> source, segment.FileToRead());
-  const std::string path =
-      SegmentPathIn(directory, std::clamp(first->base_offset, segment.base_offset(), from));
-  DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> copy,
-                         segment.place().file_system->Open(path, env::OpenMode::kCreateExclusive));
-  std::string chunk(std::min(kSetAsideChunkBytes, segment.size() - first->position), '\0');
-  for (uint64_t position = first->position; position < segment.size(); position += chunk.size()) {
-    DOHLE_ASSIGN_OR_RETURN(const size_t bytes, source->ReadAt(position, chunk.data(), chunk.size()));
-    DOHLE_RETURN_IF_ERROR(copy->WriteAt(position - first->position, std::string_view(chunk.data(), bytes)));
-  }
-  return copy->Sync();
+  return CopySegmentBytes(
+      segment, first->position,
+      SegmentPathIn(directory, std::clamp(first->base_offset, segment.base_offset(), from)));
 }
 
 // Fills `directory`, and appends the base offset of each segment whose file it has moved to `moved`.
 Status FillSetAside(Log& log, Offset from, const std::string& directory, std::vector<Offset>& moved) {
   env::FileSystem& file_system = log.file_system();
-  DOHLE_RETURN_IF_ERROR(file_system.CreateDirectories(directory));
-  DOHLE_RETURN_IF_ERROR(MarkSetAside(file_system, directory));
-  DOHLE_RETURN_IF_ERROR(file_system.SyncDirectory(env::ParentPath(directory)));
+  DOHLE_RETURN_IF_ERROR(CreateSetAsideDirectory(file_system, directory));
   // The newest segment moves first, so that a crash leaves no gap in the log.
   for (size_t i = log.segment_count(); i-- > 0;) {
     Segment& segment = log.segments().at(i);
@@ -70,7 +80,8 @@ Status FillSetAside(Log& log, Offset from, const std::string& directory, std::ve
 }  // namespace
 
 Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> truncate) {
-  const std::string directory = UnusedStrayPath(log);
+  const std::string directory =
+      UnusedStrayPath(log.file_system(), log.directory(), log.partition(), log.log_end_offset());
   const Offset start = std::max(from, log.log_start_offset());
   const Offset end = log.log_end_offset();
   const uint64_t bytes = log.size_bytes();
@@ -99,6 +110,29 @@ Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> tr
   if (log.size_bytes() == bytes && !env::IsDeviceFailure(status))
     (void)log.file_system().RemoveRecursively(directory);
   return status;
+}
+
+Status RecoverySetAside::Keep(Segment& segment, uint64_t position, bool move) {
+  env::FileSystem& file_system = log_.file_system();
+  if (path_.empty())
+    path_ = UnusedStrayPath(file_system, log_.path(), log_.partition(), segment.base_offset());
+  const std::string source = segment.place().Path(kLogSuffix);
+  const std::string target = SegmentPathIn(path_, segment.base_offset());
+  Status kept = CreateSetAsideDirectory(file_system, path_);
+  if (kept.ok())
+    kept = move ? file_system.Rename(source, target) : CopySegmentBytes(segment, position, target);
+  if (absl::IsResourceExhausted(kept)) {
+    log::Error("storage",
+               "Discarding the batches behind the damage in {}, because they cannot be set aside: {}", source,
+               Message(kept));
+    return file_system.Remove(target);
+  }
+  DOHLE_RETURN_IF_ERROR(kept);
+  log::Warning("storage",
+               "The batches of {} from position {} on follow damaged or lost records. They were moved to {}, "
+               "and will be removed in seven days.",
+               source, position, path_);
+  return file_system.SyncDirectory(path_);
 }
 
 Status MarkSetAside(env::FileSystem& file_system, const std::string& path) {

@@ -24,6 +24,25 @@ inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
 // result of `truncate`. The caller must be in the lane of the log.
 Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> truncate);
 
+// Sets aside the batches that the recovery of one log removes because they follow damaged or lost records. On a
+// full disk, the methods only log an error, because retention cannot free space in a log that stays offline.
+class RecoverySetAside {
+ public:
+  // `log` must outlive this object.
+  explicit RecoverySetAside(const PartitionDirectory& log) : log_(log) {}
+
+  // Durably copies the bytes of `segment` from `position` on. The caller then truncates the segment.
+  Status CopyTail(Segment& segment, uint64_t position) { return Keep(segment, position, /*move=*/false); }
+  // Durably moves the `.log` file of `segment`. The caller then deletes the segment.
+  Status Move(Segment& segment) { return Keep(segment, 0, /*move=*/true); }
+
+ private:
+  Status Keep(Segment& segment, uint64_t position, bool move);
+
+  const PartitionDirectory& log_;
+  std::string path_;  // It is empty until something is set aside.
+};
+
 // Starts the retention time of the stray partition directory `path`.
 Status MarkSetAside(env::FileSystem& file_system, const std::string& path);
 

@@ -2,6 +2,7 @@
 // block.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -11,6 +12,10 @@
 #include "broker/storage/log_directory.h"
 
 namespace dohle::storage {
+
+// Returns true if the log with the topic id `stored` is assigned to this broker. `stored` is zero if unknown.
+// It is called on several threads at once.
+using IsAssigned = std::function<bool(const TopicPartition&, const TopicId& stored)>;
 
 // A log that was found on the disk, and the result of opening it.
 struct StoredLog {
@@ -44,15 +49,17 @@ Status PromoteFutureLog(env::FileSystem& file_system, StoredLog& future);
 
 // Opens and recovers the log with the checkpoints of its directory. Different logs may be opened in parallel.
 // The result or the error is stored in `log`, which must be a current log that is not open yet.
-void OpenStoredLog(env::FileSystem& file_system, std::shared_ptr<const LogConfig> config, int64_t now_ms,
-                   StoredLog& log);
+// A missing or wrong partition.metadata is rewritten if the manifest proves the topic id.
+void OpenStoredLog(env::FileSystem& file_system, std::shared_ptr<const LogConfig> config,
+                   const IsAssigned& belongs, int64_t now_ms, StoredLog& log);
 
 // Flushes the opened logs of `directory` if any of them was recovered (see recovered_tail.h). A device
 // failure is stored in the status of the affected logs. The logs of other directories in `logs` are ignored.
 void FlushRecoveredLogs(const LogDirectory& directory, std::span<StoredLog> logs, int64_t now_ms);
 
-// Returns true and logs an error if records have disappeared that a clean shutdown had flushed.
+// Returns true and logs an error unless every log of the last clean shutdown is present, has lost no segment,
+// and ends where it ended.
 bool DetectLostRecords(std::span<const std::unique_ptr<LogDirectory>> directories,
-                       std::span<const StoredLog> logs);
+                       std::span<const StoredLog> logs, const IsAssigned& belongs);
 
 }  // namespace dohle::storage

@@ -17,15 +17,19 @@ StatusOr<std::optional<TimestampOffset>> TimestampSearch::SearchCurrentBatch(
 
 TimestampSearch::Result TimestampSearch::FirstIn(Segment& segment, int64_t timestamp_ms) const {
   DOHLE_RETURN_IF_ERROR(segment.EnsureIndexesLoaded());
-  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset older, segment.index().LookupTimestamp(timestamp_ms));
-  DOHLE_ASSIGN_OR_RETURN(OffsetPosition entry, segment.index().LookupOffset(std::max(older.offset, start_)));
-  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, segment.FileToRead());
-  if (entry.position > 0 &&
-      absl::IsDataLoss(BatchScanner(*file, entry.position, segment.size()).Next().status())) {
-    DOHLE_RETURN_IF_ERROR(segment.RebuildIndexes());
-    entry.position = 0;
+  DOHLE_ASSIGN_OR_RETURN(TimestampOffset older, segment.index().LookupTimestamp(timestamp_ms));
+  if (older.timestamp_ms >= 0) {
+    // A damaged entry would make the search skip records, so it is used only if its batch confirms it.
+    DOHLE_ASSIGN_OR_RETURN(const std::optional<BatchPosition> indexed, segment.Find(older.offset));
+    if (!indexed || indexed->max_timestamp_ms != older.timestamp_ms) older.offset = segment.base_offset();
+  } else {
+    older.offset = segment.base_offset();
   }
-  BatchScanner scanner(*file, entry.position, segment.size());
+  DOHLE_ASSIGN_OR_RETURN(const std::optional<BatchPosition> first,
+                         segment.Find(std::max(older.offset, start_)));
+  if (!first) return std::nullopt;
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, segment.FileToRead());
+  BatchScanner scanner(*file, first->position, segment.size());
   while (true) {
     DOHLE_ASSIGN_OR_RETURN(const bool more, scanner.Next());
     const BatchHeader& header = scanner.header();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/crc32c.h"
 #include "lib/kafka/writer.h"
 
 namespace dohle::storage {
@@ -110,6 +111,24 @@ Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset) {
   if (keep == size) return OkStatus();
   DOHLE_RETURN_IF_ERROR((*file)->Truncate(keep));
   return (*file)->Sync();
+}
+
+FileDigest ExtendDigest(const FileDigest& digest, const AbortedTransactionEntry& entry) {
+  return {digest.bytes + kEntryBytes, Crc32cExtend(digest.crc, EncodeEntry(entry))};
+}
+
+StatusOr<FileDigest> ReadTransactionIndexDigest(const SegmentPlace& place) {
+  const auto bytes = place.file_system->ReadFileToString(place.Path(kTransactionIndexSuffix), UINT64_MAX);
+  if (absl::IsNotFound(bytes.status())) return FileDigest();
+  if (!bytes.ok()) return bytes.status();
+  return FileDigest{bytes->size(), Crc32c(*bytes)};
+}
+
+Status ShortenTransactionIndex(const SegmentPlace& place, uint64_t bytes) {
+  const auto file = place.file_system->Open(place.Path(kTransactionIndexSuffix), env::OpenMode::kReadWrite);
+  if (!file.ok()) return absl::IsNotFound(file.status()) ? OkStatus() : file.status();
+  DOHLE_ASSIGN_OR_RETURN(const uint64_t size, (*file)->Size());
+  return size > bytes ? (*file)->Truncate(bytes) : OkStatus();
 }
 
 }  // namespace dohle::storage

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "broker/storage/log_inventory.h"
 #include "broker/storage/segment_place.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
@@ -40,5 +41,12 @@ Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransact
 // Removes the entries whose markers are at or above `offset`, and whatever a crash has left behind the last
 // valid entry. Deletes the file if no entry remains.
 Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset);
+
+// Returns the digest that a file with `digest` has after `entry` is appended. The function is pure.
+FileDigest ExtendDigest(const FileDigest& digest, const AbortedTransactionEntry& entry);
+// Reads the file, which need not exist, and returns its digest.
+StatusOr<FileDigest> ReadTransactionIndexDigest(const SegmentPlace& place);
+// Shortens the file to `bytes` if it is longer. The change is not synced.
+Status ShortenTransactionIndex(const SegmentPlace& place, uint64_t bytes);
 
 }  // namespace dohle::storage

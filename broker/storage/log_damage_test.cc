@@ -1,0 +1,448 @@
+// Applies every kind of damage to every file of a log directory, and compares the loaded log with an intact copy.
+//
+// DOHLE_SEEDS sets the number of generated histories for each way of stopping.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <random>
+
+#include "broker/storage/log_cleaner.h"
+#include "broker/storage/retention.h"
+#include "broker/storage/segment_repair.h"
+#include "broker/storage/segment_verifier.h"
+#include "broker/storage/stored_log.h"
+#include "broker/storage/testing/test_batches.h"
+#include "broker/storage/testing/test_clock.h"
+#include "broker/storage/testing/test_directory.h"
+#include "lib/base/log.h"
+#include "lib/env/posix/testing/test_seed.h"
+#include "lib/env/sim/sim_disk.h"
+#include "lib/env/sim/sim_file_system.h"
+
+namespace dohle::storage {
+namespace {
+
+constexpr TopicId kDamagedTopic(7, 7);
+constexpr const char* kManifestPath = "/d/dohle-log-manifest";
+
+using DiskImage = std::map<std::string, std::string>;  // Maps the path of each file to its content.
+enum class StopKind { kClean, kKill, kPowerLoss };
+
+// A log directory with the partition t-0 on a disk of its own.
+struct TestReplica {
+  // Loads `image` as a starting broker does.
+  TestReplica(const DiskImage& image, bool compacted, uint64_t seed = 1) : disk(seed) {
+    config->segment_bytes = 700;
+    config->index_interval_bytes = 100;
+    config->cleanup_compact = compacted;
+    DOHLE_CHECK(FormatLogDirectory(file_system, "/d", {"cluster", NodeId(1), Uuid(1000, 0)}, 0).ok());
+    for (const auto& [path, content] : image) {
+      DOHLE_CHECK(file_system.CreateDirectories(env::ParentPath(path)).ok());
+      DOHLE_CHECK(file_system.Open(path, env::OpenMode::kCreate).value()->WriteAt(0, content).ok());
+    }
+    disk.SyncAll();
+    directories.push_back(LogDirectory::Open(file_system, "/d").value());
+    std::vector<StoredLog> logs;
+    std::vector<std::string> removed;
+    DOHLE_CHECK(ListStoredLogs(*directories[0], logs, removed).ok());
+    const IsAssigned belongs = [this](const TopicPartition& name, const TopicId& id) {
+      return name == partition && (id.is_zero() || id == kDamagedTopic);
+    };
+    for (StoredLog& stored : logs) OpenStoredLog(file_system, config, belongs, 0, stored);
+    claims_clean = directories[0]->clean_shutdown() && !DetectLostRecords(directories, logs, belongs);
+    high_watermark = OffsetOf(*directories[0]->ReadHighWatermarks(), partition).value_or(Offset(0));
+    if (logs.empty()) {
+      log = Log::Begin({&file_system, "/d/t-0", partition, config}, kDamagedTopic);
+      return;
+    }
+    status = logs[0].status;
+    stray = !belongs(partition, logs[0].topic_id);
+    cleaned_to = logs[0].cleaned_to;
+    log = std::move(logs[0].log);
+    if (log != nullptr && log->load_findings() != nullptr) missing = log->load_findings()->missing;
+  }
+
+  DiskImage Image(const std::string& directory = "/d") {
+    DiskImage image;
+    const auto entries = file_system.List(directory).value();
+    for (const env::DirectoryEntry& entry : entries) {
+      const std::string path = env::JoinPath(directory, entry.name);
+      if (entry.is_directory) {
+        image.merge(Image(path));
+      } else if (entry.name != "meta.properties" && entry.name != kLockFile) {
+        image[path] = file_system.ReadFileToString(path).value();
+      }
+    }
+    return image;
+  }
+  void Checkpoint() {
+    const auto start =
+        log->needs_log_start_checkpoint() ? std::optional(log->log_start_offset()) : std::nullopt;
+    DOHLE_CHECK(directories[0]
+                    ->WriteCheckpoints({{partition, directories[0]->id(), log->recovery_point(), start, end(),
+                                         cleaned_to, kDamagedTopic, log->Inventory()}})
+                    .ok());
+  }
+  DiskImage Stop(StopKind kind) {
+    if (kind == StopKind::kClean) {
+      DOHLE_CHECK(log->Close().ok());
+      Checkpoint();
+      DOHLE_CHECK(directories[0]->MarkCleanShutdown(BrokerEpoch(5)).ok());
+    }
+    if (kind == StopKind::kPowerLoss) disk.LoseUnsynced();
+    return Image();
+  }
+  void Compact() {
+    DOHLE_CHECK(log->Flush(0).ok());
+    Checkpoint();
+    log->OnHighWatermark(end());
+    const Cleanliness dirty = LogCleaner::MeasureCleanliness(*log, cleaned_to, end(), 0).value();
+    if (dirty.cleanable_bytes == 0) return;
+    const auto round = LogCleaner::Plan(*log, dirty, {1 << 16}, {1, 2}, 0).value();
+    const std::atomic<bool> stop{false};
+    DOHLE_CHECK(round->BuildOffsetMap(stop, 1 << 20).ok());
+    while (!round->done()) DOHLE_CHECK(round->CleanGroup(stop, 1 << 20).ok() && round->Install(*log).ok());
+    cleaned_to = round->cleaned_to();
+    Checkpoint();
+  }
+  Offset end() const { return log->log_end_offset(); }
+  Offset StableEnd() const {
+    log->OnHighWatermark(end());
+    return log->first_unstable_offset().value_or(end());
+  }
+  std::string Read(Offset offset) const {
+    return testing::ReadSlice(
+        log->Read({.offset = offset, .max_bytes = 1 << 20, .upper_bound = end()})->records);
+  }
+  // Returns the batch at `offset` and whether it is aborted. The batch is empty if the log refuses the read.
+  std::pair<std::string, bool> ReadCommitted(Offset offset) const {
+    const auto read = log->Read(
+        {.offset = offset, .max_bytes = 1, .upper_bound = StableEnd(), .aborted_transactions = true});
+    if (!read.ok() || read->records.length < kBatchHeaderBytes) return {};
+    const std::string batch = testing::ReadSlice(read->records);
+    const BatchHeader header = DecodeBatchHeader(batch.data());
+    const auto aborts = [&](const AbortedTransaction& one) {
+      return one.producer_id == header.producer_id && one.first_offset <= header.last_offset();
+    };
+    return {batch,
+            !header.control() && header.record_count > 0 && std::ranges::any_of(read->aborted, aborts)};
+  }
+
+  const TopicPartition partition{"t", PartitionIndex(0)};
+  const std::shared_ptr<LogConfig> config = std::make_shared<LogConfig>();
+  env::SimDisk disk;
+  testing::StoppedClock clock;
+  env::SimFileSystem file_system{disk, clock};
+  std::vector<std::unique_ptr<LogDirectory>> directories;
+  std::unique_ptr<Log> log;
+  Status status;
+  bool claims_clean = false;
+  bool stray = false;
+  Offset high_watermark{0};
+  std::optional<Offset> cleaned_to;
+  std::vector<Damage> missing;
+};
+
+class LogDamageTest : public ::testing::Test {
+ protected:
+  LogDamageTest() { log::SetLevel(log::Level::kError); }
+  ~LogDamageTest() override { log::SetLevel(level_); }
+
+  int64_t Draw(size_t limit) { return static_cast<int64_t>(random_() % limit); }
+
+  std::string NextBatch(int step) {
+    const int64_t producer = Draw(3) - 1;
+    if (producer >= 0 && Draw(5) < 2) return testing::MarkerBatch(producer, 0, Draw(3) > 0);
+    testing::TestBatch batch{.attributes = static_cast<int16_t>(producer < 0 ? 0 : kafka::kTransactionalBit),
+                             .producer_id = ProducerId(producer),
+                             .producer_epoch = ProducerEpoch(0),
+                             .base_sequence = 0};
+    for (int64_t i = Draw(3); i >= 0; --i)
+      batch.records.push_back(
+          {.key = std::to_string(Draw(20)), .value = "v", .timestamp_ms = 2000 + 10 * step});
+    return testing::Encode(batch);
+  }
+
+  // Writes a log with transactions, leader changes, deletions and flushes. Fills `older_` and `image_`.
+  void GenerateHistory(StopKind stop) {
+    auto replica = std::make_unique<TestReplica>(DiskImage(), compacted_, random_());
+    const bool flushes = Draw(4) > 0;
+    int epoch = 0;
+    older_.clear();
+    for (int step = 0; step < 45; ++step) {
+      Log& log = *replica->log;
+      if (Draw(8) == 0) epoch += 1 + static_cast<int>(Draw(2));
+      std::string batch = NextBatch(step);
+      ASSERT_TRUE(log.Append(batch, AppendOrigin::kCoordinator, LeaderEpoch(epoch), 0).ok());
+      if (Draw(25) == 0) {
+        ASSERT_TRUE(log.AdvanceLogStartOffset(Offset(step / 2)).ok() &&
+                    log.ApplyRetention(0, replica->end()).ok());
+      }
+      if (flushes && Draw(8) == 0) DOHLE_CHECK(log.Flush(0).ok());
+      if (flushes && Draw(6) == 0) replica->Checkpoint();
+      if (compacted_ && step == 30) replica->Compact();
+      if (step % 13 == 2) older_.push_back(replica->Image());
+      if (!flushes || step != 20) continue;
+      older_.push_back(replica->Stop(StopKind::kClean));
+      replica = std::make_unique<TestReplica>(older_.back(), compacted_, random_());
+    }
+    true_start_ = replica->log->log_start_offset();
+    true_end_ = replica->end();
+    image_ = replica->Stop(stop);
+    peer_ = std::make_unique<TestReplica>(image_, compacted_);
+    ASSERT_TRUE(peer_->status.ok()) << peer_->status;
+    ASSERT_TRUE(peer_->missing.empty());
+    ASSERT_EQ(peer_->claims_clean, stop == StopKind::kClean);
+    ASSERT_TRUE(stop == StopKind::kPowerLoss || peer_->end() == true_end_);
+  }
+
+  // Checks what read_committed consumers receive. `may_refuse` allows errors and reported gaps.
+  void CheckReads(TestReplica& replica, bool may_refuse) {
+    for (Offset offset = true_start_; offset < std::min(replica.end(), peer_->StableEnd());) {
+      const std::string first = peer_->ReadCommitted(offset).first;
+      if (first.empty()) break;
+      const BatchHeader header = DecodeBatchHeader(first.data());
+      const auto [batch, aborted] = replica.ReadCommitted(header.last_offset());
+      offset = header.next_offset();
+      if (batch == first) {
+        ASSERT_EQ(aborted, peer_->ReadCommitted(header.last_offset()).second) << header.base_offset.value();
+        continue;
+      }
+      // A segment from before the compaction has more records in the same batches.
+      if (compacted_ && !batch.empty() && DecodeBatchHeader(batch.data()).next_offset() == offset) continue;
+      ASSERT_TRUE(may_refuse) << "offset " << header.base_offset.value() << " is not served";
+      const auto covers = [&](const Damage& lost) {
+        return lost.first_offset < offset && offset <= lost.end_offset;
+      };
+      ASSERT_TRUE(batch.empty() || flipped_batch_ || std::ranges::any_of(replica.missing, covers))
+          << "offset " << header.base_offset.value() << " is skipped silently";
+    }
+  }
+
+  void CheckTimestamps(TestReplica& replica) {
+    LogConfig config;
+    config.retention_ms = 0;
+    for (int64_t now_ms = 1995; now_ms < 2460; now_ms += 10) {
+      const auto first_kept = [&](const Log& log) {
+        const LogOffsets offsets(log.log_start_offset(), replica.end(), replica.end(), 0);
+        const size_t deleted =
+            PlanRetention(log.segments(), offsets, config, now_ms, replica.end())->segments;
+        return std::max(true_start_,
+                        deleted == 0 ? Offset(0) : log.segments().EndOf(deleted - 1, replica.end()));
+      };
+      ASSERT_LE(first_kept(*replica.log), first_kept(*peer_->log)) << "retention at " << now_ms;
+      const auto search = [&](Log& log) {
+        const auto found = log.OffsetForTimestamp(now_ms, replica.end()).value();
+        return found ? found->offset : kNoOffset;
+      };
+      ASSERT_EQ(search(*replica.log), search(*peer_->log)) << "search for " << now_ms;
+    }
+  }
+
+  void Repair(TestReplica& replica, Offset offset) {
+    const auto repair = SegmentRepair::Start(*replica.log, offset, compacted_, 0).value();
+    while (!repair->done()) {
+      ASSERT_TRUE(repair->Step(1 << 20).ok());
+      const std::optional<Offset> needed = repair->needed_offset();
+      ASSERT_TRUE(!needed || repair->Offer(peer_->Read(*needed)).value()) << "repair of " << needed->value();
+    }
+    ASSERT_TRUE(repair->Install(*replica.log).ok());
+  }
+
+  // Does what a follower does with the help of the repairer and the scrubber.
+  void RestoreFromPeer(TestReplica& replica) {
+    Log& log = *replica.log;
+    const Offset start = peer_->log->log_start_offset();
+    if (replica.end() <= start && start < peer_->end())
+      DOHLE_CHECK(log.TruncateFullyAndStartAt(
+                         std::min(start, DecodeBatchHeader(peer_->Read(start).data()).base_offset))
+                      .ok());
+    while (replica.end() < peer_->end() && start < peer_->end())
+      ASSERT_TRUE(log.AppendReplicated(peer_->Read(std::max(replica.end(), start)), 0).ok());
+    ASSERT_TRUE(log.AdvanceLogStartOffset(std::min(start, replica.end())).ok());
+    for (const Damage& lost : replica.missing) {
+      if (lost.end_offset <= log.log_start_offset()) continue;
+      ASSERT_NO_FATAL_FAILURE(Repair(replica, std::max(lost.first_offset, log.log_start_offset())));
+    }
+    for (Offset from = log.log_start_offset(); flipped_batch_ && from < replica.end();) {
+      const auto verifier = SegmentVerifier::Start(log, {from, compacted_, true}).value();
+      while (!verifier->done()) ASSERT_TRUE(verifier->Step(1 << 20).ok());
+      from = verifier->end_offset();
+      if (const std::optional<Damage> damage = verifier->Finish(log).value()) {
+        ASSERT_NO_FATAL_FAILURE(Repair(replica, damage->first_offset));
+      }
+    }
+    ASSERT_TRUE(log.SaveDamage({}).ok());
+  }
+
+  // Checks that every batch of the damaged image is still in the log or has been set aside.
+  void CheckNothingDiscarded(const DiskImage& before, const DiskImage& after) {
+    const auto contains = [](const DiskImage& image, const std::string& batch) {
+      return std::ranges::any_of(image, [&](const auto& file) {
+        return file.first.ends_with(kLogSuffix) && file.second.find(batch) != std::string::npos;
+      });
+    };
+    for (Offset offset = true_start_; offset < peer_->end();) {
+      std::string batch = peer_->Read(offset);
+      batch.resize(static_cast<size_t>(DecodeBatchHeader(batch.data()).size()));
+      ASSERT_TRUE(contains(after, batch) || !contains(before, batch))
+          << "offset " << offset.value() << " is discarded";
+      offset = DecodeBatchHeader(batch.data()).next_offset();
+    }
+  }
+
+  // `loses_batches` is false if only derived files are damaged.
+  void Check(const DiskImage& damaged, bool loses_batches) {
+    ++combinations_;
+    TestReplica replica(damaged, compacted_);
+    ASSERT_TRUE(replica.status.ok()) << replica.status;
+    ASSERT_FALSE(replica.stray &&
+                 (replica.claims_clean || (peer_->claims_clean && damaged.contains(kManifestPath))));
+    ASSERT_LE(replica.log->log_start_offset(), true_start_);
+    // Without the manifest, nothing can verify the high watermark or the cleaner offset.
+    ASSERT_TRUE(!damaged.contains(kManifestPath) ||
+                (replica.high_watermark <= true_end_ && replica.cleaned_to <= peer_->cleaned_to));
+    // An older version can contain records that the power failure has destroyed in the intact copy.
+    ASSERT_LE(replica.end(), true_end_);
+    if (replica.end() > peer_->end() && peer_->end() < true_end_ && !flipped_batch_) return;
+    ASSERT_TRUE(replica.end() == peer_->end() || (loses_batches && replica.end() < peer_->end()))
+        << replica.end().value();
+    ASSERT_FALSE(replica.claims_clean && peer_->claims_clean &&
+                 (replica.end() < peer_->end() || !replica.missing.empty()));
+    if (replica.end() > true_start_) {
+      ASSERT_EQ(replica.log->latest_epoch(), peer_->log->EpochForOffset(replica.end() - 1));
+    }
+    ASSERT_NO_FATAL_FAILURE(CheckNothingDiscarded(damaged, replica.Image()));
+    ASSERT_NO_FATAL_FAILURE(CheckReads(replica, loses_batches));
+    if (!loses_batches) {
+      if (replica.log->log_start_offset() == peer_->log->log_start_offset()) CheckTimestamps(replica);
+      return;
+    }
+    SCOPED_TRACE("after a restart");
+    TestReplica restarted(replica.Stop(Draw(2) == 0 ? StopKind::kClean : StopKind::kKill), compacted_);
+    ASSERT_TRUE(restarted.status.ok()) << restarted.status;
+    ASSERT_NO_FATAL_FAILURE(CheckReads(restarted, /*may_refuse=*/true));
+    SCOPED_TRACE("after the repair");
+    ASSERT_NO_FATAL_FAILURE(RestoreFromPeer(restarted));
+    CheckReads(restarted, /*may_refuse=*/false);
+  }
+
+  // Replaces the files whose paths start with `prefix` by those of `source`, and checks the result with and
+  // without the manifest.
+  void Replace(const std::string& prefix, const DiskImage& source, const std::string& description) {
+    if (HasFailure()) return;
+    SCOPED_TRACE(prefix + " is " + description);
+    const bool several = prefix.ends_with('/') || prefix.ends_with('.');
+    const auto matches = [&](const auto& file) {
+      return several ? file.first.starts_with(prefix) : file.first == prefix;
+    };
+    DiskImage damaged = image_;
+    std::erase_if(damaged, matches);
+    std::ranges::copy_if(source, std::inserter(damaged, damaged.end()), matches);
+    if (damaged == image_) return;
+    const bool loses_batches = several || prefix.ends_with(kLogSuffix);
+    Check(damaged, loses_batches);
+    // Only the manifest can always distinguish a loss from compaction.
+    if (compacted_ && loses_batches) return;
+    SCOPED_TRACE("without the manifest");
+    if (!HasFailure() && !several && !flipped_batch_ && damaged.erase(kManifestPath) > 0)
+      Check(damaged, loses_batches);
+  }
+
+  // Returns true if no file and no neighbour can reveal a change at `position` of a segment. This holds for the
+  // leader epochs of the last two batches if they were not flushed, and for base offsets in the gaps of a compacted log.
+  bool IsUndetectable(const std::string& segment, size_t position) {
+    for (size_t at = 0; at + kBatchHeaderBytes <= segment.size() && at <= position;) {
+      const BatchHeader header = DecodeBatchHeader(segment.data() + at);
+      if (!header.plausible()) break;
+      if (position == at + 7) return header.base_offset < peer_->cleaned_to;
+      if (position >= at + 12 && position < at + 16)
+        return header.next_offset() > peer_->log->recovery_point() &&
+               header.next_offset() + 3 >= peer_->end();
+      at += static_cast<size_t>(header.size());
+    }
+    return false;
+  }
+
+  void DamageFile(const std::string& path, const std::string& content) {
+    const bool is_segment = path.ends_with(kLogSuffix);
+    Replace(path, {}, "removed");
+    for (const DiskImage& older : older_) {
+      if (older.contains(path)) Replace(path, older, "replaced by an older version");
+    }
+    if (content.empty()) return;
+    // The second size removes whole entries or batches.
+    size_t entry_bytes = path.ends_with(kTransactionIndexSuffix) ? 34 : path.ends_with(kIndexSuffix) ? 8 : 12;
+    if (is_segment && content.size() >= kBatchHeaderBytes)
+      entry_bytes = static_cast<size_t>(DecodeBatchHeader(content.data()).size());
+    for (const size_t size : {size_t{0}, entry_bytes, static_cast<size_t>(Draw(content.size()))})
+      Replace(path, {{path, content.substr(0, size)}}, fmt::format("shortened to {} bytes", size));
+    if (is_segment) Replace(path.substr(0, path.size() - 3), {}, "removed with its indexes");
+    flipped_batch_ = is_segment;
+    for (int flips = is_segment ? 30 : 4; flips > 0; --flips) {
+      const auto position = static_cast<size_t>(Draw(content.size()));
+      const int64_t bit = Draw(8);
+      if (is_segment && IsUndetectable(content, position)) continue;
+      std::string flipped = content;
+      flipped[position] = static_cast<char>(flipped[position] ^ (1 << bit));
+      Replace(path, {{path, flipped}}, fmt::format("changed in bit {} of byte {}", bit, position));
+    }
+    flipped_batch_ = false;
+  }
+
+  void DamageEverything(StopKind stop) {
+    const char* seeds = std::getenv("DOHLE_SEEDS");
+    const uint64_t count = ParseNumber<uint64_t>(seeds == nullptr ? "" : seeds).value_or(2);
+    for (uint64_t seed = env::TestSeed(); seed < env::TestSeed() + count && !HasFailure(); ++seed) {
+      SCOPED_TRACE(fmt::format("DOHLE_SEED={}", seed));
+      random_.seed(seed);
+      compacted_ = seed % 2 == 0;
+      ASSERT_NO_FATAL_FAILURE(GenerateHistory(stop));
+      for (const auto& [path, content] : image_) {
+        if (!path.ends_with(kDeletedSuffix)) DamageFile(path, content);
+      }
+      Replace("/d/t-0/", {}, "removed");
+      Replace("/d/t-0/", {{"/d/t-0/unrelated", ""}}, "emptied");
+      for (const DiskImage& older : older_) {
+        Replace("/d/t-0/", older, "replaced by an older version");
+        Replace("/d/.kafka_cleanshutdown", older, "restored");
+      }
+      if (HasFailure()) PrintImage();
+    }
+    fmt::print("Checked {} damaged directories.\n", combinations_);
+  }
+
+  void PrintImage() const {
+    for (const auto& [path, content] : image_) {
+      if (!path.ends_with(kLogSuffix)) continue;
+      size_t position = 0;
+      for (kafka::BatchCursor cursor(content); const auto batch = cursor.Next(); position += batch->size())
+        fmt::print("{} at {}: offsets {} to {}, epoch {}, producer {}{}\n", path, position,
+                   batch->base_offset().value(), batch->last_offset().value(),
+                   batch->partition_leader_epoch().value(), batch->producer_id().value(),
+                   batch->is_control() ? ", marker" : "");
+    }
+    for (const auto& [path, content] : image_)
+      fmt::print("{}: {} bytes {}\n", path, content.size(),
+                 path.ends_with("checkpoint") ? ::testing::PrintToString(content) : "");
+  }
+
+  const log::Level level_ = log::CurrentLevel();
+  std::mt19937_64 random_;
+  bool compacted_ = false;
+  bool flipped_batch_ = false;  // True if the damage is a flipped bit in a segment.
+  int combinations_ = 0;
+  Offset true_start_;  // The offsets of the log just before it was stopped.
+  Offset true_end_;
+  std::vector<DiskImage> older_;
+  DiskImage image_;
+  std::unique_ptr<TestReplica> peer_;  // It was loaded from the undamaged image.
+};
+
+TEST_F(LogDamageTest, AfterACleanStop) { DamageEverything(StopKind::kClean); }
+TEST_F(LogDamageTest, AfterAKill) { DamageEverything(StopKind::kKill); }
+TEST_F(LogDamageTest, AfterAPowerLoss) { DamageEverything(StopKind::kPowerLoss); }
+
+}  // namespace
+}  // namespace dohle::storage
