@@ -21,6 +21,12 @@ env::Task<void> LeaderlessLogs::Update(const metadata::MetadataImage& image,
       const storage::Log& log = local.log();
       // The latest epoch of a former leader may have no records, and then says nothing about its log.
       description.last_batch_epoch = log.EpochForOffset(log.log_end_offset() - 1).value();
+      // No batch can have an epoch that has had no leader yet. The CRC does not cover that field, so it is damaged.
+      if (description.last_batch_epoch >= description.current_leader_epoch) {
+        const Offset damaged =
+            log.EndOffsetForEpoch(LeaderEpoch(description.last_batch_epoch - 1)).end_offset;
+        description.last_batch_epoch = log.EpochForOffset(damaged - 1).value();
+      }
       description.log_start_offset = log.log_start_offset().value();
       description.log_end_offset = log.log_end_offset().value();
       description.damaged = local.damaged();

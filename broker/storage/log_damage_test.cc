@@ -1,6 +1,4 @@
 // Applies every kind of damage to every file of a log directory, and compares the loaded log with an intact copy.
-//
-// DOHLE_SEEDS sets the number of generated histories for each way of stopping.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -16,9 +14,9 @@
 #include "broker/storage/testing/test_clock.h"
 #include "broker/storage/testing/test_directory.h"
 #include "lib/base/log.h"
-#include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::storage {
 namespace {
@@ -223,7 +221,7 @@ class LogDamageTest : public ::testing::Test {
   void CheckTimestamps(TestReplica& replica) {
     LogConfig config;
     config.retention_ms = 0;
-    for (int64_t now_ms = 1995; now_ms < 2460; now_ms += 10) {
+    for (int64_t now_ms = 1995; now_ms < 2460; now_ms += Scaled(40, 10)) {
       const auto first_kept = [&](const Log& log) {
         const LogOffsets offsets(log.log_start_offset(), replica.end(), replica.end(), 0);
         const size_t deleted =
@@ -351,14 +349,16 @@ class LogDamageTest : public ::testing::Test {
   }
 
   // Returns true if no file and no neighbour can reveal a change at `position` of a segment. This holds for the
-  // leader epochs of the last two batches if they were not flushed, and for base offsets in the gaps of a compacted log.
+  // leader epochs of the last two batches if no checkpoint covers them, and for base offsets in the gaps of a compacted log.
   bool IsUndetectable(const std::string& segment, size_t position) {
+    const auto epochs = image_.find("/d/t-0/leader-epoch-checkpoint");
+    const bool has_epochs = epochs != image_.end() && ParseEpochCheckpoint(epochs->second).ok();
     for (size_t at = 0; at + kBatchHeaderBytes <= segment.size() && at <= position;) {
       const BatchHeader header = DecodeBatchHeader(segment.data() + at);
       if (!header.plausible()) break;
       if (position == at + 7) return header.base_offset < peer_->cleaned_to;
       if (position >= at + 12 && position < at + 16)
-        return header.next_offset() > peer_->log->recovery_point() &&
+        return (!has_epochs || header.next_offset() > peer_->log->recovery_point()) &&
                header.next_offset() + 3 >= peer_->end();
       at += static_cast<size_t>(header.size());
     }
@@ -380,7 +380,7 @@ class LogDamageTest : public ::testing::Test {
       Replace(path, {{path, content.substr(0, size)}}, fmt::format("shortened to {} bytes", size));
     if (is_segment) Replace(path.substr(0, path.size() - 3), {}, "removed with its indexes");
     flipped_batch_ = is_segment;
-    for (int flips = is_segment ? 30 : 4; flips > 0; --flips) {
+    for (int flips = is_segment ? Scaled(8, 40) : Scaled(1, 6); flips > 0; --flips) {
       const auto position = static_cast<size_t>(Draw(content.size()));
       const int64_t bit = Draw(8);
       if (is_segment && IsUndetectable(content, position)) continue;
@@ -392,9 +392,8 @@ class LogDamageTest : public ::testing::Test {
   }
 
   void DamageEverything(StopKind stop) {
-    const char* seeds = std::getenv("DOHLE_SEEDS");
-    const uint64_t count = ParseNumber<uint64_t>(seeds == nullptr ? "" : seeds).value_or(2);
-    for (uint64_t seed = env::TestSeed(); seed < env::TestSeed() + count && !HasFailure(); ++seed) {
+    for (const uint64_t seed : SimulationSeeds(2, 40)) {
+      if (HasFailure()) break;
       SCOPED_TRACE(fmt::format("DOHLE_SEED={}", seed));
       random_.seed(seed);
       compacted_ = seed % 2 == 0;
@@ -439,6 +438,54 @@ class LogDamageTest : public ::testing::Test {
   DiskImage image_;
   std::unique_ptr<TestReplica> peer_;  // It was loaded from the undamaged image.
 };
+
+// Returns a cleanly stopped log whose batches have the given timestamps.
+DiskImage ImageWithTimestamps(const std::vector<int64_t>& timestamps) {
+  TestReplica replica({}, /*compacted=*/false);
+  for (const int64_t timestamp_ms : timestamps) {
+    std::string batch = testing::SimpleBatch(1, timestamp_ms);
+    DOHLE_CHECK(replica.log->Append(batch, AppendOrigin::kClient, LeaderEpoch(0), 0).ok());
+  }
+  return replica.Stop(StopKind::kClean);
+}
+
+TEST_F(LogDamageTest, RetentionKeepsANewRecordThatTheTimeIndexHasLost) {
+  DiskImage image = ImageWithTimestamps({100, 100, 100, 9000, 100, 100, 100, 100});
+  image.at("/d/t-0/00000000000000000000.timeindex").resize(TimestampOffset::kBytes);
+  TestReplica replica(image, /*compacted=*/false);
+  replica.config->retention_ms = 1000;
+  EXPECT_EQ(replica.log->ApplyRetention(5000, replica.end()).value(), 0);
+  EXPECT_EQ(replica.log->ApplyRetention(11'000, replica.end()).value(), 1);
+}
+
+TEST_F(LogDamageTest, TheLogOfADeletedTopicIsNotAdopted) {
+  DiskImage image = ImageWithTimestamps({100});
+  image.at("/d/t-0/partition.metadata") = EncodePartitionMetadata(TopicId(6, 6));
+  EXPECT_FALSE(TestReplica(image, /*compacted=*/false).stray);
+  image.at(kManifestPath) = ImageWithTimestamps({200}).at(kManifestPath);
+  const TestReplica replica(image, /*compacted=*/false);
+  EXPECT_TRUE(replica.stray);
+  EXPECT_FALSE(replica.claims_clean);
+}
+
+// Apache Kafka updates neither the manifest nor the marker of the first segment.
+TEST_F(LogDamageTest, ChangesByApacheKafkaAreNotDamage) {
+  for (const uint64_t seed : Seeds(10, 200)) {
+    SCOPED_TRACE(fmt::format("DOHLE_SEED={}", seed));
+    random_.seed(seed);
+    compacted_ = seed % 2 == 0;
+    ASSERT_NO_FATAL_FAILURE(GenerateHistory(StopKind::kClean));
+    for (const DiskImage& older : older_) {
+      const auto is_ours = [](const auto& file) { return file.first.find("/dohle-") != std::string::npos; };
+      std::erase_if(image_, is_ours);
+      std::ranges::copy_if(older, std::inserter(image_, image_.end()), is_ours);
+      TestReplica replica(image_, compacted_);
+      ASSERT_TRUE(replica.claims_clean && replica.missing.empty());
+      ASSERT_EQ(replica.log->log_start_offset(), true_start_);
+      CheckReads(replica, /*may_refuse=*/false);
+    }
+  }
+}
 
 TEST_F(LogDamageTest, AfterACleanStop) { DamageEverything(StopKind::kClean); }
 TEST_F(LogDamageTest, AfterAKill) { DamageEverything(StopKind::kKill); }

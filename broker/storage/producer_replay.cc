@@ -49,9 +49,12 @@ StatusOr<std::vector<AbortedTransactionEntry>> ReplaySegment(SegmentList& segmen
     if (!reader.damage()) break;
     // One damaged batch must not make the whole log unavailable.
     next = reader.next_offset();
-    if (next >= from) SkipDamagedBatches(next, states, segments, suspects);
     DOHLE_ASSIGN_OR_RETURN(
         position, FindIntactBatch(*file, reader.position() + 1, segment.size(), next, rules.end_offset));
+    DOHLE_ASSIGN_OR_RETURN(const auto intact,
+                           ReadBatchHeader(*file, position.value_or(segment.size()), segment.size()));
+    if (next >= from || !intact || intact->base_offset > from)
+      SkipDamagedBatches(std::max(next, from), states, segments, suspects);
   }
   if (segment.lost_from())
     SkipDamagedBatches(std::max(*segment.lost_from(), from), states, segments, suspects);

@@ -95,7 +95,7 @@ def _fence(world, broker=None):
 
 
 def test_healing_corrupt(world):
-    """A broker fetches a log again if recovery cannot truncate the corrupt part. It keeps its other logs."""
+    """A broker restores the corrupt half of a log from the other replicas. It keeps its other logs."""
     world.write("torn.yaml", topic("torn", partitions=3, replicas=3))
     world.ready("Topic", "torn")
     stream = start_stream(world, "torn", "torn", 3, rate=1000)
@@ -112,8 +112,8 @@ def test_healing_corrupt(world):
         snapshot.unlink()
     _fence(world)
     await_in_sync(world)
-    check(any("torn-0 is corrupt and will be removed" in line for line in _broker_log(world, 1)),
-          "the broker did not log the removal of the corrupt log")
+    eventually(lambda: any("Repaired the segment at offset 0 of torn-0" in line for line in _broker_log(world, 1)),
+               "the broker repairs the corrupt log", LONG)
     equal(untouched, logs[1].stat().st_ino, "the inode of another partition's segment")
     finish_stream(world, stream, "torn", 3)
     check(logs[0].stat().st_size > size, "the corrupt log was not fetched again completely")

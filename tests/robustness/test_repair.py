@@ -15,6 +15,7 @@ TOPIC_RESOURCE, BROKER_RESOURCE = 2, 4
 SET, DELETE = 0, 1
 MAX_TIMESTAMP = -3
 CORRUPT_MESSAGE = 2
+TRANSACTIONAL = 0x10
 HEADER_BYTES = 61
 VALUE_BYTES = 300
 BATCHES_PER_SEGMENT = 4
@@ -179,6 +180,8 @@ DAMAGE = {
     "leader_epoch": lambda logs: flip(logs[1], 14),
     "truncated_segment": lambda logs: logs[1].write_bytes(logs[1].read_bytes()[:batch_bytes(logs[1])]),
     "missing_first_segment": lambda logs: remove_segment(logs[0]),
+    "emptied_first_segment": lambda logs: logs[0].write_bytes(b""),
+    "first_segment_and_epochs": lambda logs: (remove_segment(logs[0]), logs[0].with_name("leader-epoch-checkpoint").unlink()),
     "missing_middle_segment": lambda logs: remove_segment(logs[1]),
 }
 
@@ -240,6 +243,44 @@ def test_a_replica_that_lost_records_does_not_make_the_others_truncate(filled_cl
 
     await_copies(cluster, original)
     check("reports an unclean shutdown" in node.log_path.read_text(), "the broker reports the loss")
+
+
+def test_a_wrong_log_start_checkpoint_deletes_no_records(filled_cluster):
+    cluster, _ = filled_cluster()
+    node = cluster.nodes[1]
+    delete = {"topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "offset": 1}]}], "timeoutMs": 10000}
+    succeed(ask_leader(cluster, "orders", "DeleteRecords", 2, delete)["topics"][0]["partitions"][0], "DeleteRecords")
+    node.stop()
+    checkpoint = node.partition_directory("orders", 0).with_name("log-start-offset-checkpoint")
+    equal("0\n1\norders 0 1\n", checkpoint.read_text(), "the checkpoint")
+    checkpoint.write_text("0\n1\norders 0 9\n")
+    node.start()
+    elect_first_replica(cluster, "orders")
+
+    fetched = eventually(lambda: succeed(cluster.state.fetch(node, "orders", 0, 1), "Fetch"), "offset 1 is served")
+    equal(1, fetched["logStartOffset"], "the log start offset")
+
+
+def test_the_only_replica_restores_its_transaction_index_and_topic_id(new_cluster):
+    # The test writes the transaction and its marker without a coordinator.
+    cluster = new_cluster(1, overrides={"min.insync.replicas": 1, "transaction.partition.verification.enable": "false"}).start()
+    node = cluster.nodes[1]
+    create_topic(cluster, [1])
+    records = wire.batch([wire.record(0, None, b"aborted")], START_MS, TRANSACTIONAL, 7, 0, 0)
+    write = {"transactionalId": "payments", "acks": -1, "timeoutMs": 10000,
+             "topicData": [{"name": "orders", "partitionData": [{"index": 0, "records": records}]}]}
+    succeed(ask_leader(cluster, "orders", "Produce", 9, write)["responses"][0]["partitionResponses"][0], "Produce")
+    marker = {"producerId": 7, "transactionResult": False, "topics": [{"name": "orders", "partitionIndexes": [0]}]}
+    ask_leader(cluster, "orders", "WriteTxnMarkers", 1, {"markers": [marker]})
+    node.stop()
+    segments(node)[0].with_suffix(".txnindex").unlink()
+    segments(node)[0].with_name("partition.metadata").write_text("version: 0\ntopic_id: b3RoZXItdG9waWMtaWQtMQ")
+    node.start()
+
+    read = {"isolationLevel": 1, "topics": [{"topic": "orders", "partitions": [{"partition": 0, "partitionMaxBytes": 1 << 20}]}]}
+    fetched = eventually(lambda: succeed(ask_leader(cluster, "orders", "Fetch", 12, read)["responses"][0]["partitions"][0], "Fetch"),
+                         "the partition is served")
+    equal([{"producerId": 7, "firstOffset": 0}], fetched["abortedTransactions"], "the aborted transactions of the first response")
 
 
 def test_the_only_replica_keeps_its_data_and_remembers_the_damage(new_cluster):

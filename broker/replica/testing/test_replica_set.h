@@ -26,6 +26,16 @@ namespace dohle::replica {
 inline constexpr TopicId kAgain{0, 8};
 inline constexpr DirectoryId kFirstDirectory{1000, 0}, kSecondDirectory{1000, 1};
 
+// Reports a segment as corrupt if a file with the additional suffix ".corrupt" exists.
+class CorruptingFileSystem : public env::PosixFileSystem {
+ public:
+  StatusOr<std::unique_ptr<env::File>> Open(const std::string& path, env::OpenMode mode) override {
+    if (path.ends_with(".log") && Exists(path + ".corrupt"))
+      return MakeStatus(StatusCode::kDataLoss, "{} is corrupt", path);
+    return PosixFileSystem::Open(path, mode);
+  }
+};
+
 class ReplicaSetTest : public ::testing::Test {
  protected:
   ReplicaSetTest() : posix_({.event_loops = 2, .io_threads = 2, .own_process = false}) {
@@ -51,7 +61,7 @@ class ReplicaSetTest : public ::testing::Test {
   void Start() {
     std::vector<std::string> paths = {Path()};
     if (second_directory_) paths.push_back(SecondPath());
-    auto opened = storage::LogRegistry::Open(directory_.file_system(), posix_.env().random, paths);
+    auto opened = storage::LogRegistry::Open(log_file_system_, posix_.env().random, paths);
     ASSERT_TRUE(opened.ok()) << opened.status();
     logs_ = std::move(*opened);
     partitions_ = std::make_unique<PartitionRegistry>();
@@ -203,16 +213,10 @@ class ReplicaSetTest : public ::testing::Test {
     return names;
   }
 
-  // Corrupts the first batch of a closed log. It also corrupts the leader epoch checkpoint, so that the
-  // loader has to read that batch.
+  // Makes a closed log fail to load as corrupt. Damaged bytes are not enough, because the loader tolerates them.
   void Corrupt(int32_t index) {
-    const std::string path = fmt::format("{}/t-{}/", Path(), index);
-    for (const char* name : {"00000000000000000000.log", "leader-epoch-checkpoint"}) {
-      auto file = directory_.file_system().Open(path + name, env::OpenMode::kReadWrite);
-      ASSERT_TRUE(file.ok()) << file.status();
-      const std::string zeros(61, '\0');
-      EXPECT_TRUE((*file)->WriteAt(0, zeros).ok());
-    }
+    const std::string path = fmt::format("{}/t-{}/00000000000000000000.log.corrupt", Path(), index);
+    EXPECT_TRUE(directory_.file_system().WriteFileAtomically(path, "").ok());
   }
 
   // Restarts the broker after a crash, with a log of partition 0 that cannot be loaded.
@@ -247,6 +251,7 @@ class ReplicaSetTest : public ::testing::Test {
   bool closes_logs_ = true;
   env::PosixEnv posix_;
   storage::testing::TestDirectory directory_;
+  CorruptingFileSystem log_file_system_;
   std::unique_ptr<storage::LogRegistry> logs_;
   std::unique_ptr<PartitionRegistry> partitions_;
   std::unique_ptr<ReplicaSet> replicas_;
