@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/format/auto_format.h"
+#include "broker/format/directory_identity.h"
 #include "broker/format/metadata_directory.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/server/adapters/topic_metrics.h"
@@ -180,12 +181,14 @@ Status Broker::Parts::ListenForAdmin() {
 }
 
 Status Broker::Parts::OpenStorage() {
+  DOHLE_RETURN_IF_ERROR(RepairMetaProperties(env, StorageDirectories(config()), config().node_id));
   DOHLE_RETURN_IF_ERROR(FormatNewDirectories(env, live_config.startup_config(), host_name));
   // Check the metadata directory first, because opening a log directory removes its clean shutdown marker.
   DOHLE_ASSIGN_OR_RETURN(metadata_directory,
                          OpenMetadataDirectory(env.file_system, live_config.startup_config()));
   DOHLE_ASSIGN_OR_RETURN(logs,
                          storage::LogRegistry::Open(env.file_system, env.random, config().logs.log_dirs));
+  CopyMetaProperties(env.file_system, StorageDirectories(config()));
   const storage::MetaProperties& properties = metadata_directory.properties;
   cluster_id = properties.cluster_id;
   metadata::MetadataLogOptions options =

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/format/auto_format.h"
+#include "broker/format/directory_identity.h"
 #include "broker/format/initial_controllers.h"
 #include "broker/format/metadata_directory.h"
 #include "broker/format/scram_users.h"
@@ -59,6 +60,9 @@ Status RunStorageFormat(env::Env& env, const CommandLine& line, const server::Br
   for (const std::string& argument : line.scram_users) {
     DOHLE_ASSIGN_OR_RETURN(options.credential_records.emplace_back(), ScramUserRecord(argument));
   }
+  // Scripts pass this option at every start, so a lost meta.properties must not give a directory a new identity.
+  if (line.ignore_formatted)
+    DOHLE_RETURN_IF_ERROR(RepairMetaProperties(env, options.log_dirs, config.node_id));
   auto formatted = metadata::FormatStorage(env.file_system, env.random, env.clock, options);
   if (!formatted.ok()) return formatted.status();
   for (const std::string& text : *formatted) std::printf("%s\n", text.c_str());

@@ -6,6 +6,7 @@
 #include "broker/format/initial_controllers.h"
 #include "broker/format/metadata_directory.h"
 #include "broker/metadata/format.h"
+#include "broker/metadata/metadata_log.h"
 #include "broker/storage/meta_properties.h"
 #include "lib/base/log.h"
 
@@ -56,12 +57,15 @@ Directories FindUnformatted(env::FileSystem& file_system, const server::BrokerCo
   return found;
 }
 
-// Returns whether the unformatted directories may be added to the formatted ones. The metadata directory may
-// not, because its log has been lost, and a voter that restarts with an empty one could vote twice in an
-// epoch.
-bool MayBeAdded(const Directories& found, const server::BrokerConfig& config) {
-  return std::find(found.unformatted.begin(), found.unformatted.end(), config.metadata_log.dir) ==
-         found.unformatted.end();
+// Returns whether the unformatted directories may be added to the formatted ones. A new metadata directory
+// requires other nodes from which the log can be fetched. If another directory has the log, a path is wrong.
+bool MayBeAdded(env::FileSystem& file_system, const Directories& found, const server::BrokerConfig& config,
+                const std::string& host_name) {
+  if (std::ranges::count(found.unformatted, config.metadata_log.dir) == 0) return true;
+  return !IsQuorumOfOne(config, host_name) &&
+         std::ranges::none_of(found.all, [&](const std::string& directory) {
+           return file_system.Exists(env::JoinPath(directory, metadata::kMetadataLogDirectory));
+         });
 }
 
 // Returns the voters in dohle.initial.controllers. The set is empty if this node is not one of them, and the
@@ -103,7 +107,7 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
   if (found.unformatted.empty()) return OkStatus();
   const bool all = found.unformatted.size() == found.all.size();
   if (all ? given_id.empty() && !IsQuorumOfOne(config, host_name)
-          : given_id.empty() || !MayBeAdded(found, config)) {
+          : given_id.empty() || !MayBeAdded(env.file_system, found, config, host_name)) {
     return MakeStatus(StatusCode::kFailedPrecondition,
                       "These directories are not formatted: {}. Check log.dirs and metadata.log.dir for a "
                       "wrong path. If the directories are new, run dohle-broker storage format -t "
@@ -117,6 +121,7 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
   options.metadata_log_dir = config.metadata_log.dir;
   options.ignore_formatted = !all;  // The formatted directories must have the same cluster id.
   DOHLE_ASSIGN_OR_RETURN(options.initial_controllers, FirstVoters(loaded));
+  if (!all) options.initial_controllers = {};  // The node has run before, so it needs a new directory id.
   DOHLE_ASSIGN_OR_RETURN(options.metadata_version, FirstMetadataVersion(loaded));
   const bool chosen = !loaded.values.String("dohle.initial.controllers").empty();
   // Only a standalone node makes itself the first voter. With controller.quorum.voters, the voters are not

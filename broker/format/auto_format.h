@@ -4,9 +4,9 @@
 //
 // dohle.initial.controllers works like `--initial-controllers`. The nodes that it lists form a dynamic quorum
 // (KIP-853). Other nodes start without a voter set, and find the quorum through
-// controller.quorum.bootstrap.servers. The setting only takes effect while no directory is formatted. It must
-// not be passed again to a voter that has lost its metadata directory, because that voter could then vote a
-// second time under its old directory id.
+// controller.quorum.bootstrap.servers. The setting only takes effect while no directory is formatted. A voter
+// that has lost its disk is formatted in the same way, but it does not vote before it has fetched the metadata log
+// again (see broker/metadata/quorum/log_repair.h).
 #pragma once
 
 #include <string>
@@ -30,7 +30,7 @@ std::vector<server::ListenerConfig> ControllerEndpoints(const server::BrokerConf
 
 // Formats the node's unformatted directories. If all of them are unformatted, it uses dohle.cluster.id, or a
 // new cluster id if the node is standalone. dohle.release.version selects the initial metadata.version. With
-// dohle.cluster.id, it also formats new log directories if the metadata directory already has that id.
+// dohle.cluster.id, it also formats new directories if the others already have that id.
 //
 // Does nothing if all directories are formatted, whatever their cluster id is. Returns kFailedPrecondition if
 // the directories may not be formatted automatically. This function blocks.

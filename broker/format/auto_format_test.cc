@@ -92,13 +92,17 @@ TEST_F(FirstFormatTest, LeavesDirectoriesOfAnotherClusterUnchanged) {
   EXPECT_EQ(IdOf("/b"), "");
 }
 
-TEST_F(FirstFormatTest, AddsLogDirectoriesButNotMetadataDirectory) {
+TEST_F(FirstFormatTest, AddsAMetadataDirectoryOnlyIfItsLogIsLostAndCanBeFetched) {
   ASSERT_TRUE(Format(kId, kThree, "/a").ok());
   EXPECT_EQ(Format("", kThree, "/a,/b").code(), StatusCode::kFailedPrecondition);
   ASSERT_TRUE(Format(kId, kThree, "/a,/b").ok());
   EXPECT_EQ(IdOf("/b"), kId);
+  ASSERT_TRUE(env_.file_system.CreateDirectories("/a/__cluster_metadata-0").ok());
+  EXPECT_EQ(Format(kId, "", "/c,/b").code(), StatusCode::kFailedPrecondition);
   EXPECT_EQ(Format(kId, kThree, "/c,/a").code(), StatusCode::kFailedPrecondition);
   EXPECT_EQ(IdOf("/c"), "");
+  ASSERT_TRUE(Format(kId, kThree, "/c,/b").ok());
+  EXPECT_EQ(IdOf("/c"), kId);
 }
 
 TEST_F(FirstFormatTest, WritesVoterSetOnlyOnInitialControllers) {

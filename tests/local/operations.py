@@ -66,9 +66,10 @@ def fail_disk(world, broker):
 
 
 def damage_volume(world, broker):
-    """Corrupts the broker's meta.properties and kills the broker. Returns a function that repairs the file."""
+    """Corrupts the broker's meta.properties, removes its copy and kills the broker. Returns a function that repairs it."""
     file = volume_of(world, broker) / "log/meta.properties"
     before = file.read_text()
+    file.with_name("meta.properties.copy").unlink()
     file.write_text("\0" * 512)
     world.signal_broker(signal.SIGKILL, broker=broker)
     return lambda: file.write_text(before)
