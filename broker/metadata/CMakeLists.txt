@@ -4,7 +4,7 @@ dohle_library(broker_metadata
        quorum/batch_checks.cc quorum/control_history.cc quorum/log_repair.cc quorum/metadata_store.cc
        quorum/quorum_log.cc quorum/waiting_fetches.cc quorum/election_requests.cc quorum/fetch_handlers.cc
        quorum/quorum_follower.cc quorum/quorum_member.cc quorum/quorum_peers.cc quorum/quorum_server.cc
-       quorum/voter_change_handlers.cc quorum/wire_format.cc
+       quorum/voter_change_handlers.cc quorum/wire_format.cc quorum/log_inspection.cc quorum/progress_file.cc
        log/commit_waiters.cc log/image_builder.cc log/kraft_log.cc log/leader_notifier.cc
   DEPS broker_raft broker_storage kafka_client kafka env base)
 
@@ -22,5 +22,5 @@ dohle_test(broker_metadata_crash_test
 
 dohle_test(broker_metadata_cluster_test
   SRCS log/kraft_log_cluster_test.cc log/kraft_log_disk_test.cc quorum/batch_checks_test.cc
-       quorum/log_repair_test.cc testing/test_quorum.cc
+       log/kraft_log_damage_test.cc quorum/log_repair_test.cc testing/test_quorum.cc
   DEPS broker_metadata env_sim)

@@ -18,12 +18,18 @@ class CandidateState {
   // Records the response of `voter`. Only the first response of each voter counts. The caller records a voter
   // that will never respond as a rejection.
   void Record(NodeId voter, bool granted) { votes_.try_emplace(voter, granted); }
+  // Records that `voter` has no vote, because it has lost its log. That counts as a rejection for the majority.
+  void RecordAbstention(NodeId voter) { abstentions_ += votes_.try_emplace(voter, false).second ? 1 : 0; }
 
   bool pre_vote() const { return pre_vote_; }
   // Returns whether a majority of the current voters has granted its vote.
   bool IsWon() const { return Count(true) >= membership_.needed(); }
   // Returns whether a majority is out of reach, even if all remaining voters grant their vote.
   bool IsLost() const { return membership_.voters().voters.size() - Count(false) < membership_.needed(); }
+  // Returns whether every voter has granted its vote or has abstained.
+  bool IsUnanimous() const { return Count(true) + abstentions_ >= membership_.voters().voters.size(); }
+  // Returns whether a voter that has not abstained was recorded as a rejection.
+  bool HasObjection() const { return Count(false) > abstentions_; }
   // Returns the nodes that have granted their vote, in ascending order.
   std::vector<NodeId> GrantingVoters() const;
 
@@ -32,6 +38,7 @@ class CandidateState {
 
   const Membership& membership_;
   bool pre_vote_;
+  size_t abstentions_ = 0;
   std::map<NodeId, bool> votes_;  // The value is true if the node granted its vote.
 };
 

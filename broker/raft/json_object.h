@@ -1,5 +1,5 @@
-// Reads the small JSON files of a log directory: `quorum-state` and `committed-offset`.
-// Each file is one object, and only its integers and strings are of interest. This is the broker's only
+// Reads the small JSON files of a log directory: `quorum-state` and `metadata-progress`.
+// Only the integers and strings of an object are of interest. This is the broker's only
 // adapter for nlohmann-json. The functions may be called from any thread.
 #pragma once
 

@@ -144,6 +144,13 @@ void Raft::BecomeCandidate() {
 void Raft::AdvanceElectionIfDecided() {
   const CandidateState* candidate = campaigning();
   DOHLE_CHECK(candidate != nullptr);
+  if (candidate->pre_vote() && candidate->IsWon() && !candidate->IsUnanimous()) {
+    restart_wait_.OnMajority(now_ms_);
+    if (restart_wait_.IsActive(now_ms_)) {
+      if (candidate->HasObjection()) LosePreVote();
+      return;
+    }
+  }
   if (candidate->IsWon()) return candidate->pre_vote() ? BecomeCandidate() : BecomeLeader();
   if (!candidate->IsLost()) return;
   if (candidate->pre_vote()) return LosePreVote();
@@ -157,6 +164,7 @@ void Raft::BecomeLeader() {
   for (const Voter& voter : voters().voters) change.voters.push_back(voter.key.id);
   Enter<LeaderState>(config_, membership_, now_ms_);
   validator_.RecordOwnLeadership();
+  restart_wait_.End();
   delays_.ResetBackoff();
   leader_lost_ = false;
   role_deadline_ms_ = INT64_MAX;
@@ -316,7 +324,8 @@ Effects Raft::Step(const Input& input, int64_t now_ms) {
 }
 
 // Restores the role from the persisted election state, like Kafka's QuorumState.initialize().
-void Raft::On(const Started&) {
+void Raft::On(const Started& started) {
+  restart_wait_ = RestartWait(started.wait_for_all_voters_ms);
   reported_.second = epoch();
   if (membership_.is_only_voter()) return BecomeProspective();
   role_deadline_ms_ = now_ms_ + StaggeredDelayMs();
@@ -387,7 +396,9 @@ void Raft::On(const VotersChanged& changed) {
   }
   if (campaigning() != nullptr && !may_elect()) Enter<Unattached>();
   if (role() == Role::kUnattached && is_voter() && role_deadline_ms_ == INT64_MAX) {
-    role_deadline_ms_ = now_ms_ + delays_.RandomTimeoutMs();
+    // A new quorum has no leader that an early election could disturb.
+    role_deadline_ms_ =
+        now_ms_ + (epoch() == LeaderEpoch(0) ? StaggeredDelayMs() : delays_.RandomTimeoutMs());
   }
 }
 
@@ -472,7 +483,11 @@ void Raft::On(const VoteResponseReceived& received) {
   // The response is neither a vote nor a rejection, so the request is retried.
   if (!valid && response.error != RaftError::kInvalidVoterKey) return requests_.OnFailure(from, now_ms_);
   requests_.Remove(from);
-  campaigning()->Record(from, valid && response.granted);
+  if (valid) {
+    campaigning()->Record(from, response.granted);
+  } else {
+    campaigning()->RecordAbstention(from);
+  }
   AdvanceElectionIfDecided();
 }
 
@@ -531,6 +546,7 @@ void Raft::On(const FetchSnapshotResponseReceived& received) {
 
 void Raft::OnFetched() {
   following()->set_has_fetched(true);
+  restart_wait_.End();
   validator_.RecordLeaderContact(now_ms_);
   RestartFetchTimer();
 }
@@ -559,6 +575,7 @@ VoteResponse Raft::DecideVote(const VoteRequest& request) {
   const bool granted = check.eligible && GrantsVote(voter, request, config_.rules);
   if (!granted) {
     ScheduleElectionAsRemovedVoter(request);
+    ScheduleElectionAfterRestart(request);
   } else if (!request.pre_vote && same_epoch && election_.voted != request.candidate) {
     VoteFor(request.candidate);
   }
@@ -569,6 +586,13 @@ void Raft::ScheduleElectionAsRemovedVoter(const VoteRequest& refused) {
   if (is_voter() || stopping_ || !refused.voter.has_value() || IsUpToDate(refused.log_end, log_end())) return;
   if (role() != Role::kUnattached && (role() != Role::kFollower || has_fetched())) return;
   addressed_as_voter_ = true;
+  BringDeadlineForward(StaggeredDelayMs());
+}
+
+void Raft::ScheduleElectionAfterRestart(const VoteRequest& refused) {
+  if (!restart_wait_.IsActive(now_ms_) || !may_elect() || campaigning() != nullptr) return;
+  if (!refused.pre_vote || IsUpToDate(refused.log_end, log_end())) return;
+  if (role() == Role::kResigned && epoch() < kLastEpoch) BecomeUnattached(epoch() + 1, kNoNode);
   BringDeadlineForward(StaggeredDelayMs());
 }
 

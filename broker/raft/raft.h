@@ -42,13 +42,16 @@
 #include "broker/raft/messages.h"
 #include "broker/raft/own_voter_entry.h"
 #include "broker/raft/pending_requests.h"
+#include "broker/raft/restart_wait.h"
 
 namespace dohle::raft {
 
 // ---- Inputs, which the driver passes to Raft::Step()
 
 // The log has been recovered. This must be the first input, and it must be passed only once.
-struct Started {};
+struct Started {
+  int64_t wait_for_all_voters_ms = 0;  // See restart_wait.h.
+};
 // The time that deadline_ms() returned has been reached.
 struct TimerExpired {};
 // Records were appended to the local log, either as the leader or as a follower. They may not be on disk yet.
@@ -327,7 +330,7 @@ class Raft {
   Effects FinishStep();
 
   // ---- Inputs
-  void On(const Started&);
+  void On(const Started& started);
   void On(const TimerExpired&);
   void On(const Appended&);
   void On(const Flushed& flushed);
@@ -352,6 +355,8 @@ class Raft {
   // Schedules an election if this node is not a voter, but has rejected a candidate with an older log that
   // regards it as one. See `addressed_as_voter_`.
   void ScheduleElectionAsRemovedVoter(const VoteRequest& refused);
+  // Starts an election at once if this node has rejected an older log while the voters wait for each other.
+  void ScheduleElectionAfterRestart(const VoteRequest& refused);
   // Validates the claim of a BeginQuorumEpoch or EndQuorumEpoch request, and follows `leader` if it is valid.
   RaftError LearnFromRequest(KnownLeader leader, const std::optional<ReplicaKey>& recipient);
   // Returns the fields that the responses to Fetch and FetchSnapshot have in common.
@@ -363,6 +368,7 @@ class Raft {
   OwnVoterEntry own_entry_{config_, membership_};
   ElectionDelays delays_{config_.local.id, config_.timeouts, config_.random_seed};
   PendingRequests requests_{config_.timeouts.retry_backoff_ms};
+  RestartWait restart_wait_;
   std::variant<Unattached, CandidateState, LeaderState, Resigned, FollowerState> state_;
 
   ElectionState election_ = config_.persisted;

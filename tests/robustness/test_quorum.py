@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import shutil
 
 import pytest
 
@@ -178,3 +179,85 @@ def test_only_copy_of_a_damaged_metadata_log_is_kept(new_cluster):
     eventually(lambda: not node.alive(), "the node refuses to start", timeout_s=15)
     contains(node.log_path.read_text(), f"{segment} is damaged", "the node's log")
     equal(content, segment.read_bytes(), "the damaged segment")
+
+
+@pytest.mark.parametrize("voters", ["static", "dynamic"])
+def test_two_reformatted_voters_elect_no_leader(new_cluster, voters):
+    cluster = new_cluster(voters=voters).start()
+    cluster.state.create_topic("orders", 1)
+    cluster.await_whole("orders")
+    *emptied, survivor = cluster.nodes.values()
+    for node in cluster.nodes.values():
+        node.kill()
+    for node in emptied:
+        shutil.rmtree(node.data)
+        node.forget()
+        node.launch()
+    for node in emptied:
+        eventually(lambda n=node: "Start these voters: 3." in n.log_path.read_text(), "the node waits for the survivor")
+        node.kill()
+    shutil.rmtree(metadata_directory(emptied[0]))
+    shutil.copytree(metadata_directory(survivor), metadata_directory(emptied[0]))
+    (emptied[0].data / "metadata-progress").unlink()
+    cluster.start().await_whole("orders")
+
+
+@pytest.mark.parametrize("voters", ["static", "dynamic"])
+def test_node_restores_its_identity_its_vote_and_its_log(new_cluster, voters):
+    cluster = new_cluster(voters=voters).start()
+    node = cluster.nodes[1]
+    identity = (node.data / "meta.properties").read_text()
+    for name in ("meta.properties", f"{METADATA_TOPIC}-0/quorum-state", f"{METADATA_TOPIC}-0/{0:020}.log"):
+        for damage in (flip_bit, lambda path: path.write_bytes(b""), lambda path: path.unlink()):
+            node.stop()
+            damage(node.data / name)
+            node.start()
+    equal(identity, (node.data / "meta.properties").read_text(), "meta.properties")
+    cluster.nodes[2].kill()
+    create_topic_eventually(cluster, "afterwards")
+
+
+def test_directories_without_ids_get_ids(new_cluster, tmp_path):
+    cluster = new_cluster(size=1)
+    node = cluster.nodes[1]
+    directories = [tmp_path / name for name in ("metadata", "first", "second")]
+    node.overrides.update({"metadata.log.dir": str(directories[0]), "log.dirs": f"{directories[1]},{directories[2]}"})
+    cluster.start().stop()
+    for directory, version in zip(directories, ("version=1\nnode.id=1", "version 1\nnode.id 1", "version=0\nbroker.id=1")):
+        (directory / "meta.properties.copy").unlink()
+        (directory / "meta.properties").write_text(f"{version}\ncluster.id={CLUSTER_ID}\n")
+    cluster.start().state.create_topic("orders", 2, replication_factor=1)
+    cluster.await_whole("orders")
+    for directory in directories:
+        contains((directory / "meta.properties").read_text(), "directory.id=", "meta.properties")
+
+
+@pytest.mark.parametrize("with_snapshot", [False, True])
+def test_late_voter_stops_instead_of_following_two_older_copies(new_cluster, with_snapshot):
+    cluster = new_cluster().start()
+    *restored, survivor = cluster.nodes.values()
+    for node in restored:
+        node.pause()
+        shutil.copytree(node.data, node.directory / "older")
+        node.resume()
+    cluster.state.create_topic("orders", 30)
+    cluster.await_whole("orders")
+    survivor.stop()
+    segment = min(metadata_directory(survivor).glob("*.log"))
+    content = segment.read_bytes()
+    for node in restored:
+        node.kill()
+    for node in restored:
+        shutil.rmtree(node.data)
+        (node.directory / "older").rename(node.data)
+        if with_snapshot:
+            node.overrides["metadata.log.max.record.bytes.between.snapshots"] = "1000"
+        node.launch()
+    for node in restored:
+        node.await_answer()
+    cluster.state.create_topic("longer-history", 200, replication_factor=1)
+    survivor.launch()
+    eventually(lambda: not survivor.alive(), "the node stops")
+    contains(survivor.log_path.read_text(), "lacks the committed records", "the node's log")
+    equal(content, segment.read_bytes(), "the metadata log")
+    check(survivor.partition_directory("orders", 0).is_dir(), "The replica was renamed as a stray log.")

@@ -14,6 +14,8 @@ namespace {
 constexpr absl::Duration kDiskFullRetryDelay = absl::Seconds(1);
 constexpr absl::Duration kDrainTimeout = absl::Milliseconds(300);
 constexpr absl::Duration kSnapshotCheckInterval = absl::Seconds(60);
+constexpr absl::Duration kBrokerProgressInterval = absl::Seconds(2);
+constexpr int64_t kWaitForAllVotersMs = 12'000;  // See broker/raft/restart_wait.h.
 
 const std::string& NoOp() {
   static const std::string record = kafka::EncodeMetadataRecord(kafka::NoOpRecord(), 0);
@@ -45,9 +47,13 @@ Status KraftLog::Load() {
                       "controller.quorum.voters or controller.quorum.bootstrap.servers",
                       log_.store().directory());
   }
+  // No other node is known that could have a history.
+  if (log_.repair().may_be_new() && voters.IsOnlyVoter(member_.local()) &&
+      options_.bootstrap_servers.size() <= 1)
+    DOHLE_RETURN_IF_ERROR(log_.repair().Finish());
   // The only voter will commit everything that is in its log, so it keeps the replayed state. On other nodes,
   // the tail of the log may be uncommitted. It is replayed again when the high watermark is known.
-  if (!voters.IsOnlyVoter(member_.local()) || log_.repair().in_progress()) {
+  if (!voters.IsOnlyVoter(member_.local()) || log_.repair().abstains()) {
     if (options_.transport == nullptr) {
       return MakeStatus(StatusCode::kInvalidArgument,
                         "a metadata quorum with several members requires a network transport");
@@ -77,7 +83,7 @@ env::Task<Status> KraftLog::Start() {
     const env::LaneGuard in_lane = co_await lane_.Enter();
     DOHLE_CHECK(!started_);
     started_ = true;
-    const Status status = co_await member_.Step(raft::Started{});
+    const Status status = co_await member_.Step(raft::Started{kWaitForAllVotersMs});
     if (!status.ok()) co_return status;
     leads = member_.raft().is_leader();
   }
@@ -86,6 +92,7 @@ env::Task<Status> KraftLog::Start() {
   if (options_.config.max_idle_interval_ms > 0)
     env::Spawn(*options_.executor, NoOpLoop(member_.tasks().Take()));
   env::Spawn(*options_.executor, SnapshotLoop(member_.tasks().Take()));
+  if (!options_.is_controller) env::Spawn(*options_.executor, ProgressLoop(member_.tasks().Take()));
   if (!leads) co_return OkStatus();
   Decide nothing = [](const WriteContext&) { return EncodedRecords(); };
   const StatusOr<Offset> committed = co_await Write(std::move(nothing));
@@ -124,9 +131,8 @@ env::Task<Status> KraftLog::Stop() {
   co_await member_.tasks().WaitUntilIdle();
   const env::LaneGuard in_lane = co_await lane_.Enter();
   if (member_.failed()) co_return member_.failure();
-  const Status closed = log_.store().log().Close();
-  if (closed.ok()) co_await log_.RecordCommittedOffset(member_.raft());
-  co_return closed;
+  DOHLE_CO_RETURN_IF_ERROR(log_.store().log().Close());
+  co_return co_await log_.Sync(log_.PlanProgress());
 }
 
 // The other voters may never respond, so the wait is unbounded only if this node is the only voter.
@@ -318,7 +324,7 @@ void KraftLog::StartSyncing() {
 env::Task<void> KraftLog::SyncLoop(Hold) {
   storage::Log& log = log_.store().log();
   for (;;) {
-    StatusOr<storage::FlushPlan> plan;
+    StatusOr<QuorumLog::SyncPlan> plan;
     bool disk_full = false;
     {
       const env::LaneGuard in_lane = co_await lane_.Enter();
@@ -328,7 +334,7 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
         NotifyIfDrained();
         co_return;
       }
-      plan = log.PlanFlush();
+      plan = log_.PlanSync();
       disk_full = IsTransientDiskError(plan.status()) && !stopped_;
       if (disk_full) co_await StepDownIfOthersCanLead(plan.status());
       // The update ends here, because records that are appended during the sync belong to the next round.
@@ -341,7 +347,7 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
       continue;
     }
     Status status = plan.status();
-    if (status.ok() && !plan->files.empty()) status = co_await log_.Sync(*plan);
+    if (status.ok()) status = co_await log_.Sync(*plan);
     bool publish = false;
     {
       const env::LaneGuard in_lane = co_await lane_.Enter();
@@ -349,7 +355,7 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
         member_.Fail(status);
         continue;
       }
-      log.MarkFlushed(*plan, WallTimeMs());
+      log.MarkFlushed(plan->flush, WallTimeMs());
       // This task publishes what the sync committed before it starts the next sync.
       publish = !std::exchange(publishing_, true);
       (void)co_await member_.Step(raft::Flushed{log.recovery_point()});
@@ -371,6 +377,17 @@ env::Task<void> KraftLog::NoOpLoop(Hold) {
     };
     // The write fails if this node has lost the leadership in the meantime, which is harmless.
     (void)co_await Write(std::move(no_op));
+  }
+}
+
+// A controller stores the committed offset with every sync. A node that is only a broker does not sync its log.
+env::Task<void> KraftLog::ProgressLoop(Hold) {
+  while (!co_await stop_.SleepFor(kBrokerProgressInterval)) {
+    env::LaneGuard in_lane = co_await lane_.Enter();
+    QuorumLog::SyncPlan plan = log_.PlanProgress();
+    in_lane.Leave();
+    // The previous offset remains true after a failure, and the next append reports a broken disk.
+    (void)co_await log_.Sync(std::move(plan));
   }
 }
 
@@ -436,12 +453,8 @@ env::Task<void> KraftLog::PublishLoop(Hold) {
 env::Task<void> KraftLog::SnapshotLoop(Hold) {
   while (!co_await stop_.SleepFor(kSnapshotCheckInterval)) {
     env::LaneGuard in_lane = co_await lane_.Enter();
-    std::optional<env::Task<void>> write;
-    if (!member_.failed()) write.emplace(log_.RecordCommittedOffset(member_.raft()));
     const bool due = SnapshotDue();
-    // On a slow disk, the write would keep the quorum's fetches waiting long enough to cause an election.
     in_lane.Leave();
-    if (write) co_await *std::move(write);
     if (due) co_await TakeSnapshotOrWarn(member_.tasks().Take());
   }
 }

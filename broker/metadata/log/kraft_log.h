@@ -86,6 +86,7 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   env::Task<void> SyncLoop(Hold);
   env::Task<void> PublishLoop(Hold);
   env::Task<void> NoOpLoop(Hold);
+  env::Task<void> ProgressLoop(Hold);
   env::Task<void> SnapshotLoop(Hold);
   env::Task<void> TakeSnapshotOrWarn(Hold);
   env::Task<void> Drain();

@@ -128,7 +128,9 @@ TEST(KraftLogCluster, LaggingNodeFetchesSnapshot) {
   options.config.max_retention_bytes = 0;
   options.config.segment_bytes = 2000;
   TestQuorum quorum(world, options);
-  for (size_t i = 0; i < 2; ++i) quorum.Start(i);
+  for (size_t i = 0; i < 3; ++i) quorum.Start(i);
+  ASSERT_TRUE(quorum.RunUntilAcknowledged(5));
+  quorum.Crash(2, CrashKind::kProcess);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(100));
   for (int round = 0; round < 2; ++round) {
     ASSERT_TRUE(quorum.RunUntilAcknowledged(50));
@@ -352,6 +354,7 @@ TEST(KraftLogCluster, FormerLeaderWithoutCommitsPublishesCompleteFirstImage) {
     const QuorumDescription described = quorum.log(i).Describe();
     return described.leader_epoch > before && described.leader_id == NodeId(static_cast<int32_t>(i) + 1);
   };
+  world.RunFor(absl::Seconds(12));  // The two voters wait for the third one.
   ASSERT_TRUE(world.RunUntil([&] { return leads(0) || leads(1); }, absl::Seconds(5)));
   const size_t first = leads(0) ? 0 : 1;
   quorum.Crash(1 - first, CrashKind::kProcess);

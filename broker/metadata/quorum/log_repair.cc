@@ -1,135 +1,91 @@
 #include "broker/metadata/quorum/log_repair.h"
 
-#include <memory>
-#include <optional>
 #include <vector>
 
-#include "broker/metadata/quorum/batch_checks.h"
+#include "broker/metadata/format.h"
+#include "broker/metadata/quorum/log_inspection.h"
 #include "broker/metadata/quorum/metadata_store.h"
-#include "broker/raft/json_object.h"
-#include "broker/storage/file_names.h"
-#include "broker/storage/whole_batch_reader.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 
 namespace dohle::metadata {
 namespace {
 
-constexpr std::string_view kCheckpointFile = "committed-offset";
 constexpr std::string_view kRepairFile = "repair-in-progress";
 constexpr std::string_view kDamagedDirectory = "damaged";
 
-// Verifies the batches of a file, and returns a description of the first defect or an empty string. For a
-// segment, `log_end` is the end of the previous segment and advances over the intact batches. For a snapshot,
-// it is null.
-StatusOr<std::string> FindDefect(env::FileSystem& file_system, const std::string& path,
-                                 raft::OffsetAndEpoch* log_end) {
-  DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
-                         file_system.Open(path, env::OpenMode::kReadOnly));
-  DOHLE_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  storage::WholeBatchReader reader(*file, 0, size);
-  while (reader.position() < size) {
-    const uint64_t position = reader.position();
-    DOHLE_ASSIGN_OR_RETURN(const std::string_view bytes, reader.Next());
-    const StatusOr<kafka::RecordBatchView> batch = kafka::RecordBatchView::Parse(bytes);
-    Status status = batch.status();
-    if (status.ok()) status = log_end == nullptr ? kafka::CheckCrc(*batch) : CheckNextBatch(*batch, *log_end);
-    if (!status.ok()) return fmt::format("{} is damaged at byte {} ({})", path, position, Message(status));
-    if (log_end != nullptr) *log_end = {batch->next_offset(), batch->partition_leader_epoch()};
-  }
-  return std::string();
-}
-
 }  // namespace
 
-LogRepair::LogRepair(const MetadataLogOptions& options)
-    : options_(options), directory_(env::JoinPath(options.log_dir, kMetadataLogDirectory)) {}
+LogRepair::LogRepair(const MetadataLogOptions& options, ProgressFile& progress)
+    : options_(options),
+      progress_(progress),
+      directory_(env::JoinPath(options.log_dir, kMetadataLogDirectory)) {}
 
 std::string LogRepair::PathOf(std::string_view name) const { return env::JoinPath(directory_, name); }
 
 Status LogRepair::CheckAndPrepare() {
-  DOHLE_CHECK(!in_progress_);
+  DOHLE_CHECK(!abstains_);
   env::FileSystem& file_system = *options_.file_system;
-  if (!file_system.Exists(directory_)) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(recorded_, progress_.Load());
+  abstains_ = recorded_ && recorded_->abstains;
   // An interrupted repair starts again, because the interruption may have left some of the old files.
   if (!file_system.Exists(PathOf(kRepairFile))) {
-    DOHLE_RETURN_IF_ERROR(ReadCheckpoint());
-    DOHLE_ASSIGN_OR_RETURN(const std::string damage, FindDamage());
-    if (damage.empty()) return OkStatus();
-    if (!CanFetchAgain()) {
-      return MakeStatus(
-          StatusCode::kDataLoss,
-          "{}. This node cannot fetch the metadata again, because it does not know of enough other voters to "
-          "elect a leader without it. Replace {} with a backup or with a copy from a stopped controller that "
-          "is up to date, but keep this node's quorum-state file. If there is no such copy and the damaged "
-          "file is a .log file, deleting {} lets the node start and loses all metadata changes after the "
-          "damage",
-          damage, directory_, PathOf(kCheckpointFile));
-    }
-    log::Error(kLogModule, "{}. Moving the metadata log to {} and fetching it again from the quorum.", damage,
-               PathOf(kDamagedDirectory));
-    DOHLE_RETURN_IF_ERROR(file_system.RemoveRecursively(PathOf(kDamagedDirectory)));
-    DOHLE_RETURN_IF_ERROR(file_system.WriteFileAtomically(PathOf(kRepairFile), damage));
+    const auto synced = recorded_ ? std::optional(recorded_->log.synced) : std::nullopt;
+    DOHLE_ASSIGN_OR_RETURN(LogInspection found, InspectLog(file_system, directory_, synced));
+    if (!recorded_ && found.suspicion.empty()) found.suspicion = FindElectionDamage();
+    if (found.damage.empty() && CanFetchAgain()) found.damage = found.suspicion;
+    if (found.damage.empty())
+      return options_.is_controller && found.empty && !recorded_ ? Abstain() : OkStatus();
+    DOHLE_RETURN_IF_ERROR(BeginRepair(found.damage));
   }
-  DOHLE_RETURN_IF_ERROR(MoveFilesToDamagedDirectory());
-  checkpoint_ = {};
-  in_progress_ = true;
-  log::Warning(
-      kLogModule,
-      "This node does not take part in elections until it has fetched the metadata log again. If a "
-      "majority of the controllers is in this state, no leader can be elected. In that case, stop this "
-      "node and the most up-to-date intact controller, replace the files in {} with that controller's "
-      "files, but keep this node's quorum-state file, and delete {}. Metadata changes that the intact "
-      "controller had not received are then lost.",
-      directory_, PathOf(kRepairFile));
-  return OkStatus();
+  damaged_ = true;
+  DOHLE_RETURN_IF_ERROR(Abstain());
+  return MoveFilesToDamagedDirectory();
 }
 
-Status LogRepair::ReadCheckpoint() {
-  const std::string path = PathOf(kCheckpointFile);
-  if (!options_.file_system->Exists(path)) return OkStatus();
-  DOHLE_ASSIGN_OR_RETURN(const std::string text, options_.file_system->ReadFileToString(path));
-  const StatusOr<raft::JsonObject> json = raft::ParseJsonObject(text);
-  if (!json.ok()) {
-    log::Warning(kLogModule, "Ignoring {} because it is not valid JSON. It will be written again.", path);
-    return OkStatus();
-  }
-  checkpoint_ = {Offset(json->Int("committedOffset").value_or(0)), json->Int("voters").value_or(0),
-                 json->Int("otherVoters").value_or(0)};
-  return OkStatus();
-}
-
-StatusOr<std::string> LogRepair::FindDamage() const {
-  env::FileSystem& file_system = *options_.file_system;
-  DOHLE_ASSIGN_OR_RETURN(const std::vector<SnapshotFile> snapshots, ListSnapshots(file_system, directory_));
-  if (!snapshots.empty()) {
-    DOHLE_ASSIGN_OR_RETURN(std::string defect, FindDefect(file_system, snapshots.back().path, nullptr));
-    if (!defect.empty()) return defect;
-  }
-  const Offset committed = checkpoint_.committed_offset;
-  if (committed <= Offset(0)) return std::string();
-  DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(directory_));
-  std::optional<raft::OffsetAndEpoch> log_end;
-  for (const env::DirectoryEntry& entry : entries) {
-    const std::optional<storage::SegmentFileParts> parts = storage::ParseSegmentFileName(entry.name);
-    if (!parts || parts->suffix != storage::kLogSuffix) continue;
-    if (!log_end) log_end = raft::OffsetAndEpoch{parts->base_offset, LeaderEpoch(0)};
-    DOHLE_ASSIGN_OR_RETURN(std::string defect, FindDefect(file_system, PathOf(entry.name), &*log_end));
-    if (log_end->offset >= committed) return std::string();
-    if (!defect.empty()) return defect;
-  }
-  if (!snapshots.empty() && snapshots.back().id.offset >= committed) return std::string();
-  return fmt::format("The log in {} ends at offset {}, although it was committed up to offset {}", directory_,
-                     log_end ? log_end->offset.value() : 0, committed.value());
+std::string LogRepair::FindElectionDamage() const {
+  const std::string path = PathOf("quorum-state");
+  const StatusOr<std::string> content = options_.file_system->ReadFileToString(path);
+  if (!content.ok() || raft::ParseQuorumState(*content).ok()) return "";
+  return fmt::format("{} is damaged, and {} has no copy of it", path, progress_.path());
 }
 
 bool LogRepair::CanFetchAgain() const {
-  const auto static_voters = static_cast<int64_t>(options_.static_voters.voters.size());
-  if (options_.transport == nullptr || (static_voters == 0 && options_.bootstrap_servers.empty()))
-    return false;
-  if (!options_.is_controller) return true;
-  if (checkpoint_.voters > 0) return checkpoint_.other_voters > checkpoint_.voters / 2;
-  return static_voters - 1 > static_voters / 2;
+  const size_t static_voters = options_.static_voters.voters.size();
+  const size_t configured = static_voters > 0 ? static_voters : options_.bootstrap_servers.size();
+  if (options_.transport == nullptr || configured == 0) return false;
+  if (!options_.is_controller || abstains_) return true;
+  if (recorded_ && recorded_->log.voters > 0) return recorded_->log.other_voters > recorded_->log.voters / 2;
+  return configured - 1 > configured / 2;
+}
+
+Status LogRepair::BeginRepair(const std::string& damage) {
+  if (!CanFetchAgain()) {
+    return MakeStatus(
+        StatusCode::kDataLoss,
+        "{}. This node cannot fetch the metadata again, because it does not know of enough other voters to "
+        "elect a leader without it. Replace {} with a backup or with a copy from a stopped node that is up "
+        "to "
+        "date, and delete {}. If there is no such copy and the damage is in a .log file, deleting only the "
+        "latter file lets the node start and loses all metadata changes after the damage",
+        damage, directory_, progress_.path());
+  }
+  log::Error(kLogModule, "{}. Moving the metadata log to {} and fetching it again from the quorum.", damage,
+             PathOf(kDamagedDirectory));
+  env::FileSystem& file_system = *options_.file_system;
+  DOHLE_RETURN_IF_ERROR(CreateDirectoryDurably(file_system, directory_));
+  // The files of an earlier repair are obsolete only if that repair has finished.
+  if (!abstains_) DOHLE_RETURN_IF_ERROR(file_system.RemoveRecursively(PathOf(kDamagedDirectory)));
+  return file_system.WriteFileAtomically(PathOf(kRepairFile), damage);
+}
+
+Status LogRepair::Abstain() {
+  abstains_ = true;
+  return progress_.Update([this](QuorumProgress& progress) {
+    progress.log = {};
+    progress.abstains = true;
+    recorded_ = progress;
+  });
 }
 
 Status LogRepair::MoveFilesToDamagedDirectory() {
@@ -150,41 +106,18 @@ Status LogRepair::MoveFilesToDamagedDirectory() {
 }
 
 Status LogRepair::Finish() {
-  DOHLE_CHECK(in_progress_);
-  DOHLE_RETURN_IF_ERROR(options_.file_system->Remove(PathOf(kRepairFile)));
-  DOHLE_RETURN_IF_ERROR(options_.file_system->SyncDirectory(directory_));
-  in_progress_ = false;
-  log::Info(kLogModule, "The metadata log is repaired. The damaged files in {} can be deleted.",
-            PathOf(kDamagedDirectory));
+  DOHLE_CHECK(abstains_);
+  if (damaged_) {
+    DOHLE_RETURN_IF_ERROR(options_.file_system->Remove(PathOf(kRepairFile)));
+    DOHLE_RETURN_IF_ERROR(options_.file_system->SyncDirectory(directory_));
+  }
+  DOHLE_RETURN_IF_ERROR(progress_.Update([](QuorumProgress& progress) { progress.abstains = false; }));
+  abstains_ = false;
+  if (damaged_) {
+    log::Info(kLogModule, "The metadata log is repaired. The damaged files in {} can be deleted.",
+              PathOf(kDamagedDirectory));
+  }
   return OkStatus();
-}
-
-Status LogRepair::CheckTruncation(Offset offset) const {
-  if (offset >= checkpoint_.committed_offset) return OkStatus();
-  return MakeStatus(
-      StatusCode::kDataLoss,
-      "The leader of the metadata quorum lacks the committed records from offset {} to offset {}, which this "
-      "node has. The controllers may have started with empty directories, so check their log.dirs and "
-      "metadata.log.dir. If the records are permanently lost, remove {} to accept the leader's metadata. "
-      "Partitions that the leader does not know are then renamed as stray logs",
-      offset.value(), checkpoint_.committed_offset.value(), directory_);
-}
-
-bool LogRepair::Advance(const Checkpoint& checkpoint) {
-  DOHLE_CHECK(0 <= checkpoint.other_voters && checkpoint.other_voters <= checkpoint.voters);
-  if (in_progress_ || checkpoint.committed_offset < checkpoint_.committed_offset) return false;
-  if (checkpoint.committed_offset == checkpoint_.committed_offset && !last_write_failed_) return false;
-  checkpoint_ = checkpoint;
-  return true;
-}
-
-Status LogRepair::Write(const Checkpoint& checkpoint) {
-  Status written = options_.file_system->WriteFileAtomically(
-      PathOf(kCheckpointFile),
-      fmt::format(R"({{"committedOffset":{},"voters":{},"otherVoters":{}}})",
-                  checkpoint.committed_offset.value(), checkpoint.voters, checkpoint.other_voters));
-  last_write_failed_ = !written.ok();
-  return written;
 }
 
 }  // namespace dohle::metadata

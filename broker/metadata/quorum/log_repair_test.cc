@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "broker/metadata/quorum/log_inspection.h"
 #include "broker/metadata/snapshot.h"
 #include "broker/metadata/testing/test_quorum.h"
 
@@ -72,20 +73,62 @@ TEST(LogRepairTest, ADamagedSnapshotIsReplacedOnVotersAndObservers) {
   }
 }
 
-TEST(LogRepairTest, AFailedCheckpointWriteIsRetriedWithTheSameOffset) {
+TEST(ProgressFileTest, RetriesAFailedWriteAndSurvivesADamagedSlot) {
   env::SimWorld world(34);
-  MetadataLogOptions options;
-  options.file_system = &world.AddNode("node", 1).env().file_system;
-  options.log_dir = "/data";
-  LogRepair repair(options);
-  const LogRepair::Checkpoint checkpoint{Offset(5), 3, 2};
-  ASSERT_TRUE(repair.Advance(checkpoint));
-  ASSERT_FALSE(repair.Write(checkpoint).ok()) << "The log directory does not exist yet.";
+  env::SimNode& node = world.AddNode("node", 1);
+  env::FileSystem& files = node.env().file_system;
+  ProgressFile file(files, "/data", "shop");
+  const auto commit = [&file](int64_t offset) {
+    return file.Update([offset](QuorumProgress& progress) { progress.log.committed = Offset(offset); });
+  };
+  const auto loaded = [&files](const char* cluster_id) {
+    return ProgressFile(files, "/data", cluster_id).Load()->value_or(QuorumProgress()).log.committed.value();
+  };
+  ASSERT_FALSE(commit(5).ok()) << "The log directory does not exist yet.";
+  ASSERT_EQ(files.CreateDirectories("/data"), OkStatus());
+  for (const int64_t offset : {5, 6, 7}) {
+    ASSERT_EQ(commit(offset), OkStatus());
+    EXPECT_EQ(loaded("shop"), offset);
+    node.disk().set_capacity(node.disk().used_bytes());
+  }
+  EXPECT_EQ(loaded("another cluster"), 0);
+  ASSERT_TRUE(node.disk().Corrupt(file.path(), 40, 1));
+  EXPECT_EQ(loaded("shop"), 6);
+}
 
-  ASSERT_TRUE(options.file_system->CreateDirectories(kLogDirectory).ok());
-  ASSERT_TRUE(repair.Advance(checkpoint));
-  ASSERT_EQ(repair.Write(checkpoint), OkStatus());
-  EXPECT_FALSE(repair.Advance(checkpoint));
+TEST(ReconcileElectionTest, ForgetsNoVote) {
+  using State = raft::ElectionState;
+  const raft::ReplicaKey self{NodeId(1), {}};
+  const raft::ReplicaKey other{NodeId(3), {}};
+  const State copy{LeaderEpoch(5), kNoNode, raft::ReplicaKey{NodeId(2), {}}};
+  EXPECT_EQ(ReconcileElection({}, copy, self), copy);
+  EXPECT_EQ(ReconcileElection({LeaderEpoch(5), kNoNode, other}, copy, self), copy);
+  EXPECT_EQ(ReconcileElection({LeaderEpoch(7), other.id, other}, copy, self),
+            (State{LeaderEpoch(7), kNoNode, other}));
+  EXPECT_EQ(ReconcileElection({LeaderEpoch(7), self.id, {}}, copy, self),
+            (State{LeaderEpoch(7), kNoNode, self}));
+}
+
+TEST(InspectLogTest, FindsEveryShorteningAndEveryFlippedBit) {
+  env::SimWorld world(35);
+  testing::TestQuorum quorum(world, {.voters = 1});
+  quorum.StartAll();
+  ASSERT_TRUE(quorum.RunUntilAcknowledged(2));
+  ASSERT_EQ(quorum.Stop(0), OkStatus());
+  const QuorumDescription state = quorum.log(0).Describe();
+  const auto damage = [&](const std::string& content) {
+    EXPECT_EQ(FilesOf(quorum, 0).WriteFileAtomically(kFirstSegment, content), OkStatus());
+    const raft::OffsetAndEpoch synced{state.log_end_offset, state.log_end_epoch};
+    return InspectLog(FilesOf(quorum, 0), kLogDirectory, synced)->damage;
+  };
+  const std::string intact = *FilesOf(quorum, 0).ReadFileToString(kFirstSegment);
+  EXPECT_EQ(damage(intact), "");
+  for (size_t bit = 0; bit < intact.size() * 8; ++bit) {
+    std::string flipped = intact;
+    flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << bit % 8));
+    ASSERT_NE(damage(flipped), "") << bit;
+    ASSERT_NE(damage(intact.substr(0, bit / 8)), "") << bit;
+  }
 }
 
 TEST(LogRepairTest, TheOnlyCopyIsLeftAsItIs) {
@@ -99,7 +142,8 @@ TEST(LogRepairTest, TheOnlyCopyIsLeftAsItIs) {
   options.transport = &quorum.node(0).env().transport;
   options.bootstrap_servers = {{"localhost", 9093}};
   options.log_dir = "/data";
-  const Status status = LogRepair(options).CheckAndPrepare();
+  ProgressFile progress(*options.file_system, options.log_dir, std::string(testing::kClusterId));
+  const Status status = LogRepair(options, progress).CheckAndPrepare();
   EXPECT_TRUE(absl::IsDataLoss(status)) << status;
   EXPECT_NE(Message(status).find(kFirstSegment), std::string::npos) << status;
   EXPECT_EQ(*FilesOf(quorum, 0).ReadFileToString(kFirstSegment), content);

@@ -1,5 +1,7 @@
 #include "broker/metadata/quorum/quorum_follower.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -17,6 +19,7 @@ constexpr int32_t kSnapshotChunkBytes = 1 << 20;    // controller.quorum.fetch.s
 constexpr int16_t kFirstVersionWithoutWaiting = 1;  // A version of AddRaftVoter (KIP-1186).
 // A snapshot is verified in memory. This size is enough for several million partitions.
 constexpr int64_t kMaxFetchedSnapshotBytes = int64_t{1} << 30;
+constexpr int64_t kAbstentionLogIntervalMs = 10'000;
 
 using kafka::ErrorCode;
 using kafka::client::AnyRequest;
@@ -55,8 +58,10 @@ env::Task<void> QuorumFollower::Run(env::RunningTasks::Hold) {
     {
       const env::LaneGuard in_lane = co_await member_.lane().Enter();
       if (member_.ended()) co_return;
-      unflushed = MustSyncBeforeFetch() && member_.log().store().unflushed();
-      if (!unflushed && member_.log().repair().in_progress()) co_await member_.FinishRepairIfCaughtUp();
+      const MetadataStore& store = member_.log().store();
+      // After a restart or a fetched snapshot, the log can be on disk while the progress file is behind.
+      unflushed = MustSyncBeforeFetch() && (store.unflushed() || store.End() != synced_end_);
+      if (!unflushed && member_.log().repair().abstains()) co_await ReviewAbstention();
       if (!unflushed) plan = MakePlan();
     }
     if (unflushed) {
@@ -69,7 +74,10 @@ env::Task<void> QuorumFollower::Run(env::RunningTasks::Hold) {
       continue;
     }
     if (plan->change) co_await RequestVoterChange(*plan);
-    const bool immediately = co_await Fetch(*plan);
+    bool immediately = true;
+    if (plan->target.epoch != compared_epoch_) immediately = co_await CompareHistory(*plan);
+    if (immediately) immediately = co_await Fetch(*plan);
+    new_quorum_.RecordAttempt();
     if (!immediately) co_await member_.fetch_event().WaitFor(backoff);
   }
 }
@@ -95,7 +103,7 @@ std::optional<QuorumFollower::Plan> QuorumFollower::MakePlan() {
   plan.endpoint = *std::move(endpoint);
   plan.log_end = member_.log().store().End();
   plan.high_watermark = member_.raft().high_watermark();
-  if (!member_.log().repair().in_progress()) plan.change = member_.raft().TakeOwnVoterChange(member_.NowMs());
+  if (!member_.log().repair().abstains()) plan.change = member_.raft().TakeOwnVoterChange(member_.NowMs());
   return plan;
 }
 
@@ -138,11 +146,42 @@ bool QuorumFollower::IsStillValid(const Plan& plan) {
          member_.log().store().End() == plan.log_end;
 }
 
+env::Task<void> QuorumFollower::ReviewAbstention() {
+  QuorumLog& quorum_log = member_.log();
+  const raft::VoterSet& voters = quorum_log.control().Latest().voters;
+  const LeaderEpoch epoch = member_.raft().epoch();
+  const bool may_be_new = quorum_log.repair().may_be_new() && epoch == LeaderEpoch(0);
+  if (member_.IsCaughtUp() || (may_be_new && new_quorum_.IsNew(voters, epoch))) {
+    co_await member_.EndAbstention();
+    co_return;
+  }
+  if (member_.NowMs() - abstention_logged_ms_ < kAbstentionLogIntervalMs) co_return;
+  abstention_logged_ms_ = member_.NowMs();
+  if (!may_be_new) {
+    log::Warning(
+        kLogModule,
+        "This node does not take part in elections until it has fetched the metadata log from a leader. "
+        "If a majority of the voters is in this state, no leader can be elected. In that case, stop all "
+        "controllers, replace {} with a copy from the most up-to-date intact controller, and delete {}. "
+        "In a dynamic quorum, also restore this voter's directory.id in meta.properties. "
+        "Metadata changes that the intact controller had not received are then lost.",
+        quorum_log.store().directory(), quorum_log.progress_path());
+  } else if (const std::vector<int32_t> missing = new_quorum_.Missing(voters); !missing.empty()) {
+    log::Warning(
+        kLogModule,
+        "This node has no metadata, and cannot tell a new cluster from a lost disk until all voters have "
+        "responded. Start these voters: {}.",
+        fmt::format("{}", fmt::join(missing, ", ")));
+  }
+}
+
 env::Task<Status> QuorumFollower::Flush() {
-  StatusOr<storage::FlushPlan> plan;
+  StatusOr<QuorumLog::SyncPlan> plan;
+  raft::OffsetAndEpoch end;
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
-    plan = member_.log().store().log().PlanFlush();
+    plan = member_.log().PlanSync();
+    end = member_.log().store().End();
     if (absl::IsDataLoss(plan.status())) member_.Fail(plan.status());
     if (!plan.ok()) co_return plan.status();
   }
@@ -153,7 +192,8 @@ env::Task<Status> QuorumFollower::Flush() {
     co_return synced;
   }
   storage::Log& log = member_.log().store().log();
-  log.MarkFlushed(*plan, member_.options().clock->WallTimeMs());
+  synced_end_ = end;
+  if (plan->flush.offset > Offset(0)) log.MarkFlushed(plan->flush, member_.options().clock->WallTimeMs());
   if (member_.ended()) co_return synced;
   co_return co_await member_.Step(raft::Flushed{log.recovery_point()});
 }
@@ -173,6 +213,51 @@ env::Task<StatusOr<RawResponse>> QuorumFollower::CallRaw(const Plan& plan, AnyRe
   if (!*replied) co_return PlanChanged();
   DOHLE_CHECK(outcome->has_value());
   co_return std::move(**outcome);
+}
+
+std::optional<QuorumFollower::BatchIdentity> QuorumFollower::LastBatch() {
+  MetadataStore& store = member_.log().store();
+  std::optional<BatchIdentity> last;
+  if (store.end_offset() == store.StartOffset()) return last;
+  const MetadataStore::Sink keep = [&last](const kafka::RecordBatchView& batch) {
+    last = BatchIdentity{batch.base_offset(), batch.partition_leader_epoch(), batch.crc()};
+    return OkStatus();
+  };
+  const Status read = store.Read(store.end_offset() - 1, store.end_offset(), 1, keep).status();
+  if (absl::IsDataLoss(read)) member_.Fail(read);
+  return last;
+}
+
+env::Task<bool> QuorumFollower::CompareHistory(const Plan& plan) {
+  std::optional<BatchIdentity> own;
+  {
+    const env::LaneGuard in_lane = co_await member_.lane().Enter();
+    if (IsStillValid(plan)) own = LastBatch();
+  }
+  if (!own) co_return true;
+  const raft::FetchRequest position{member_.local(), plan.target.epoch, own->base_offset, own->epoch};
+  kafka::FetchRequest request = ToWire(position, plan.high_watermark, /*max_wait_ms=*/0, member_.names());
+  request.max_bytes = 1;  // The leader always returns the first batch.
+  auto reply = co_await Call<kafka::FetchResponse>(plan, std::move(request));
+  if (!reply.ok()) {
+    if (!absl::IsCancelled(reply.status())) co_await ReportFailure(plan, reply.status());
+    co_return false;
+  }
+  const std::optional<raft::FetchResponse> response = FromWire(reply->message, member_.names());
+  if (!response || response->error != raft::RaftError::kNone) {
+    (void)co_await HandleFetchResponse(plan, reply->message);
+    co_return false;
+  }
+  // If the leader has no batch there or one of a newer epoch, the next fetch handles the divergence.
+  kafka::BatchCursor cursor(RecordsOf(reply->message));
+  const std::optional<kafka::RecordBatchView> other = cursor.Next();
+  if (!other || other->partition_leader_epoch() > own->epoch || other->crc() == own->crc) co_return true;
+  if (!other->CrcMatches()) co_return false;
+  const env::LaneGuard in_lane = co_await member_.lane().Enter();
+  member_.Fail(member_.log().OtherHistoryError(fmt::format(
+      "lacks the committed records of this node, because it has other records at offset {} in epoch {}",
+      own->base_offset.value(), own->epoch.value())));
+  co_return false;
 }
 
 env::Task<bool> QuorumFollower::Fetch(const Plan& plan) {
@@ -206,6 +291,8 @@ env::Task<bool> QuorumFollower::HandleFetchResponse(const Plan& plan, const kafk
   const bool refused = response->error != raft::RaftError::kNone;
   env::LaneGuard in_lane = co_await member_.lane().Enter();
   if (!IsStillValid(plan)) co_return true;
+  new_quorum_.RecordResponse(plan.from, *response);
+  if (!refused && !response->diverging && !response->snapshot) compared_epoch_ = plan.target.epoch;
   const Status performed = co_await member_.OnFetchResponse(plan.from, *std::move(response), &fetched);
   in_lane.Leave();
   if (fetched.snapshot) co_return co_await FetchSnapshot(plan, *fetched.snapshot);
@@ -403,6 +490,10 @@ env::Task<Status> QuorumFollower::Install(const Plan& plan, Download* download) 
 
   const env::LaneGuard in_lane = co_await member_.lane().Enter();
   if (!IsStillValid(plan)) co_return PlanChanged();
+  if (const Status same = member_.log().CheckSameHistory(replay.image()); !same.ok()) {
+    member_.Fail(same);
+    co_return PlanChanged();
+  }
   MetadataStore& store = member_.log().store();
   absl::AnyInvocable<Status()> name = [file_system, download, &store]() -> Status {
     DOHLE_RETURN_IF_ERROR(file_system->MakeReadOnly(download->path));

@@ -12,6 +12,7 @@
 #include <string>
 
 #include "absl/functional/any_invocable.h"
+#include "broker/metadata/quorum/new_quorum_check.h"
 #include "broker/metadata/quorum/quorum_member.h"
 #include "lib/env/stop_signal.h"
 #include "lib/kafka/error_code.h"
@@ -40,6 +41,12 @@ class QuorumFollower {
     std::optional<raft::VoterChange> change;
   };
   struct Download;
+  // Identifies a batch of the metadata log. The checksum covers its records and their timestamps.
+  struct BatchIdentity {
+    Offset base_offset{0};
+    LeaderEpoch epoch{0};
+    uint32_t crc = 0;
+  };
 
   // Returns whether this node's fetch offset can count towards a commit, so that its log must be synced
   // first.
@@ -50,7 +57,15 @@ class QuorumFollower {
   // unchanged.
   bool IsStillValid(const Plan& plan);
 
+  // Ends the abstention if this node has caught up or its quorum is new. Otherwise, it periodically logs what the
+  // node waits for. The caller must hold the lane, and a controller must have synced its log.
+  env::Task<void> ReviewAbstention();
   env::Task<Status> Flush();
+  // Fetches the last local batch again, and fails the member if the leader has other records there. Raft compares
+  // only offsets and epochs, but voters that were restored from older copies use the same epochs a second time.
+  // Returns true if the fetch of `plan` may follow.
+  env::Task<bool> CompareHistory(const Plan& plan);
+  std::optional<BatchIdentity> LastBatch();
   // Sends one fetch and processes its response. Returns true if the next fetch may follow without a backoff.
   env::Task<bool> Fetch(const Plan& plan);
   env::Task<bool> HandleFetchResponse(const Plan& plan, const kafka::FetchResponse& message);
@@ -86,6 +101,11 @@ class QuorumFollower {
                                                           kafka::VersionRange versions);
 
   QuorumMember& member_;
+  NewQuorumCheck new_quorum_{member_.local(), member_.options().bootstrap_servers.size()};
+  int64_t abstention_logged_ms_ = member_.NowMs();
+  raft::OffsetAndEpoch synced_end_;  // The end of the log at the last Flush().
+  // The last epoch whose leader has accepted this node's log after CompareHistory().
+  LeaderEpoch compared_epoch_ = kNoLeaderEpoch;
   size_t next_bootstrap_ = 0;
   // The voters that were reported as silent, with the time until which they are not asked for the leader. The
   // member's lane guards the map.

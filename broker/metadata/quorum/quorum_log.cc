@@ -4,20 +4,28 @@
 #include <utility>
 
 #include "broker/metadata/quorum/batch_checks.h"
+#include "broker/metadata/quorum/log_inspection.h"
+#include "broker/raft/divergence.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/blocking_pool.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::metadata {
 
 QuorumLog::QuorumLog(const MetadataLogOptions& options)
     : options_(options),
       store_(*options.file_system, env::JoinPath(options.log_dir, kMetadataLogDirectory)),
-      repair_(options) {}
+      progress_(*options.file_system, options.log_dir, options.cluster_id),
+      repair_(options, progress_) {}
 
 Status QuorumLog::Open() {
   DOHLE_RETURN_IF_ERROR(repair_.CheckAndPrepare());
-  return store_.Open(options_.config, WallTimeMs());
+  DOHLE_RETURN_IF_ERROR(store_.Open(options_.config, WallTimeMs()));
+  // A node that is only a broker does not sync its log, so a power cut can take committed records from it.
+  if (repair_.recorded()) MarkCommitted(std::min(repair_.recorded()->log.committed, store_.end_offset()));
+  MarkCommitted(store_.LatestSnapshot().value_or(raft::OffsetAndEpoch()).offset);
+  return OkStatus();
 }
 
 ControlState QuorumLog::WithStaticVoters(ControlState state) const {
@@ -39,7 +47,7 @@ int16_t QuorumLog::KraftVersion() const {
 
 raft::VotersChanged QuorumLog::LatestVoters() const {
   raft::VotersChanged latest{control_.Latest().voters, control_.latest_offset(), KraftVersion()};
-  if (repair_.in_progress()) {
+  if (repair_.abstains()) {
     std::erase_if(latest.voters.voters,
                   [this](const raft::Voter& voter) { return voter.id() == options_.node_id; });
   }
@@ -127,10 +135,14 @@ StatusOr<std::vector<raft::VotersChanged>> QuorumLog::AppendFetched(std::string_
 }
 
 env::Task<Status> QuorumLog::TruncateTo(Offset offset) {
-  DOHLE_CO_RETURN_IF_ERROR(repair_.CheckTruncation(offset));
   const Offset before = store_.end_offset();
-  DOHLE_CHECK(offset <= before);
-  absl::AnyInvocable<Status()> truncate = [this, offset] { return store_.log().TruncateTo(offset); };
+  DOHLE_CHECK(committed_ <= offset && offset <= before);
+  // The progress file comes first, because a crash must not leave a log that is shorter than recorded.
+  const SyncPlan shorter = PlanProgressAt(offset);
+  absl::AnyInvocable<Status()> truncate = [this, offset, &shorter]() -> Status {
+    DOHLE_RETURN_IF_ERROR(StoreProgress(shorter));
+    return store_.log().TruncateTo(offset);
+  };
   const Status truncated = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(truncate));
   control_.TruncateTo(store_.end_offset());
   if (!truncated.ok()) co_return truncated;
@@ -139,27 +151,115 @@ env::Task<Status> QuorumLog::TruncateTo(Offset offset) {
   co_return OkStatus();
 }
 
-env::Task<Status> QuorumLog::Sync(storage::FlushPlan plan) const {
-  return env::RunBlocking<Status>(*options_.blocking_pool, [this, plan = std::move(plan)] {
-    return options_.metrics.flush_times.Measure([&plan] { return plan.Execute(); });
+Status QuorumLog::CheckKeepsCommitted(const raft::FetchResponse& response) {
+  Offset kept = committed_;
+  if (response.snapshot) {
+    // Epochs never decrease within one history.
+    kept = std::min(response.snapshot->offset, store_.EndOffsetForEpoch(response.snapshot->epoch).offset);
+  } else if (response.diverging) {
+    kept = raft::TruncationOffset(store_, *response.diverging);
+  }
+  if (kept >= committed_) return OkStatus();
+  return OtherHistoryError(
+      fmt::format("lacks the committed records from offset {} to offset {}, which this node has",
+                  kept.value(), committed_.value()));
+}
+
+// A snapshot has no offsets, except that a broker's epoch is an offset in the batch that registered it. Brokers
+// register with a random incarnation id soon after their start, which is where two histories would part.
+Status QuorumLog::CheckSameHistory(const MetadataImage& snapshot) {
+  constexpr uint64_t kSearchedBytes = 1 << 20;
+  for (const auto& [id, broker] : snapshot.cluster.brokers) {
+    const Offset offset(broker.epoch.value());
+    if (offset < store_.StartOffset() || offset >= committed_) continue;
+    const StatusOr<std::string> batches = store_.ReadBytes(offset, store_.end_offset(), kSearchedBytes);
+    const std::string incarnation(broker.incarnation_id.bytes().begin(), broker.incarnation_id.bytes().end());
+    if (!batches.ok() || batches->find(incarnation) != std::string::npos) continue;
+    return OtherHistoryError(fmt::format(
+        "lacks the committed records of this node, because its snapshot has another record from offset {}",
+        offset.value()));
+  }
+  return OkStatus();
+}
+
+Status QuorumLog::OtherHistoryError(std::string_view evidence) const {
+  return MakeStatus(
+      StatusCode::kDataLoss,
+      "The leader of the metadata quorum {0}. This node keeps its data and stops. Controllers may have "
+      "started "
+      "with empty directories or with older copies, so check their log.dirs and metadata.log.dir. To keep "
+      "this "
+      "node's metadata, stop all nodes, replace the metadata log of the other nodes with a copy of {1}, and "
+      "delete their metadata-progress files. To accept the leader's metadata instead, move {1} out of the "
+      "log "
+      "directory. Partitions that the leader does not know are then renamed as stray logs",
+      evidence, store_.directory());
+}
+
+QuorumLog::SyncPlan QuorumLog::PlanProgressAt(Offset end) {
+  SyncPlan plan;
+  plan.number = ++last_planned_;
+  if (options_.is_controller && end > Offset(0)) {
+    plan.progress.synced = store_.End();
+    if (end < store_.end_offset())
+      plan.progress.synced = {
+          end, end > store_.StartOffset() ? store_.log().EpochForOffset(end - 1) : LeaderEpoch(0)};
+  }
+  plan.progress.committed = committed_;
+  const raft::VoterSet& voters = control_.Latest().voters;
+  plan.progress.voters = static_cast<int32_t>(voters.voters.size());
+  plan.progress.other_voters = plan.progress.voters - (voters.Contains(local()) ? 1 : 0);
+  return plan;
+}
+
+StatusOr<QuorumLog::SyncPlan> QuorumLog::PlanSync() {
+  SyncPlan plan = PlanProgress();
+  if (!store_.unflushed()) return plan;
+  DOHLE_ASSIGN_OR_RETURN(plan.flush, store_.log().PlanFlush());
+  return plan;
+}
+
+Status QuorumLog::StoreProgress(const SyncPlan& plan) {
+  return progress_.Update([this, &plan](QuorumProgress& progress) {
+    if (plan.number < last_stored_) return;
+    last_stored_ = plan.number;
+    progress.log = plan.progress;
   });
 }
 
-env::Task<void> QuorumLog::RecordCommittedOffset(const raft::Raft& raft) {
-  const auto voters = static_cast<int64_t>(raft.voters().voters.size());
-  const LogRepair::Checkpoint checkpoint{std::min(raft.high_watermark(), store_.log().recovery_point()),
-                                         voters, voters - (raft.is_voter() ? 1 : 0)};
-  return WriteCheckpoint(repair_.Advance(checkpoint) ? std::optional(checkpoint) : std::nullopt);
+env::Task<Status> QuorumLog::Sync(SyncPlan plan) {
+  return env::RunBlocking<Status>(*options_.blocking_pool, [this, plan = std::move(plan)]() -> Status {
+    if (!plan.flush.files.empty() || !plan.flush.directories.empty())
+      DOHLE_RETURN_IF_ERROR(options_.metrics.flush_times.Measure([&plan] { return plan.flush.Execute(); }));
+    Status stored = StoreProgress(plan);
+    if (!IsTransientDiskError(stored)) return stored;
+    // The previous state remains true, and the change that frees disk space may depend on this sync.
+    log::LimitedWarning(kLogModule, "Cannot record the progress of the metadata log: {}", Message(stored));
+    return OkStatus();
+  });
 }
 
-env::Task<void> QuorumLog::WriteCheckpoint(std::optional<LogRepair::Checkpoint> checkpoint) {
-  if (!checkpoint) co_return;
-  absl::AnyInvocable<Status()> write = [this, checkpoint] { return repair_.Write(*checkpoint); };
-  const Status recorded = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(write));
-  // The previous value remains valid, so a failure only makes the next check less thorough.
-  if (!recorded.ok()) {
-    log::Warning(kLogModule, "Cannot record the committed offset of the metadata log: {}", Message(recorded));
-  }
+StatusOr<raft::ElectionState> QuorumLog::ReadElection() {
+  const std::optional<QuorumProgress>& recorded = repair_.recorded();
+  StatusOr<raft::ElectionState> stored = store_.ReadElection();
+  const bool malformed = absl::IsDataLoss(stored.status()) && !env::IsDeviceFailure(stored.status());
+  if (!stored.ok() && !(malformed && recorded)) return stored;
+  raft::ElectionState state = recorded ? recorded->election : *stored;
+  // An observer with too high an epoch could never fetch again, because it cannot raise the quorum's epoch.
+  if (recorded && stored.ok() && control_.Latest().voters.Contains(local()))
+    state = ReconcileElection(*stored, state, local());
+  const auto text = [this](const raft::ElectionState& election) {
+    return raft::FormatQuorumState(election, control_.Latest().kraft_version);
+  };
+  if (recorded && state == recorded->election && stored.ok() && text(*stored) == text(state)) return state;
+  if (const Status written = WriteElection(state); !IsTransientDiskError(written))
+    DOHLE_RETURN_IF_ERROR(written);
+  return state;
+}
+
+Status QuorumLog::WriteElection(const raft::ElectionState& state) {
+  DOHLE_RETURN_IF_ERROR(progress_.Update([&state](QuorumProgress& progress) { progress.election = state; }));
+  return store_.WriteElection(state, control_.Latest().kraft_version);
 }
 
 Status QuorumLog::AddOwnSnapshot(const raft::OffsetAndEpoch& id, const std::vector<SnapshotFile>& snapshots,

@@ -6,6 +6,7 @@
 // otherwise. If an append fails with an error that IsTransientDiskError() accepts, the log is unchanged.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,13 @@ namespace dohle::metadata {
 
 class QuorumLog {
  public:
+  // Describes a sync of the log, and what the progress file records once the sync has succeeded.
+  struct SyncPlan {
+    storage::FlushPlan flush;
+    LogProgress progress;
+    uint64_t number = 0;  // Plans can finish in any order, and an older one must not overwrite a newer one.
+  };
+
   // `options` must outlive this object.
   explicit QuorumLog(const MetadataLogOptions& options);
 
@@ -37,33 +45,53 @@ class QuorumLog {
   // Appends the `records` of a Fetch response from the leader of `epoch`, and returns the voter sets among
   // them in order. Returns kInvalidArgument if the records are malformed or do not continue the log.
   StatusOr<std::vector<raft::VotersChanged>> AppendFetched(std::string_view records, LeaderEpoch epoch);
-  // Removes the batch that contains `offset` and all later ones. Returns kDataLoss if these records are known
+  // Removes the batch that contains `offset` and all later ones. These records must not be known
   // to be committed. The records may have been removed even if a disk error is returned. In every case,
   // control() describes the records that remain.
   env::Task<Status> TruncateTo(Offset offset);
 
+  // Records that all records below `offset` are committed. A lower offset than before is ignored.
+  void MarkCommitted(Offset offset) { committed_ = std::max(committed_, offset); }
+  // Returns kDataLoss, with instructions for the administrator, if the leader's `response` to a fetch asks this
+  // node to give up records that it knows to be committed, also from before its last restart.
+  Status CheckKeepsCommitted(const raft::FetchResponse& response);
+  // Returns the same error if `snapshot`, which was fetched to replace the log, contradicts its committed records.
+  Status CheckSameHistory(const MetadataImage& snapshot);
+  // Returns the error with which the node stops if the leader's log does not continue its own. `evidence`
+  // completes a sentence whose subject is the leader.
+  Status OtherHistoryError(std::string_view evidence) const;
+
+  // Plans to sync all records. They may be acknowledged only after Sync() has executed the plan.
+  StatusOr<SyncPlan> PlanSync();
+  // Plans to store only the committed offset, on a node that is only a broker or after the log has been closed.
+  SyncPlan PlanProgress() { return PlanProgressAt(store_.end_offset()); }
   // Executes `plan` on an I/O thread. The caller need not hold the lane.
-  env::Task<Status> Sync(storage::FlushPlan plan) const;
-  // Stores how much of the log is committed and synced, so that the next start can recognize damage. The call
-  // itself needs the lane and only captures the offset. The returned task writes the file. The caller may leave
-  // the lane before it awaits the task, and must await it before the next call.
-  env::Task<void> RecordCommittedOffset(const raft::Raft& raft);
+  env::Task<Status> Sync(SyncPlan plan);
+
+  // These methods read and write the election state, which is both in quorum-state and in the progress file. They
+  // block on the disk. ReadElection() needs the restored control state, and repairs the file that is out of date.
+  StatusOr<raft::ElectionState> ReadElection();
+  Status WriteElection(const raft::ElectionState& state);
+
   // Registers the snapshot `id`, which this node has written, and deletes the files that are now obsolete.
   // `snapshots` lists all snapshot files, oldest first.
   Status AddOwnSnapshot(const raft::OffsetAndEpoch& id, const std::vector<SnapshotFile>& snapshots,
                         Offset high_watermark);
 
-  // Returns the latest voter set as an input for the state machine. During a repair it excludes this node,
-  // which then only observes.
+  // Returns the latest voter set as an input for the state machine. While this node abstains, the set
+  // excludes it, so that it only observes.
   raft::VotersChanged LatestVoters() const;
   // Returns the kraft.version that is in effect on this node, whether or not it is committed.
   int16_t KraftVersion() const;
   const ControlHistory& control() const { return control_; }
   MetadataStore& store() { return store_; }
   LogRepair& repair() { return repair_; }
+  const std::string& progress_path() const { return progress_.path(); }
 
  private:
-  env::Task<void> WriteCheckpoint(std::optional<LogRepair::Checkpoint> checkpoint);
+  SyncPlan PlanProgressAt(Offset end);
+  Status StoreProgress(const SyncPlan& plan);
+  raft::ReplicaKey local() const { return {options_.node_id, options_.directory_id}; }
 
   // Returns `state`, with the configured static voters filled in if its kraft.version is 0.
   ControlState WithStaticVoters(ControlState state) const;
@@ -73,8 +101,12 @@ class QuorumLog {
 
   const MetadataLogOptions& options_;
   MetadataStore store_;
+  ProgressFile progress_;
   LogRepair repair_;
   ControlHistory control_;
+  Offset committed_{0};
+  uint64_t last_planned_ = 0;
+  uint64_t last_stored_ = 0;  // It is accessed only inside ProgressFile::Update().
 };
 
 }  // namespace dohle::metadata

@@ -37,7 +37,7 @@ QuorumMember::QuorumMember(const MetadataLogOptions& options, QuorumLog& log, Qu
 Status QuorumMember::CreateRaft() {
   DOHLE_CHECK(!raft_.has_value());
   raft::RaftConfig config;
-  DOHLE_ASSIGN_OR_RETURN(config.persisted, log_.store().ReadElection());
+  DOHLE_ASSIGN_OR_RETURN(config.persisted, log_.ReadElection());
   const raft::OffsetAndEpoch end = log_.store().End();
   // The node followed a newer epoch while the disk had no space for quorum-state. It cannot have voted in
   // that epoch, because a vote is always stored first.
@@ -46,9 +46,17 @@ Status QuorumMember::CreateRaft() {
     log::Error(
         kLogModule,
         "The metadata quorum has reached its last epoch, so this node cannot start an election. If the "
-        "log ends in an earlier epoch (it ends in {}), stop all nodes, delete the file quorum-state from "
-        "the metadata directory of each node ({} here), and start them again.",
-        end.epoch.value(), log_.store().directory());
+        "log ends in an earlier epoch (it ends in {}), stop all nodes, delete the files {}/quorum-state "
+        "and {} on each node, and start them again.",
+        end.epoch.value(), log_.store().directory(), log_.progress_path());
+  }
+  // An administrator needs the directory ids to restore a quorum that has lost its majority.
+  if (const ControlState& control = log_.control().Latest();
+      control.kraft_version > 0 && control.voters.voters.size() > 1) {
+    std::string keys;
+    for (const raft::Voter& voter : control.voters.voters)
+      keys += fmt::format(" {}:{}", voter.id().value(), ToString(voter.key.directory_id));
+    log::Info(kLogModule, "The voters of the metadata quorum are{} (node.id:directory.id).", keys);
   }
   config.local = local();
   config.log = &log_.store();
@@ -143,6 +151,7 @@ Status QuorumMember::PerformWithoutWaiting(const raft::Effect& effect, FetchedRe
   } else if (const auto* voters = std::get_if<raft::AppendVoters>(&effect)) {
     return AppendVoters(*voters, queue);
   } else if (std::holds_alternative<raft::AdvanceHighWatermark>(effect)) {
+    log_.MarkCommitted(raft_->high_watermark());
     handler_.OnHighWatermark();
     WakeFetches();
   } else if (const auto* vote = std::get_if<raft::SendVote>(&effect)) {
@@ -165,9 +174,7 @@ Status QuorumMember::PerformWithoutWaiting(const raft::Effect& effect, FetchedRe
 env::Task<bool> QuorumMember::StoreElection() {
   if (!unstored_) co_return true;
   DOHLE_CHECK(unstored_->epoch <= raft_->epoch());
-  absl::AnyInvocable<Status()> write = [this, kraft_version = log_.control().Latest().kraft_version] {
-    return log_.store().WriteElection(*unstored_, kraft_version);
-  };
+  absl::AnyInvocable<Status()> write = [this] { return log_.WriteElection(*unstored_); };
   const Status written = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(write));
   if (written.ok()) {
     unstored_.reset();
@@ -255,6 +262,12 @@ QuorumMember::VoterChangeResult QuorumMember::AwaitVoterChange() {
 
 env::Task<Status> QuorumMember::OnFetchResponse(NodeId from, raft::FetchResponse response,
                                                 FetchedRecords* fetched) {
+  if (response.error == raft::RaftError::kNone && response.leader.epoch == raft_->epoch()) {
+    if (const Status kept = log_.CheckKeepsCommitted(response); !kept.ok()) {
+      Fail(kept);
+      return Perform({});
+    }
+  }
   if (response.error == raft::RaftError::kNone && response.high_watermark != kNoOffset)
     last_response_ = response;
   return Perform(raft_->Step(raft::FetchResponseReceived{from, std::move(response)}, NowMs()), fetched);
@@ -307,11 +320,14 @@ env::Task<Status> QuorumMember::OnSnapshotInstalled(LogReplay replay) {
   return Perform(std::move(effects));
 }
 
-env::Task<void> QuorumMember::FinishRepairIfCaughtUp() {
+bool QuorumMember::IsCaughtUp() const {
   // Once the leader has accepted a fetch position, it no longer counts what this node acknowledged earlier.
   const bool accepted = last_response_ && !last_response_->diverging && !last_response_->snapshot;
   const std::optional<Offset> committed = LeaderHighWatermark();
-  if (!accepted || !committed || raft_->high_watermark() < *committed) co_return;
+  return accepted && committed && raft_->high_watermark() >= *committed;
+}
+
+env::Task<void> QuorumMember::EndAbstention() {
   absl::AnyInvocable<Status()> finish = [this] { return log_.repair().Finish(); };
   const Status finished = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(finish));
   if (!finished.ok()) co_return HandleDiskError(finished);

@@ -126,10 +126,10 @@ class QuorumMember {
   // Resets the control state and the state machine after the log has been restarted at the end of a snapshot.
   // `replay` holds the snapshot's state.
   env::Task<Status> OnSnapshotInstalled(LogReplay replay);
-  // A node that found its log damaged at start-up fetches the log again and does not vote meanwhile (see
-  // LogRepair). This method ends that repair if the node now has all committed records. It may be called only
-  // while a repair is in progress. On a controller, the caller must have synced the log first.
-  env::Task<void> FinishRepairIfCaughtUp();
+  // Returns whether the leader has accepted this node's log, and the log has all committed records.
+  bool IsCaughtUp() const;
+  // Lets a node that abstains take part in elections again. See LogRepair::Finish() for the precondition.
+  env::Task<void> EndAbstention();
 
   // ---- Failures
   // Marks the member as permanently failed and notifies the handler. Only the first call has an effect.

@@ -37,9 +37,13 @@ env::Task<kafka::VoteResponse> QuorumServer::Vote(const kafka::VoteRequest& requ
   const RaftError invalid = ParseRequest(request, member_.names(), &vote);
   if (invalid != RaftError::kNone) co_return ErrorResponse<Response>(invalid);
   const env::LaneGuard in_lane = co_await member_.lane().Enter();
-  // A node that is repairing its log cannot judge whether the candidate has all committed records.
-  if (member_.ended() || member_.log().repair().in_progress()) {
-    co_return ErrorResponse<Response>(RaftError::kBrokerNotAvailable);
+  if (member_.ended()) co_return ErrorResponse<Response>(RaftError::kBrokerNotAvailable);
+  // A node that may have lost records cannot judge whether the candidate has all committed ones. It responds like
+  // a node with a new directory id, so that the candidate does not wait for its vote.
+  if (member_.log().repair().abstains()) {
+    const raft::VoteResponse abstention{
+        RaftError::kInvalidVoterKey, {kNoNode, member_.raft().epoch(), {}}, false};
+    co_return ToWire(abstention, version, member_.names());
   }
   raft::ResponseWithEffects<raft::VoteResponse> result = member_.raft().Vote(vote, member_.NowMs());
   const Status performed = co_await member_.Perform(std::move(result.effects));

@@ -36,8 +36,6 @@ namespace {
 
 using kafka::ApiKey;
 
-constexpr std::string_view kClusterId = "4L6g3nShT-eMCtK--X86sw";
-
 template <typename Response>
 std::string Encoded(const Response& response, int16_t version) {
   kafka::Writer writer(kafka::EncodedSize(response, version));
@@ -173,7 +171,7 @@ class TestQuorum::Watch : public MetadataPublisher, public QuorumListener {
     EXPECT_GE(leader.epoch, last_leader_.epoch);
     last_leader_ = leader;
     EXPECT_EQ(leader.is_local, leader.id == id_);
-    if (leader.id != kNoNode) {
+    if (leader.id != kNoNode && !quorum_.another_history_) {
       EXPECT_EQ(quorum_.leaders_.emplace(leader.epoch, leader.id).first->second, leader.id)
           << "epoch " << leader.epoch.value() << " has two leaders";
       EXPECT_FALSE(leader.endpoints.empty());
@@ -310,7 +308,7 @@ env::Task<void> TestQuorum::RunNode(TestQuorum* quorum, MetadataLog* log) {
   EXPECT_TRUE(started.ok()) << started;
   const std::set<std::string> acknowledged = quorum->acknowledged_;
   const Status caught_up = co_await log->WaitUntilCaughtUp();
-  EXPECT_TRUE(caught_up.ok() || absl::IsCancelled(caught_up)) << caught_up;
+  EXPECT_TRUE(caught_up.ok() || absl::IsCancelled(caught_up) || quorum->another_history_) << caught_up;
   const ImagePtr image = log->cache().Current();
   for (const std::string& topic : acknowledged) {
     // An isolated leader does not know the newest topics.
@@ -424,6 +422,12 @@ std::optional<size_t> TestQuorum::Leader() const {
 
 bool TestQuorum::RunUntilLeaderElected(absl::Duration limit) {
   return world_.RunUntil([&] { return Leader().has_value(); }, limit);
+}
+
+void TestQuorum::AllowAnotherHistory() {
+  another_history_ = true;
+  acknowledged_.clear();
+  history_.clear();
 }
 
 void TestQuorum::Isolate(size_t i) {

@@ -20,6 +20,7 @@
 namespace dohle::metadata::testing {
 
 inline constexpr uint16_t kControllerPort = 9093;
+inline constexpr std::string_view kClusterId = "4L6g3nShT-eMCtK--X86sw";
 
 // Serves ApiVersions and the quorum's requests. Like a broker, it responds in order on each connection.
 class QuorumPort {
@@ -63,6 +64,8 @@ class TestQuorum {
   void Isolate(size_t i);
   // Declares that the test partitions the network, which disables the checks that a stale leader would fail.
   void MarkNetworkCut() { cut_ = true; }
+  // Forgets all observations and lets nodes fail, because the test has made a majority lose committed records.
+  void AllowAnotherHistory();
   // Stops node `i` cleanly. Returns nullopt if that takes longer than `limit`.
   std::optional<Status> Stop(size_t i, absl::Duration limit = absl::Seconds(10));
   StatusOr<raft::OffsetAndEpoch> TakeSnapshot(size_t i);
@@ -121,6 +124,7 @@ class TestQuorum {
   raft::VoterSet voters_;
   std::vector<std::unique_ptr<Member>> members_;
   bool writing_ = true;
+  bool another_history_ = false;
   bool cut_ = false;  // True if the network has ever been partitioned.
   absl::Duration pause_ = absl::Milliseconds(5);
   int next_topic_ = 0;

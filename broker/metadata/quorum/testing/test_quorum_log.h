@@ -13,6 +13,7 @@ class QuorumLogFixture : public ::testing::Test {
   void SetUp() override {
     ASSERT_TRUE(options.file_system->CreateDirectories(options.log_dir).ok());
     ASSERT_TRUE(quorum_log.Open().ok());
+    ASSERT_TRUE(quorum_log.repair().Finish().ok());  // The quorum is new.
   }
 
   env::SimWorld world{1};
