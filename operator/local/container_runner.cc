@@ -107,9 +107,20 @@ env::Task<void> ContainerRunner::Run() {
     on_change_();
     const bool stopped = co_await stop_.SleepFor(delay);
     if (stopped) break;
+    if (settings_.plan_again) co_await RefreshCommand();
   }
   state_ = State::kTerminated;
   on_change_();
+}
+
+env::Task<void> ContainerRunner::RefreshCommand() {
+  const StatusOr<PodPlan> pod = co_await settings_.plan_again();
+  if (!pod.ok()) co_return;
+  for (const ContainerPlan& container : pod->containers) {
+    if (container.name != settings_.plan.name) continue;
+    settings_.plan.argv = container.argv;
+    settings_.plan.environment = container.environment;
+  }
 }
 
 void ContainerRunner::Stop(absl::Duration grace) {

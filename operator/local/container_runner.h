@@ -60,6 +60,9 @@ class ContainerRunner : public std::enable_shared_from_this<ContainerRunner> {
     // The grace period for a container that fails its liveness or startup probe.
     absl::Duration liveness_grace;
     int restarts = 0;  // The initial restart count.
+    // If set, it plans the Pod again before each restart. The kubelet also resolves the environment and the
+    // arguments at each start, so that they follow the Pod's annotations. After an error, they stay as they are.
+    std::function<env::Task<StatusOr<PodPlan>>()> plan_again;
   };
   // `on_change` is called whenever the container's status changes, until Run() returns. `env`, `executor` and
   // `launcher` must outlive this object.
@@ -98,6 +101,7 @@ class ContainerRunner : public std::enable_shared_from_this<ContainerRunner> {
   bool HandleProbeResult(const std::shared_ptr<RunState>& run, ProbeKind kind, bool success);
   static env::Task<void> Terminate(std::shared_ptr<ContainerRunner> self, std::shared_ptr<RunState> run,
                                    absl::Duration pre_stop, env::MonotonicTime kill_at);
+  env::Task<void> RefreshCommand();
   env::Task<Status> Probe(const ProbePlan& plan);
   void SetWaiting(std::string reason, std::string message);
   k8s::Json TerminatedJson() const;
@@ -105,7 +109,7 @@ class ContainerRunner : public std::enable_shared_from_this<ContainerRunner> {
   env::Env& env_;
   env::Executor& executor_;
   env::ProcessLauncher& launcher_;
-  const Settings settings_;
+  Settings settings_;
   const std::function<void()> on_change_;
   RestartBackOff back_off_;
   std::shared_ptr<RunState> run_;

@@ -318,6 +318,8 @@ void PodRunner::StartContainers(const std::shared_ptr<Pod>& pod, const PodPlan& 
     settings.liveness_grace = GraceOf(*pod->object);
     settings.restarts = RestartsOf(*pod->object, container.name);
     const std::weak_ptr<Pod> weak = pod;
+    // RunContainer() keeps the Pod alive while its container runs.
+    settings.plan_again = [this, weak] { return Plan(weak.lock()); };
     pod->containers.push_back(
         std::make_shared<ContainerRunner>(env_, executor_, launcher_, std::move(settings), [this, weak] {
           if (const auto p = weak.lock()) MarkChanged(p);

@@ -21,6 +21,9 @@ namespace {
 using k8s::Json;
 
 constexpr std::string_view kRackNodeFile = "rack-node";
+// On the Pod of an initial voter: the value of dohle.initial.controllers. Unlike an argument, an annotation can be
+// cleared while the Pod runs, and the kubelet reads it again whenever it restarts the container.
+constexpr std::string_view kInitialControllersAnnotation = "dohle.dev/initial-controllers";
 
 std::string AnnotationPath(std::string_view annotation) {
   return fmt::format("metadata.annotations['{}']", annotation);
@@ -32,6 +35,16 @@ bool HasRack(const ClusterContext& subject, const Member& member) {
 
 bool HasControllerRole(const ClusterContext& subject, const Member& member) {
   return member.role() == Role::kController || subject.quorum.IsController(member.id);
+}
+
+bool IsFounder(const ClusterContext& subject, const Member& member) {
+  return member.initial_voter && HasControllerRole(subject, member);
+}
+
+// Returns whether an initial voter with an empty volume may still take its initial identity. Once other nodes can
+// have the metadata, an empty volume means a lost disk, and the node must join with a new directory id.
+bool MayFoundQuorum(const ClusterContext& subject) {
+  return !subject.quorum.formed || (subject.members.size() == 1 && subject.quorum.initial_voters.size() == 1);
 }
 
 std::span<const api::Listener> ClientListeners(const ClusterContext& subject, const Member& member) {
@@ -54,6 +67,8 @@ Json Environment(const ClusterContext& subject, const Member& member) {
   if (member.role() == Role::kBroker) variables.push_back(FromField("NODE_IP", "status.hostIP"));
   if (HasRack(subject, member))
     variables.push_back(FromField("BROKER_RACK", AnnotationPath(kRackAnnotation)));
+  if (IsFounder(subject, member))
+    variables.push_back(FromField("INITIAL_CONTROLLERS", AnnotationPath(kInitialControllersAnnotation)));
   return variables;
 }
 
@@ -84,7 +99,7 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
     if (member.role() == Role::kController) add("process.roles", "controller");
     if (!controller) add("process.roles", "broker");
     add("controller.quorum.bootstrap.servers", QuorumBootstrap(subject));
-    if (member.initial_voter && controller) add("dohle.initial.controllers", InitialControllers(subject));
+    if (IsFounder(subject, member)) add("dohle.initial.controllers", "$(INITIAL_CONTROLLERS)");
   } else if (!subject.quorum.standalone()) {
     add("process.roles", controller ? "broker,controller" : "broker");
     add("controller.quorum.voters", QuorumVoters(subject));
@@ -195,6 +210,10 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   ApplyPodTemplate(subject, member.role(), spec);
 
   pod.body["metadata"]["labels"][IdLabelOf(id)] = fmt::format("{}", id);
+  if (IsFounder(subject, member)) {
+    pod.body["metadata"]["annotations"][std::string(kInitialControllersAnnotation)] =
+        MayFoundQuorum(subject) ? InitialControllers(subject) : "";
+  }
   CompletePod(subject, std::move(spec), PodSettings(subject, member, services), &pod.body);
   return pod;
 }

@@ -123,7 +123,8 @@ std::string PropertiesMapOf(const Json& pod) {
 
 void CompletePod(const ClusterContext& subject, Json spec, const Json& pod_settings, Json* pod) {
   Json& metadata = (*pod)["metadata"];
-  Json& annotations = metadata["annotations"] = Json::object();
+  Json& annotations = metadata["annotations"];
+  if (annotations.is_null()) annotations = Json::object();
   AddPairs(subject.spec.pod_labels, metadata["labels"]);
   AddPairs(subject.spec.pod_annotations, annotations);
   // The digest covers only the metadata, because any other change requires a restart.

@@ -37,7 +37,7 @@ k8s::Json ConfigVolume(const ClusterContext& subject);
 std::string PropertiesMapOf(const k8s::Json& pod);
 // Sets the spec of `pod`. Also adds the user's labels and annotations, the revision, and the settings record
 // `pod_settings`. The revision is a digest of `spec`, server.properties and the annotation that requests a
-// rolling restart. Any annotations that `pod` already has are discarded.
+// rolling restart. Any annotations that `pod` already has take precedence over the user's.
 void CompletePod(const ClusterContext& subject, k8s::Json spec, const k8s::Json& pod_settings,
                  k8s::Json* pod);
 

@@ -19,19 +19,13 @@ namespace dohle::tests {
 using k8s::Json;
 using Ids = std::set<int32_t>;
 
-// Returns the IDs of the initial voters in a Pod's arguments, which have the form
+// Returns the IDs of the initial voters in a Pod's annotation, which has the form
 // "0@host:9093:directory,...".
 inline Ids InitialControllers(const Json& pod) {
   Ids ids;
-  const Json& arguments = pod["spec"]["containers"][0]["args"];
-  for (const Json& argument : arguments) {
-    std::string text = argument.get<std::string>();
-    const std::string key = "dohle.initial.controllers=";
-    if (!text.starts_with(key)) continue;
-    text.erase(0, key.size());
-    for (size_t at = 0; at < text.size(); at = std::min(text.find(',', at), text.size() - 1) + 1)
-      ids.insert(std::stoi(text.substr(at)));
-  }
+  const std::string text = pod["metadata"]["annotations"].value("dohle.dev/initial-controllers", "");
+  for (size_t at = 0; at < text.size(); at = std::min(text.find(',', at), text.size() - 1) + 1)
+    ids.insert(std::stoi(text.substr(at)));
   return ids;
 }
 

@@ -255,9 +255,11 @@ def test_late_voter_stops_instead_of_following_two_older_copies(new_cluster, wit
         node.launch()
     for node in restored:
         node.await_answer()
+    cluster.await_brokers()
     cluster.state.create_topic("longer-history", 200, replication_factor=1)
     survivor.launch()
     eventually(lambda: not survivor.alive(), "the node stops")
     contains(survivor.log_path.read_text(), "lacks the committed records", "the node's log")
+    equal(with_snapshot, "its snapshot has another record" in survivor.log_path.read_text(), "a snapshot was compared")
     equal(content, segment.read_bytes(), "the metadata log")
     check(survivor.partition_directory("orders", 0).is_dir(), "The replica was renamed as a stray log.")

@@ -172,6 +172,14 @@ std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_u
                         !s.observe_status.ok() || s.operation.has_value() || catches_up});
   }
   if (AllReady(s) && !s.brokers().empty() && !s.observe_status.ok()) problems.push_back(Unreachable(s));
+  const bool should_serve = !s.starting && !s.cluster->spec.hibernated && !IsChangeInProgress(s);
+  if (should_serve && !s.brokers().empty() && ReadyPods(s) == 0 && !s.observe_status.ok()) {
+    problems.push_back(
+        {true, kReasonNoBrokerReady,
+         "No broker is ready. The metadata quorum may lack a majority, for example because voters "
+         "have lost their disks. The logs of the brokers say what they are waiting for.",
+         /*transient=*/true});
+  }
   // Partitions go offline while a cluster starts or hibernates, and that is expected.
   const bool partitions_count =
       s.observe_status.ok() && !s.cluster->spec.hibernated && !(s.starting && !AllReady(s));

@@ -23,6 +23,7 @@ inline constexpr std::string_view kReasonRollHalted = "RollHalted";
 inline constexpr std::string_view kReasonStepFailed = "StepFailed";
 inline constexpr std::string_view kReasonStatusRefused = "StatusRefused";  // This is only used for an event.
 inline constexpr std::string_view kReasonUnreachable = "BrokerUnreachable";
+inline constexpr std::string_view kReasonNoBrokerReady = "NoBrokerReady";
 inline constexpr std::string_view kReasonOffline = "PartitionsOffline";
 inline constexpr std::string_view kReasonUnderReplicated = "PartitionsUnderReplicated";
 inline constexpr std::string_view kReasonCatchingUp = "ReplicasCatchingUp";

@@ -288,9 +288,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "7c08642ba2d4bd6d"
+    dohle.dev/asked: b95fb1a95636c029
+    dohle.dev/initial-controllers: ""
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"1000,1001,1002\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null}"
-    dohle.dev/revision: "6632ce3c17acccc7"
+    dohle.dev/revision: "78dfa6dd41cbd3d0"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -331,7 +332,7 @@ spec:
         - "--override"
         - controller.quorum.bootstrap.servers=demo-controllers.kafka.svc:9093,demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093
         - "--override"
-        - dohle.initial.controllers=1000@demo-controller-1000.demo-controllers.kafka.svc:9093:bv3zpraMQqGL-o79XOLR1A,1001@demo-controller-1001.demo-controllers.kafka.svc:9093:3crzpraLQqG07I79XOHR1A,1002@demo-controller-1002.demo-controllers.kafka.svc:9093:xOnzpraOQqGh5479XODR1A
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
         - listeners=CONTROLLER://:9093
         - "--override"
@@ -353,6 +354,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:

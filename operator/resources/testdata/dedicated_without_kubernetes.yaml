@@ -459,9 +459,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "64c47120634a338f"
+    dohle.dev/asked: "768bbb911339570b"
+    dohle.dev/initial-controllers: ""
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "71e82c558dee75ce"
+    dohle.dev/revision: "0fcd3aea648144a5"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -499,7 +500,7 @@ spec:
         - "--override"
         - controller.quorum.bootstrap.servers=demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - dohle.initial.controllers=0@demo-broker-0.demo-brokers.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
         - listeners=INTERNAL://$(POD_IP):9092,CONTROLLER://$(POD_IP):9093
         - "--override"
@@ -527,6 +528,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:

@@ -218,9 +218,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "64c47120634a338f"
+    dohle.dev/asked: d1a049c9e3a362a2
+    dohle.dev/initial-controllers: "0@demo-broker-0.demo-brokers.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "780813370d8a2ce4"
+    dohle.dev/revision: "237ef9aa47b19e87"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -258,7 +259,7 @@ spec:
         - "--override"
         - controller.quorum.bootstrap.servers=demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - dohle.initial.controllers=0@demo-broker-0.demo-brokers.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
         - listeners=INTERNAL://$(POD_IP):9092,CONTROLLER://$(POD_IP):9093
         - "--override"
@@ -286,6 +287,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:

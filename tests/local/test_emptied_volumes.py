@@ -1,0 +1,86 @@
+"""Empties volumes in place, as happens to local SSDs. The Pods and the claims stay, and only the containers restart."""
+
+import contextlib
+import os
+import re
+import shutil
+import signal
+
+from harness.scenario import check, equal, eventually
+from local.operations import await_in_sync, await_scaled, volume_of
+from local.world import LONG, condition, topic
+
+ORDERS = [f"order-{number:03}" for number in range(100)]
+
+
+def _directory_id(world, broker):
+    return re.search(r"directory.id=(.*)", (volume_of(world, broker) / "log/meta.properties").read_text())[1]
+
+
+def _log_of(world, broker):
+    return "".join(path.read_text() for path in (world.state / "logs").rglob("*")
+                   if path.is_file() and f"main-broker-{broker}" in str(path))
+
+
+def _store_orders(world):
+    world.write("orders.yaml", topic("orders", partitions=1, replicas=3))
+    world.ready("Topic", "orders")
+    world.produce("orders", ORDERS)
+    await_in_sync(world)
+    world.until("Pod", "main-broker-0", lambda pod: not pod["metadata"]["annotations"]["dohle.dev/initial-controllers"],
+                "the Pod no longer founds a quorum")
+
+
+@contextlib.contextmanager
+def _all_brokers_killed(world):
+    """Suspends the brokers for the duration of the block, and then kills them."""
+    pids = [world.signal_broker(signal.SIGSTOP, broker=broker) for broker in range(3)]
+    yield
+    for pid in pids:
+        os.kill(pid, signal.SIGKILL)
+
+
+class TestTwoEmptiedVolumes:
+    def test_survivor_keeps_its_records_until_the_quorum_is_restored(self, world):
+        world.up(brokers=3)
+        _store_orders(world)
+        logs = [volume_of(world, broker) / "log" for broker in range(3)]
+        with _all_brokers_killed(world):
+            shutil.rmtree(logs[0])
+            shutil.rmtree(logs[1])
+        for broker in (0, 1):
+            eventually(lambda b=broker: "does not take part in elections" in _log_of(world, b), "the node abstains", LONG)
+        cluster = world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == "NoBrokerReady",
+                              "the Cluster is Degraded", LONG)
+        equal("False", condition(cluster)["status"], "the condition Ready")
+        stored = b"".join(path.read_bytes() for path in logs[2].glob("orders-0/*.log"))
+        check(all(order.encode() in stored for order in ORDERS), "the survivor has lost records")
+
+        # These are the steps in docs/robustness.md.
+        voter = re.findall(r"The voters of the metadata quorum are 0:(\S+)", _log_of(world, 2))[-1]
+        with _all_brokers_killed(world):
+            shutil.rmtree(logs[0] / "__cluster_metadata-0")
+            shutil.copytree(logs[2] / "__cluster_metadata-0", logs[0] / "__cluster_metadata-0")
+            (logs[0] / "metadata-progress").unlink()
+            properties = logs[0] / "meta.properties"
+            properties.write_text(properties.read_text().replace(_directory_id(world, 0), voter))
+        world.ready("Cluster", "main", LONG)
+        world.await_records("orders", ORDERS)
+
+
+class TestEmptiedFounder:
+    def test_only_initial_voter_rejoins_with_a_new_directory_id(self, world):
+        world.up(brokers=1)
+        world.write("cluster.yaml", world.cluster(brokers=3))
+        await_scaled(world, [0, 1, 2])
+        _store_orders(world)
+        before = _directory_id(world, 0)
+        with _all_brokers_killed(world):
+            shutil.rmtree(volume_of(world, 0) / "log")
+        eventually(lambda: list(volume_of(world, 0).glob("log/orders-0/*.log")), "the replica is recreated", LONG)
+        await_in_sync(world)
+        check(_directory_id(world, 0) != before, "the node has its old identity")
+        # The quorum survives the loss of another voter only if the operator has made the node a voter again.
+        eventually(lambda: (volume_of(world, 0) / "log/metadata-progress").read_text().count('"voters":3,"otherVoters":2') == 2,
+                   "the node is a voter again", LONG)
+        world.await_records("orders", ORDERS)
