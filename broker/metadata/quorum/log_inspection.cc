@@ -141,7 +141,7 @@ raft::ElectionState ReconcileElection(const raft::ElectionState& stored, const r
                                       const raft::ReplicaKey& local) {
   const bool decided = copy.voted.has_value() || copy.leader_id != kNoNode;
   if (stored.epoch < copy.epoch || (stored.epoch == copy.epoch && decided)) return copy;
-  // A leader has voted for itself, although quorum-state no longer says so.
+  // A leader has voted for itself, although quorum-state no longer records that vote.
   return {stored.epoch, kNoNode, stored.leader_id == local.id ? std::optional(local) : stored.voted};
 }
 

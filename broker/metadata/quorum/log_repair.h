@@ -2,11 +2,11 @@
 // because its vote could elect a leader that lacks those records. Such a node "abstains" until it has caught up
 // with a leader. The state survives restarts. There are two causes:
 //
-//   - The log or its newest snapshot is damaged, or the log is shorter than the progress file says. The files are
+//   - The log or its newest snapshot is damaged, or the log is shorter than the progress file records. The files are
 //     moved to the subdirectory `damaged`, so that the node starts with an empty log and fetches everything
 //     again. The file `repair-in-progress` exists until it has done so.
 //   - A controller has neither records nor a progress file. It has either lost its disk or belongs to a new
-//     quorum, and only the other nodes can tell which (see new_quorum_check.h).
+//     quorum, and only the other nodes can reveal which (see new_quorum_check.h).
 //
 // The class is not thread-safe. CheckAndPrepare() and Finish() block on the disk.
 #pragma once

@@ -167,11 +167,11 @@ env::Task<void> QuorumFollower::ReviewAbstention() {
         "Metadata changes that the intact controller had not received are then lost.",
         quorum_log.store().directory(), quorum_log.progress_path());
   } else if (const std::vector<int32_t> missing = new_quorum_.Missing(voters); !missing.empty()) {
-    log::Warning(
-        kLogModule,
-        "This node has no metadata, and cannot tell a new cluster from a lost disk until all voters have "
-        "responded. Start these voters: {}.",
-        fmt::format("{}", fmt::join(missing, ", ")));
+    log::Warning(kLogModule,
+                 "This node has no metadata, and cannot distinguish a new cluster from a lost disk until all "
+                 "voters have "
+                 "responded. Start these voters: {}.",
+                 fmt::format("{}", fmt::join(missing, ", ")));
   }
 }
 

@@ -20,7 +20,7 @@ namespace dohle::metadata {
 
 class QuorumLog {
  public:
-  // Describes a sync of the log, and what the progress file records once the sync has succeeded.
+  // Describes a sync of the log, and the state that the progress file records once the sync has succeeded.
   struct SyncPlan {
     storage::FlushPlan flush;
     LogProgress progress;

@@ -177,7 +177,7 @@ std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_u
     problems.push_back(
         {true, kReasonNoBrokerReady,
          "No broker is ready. The metadata quorum may lack a majority, for example because voters "
-         "have lost their disks. The logs of the brokers say what they are waiting for.",
+         "have lost their disks. The logs of the brokers name the cause.",
          /*transient=*/true});
   }
   // Partitions go offline while a cluster starts or hibernates, and that is expected.
