@@ -16,6 +16,7 @@
 #include "lib/base/log.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"
+#include "lib/kafka/control_record.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::storage {
@@ -151,7 +152,12 @@ class LogDamageTest : public ::testing::Test {
 
   std::string NextBatch(int step) {
     const int64_t producer = Draw(3) - 1;
-    if (producer >= 0 && Draw(5) < 2) return testing::MarkerBatch(producer, 0, Draw(3) > 0);
+    if (producer >= 0 && Draw(5) < 2) {
+      kafka::BatchOptions options;
+      options.producer_id = ProducerId(producer);
+      options.producer_epoch = ProducerEpoch(0);
+      return kafka::EndTransactionBatch(options, /*commit=*/Draw(3) == 0, 0, 2000 + 10 * step);
+    }
     testing::TestBatch batch{.attributes = static_cast<int16_t>(producer < 0 ? 0 : kafka::kTransactionalBit),
                              .producer_id = ProducerId(producer),
                              .producer_epoch = ProducerEpoch(0),
@@ -348,8 +354,8 @@ class LogDamageTest : public ::testing::Test {
       Check(damaged, loses_batches);
   }
 
-  // Returns true if no file and no neighbour can reveal a change at `position` of a segment. This holds for the
-  // leader epochs of the last two batches if no checkpoint covers them, and for base offsets in the gaps of a compacted log.
+  // Returns true if it may be impossible to notice a change at `position` of a segment. This holds for base
+  // offsets in a compacted log, and for leader epochs near the ends of an epoch that no checkpoint covers.
   bool IsUndetectable(const std::string& segment, size_t position) {
     const auto epochs = image_.find("/d/t-0/leader-epoch-checkpoint");
     const bool has_epochs = epochs != image_.end() && ParseEpochCheckpoint(epochs->second).ok();
@@ -359,7 +365,9 @@ class LogDamageTest : public ::testing::Test {
       if (position == at + 7) return header.base_offset < peer_->cleaned_to;
       if (position >= at + 12 && position < at + 16)
         return (!has_epochs || header.next_offset() > peer_->log->recovery_point()) &&
-               header.next_offset() + 3 >= peer_->end();
+               (header.next_offset() + 3 >= peer_->end() ||
+                peer_->log->EpochForOffset(header.base_offset - 4) !=
+                    peer_->log->EpochForOffset(header.next_offset() + 3));
       at += static_cast<size_t>(header.size());
     }
     return false;

@@ -138,6 +138,10 @@ StatusOr<ReadResult> ReadBatches(SegmentList& segments, const LogOffsets& offset
     DOHLE_ASSIGN_OR_RETURN(std::optional<ReadResult> result,
                            ReadSegment(segments.at(i), end, segments.recent(), epochs, options));
     if (!result.has_value()) continue;
+    // A consumer of a compacted log would accept this damaged base offset, and skip the records below it.
+    if (result->irregularity && result->irregularity->end_offset > segments.EndOf(i, offsets.end()))
+      return MakeStatus(StatusCode::kDataLoss, "the batch for offset {} lies outside its segment",
+                        options.offset.value());
     if (segments.EndOf(i, offsets.end()) < upper_bound) result->has_more = true;
     if (options.aborted_transactions)
       DOHLE_RETURN_IF_ERROR(CollectAborted(segments, i, upper_bound, options, *result));

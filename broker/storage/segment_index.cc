@@ -184,6 +184,8 @@ StatusOr<bool> SegmentIndex::ScanTail(const env::File& file, uint64_t size) {
 StatusOr<OffsetPosition> SegmentIndex::RewindBelow(Offset trusted, const env::File& file, uint64_t size) {
   DOHLE_CHECK(loaded());
   DOHLE_ASSIGN_OR_RETURN(uint64_t count, offsets_.CountAscending(place_, trusted));
+  // The time index has lost its entries, so the timestamps of all batches must be read.
+  if (times_.count() == 0) count = 0;
   OffsetPosition start = OffsetPosition::SegmentStart(place_.base_offset);
   for (; count > 0; --count) {
     DOHLE_ASSIGN_OR_RETURN(const OffsetPosition last, offsets_.At(place_, count - 1));

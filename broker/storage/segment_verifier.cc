@@ -22,6 +22,8 @@ StatusOr<std::unique_ptr<SegmentVerifier>> SegmentVerifier::Start(Log& log, cons
   DOHLE_CHECK(own.FindIn(log) != nullptr);
   Segment& segment = *own.FindIn(log);
   verifier->next_offset_ = own.base_offset;
+  // This call comes before the search, because it may rebuild the indexes.
+  const StatusOr<TimestampOffset> newest = segment.MaxTimestamp();
   if (own.file != nullptr && options.from > own.base_offset) {
     // The previous batch is verified too, because it shows where the wanted one must start. Without a
     // trustworthy starting point, the verification begins at the start of the segment.
@@ -33,7 +35,6 @@ StatusOr<std::unique_ptr<SegmentVerifier>> SegmentVerifier::Start(Log& log, cons
     }
   }
   if (own.active) return verifier;
-  const StatusOr<TimestampOffset> newest = segment.MaxTimestamp();
   if (newest.ok() && newest->timestamp_ms >= 0 && newest->offset < own.rules.end_offset)
     verifier->last_indexed_offset_ = newest->offset;
   verifier->check_indexes_ = options.check_indexes && own.file != nullptr && verifier->position_ == 0;
