@@ -67,7 +67,7 @@ env::Task<Status> Auditor::ReadToEnd(FetchOptions options) {
     options.read_committed = false;
   }
   for (const auto& [record, copy] : ledger_[options.partition]) {
-    if (record.offset < options.offset || copy == Copy::kBehindGap) continue;
+    if (record.offset < options.offset || copy <= Copy::kBehindGap) continue;
     co_return MakeStatus(StatusCode::kUnavailable, "{} is readable only below offset {}",
                          ToString(options.partition), options.offset);
   }
@@ -81,7 +81,7 @@ env::Task<Status> Auditor::Seek(TopicPartition partition) {
   const auto chosen =
       std::next(records.begin(), static_cast<int64_t>(context_.env.random.Below(records.size())));
   const StoredRecord& record = chosen->first;
-  if (record.marker || chosen->second == Copy::kBehindGap) co_return OkStatus();
+  if (record.marker || chosen->second <= Copy::kBehindGap) co_return OkStatus();
   const StatusOr<int64_t> found = co_await LookUpOffset(&client_, partition, record.timestamp_ms);
   if (!found.ok()) co_return found.status();
   if (*found < 0)

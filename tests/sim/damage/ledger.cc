@@ -12,6 +12,8 @@ std::string_view DescribeCopy(Copy copy) {
   switch (copy) {
     case Copy::kNone:
       return "without a copy";
+    case Copy::kBehindLoss:
+      return "behind a lost record";
     case Copy::kBehindGap:
       return "behind a gap";
     case Copy::kOnDamagedNode:
@@ -62,18 +64,27 @@ RecordSet RecordsOnDisk(const DiskImage& disk, const TopicPartition& partition) 
   return records;
 }
 
-Ledger LocateCopies(Ledger ledger, const DiskImages& disks, const std::set<size_t>& damaged) {
+Ledger LocateCopies(Ledger ledger, const DiskImages& before, const DiskImages& disks,
+                    const std::set<size_t>& damaged) {
   for (auto& [partition, records] : ledger) {
     for (size_t node = 0; node < disks.size(); ++node) {
       const RecordSet stored = RecordsInLog(disks[node], partition);
+      // A broker cannot know whether a lost record was obsolete, so such a record leaves a gap too.
+      RecordSet expected = RecordsInLog(before[node], partition);
+      for (const auto& [record, best] : records) expected.insert(record);
       Copy here = damaged.contains(node) ? Copy::kOnDamagedNode : Copy::kOnIntactNode;
-      for (auto& [record, best] : records) {
-        if (stored.contains(record)) {
-          best = std::max(best, here);
-        } else {
+      for (const StoredRecord& record : expected) {
+        if (!stored.contains(record)) {
           here = Copy::kBehindGap;
+        } else if (const auto found = records.find(record); found != records.end()) {
+          found->second = std::max(found->second, here);
         }
       }
+    }
+    bool lost = false;
+    for (auto& [record, best] : records) {
+      lost = lost || best == Copy::kNone;
+      if (lost && best != Copy::kNone) best = Copy::kBehindLoss;
     }
   }
   return ledger;

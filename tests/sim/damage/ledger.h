@@ -28,7 +28,8 @@ using RecordSet = std::set<StoredRecord>;
 // The best copy of a record that is left after the damage, from the worst case to the best.
 enum class Copy {
   kNone,
-  kBehindGap,      // Every log that has the record lacks an earlier one.
+  kBehindLoss,     // Every copy of an earlier record is destroyed.
+  kBehindGap,      // Every log that has the record lacks an earlier one, which another log has.
   kOnDamagedNode,  // A damaged node has the record and all earlier ones.
   kOnIntactNode,   // An undamaged node has the record and all earlier ones.
   kWrittenLater,   // The record was acknowledged after the damage.
@@ -45,6 +46,8 @@ RecordSet RecordsInLog(const DiskImage& disk, const TopicPartition& partition);
 // Returns the records of `partition`, including those that a broker has moved aside.
 RecordSet RecordsOnDisk(const DiskImage& disk, const TopicPartition& partition);
 // Returns `ledger` with the best copy of each record in `disks`. `damaged` holds indexes into `disks`.
-Ledger LocateCopies(Ledger ledger, const DiskImages& disks, const std::set<size_t>& damaged);
+// `before` has the disks before the damage and before any power loss.
+Ledger LocateCopies(Ledger ledger, const DiskImages& before, const DiskImages& disks,
+                    const std::set<size_t>& damaged);
 
 }  // namespace dohle::sim

@@ -44,7 +44,8 @@ class DamageRun {
         node_(world_.AddNode("client")),
         history_(stopped.history),
         auditor_({node_.env(), cluster_.endpoints(), history_, control_},
-                 LocateCopies(stopped.ledger, combination.disks, combination.damaged), stopped.group_offset) {
+                 LocateCopies(stopped.ledger, stopped.written, combination.disks, combination.damaged),
+                 stopped.group_offset) {
     world_.network().set_partial_io(false);
     const absl::Duration restarted_at = stopped.age + absl::Milliseconds(kTransactionTimeoutMs);
     node_.SetWallClock(restarted_at);
@@ -172,7 +173,11 @@ Verdict DamageRun::Execute() {
   }
   if (auditor_.omissions().empty()) return availability;
   const auto& [copy, details] = *auditor_.omissions().rbegin();
-  return {true, fmt::format("a record {} is on disk, but a response omits it", DescribeCopy(copy)), details};
+  // The brokers elect one log and do not merge several, so the records behind a gap may only be set aside.
+  const bool failed = copy > Copy::kBehindGap;
+  if (!failed && availability.failed) return availability;
+  return {failed, fmt::format("a record {} is on disk, but a response omits it", DescribeCopy(copy)),
+          details};
 }
 
 }  // namespace

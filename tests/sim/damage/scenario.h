@@ -1,6 +1,6 @@
 // Starts a damaged cluster, moves the leaderships to the damaged nodes, and checks these rules:
 //  - Every committed record that had an intact copy after the damage is still on a disk.
-//  - No successful response omits or replaces such a record.
+//  - No successful response omits or replaces such a record, if one log had it and all earlier records.
 //  - A consumer with read_committed receives no aborted record.
 //  - If only one node was damaged, reads, writes and transactions resume, and that node can lead again.
 #pragma once

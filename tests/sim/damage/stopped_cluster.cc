@@ -234,6 +234,7 @@ void WorkloadRun::StopAll() {
     StopCleanly({0, 1, 2});
   } else {
     Note(kind == 2 ? "killed" : "power loss");
+    result_.written = CaptureDisks();
     for (size_t i = 0; i < kDamageNodes; ++i) {
       if (cluster_.running(i)) cluster_.Crash(i, kind == 2 ? CrashKind::kProcess : CrashKind::kPower);
     }
@@ -284,6 +285,7 @@ StatusOr<StoppedCluster> WorkloadRun::Execute() {
   DOHLE_RETURN_IF_ERROR(inspector_.Retry([this] { return ReadLedger(); }));
   StopAll();
   result_.disks = CaptureDisks();
+  if (result_.written.empty()) result_.written = result_.disks;
   result_.age = world_.now() - env::MonotonicTime();
   return result_;
 }

@@ -18,6 +18,7 @@ struct StoppedCluster {
   ClusterOptions options;
   absl::Duration age;  // The simulated time at which the last node stopped.
   DiskImages disks;
+  DiskImages written;               // The disks with the unsynced writes that a power loss has discarded.
   std::vector<DiskImages> backups;  // The disks at earlier times, oldest first.
   std::optional<size_t> lagging;    // The node that was down during the last part of the workload.
   Ledger ledger;                    // Every record has Copy::kNone.
