@@ -70,7 +70,7 @@ void CheckTopics(const Inventory& inventory, const Commands& commands, Findings&
   constexpr auto kTopic = server::ConfigResource::kTopic;
   for (const auto& [topic, settings] : inventory.topics) {
     for (const auto& [key, value] : settings) {
-      if (key == "remote.storage.enable" && value == "true") {
+      if (key == "remote.storage.enable" && server::UsesRemoteStorage({{key, value}})) {
         findings.push_back(
             {Severity::kProblem,
              fmt::format("The topic {} uses tiered storage, which Dohle does not support. The command turns "

@@ -131,7 +131,7 @@ TEST_F(ChecksTest, ADynamicListenerMustAlsoBeInTheFile) {
 
 TEST_F(ChecksTest, TopicsLeaveTieredStorageBeforeTheBrokers) {
   Node(1).file["remote.log.storage.system.enable"] = "true";
-  inventory_.topics = {{"cold", {{"remote.storage.enable", "true"}}},
+  inventory_.topics = {{"cold", {{"remote.storage.enable", "TRUE"}}},
                        {"warm", {{"remote.storage.enable", "false"}}}};
   EXPECT_THAT(Remedies(), ElementsAre(HasSubstr("--entity-name cold --add-config"), HasSubstr("sed -i")));
 }

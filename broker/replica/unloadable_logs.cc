@@ -23,6 +23,11 @@ void UnloadableLogs::OnLoadFailure(const metadata::MetadataImage& image,
                                    const storage::LoadFailure& failure) {
   if (SetAsideIfStray(image, failure)) return;
   Add(failure);
+  if (absl::IsUnimplemented(failure.status)) {
+    log::Error("replica", "The log in {} stays offline and unchanged, because {}.", failure.path,
+               Message(failure.status));
+    return;
+  }
   log::Error("replica",
              "Cannot load the log in {}, so the partition stays offline{}: {}. Repair or remove the log, "
              "then restart the broker.",

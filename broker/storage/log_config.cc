@@ -4,6 +4,14 @@
 
 namespace dohle::storage {
 
+Status CheckLogIsLocal(const LogConfig& config) {
+  if (!config.remote_storage) return OkStatus();
+  return MakeStatus(StatusCode::kUnimplemented,
+                    "the topic has remote.storage.enable=true, and Dohle cannot read the records in Apache "
+                    "Kafka's remote storage. Start Apache Kafka on this node again, and follow the advice of "
+                    "`dohle-broker migrate check`");
+}
+
 int CompressionLevel(const LogConfig& config, kafka::Codec codec) {
   switch (codec) {
     case kafka::Codec::kGzip:

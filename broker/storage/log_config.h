@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "lib/base/ids.h"
+#include "lib/base/status.h"
 #include "lib/kafka/compression.h"
 
 namespace dohle::storage {
@@ -64,8 +65,16 @@ struct LogConfig {
   // Replication
   int32_t min_in_sync_replicas = 1;  // min.insync.replicas
 
+  // remote.storage.enable, which only Apache Kafka can have set. The local segments may then be only the newest
+  // part of the log (KIP-405).
+  bool remote_storage = false;
+
   friend bool operator==(const LogConfig&, const LogConfig&) = default;
 };
+
+// Returns kUnimplemented, with advice for the administrator, if a log with `config` must be neither opened nor
+// created, because consumers would miss the records in the remote storage.
+Status CheckLogIsLocal(const LogConfig& config);
 
 // Returns the level at which a topic compresses batches with `codec`.
 int CompressionLevel(const LogConfig& config, kafka::Codec codec);

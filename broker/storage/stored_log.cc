@@ -102,8 +102,8 @@ void OpenStoredLog(env::FileSystem& file_system, std::shared_ptr<const LogConfig
                    const IsAssigned& belongs, int64_t now_ms, StoredLog& log) {
   DOHLE_CHECK(log.stored.kind == PartitionDirectoryKind::kCurrent && log.log == nullptr);
   const StatusOr<const PartitionCheckpoint*> entry = IdentifyLog(file_system, belongs, log);
-  log.status = entry.status();
-  if (!entry.ok()) return;
+  log.status = entry.ok() ? CheckLogIsLocal(*config) : entry.status();
+  if (!log.status.ok()) return;
   const TopicPartition& partition = log.stored.partition;
   LogOpenOptions options{&file_system, log.stored.path, partition, std::move(config)};
   options.clean_shutdown = log.closed();

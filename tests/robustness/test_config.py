@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import shutil
 import struct
 import time
 
@@ -17,6 +18,7 @@ from interop.admin_endpoint import Admin
 TOPIC, BROKER, GROUP = 2, 4, 32
 SET, DELETE = 0, 1
 INVALID_CONFIG, INVALID_REQUEST, SECURITY_DISABLED = 40, 42, 54
+NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR = 6, 56
 # Retention normally begins 30 seconds after the start.
 PROMPT_RETENTION = {"log.initial.task.delay.ms": "0", "log.retention.check.interval.ms": "50"}
 
@@ -125,6 +127,31 @@ def test_cleanup_policy_with_duplicate(new_node):
     node.produce_old_record("prices")
     node.await_retention("probe")
     equal(0, node.first_offset("prices"), "the first offset")
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize("has_local_log", [True, False])
+def test_tiered_topic_stays_offline(new_node, has_local_log):
+    node = new_node(PROMPT_RETENTION).start()
+    node.create_topic("orders", {"retention.ms": "999999999999", "remote.storage.enable": "false"})
+    node.produce_old_record("orders")
+    node.stop()
+    replace_in_metadata_log(node, b"999999999999", b"000000000001")
+    replace_in_metadata_log(node, b"remote.storage.enable\x06false", b"remote.storage.enable\x06 TRUE")
+    if not has_local_log:
+        shutil.rmtree(node.data / "orders-0")
+
+    def files():
+        return {path: path.read_bytes() for path in node.data.glob("orders-0*/*")}
+
+    before = files()
+    node.start().await_retention("probe")
+    fetched = node.ask("Fetch", 12, topics=[{"topic": "orders", "partitions": [{"partition": 0, "partitionMaxBytes": 1000}]}])
+    check(fetched["responses"][0]["partitions"][0]["errorCode"] in (NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR), f"Fetch returned {fetched}.")
+    equal(-1, node.first_offset("orders"), "the first offset")
+    node.stop()
+    contains(node.log_path.read_text(), "cannot read the records in Apache Kafka's remote storage", "the log")
+    equal(before, files(), "the files of the topic")
 
 
 @pytest.mark.quick

@@ -102,6 +102,14 @@ bool IsRetentionKey(ConfigResource resource, std::string_view name) {
   });
 }
 
+bool UsesRemoteStorage(const ConfigMap& topic) {
+  const auto found = topic.find("remote.storage.enable");
+  if (found == topic.end()) return false;
+  // Apache Kafka stores the client's spelling, such as "TRUE".
+  return ParseConfigValue(*FindKey(ConfigResource::kTopic, found->first), found->second).value_or("") !=
+         "false";
+}
+
 bool MustKeepAllRecords(const ConfigMap& topic, const ConfigMap& this_broker, const ConfigMap& all_brokers) {
   return std::ranges::any_of(kRetentionTopicKeys, [&](std::string_view topic_key) {
     if (const auto found = topic.find(topic_key); found != topic.end()) {

@@ -29,6 +29,9 @@ std::optional<std::string> StoredSettingError(ConfigResource resource, std::stri
 // Returns whether the topic or broker key `name` decides when records are deleted or compacted.
 bool IsRetentionKey(ConfigResource resource, std::string_view name);
 
+// Returns whether the stored settings of a topic enable Apache Kafka's tiered storage (KIP-405).
+bool UsesRemoteStorage(const ConfigMap& topic);
+
 // Returns whether a retention or cleanup setting that applies to a topic is invalid, in which case the topic
 // must be neither deleted from nor compacted. The arguments are the stored settings of the topic, of this
 // broker and of all brokers. An invalid setting does not count if a valid one overrides it.

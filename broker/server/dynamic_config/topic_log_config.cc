@@ -31,7 +31,9 @@ std::shared_ptr<const storage::LogConfig> LogConfigOf(const LoadedConfig& broker
                          image.configs.Find(kBroker, ""))) {
     config.cleanup_delete = config.cleanup_compact = false;
   }
-  return std::make_shared<const storage::LogConfig>(ToLogConfig(config, broker.config));
+  storage::LogConfig log = ToLogConfig(config, broker.config);
+  log.remote_storage = UsesRemoteStorage(overrides);
+  return std::make_shared<const storage::LogConfig>(log);
 }
 
 storage::LogConfig ToLogConfig(const TopicConfig& topic, const BrokerConfig& broker) {
