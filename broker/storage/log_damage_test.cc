@@ -224,6 +224,23 @@ class LogDamageTest : public ::testing::Test {
     }
   }
 
+  // Reads the log as a consumer does until the first damage that the consumer or the broker can notice.
+  void CheckConsumer(TestReplica& replica) {
+    for (Offset next = true_start_; next < replica.end();) {
+      const auto read =
+          replica.log->Read({.offset = next, .max_bytes = 1 << 20, .upper_bound = replica.end()});
+      if (!read.ok() || (read->irregularity && !compacted_) || !replica.missing.empty()) return;
+      const std::string bytes = testing::ReadSlice(read->records);
+      const Offset requested = next;
+      for (kafka::BatchCursor cursor(bytes); const auto batch = cursor.Next(); next = batch->next_offset()) {
+        if (!batch->CrcMatches()) return;
+        ASSERT_EQ(batch->base_offset().value(),
+                  DecodeBatchHeader(peer_->Read(next).data()).base_offset.value());
+      }
+      if (next == requested) return;
+    }
+  }
+
   void CheckTimestamps(TestReplica& replica) {
     LogConfig config;
     config.retention_ms = 0;
@@ -319,6 +336,7 @@ class LogDamageTest : public ::testing::Test {
     }
     ASSERT_NO_FATAL_FAILURE(CheckNothingDiscarded(damaged, replica.Image()));
     ASSERT_NO_FATAL_FAILURE(CheckReads(replica, loses_batches));
+    if (flipped_batch_) CheckConsumer(replica);
     if (!loses_batches) {
       if (replica.log->log_start_offset() == peer_->log->log_start_offset()) CheckTimestamps(replica);
       return;
@@ -474,6 +492,25 @@ TEST_F(LogDamageTest, TheLogOfADeletedTopicIsNotAdopted) {
   const TestReplica replica(image, /*compacted=*/false);
   EXPECT_TRUE(replica.stray);
   EXPECT_FALSE(replica.claims_clean);
+}
+
+TEST_F(LogDamageTest, ASegmentFromBeforeTheCompactionExposesNoAbortedRecord) {
+  constexpr const char* kFirstSegment = "/d/t-0/00000000000000000000.log";
+  TestReplica original({}, /*compacted=*/true);
+  original.config->segment_bytes = 100;
+  for (std::string batch :
+       {testing::ProducerBatchOf(1, 0, 0, 1, true), testing::MarkerBatch(1, 0, /*abort=*/true),
+        testing::ProducerBatchOf(1, 0, 1, 1, true), testing::MarkerBatch(1, 0, /*abort=*/false)})
+    ASSERT_TRUE(original.log->Append(batch, AppendOrigin::kCoordinator, LeaderEpoch(0), 0).ok());
+  const std::string uncompacted = original.Image().at(kFirstSegment);
+  // The second round drops the entry of the transaction index, because the aborted batch is gone.
+  original.Compact();
+  ASSERT_TRUE(original.log->Roll(0).ok());
+  original.config->segment_bytes = 50;
+  original.Compact();
+  DiskImage image = original.Stop(StopKind::kClean);
+  image.at(kFirstSegment) = uncompacted;
+  EXPECT_EQ(TestReplica(image, /*compacted=*/true).ReadCommitted(Offset(0)), std::pair(uncompacted, true));
 }
 
 // Apache Kafka updates neither the manifest nor the marker of the first segment.

@@ -454,14 +454,20 @@ StatusOr<ProducerStates> LogLoader::LoadProducers(const LogOffsets& offsets,
   std::vector<size_t> unconfirmed;
   uint64_t unconfirmed_bytes = 0;
   bool has_transactions = false;
+  bool follows_replaced_segment = false;
   for (size_t i = 0; options_.has_checkpoints && i < segments_.size(); ++i) {
     const SegmentInventory* listed = InventoryOf(segments_.at(i));
     has_transactions = has_transactions || segments_.at(i).maybe_has_transaction_index() ||
                        (listed != nullptr && listed->transaction_index != FileDigest());
     DOHLE_ASSIGN_OR_RETURN(const bool confirmed, ConfirmTransactionIndex(i, offsets.end()));
-    if (confirmed) continue;
+    // A segment from before a compaction has aborted records that neither its index nor a later one lists.
+    const uint64_t bytes = segments_.at(i).size();
+    follows_replaced_segment = follows_replaced_segment ||
+                               (MayHaveGaps() && listed != nullptr && bytes > 0 && bytes != listed->bytes &&
+                                segments_.EndOf(i, offsets.end()) <= manifest_->recovery_point);
+    if (confirmed && !follows_replaced_segment) continue;
     unconfirmed.push_back(i);
-    unconfirmed_bytes += segments_.at(i).size();
+    unconfirmed_bytes += bytes;
   }
   if (manifest_ != nullptr) snapshots.set_digest(manifest_->inventory.latest_snapshot);
   // After a power failure, a snapshot may have survived although the transaction index lacks the entries of

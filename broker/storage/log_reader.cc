@@ -75,6 +75,40 @@ StatusOr<std::optional<ReadResult>> ReadSegment(Segment& segment, uint64_t end, 
   return result;
 }
 
+// Shortens `result` so that it ends before the first batch whose base offset is damaged, and returns kDataLoss if
+// no batch remains. Clients cannot notice such damage, because the CRC does not cover the base offset. `end` is
+// the end offset of `segment`.
+Status CheckBaseOffsets(const Segment& segment, Offset end, const ReadOptions& options, ReadResult& result) {
+  const uint64_t limit = result.position + result.records.length;
+  BatchScanner scanner(*result.records.file, result.position, segment.size(), options.may_block);
+  Offset expected = segment.base_offset();
+  // The position of the previous batch if that follows a gap. Only its successor can confirm such a batch.
+  std::optional<uint64_t> unconfirmed;
+  while (true) {
+    const StatusOr<bool> more = scanner.Next();
+    const BatchHeader& header = scanner.header();
+    if (IndicatesDamage(more.status())) {
+      if (header.base_offset >= Offset(0)) return OkStatus();  // Clients notice all other invalid headers.
+      unconfirmed.reset();
+    } else if (!more.ok() || !*more) {
+      return more.status();
+    }
+    const bool overlaps = header.base_offset < expected;
+    const uint64_t position = overlaps ? unconfirmed.value_or(scanner.position()) : scanner.position();
+    if (position >= limit) return OkStatus();
+    if (overlaps || header.next_offset() > end) {
+      result.records.length = position - result.position;
+      result.has_more = true;
+      if (result.records.length > 0) return OkStatus();
+      return MakeStatus(StatusCode::kDataLoss, "the batch at position {} of {} has damaged offsets", position,
+                        segment.place().Path(kLogSuffix));
+    }
+    unconfirmed =
+        header.base_offset > std::max(expected, options.offset) ? std::optional(position) : std::nullopt;
+    expected = header.next_offset();
+  }
+}
+
 // Returns the offset after the last batch that begins in `records`, which is a part of `segment`.
 StatusOr<Offset> EndOfSlice(Segment& segment, const env::FileSlice& records) {
   const uint64_t end = records.position + records.length;
@@ -138,10 +172,9 @@ StatusOr<ReadResult> ReadBatches(SegmentList& segments, const LogOffsets& offset
     DOHLE_ASSIGN_OR_RETURN(std::optional<ReadResult> result,
                            ReadSegment(segments.at(i), end, segments.recent(), epochs, options));
     if (!result.has_value()) continue;
-    // A consumer of a compacted log would accept this damaged base offset, and skip the records below it.
-    if (result->irregularity && result->irregularity->end_offset > segments.EndOf(i, offsets.end()))
-      return MakeStatus(StatusCode::kDataLoss, "the batch for offset {} lies outside its segment",
-                        options.offset.value());
+    if (result->position < segments.at(i).opened_size())
+      DOHLE_RETURN_IF_ERROR(
+          CheckBaseOffsets(segments.at(i), segments.EndOf(i, offsets.end()), options, *result));
     if (segments.EndOf(i, offsets.end()) < upper_bound) result->has_more = true;
     if (options.aborted_transactions)
       DOHLE_RETURN_IF_ERROR(CollectAborted(segments, i, upper_bound, options, *result));

@@ -14,6 +14,7 @@ StatusOr<std::unique_ptr<Segment>> Segment::Open(const SegmentPlace& place, int6
   auto segment = std::unique_ptr<Segment>(new Segment(place, created_ms));
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, segment->file());
   DOHLE_ASSIGN_OR_RETURN(segment->size_, file->Size());
+  segment->opened_size_ = segment->size_;
   segment->file_.Close();
   return segment;
 }
@@ -279,6 +280,7 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, FileToRead());
   for (int attempt = 0; attempt < 2; ++attempt) {
     BatchScanner scanner(*file, start.position, size_, may_block);
+    Offset expected = base_offset();
     // The scan is abandoned if the index entry is wrong.
     while (start.position < size_) {
       const StatusOr<bool> next = scanner.Next();
@@ -291,8 +293,15 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
       if (!next.ok()) return next.status();
       if (!*next) return std::nullopt;
       const BatchHeader& header = scanner.header();
-      if (at_entry && header.base_offset > start.offset) break;
+      if (start.position > 0 && (at_entry || offset == start.offset) && header.base_offset > start.offset)
+        break;
       DOHLE_CHECK(scanner.position() + static_cast<uint64_t>(header.size()) <= size_);
+      // A base offset that is too low would hide the batch, and a compacted log would seem to have a gap.
+      const bool too_low = header.base_offset < expected;
+      expected = std::max(expected, header.base_offset) + header.last_offset_delta + 1;
+      if (too_low && offset < expected)
+        return MakeStatus(StatusCode::kDataLoss, "the batch at position {} of {} has a damaged base offset",
+                          scanner.position(), place_.Path(kLogSuffix));
       if (header.last_offset() >= offset)
         return BatchPosition{scanner.position(),  static_cast<uint64_t>(header.size()),
                              header.base_offset,  header.last_offset(),

@@ -44,6 +44,8 @@ class Segment {
   const SegmentPlace& place() const { return place_; }
   Offset base_offset() const { return place_.base_offset; }
   uint64_t size() const { return size_; }
+  // Returns the size that Open() has found. This process has appended all later bytes.
+  uint64_t opened_size() const { return opened_size_; }
   // Describes the files for the manifest. It performs no I/O.
   SegmentInventory Inventory() const;
   void set_first_batch_crc(uint32_t crc) { first_batch_crc_ = crc; }
@@ -172,6 +174,7 @@ class Segment {
   // True if the greatest timestamp comes from the batches, and not only from the time index.
   bool max_timestamp_verified_ = false;
   uint64_t size_ = 0;
+  uint64_t opened_size_ = 0;
   int64_t created_ms_;
   bool maybe_transaction_index_ = true;
   // True if the file still contains bytes of a failed append beyond `size_`.
