@@ -111,6 +111,16 @@ TEST_P(KraftLogDamageTest, ALateNodeKeepsItsLogAndStopsIfTheLeaderHasAnotherHist
   }
 }
 
+TEST_P(KraftLogDamageTest, TheEpochOfTheLogComesFromItsBatches) {
+  RunAll();
+  const LeaderEpoch epoch = quorum.log(0).Describe().log_end_epoch;
+  CutPower();
+  ASSERT_EQ(Disk(0).WriteFileAtomically("/data/__cluster_metadata-0/leader-epoch-checkpoint", "0\n1\n9 0\n"),
+            OkStatus());
+  quorum.Start(0);
+  EXPECT_EQ(quorum.log(0).Describe().log_end_epoch, epoch);
+}
+
 // Node 0 is damaged and node 1 lags, so the two must not elect a leader unless node 0 still has all records.
 TEST_P(KraftLogDamageTest, AnyDamageOfOneFileLosesNothingAndIsRepaired) {
   RunAll();

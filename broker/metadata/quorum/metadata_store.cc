@@ -4,6 +4,7 @@
 
 #include "broker/metadata/format.h"
 #include "broker/metadata/metadata_log.h"
+#include "broker/storage/file_names.h"
 #include "broker/storage/log_config.h"
 #include "lib/base/check.h"
 
@@ -37,6 +38,9 @@ Status MetadataStore::Open(const MetadataLogConfig& config, int64_t now_ms) {
   DOHLE_RETURN_IF_ERROR(RemoveUnfinishedSnapshots(file_system_, directory_));
   DOHLE_ASSIGN_OR_RETURN(const std::vector<SnapshotFile> snapshots, ListSnapshots(file_system_, directory_));
   for (const SnapshotFile& file : snapshots) snapshots_.push_back(file.id);
+  // This file has no checksum, and a wrong epoch in it could win an election. Opening the log reads every batch
+  // anyway, and rebuilds the file from their epochs.
+  DOHLE_RETURN_IF_ERROR(file_system_.Remove(env::JoinPath(directory_, storage::kLeaderEpochFile)));
   storage::LogOpenOptions open;
   open.file_system = &file_system_;
   open.directory = directory_;
