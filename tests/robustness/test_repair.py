@@ -261,6 +261,23 @@ def test_a_wrong_log_start_checkpoint_deletes_no_records(filled_cluster):
     equal(1, fetched["logStartOffset"], "the log start offset")
 
 
+@pytest.mark.parametrize("marker_epoch, aborted", [(1, 0), (2, 1)])
+def test_a_later_commit_does_not_commit_a_transaction_that_lost_its_marker(new_cluster, marker_epoch, aborted):
+    cluster = new_cluster(1, overrides={"min.insync.replicas": 1, "transaction.partition.verification.enable": "false"}).start()
+    create_topic(cluster, [1])
+    records = wire.batch([wire.record(0, None, b"undecided")], START_MS, TRANSACTIONAL, 7, 0, 0)
+    write = {"transactionalId": "payments", "acks": -1, "timeoutMs": 10000,
+             "topicData": [{"name": "orders", "partitionData": [{"index": 0, "records": records}]}]}
+    succeed(ask_leader(cluster, "orders", "Produce", 9, write)["responses"][0]["partitionResponses"][0], "Produce")
+    marker = {"producerId": 7, "producerEpoch": marker_epoch, "transactionResult": True, "topics": [{"name": "orders", "partitionIndexes": [0]}]}
+    ask_leader(cluster, "orders", "WriteTxnMarkers", 1, {"markers": [marker]})
+
+    read = {"isolationLevel": 1, "topics": [{"topic": "orders", "partitions": [{"partition": 0, "partitionMaxBytes": 1 << 20}]}]}
+    fetched = succeed(ask_leader(cluster, "orders", "Fetch", 12, read)["responses"][0]["partitions"][0], "Fetch")
+    equal(2, fetched["lastStableOffset"], "the last stable offset")
+    equal(aborted, len(fetched["abortedTransactions"] or []), "the number of aborted transactions")
+
+
 def test_the_only_replica_restores_its_transaction_index_and_topic_id(new_cluster):
     # The test writes the transaction and its marker without a coordinator.
     cluster = new_cluster(1, overrides={"min.insync.replicas": 1, "transaction.partition.verification.enable": "false"}).start()

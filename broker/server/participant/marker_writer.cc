@@ -8,6 +8,7 @@
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/config/internal_topics.h"
 #include "lib/env/for_each_in_slices.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 
 namespace dohle::server {
@@ -48,6 +49,15 @@ ErrorCode ToMarkerError(ErrorCode error) {
   }
 }
 
+// Returns true if the producer's open transaction is older than the one that `marker` commits. A commit raises the
+// epoch by at most one, so all replicas must have lost the marker of that transaction, which may have been an abort.
+bool HasEarlierOpenTransaction(const storage::Log& log, const kafka::TransactionMarker& marker) {
+  const auto& producers = log.producers().producers();
+  const auto found = producers.find(marker.producer_id);
+  return found != producers.end() && found->second.in_transaction() &&
+         found->second.epoch.value() + 1 < marker.producer_epoch.value();
+}
+
 }  // namespace
 
 env::Task<ErrorCode> MarkerWriter::Write(std::string_view topic, PartitionIndex index,
@@ -56,6 +66,16 @@ env::Task<ErrorCode> MarkerWriter::Write(std::string_view topic, PartitionIndex 
   if (partition == nullptr) co_return ErrorCode::kUnknownTopicOrPartition;
   if (marker.producer_id.value() < 0 || marker.producer_epoch.value() < 0)
     co_return ErrorCode::kUnknownServerError;
+  auto abort_if_outcome_is_lost = [&](const storage::Log& stored, Offset) {
+    if (!HasEarlierOpenTransaction(stored, marker)) return OkStatus();
+    log::LimitedWarning("transaction",
+                        "Aborting an earlier transaction of producer {} in {}, because its marker was lost.",
+                        marker.producer_id.value(), ToString(partition->name()));
+    marker.commit = false;
+    return OkStatus();
+  };
+  // If this broker is not the leader, the write below reports that.
+  if (marker.commit) (void)co_await partition->WithLog(abort_if_outcome_is_lost);
   if (topic == kConsumerOffsetsTopic) {
     const ErrorCode error = co_await groups_.WriteMarker(index, marker);
     co_return ToMarkerError(error);
