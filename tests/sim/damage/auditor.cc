@@ -19,6 +19,13 @@ Auditor::Auditor(const ClientContext& context, Ledger ledger, int64_t group_offs
       producer_(context, {.transactional_id = "auditor", .duplicates = false}) {
   for (auto& [partition, records] : ledger_) {
     for (const auto& [record, copy] : records) complete_ = complete_ && copy > Copy::kBehindGap;
+    // If a marker is lost, its transaction may be aborted, and compaction then removes the records.
+    bool marker_lost = true;
+    for (auto entry = records.rbegin(); partition.topic == kCompactedTopic && entry != records.rend();
+         ++entry) {
+      if (entry->first.marker) marker_lost = entry->second <= Copy::kBehindGap;
+      if (marker_lost && !complete_ && ParseValue(entry->first.value).tracked()) entry->second = Copy::kNone;
+    }
     std::erase_if(records, [](const auto& entry) { return entry.second == Copy::kNone; });
   }
 }
@@ -38,8 +45,9 @@ void Auditor::CheckIsolation(const TopicPartition& partition, const FetchedEntri
   const std::vector<LogEntry> delivered = WithoutAborted(fetched);
   for (const LogEntry& entry : fetched.entries) {
     if (!entry.record.tracked()) continue;
-    const CommitState commit =
-        context_.history.transactions.at(static_cast<size_t>(entry.record.transaction)).commit;
+    const Transaction& transaction =
+        context_.history.transactions.at(static_cast<size_t>(entry.record.transaction));
+    const CommitState commit = transaction.commit;
     const bool visible = std::ranges::count(delivered, entry.record, &LogEntry::record) > 0;
     const auto report = [&](const char* kind) {
       if (isolation_.emplace(kind, fmt::format("offset {} of {}", entry.offset, ToString(partition))).second)

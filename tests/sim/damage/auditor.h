@@ -29,8 +29,6 @@ class Auditor {
   Client& client() { return client_; }
   // Returns the ledger, including the records that Audit() has written.
   const Ledger& ledger() const { return ledger_; }
-  // Returns whether each partition had a log with all its records after the damage.
-  bool complete() const { return complete_; }
   // Returns the violations of transaction isolation.
   const Findings& isolation() const { return isolation_; }
   // Returns the first response that omitted or replaced a record, for each kind of copy.
@@ -51,7 +49,7 @@ class Auditor {
   const int64_t group_offset_;
   Client client_;
   TransactionalProducer producer_;
-  bool complete_ = true;
+  bool complete_ = true;  // Whether each partition had a log with all its records after the damage.
   int writes_ = 0;
   Findings isolation_;
   std::map<Copy, std::string> omissions_;

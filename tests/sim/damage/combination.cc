@@ -132,6 +132,11 @@ std::set<size_t> DrawDamage(const StoppedCluster& cluster, env::Xoshiro& random,
   return rolled_back;
 }
 
+int64_t LastMetadataOffset(const DiskImage& disk) {
+  const RecordSet records = RecordsInLog(disk, {"__cluster_metadata", PartitionIndex(0)});
+  return records.empty() ? -1 : records.rbegin()->offset;
+}
+
 }  // namespace
 
 Combination DrawCombination(const StoppedCluster& cluster, uint64_t seed) {
@@ -148,10 +153,25 @@ Combination DrawCombination(const StoppedCluster& cluster, uint64_t seed) {
     at += absl::Milliseconds(random.Between(0, random.Chance(0.3) ? 3000 : 100));
   }
   if (late) starts.back().at += kLateStart;
-  std::set<size_t> outdated = DrawDamage(cluster, random, &combination);
-  if (cluster.lagging) outdated.insert(*cluster.lagging);
-  combination.outdated_majority =
-      late && outdated.contains(starts[0].node) && outdated.contains(starts[1].node);
+  const std::set<size_t> rolled_back = DrawDamage(cluster, random, &combination);
+  for (const size_t node : combination.damaged) {
+    const DiskImage& disk = combination.disks[node];
+    const auto is_intact = [&](const std::string& path) {
+      return disk.contains(path) && disk.at(path).content == cluster.disks[node].at(path).content;
+    };
+    const std::string identity = env::JoinPath(kLogDirectory, "meta.properties");
+    if (disk.contains(identity) && !is_intact(identity) && !is_intact(identity + ".copy"))
+      combination.without_identity.insert(node);
+  }
+  // A node that stopped before the others has a consistent older state too.
+  const auto is_outdated = [&](size_t node) {
+    return rolled_back.contains(node) ||
+           LastMetadataOffset(cluster.disks[node]) < LastMetadataOffset(cluster.disks[starts[2].node]);
+  };
+  const size_t first = starts[0].node;
+  const size_t second = starts[1].node;
+  combination.outdated_majority = late && (rolled_back.contains(first) || rolled_back.contains(second)) &&
+                                  is_outdated(first) && is_outdated(second);
   combination.description += "starts:";
   for (const Combination::NodeStart& start : starts)
     combination.description +=

@@ -19,9 +19,10 @@ struct Combination {
   std::string description;
   DiskImages disks;  // The disks after the damage.
   std::set<size_t> damaged;
-  std::vector<NodeStart> starts;     // They are ordered by time.
-  bool early_writes = false;         // Whether clients write before the last node has started.
-  bool initial_controllers = false;  // See ClusterOptions.
+  std::set<size_t> without_identity;  // The nodes with a changed meta.properties and no intact copy of it.
+  std::vector<NodeStart> starts;      // They are ordered by time.
+  bool early_writes = false;          // Whether clients write before the last node has started.
+  bool initial_controllers = false;   // See ClusterOptions.
   // Whether two nodes with a consistent older state run for a long time before the third node starts. They
   // cannot distinguish that from an ordinary restart with one failed node.
   bool outdated_majority = false;

@@ -39,6 +39,7 @@ class DamageRun {
  public:
   DamageRun(const StoppedCluster& stopped, const Combination& combination, uint64_t seed)
       : combination_(combination),
+        unsynced_loss_(stopped.written != stopped.disks),
         world_(seed),
         cluster_(world_, RestartOptions(stopped.options, combination)),
         node_(world_.AddNode("client")),
@@ -76,6 +77,7 @@ class DamageRun {
   std::optional<Verdict> FindDestroyedRecord();
 
   const Combination& combination_;
+  const bool unsynced_loss_;
   env::SimWorld world_;
   Cluster cluster_;
   env::SimNode& node_;
@@ -166,18 +168,29 @@ Verdict DamageRun::Execute() {
   Idle(absl::Milliseconds(400));
   if (const std::optional<Verdict> destroyed = FindDestroyedRecord()) return *destroyed;
   if (combination_.outdated_majority)
-    return {false, "an outdated majority ran alone: the records stay on disk", ""};
+    return {false,
+            fmt::format("limit: an outdated majority ran alone after damage to {} of the nodes",
+                        combination_.damaged.size()),
+            ""};
   if (!auditor_.isolation().empty()) {
     const auto& [kind, details] = *auditor_.isolation().begin();
     return {true, kind, details};
   }
-  if (auditor_.omissions().empty()) return availability;
-  const auto& [copy, details] = *auditor_.omissions().rbegin();
-  // The brokers elect one log and do not merge several, so the records behind a gap may only be set aside.
-  const bool failed = copy > Copy::kBehindGap;
-  if (!failed && availability.failed) return availability;
-  return {failed, fmt::format("a record {} is on disk, but a response omits it", DescribeCopy(copy)),
-          details};
+  std::optional<Verdict> omission;
+  if (!auditor_.omissions().empty()) {
+    const auto& [copy, details] = *auditor_.omissions().rbegin();
+    // The brokers elect one log and do not merge several, so the records behind a gap may only be set aside.
+    omission =
+        Verdict{copy > Copy::kBehindGap,
+                fmt::format("a record {} is on disk, but a response omits it", DescribeCopy(copy)), details};
+    if (omission->failed) return *omission;
+    omission->kind.insert(0, unsynced_loss_ ? "limit: after a power loss, " : "limit: ");
+  }
+  const auto is_down = [this](size_t node) { return !cluster_.serving(node); };
+  if (std::ranges::any_of(combination_.without_identity, is_down))
+    return {false, "limit: a node without any intact meta.properties does not start", ""};
+  if (availability.failed) return availability;
+  return omission.value_or(availability);
 }
 
 }  // namespace

@@ -3,6 +3,8 @@
 //  - No successful response omits or replaces such a record, if one log had it and all earlier records.
 //  - A consumer with read_committed receives no aborted record.
 //  - If only one node was damaged, reads, writes and transactions resume, and that node can lead again.
+//
+// The outcomes that begin with "limit" are the known exceptions, which docs/testing.md explains.
 #pragma once
 
 #include <cstdint>

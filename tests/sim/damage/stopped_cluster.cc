@@ -192,14 +192,12 @@ Status WorkloadRun::WriteRound() {
 Status WorkloadRun::ChangeLeaders() {
   for (const TopicPartition& partition : AuditedPartitions()) {
     const size_t node = random_.Below(kDamageNodes);
-    if (node == result_.lagging) continue;
     DOHLE_RETURN_IF_ERROR(inspector_.Retry([&] { return MoveLeaders(&client_, {partition}, node); }));
   }
   return OkStatus();
 }
 
 void WorkloadRun::LeaveBehind(size_t node) {
-  result_.lagging = node;
   if (random_.Chance(0.5)) {
     Note(fmt::format("node {} lags after a clean stop", node + 1));
     StopCleanly({node});
@@ -209,9 +207,9 @@ void WorkloadRun::LeaveBehind(size_t node) {
   for (size_t other = 1; other < kDamageNodes; ++other)
     world_.network().CutBothWays(cluster_.host(node), cluster_.host((node + other) % kDamageNodes));
   for (size_t i = 0; i < 4 * partitions_.size(); ++i) {
-    (void)env::RunInWorld(
-        world_, client_.executor(),
-        WriteRecord(&client_, partitions_[i % partitions_.size()], "unreplicated", /*acks=*/1));
+    (void)env::RunInWorld(world_, client_.executor(),
+                          WriteRecord(&client_, partitions_[i % partitions_.size()],
+                                      fmt::format("unshared {:03}", i), /*acks=*/1));
   }
   cluster_.Crash(node, CrashKind::kProcess);
   world_.network().HealAll();

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,7 +19,6 @@ struct StoppedCluster {
   DiskImages disks;
   DiskImages written;               // The disks with the unsynced writes that a power loss has discarded.
   std::vector<DiskImages> backups;  // The disks at earlier times, oldest first.
-  std::optional<size_t> lagging;    // The node that was down during the last part of the workload.
   Ledger ledger;                    // Every record has Copy::kNone.
   TransactionHistory history;
   int64_t group_offset = -1;  // The last offset that kCopierGroup has committed.
