@@ -127,7 +127,10 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
                                                        const kafka::TransactionMarker* marker) {
   storage::Log& log = local_.log();
   const ReplicationRules& rules = role_.context().rules;
-  const auto origin = rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
+  auto origin = rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
+  if (origin == storage::AppendOrigin::kClient && options.verification != nullptr &&
+      options.verification->bumps_epoch)
+    origin = storage::AppendOrigin::kClientWithEpochPerTransaction;
   const auto append = [&] {
     return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms);
   };
@@ -174,10 +177,9 @@ env::Task<Partition::VerificationStart> Partition::BeginVerification(ProducerSeq
     rejected_producers_.RecordRejection(batch, start.status);
     co_return start;
   }
-  const auto& producers = local_.log().producers().producers();
-  if (const auto known = producers.find(batch.producer); known != producers.end()) {
-    start.old_epoch = batch.epoch < known->second.epoch;
-    start.coordinator_epoch = known->second.coordinator_epoch;
+  if (const storage::ProducerEntry* known = local_.log().producers().FindTransactional(batch.producer)) {
+    start.old_epoch = batch.epoch < known->epoch;
+    start.coordinator_epoch = known->coordinator_epoch;
   }
   if (!start.old_epoch && !local_.log().HasOngoingTransaction(batch.producer, batch.epoch))
     start.guard =
@@ -360,14 +362,15 @@ env::Task<EpochCheck> Partition::CheckEpochAndBounds(LeaderEpoch current_leader_
   co_return check;
 }
 
-env::Task<Status> Partition::WithLog(LogQuery query) {
+env::Task<Status> Partition::WithLog(LogQuery query, bool only_from_leader) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  co_return role_.leads() ? query(local_.log(), local_.high_watermark()) : local_.NotLeaderError();
+  if (only_from_leader ? !role_.leads() : !local_.usable()) co_return local_.NotLeaderError();
+  co_return query(local_.log(), local_.high_watermark());
 }
 
-env::Task<Status> Partition::SearchLog(LogQuery query) {
+env::Task<Status> Partition::SearchLog(LogQuery query, bool only_from_leader) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  if (!role_.leads()) co_return local_.NotLeaderError();
+  if (only_from_leader ? !role_.leads() : !local_.usable()) co_return local_.NotLeaderError();
   Status searched =
       co_await OnIoThread(local_.pool(), [&] { return query(local_.log(), local_.high_watermark()); });
   local_.RequestVerificationAfter(searched);

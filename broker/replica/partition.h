@@ -201,11 +201,11 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<EpochCheck> CheckEpochAndBounds(LeaderEpoch current_leader_epoch, bool only_from_leader = true);
 
   // Runs `query` in the lane with access to the log and the high watermark, and returns its result. It fails
-  // unless this broker is the leader. `query` must not keep references or read files.
+  // on a follower, unless `only_from_leader` is false. `query` must not keep references or read files.
   using LogQuery = absl::FunctionRef<Status(storage::Log& log, Offset high_watermark)>;
-  env::Task<Status> WithLog(LogQuery query);
+  env::Task<Status> WithLog(LogQuery query, bool only_from_leader = true);
   // Does the same as WithLog(), but runs `query` on an I/O thread, so that it may read files.
-  env::Task<Status> SearchLog(LogQuery query);
+  env::Task<Status> SearchLog(LogQuery query, bool only_from_leader = true);
   env::Task<PartitionSummary> Summarize();
   // Returns the checkpoint entries of the current log, followed by those of the future log during a move. The
   // result is empty if the log was removed or is offline.

@@ -48,7 +48,8 @@ std::optional<storage::AppendResult> VerificationGuards::Check(const storage::Ba
         .rejection_reason = fmt::format("The transaction of producer {} ended before its batch arrived",
                                         batch.producer_id.value())};
   }
-  if (origin != storage::AppendOrigin::kClient || producers.producers().contains(batch.producer_id))
+  if (origin == storage::AppendOrigin::kCoordinator ||
+      producers.FindTransactional(batch.producer_id) != nullptr)
     return std::nullopt;
   // The log accepts any sequence number from an unknown producer. If it accepted this batch while the producer
   // retries an earlier one whose verification has failed, that retry would be out of order permanently.

@@ -18,5 +18,5 @@ dohle_test(broker_storage_test
        partition_listing_test.cc producer_replay_test.cc recovered_tail_test.cc retention_test.cc
        segment_index_test.cc segment_list_test.cc segment_recovery_test.cc segment_repair_test.cc
        retention_headroom_test.cc timestamp_search_test.cc transaction_index_test.cc unsynced_files_test.cc
-       old_messages_test.cc
+       old_messages_test.cc producer_state_test.cc
   DEPS broker_storage env_posix env_sim)

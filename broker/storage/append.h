@@ -14,15 +14,17 @@
 namespace dohle::storage {
 
 enum class AppendOrigin : uint8_t {
-  kClient,       // A Produce request, whose sequence numbers are checked.
+  kClient,  // A Produce request, whose sequence numbers are checked.
+  // Like kClient, for a producer that gets a new epoch for each transaction (KIP-890).
+  kClientWithEpochPerTransaction,
   kCoordinator,  // This broker's group or transaction coordinator. This includes transaction markers.
   kRaftLeader,   // The leader of the metadata log, whose batches are not checked against producer state.
 };
 
 struct AppendResult {
   // The error for the client if the log has rejected well-formed records. It is kOutOfOrderSequenceNumber,
-  // kInvalidProducerEpoch, kInvalidTxnState, kTransactionCoordinatorFenced, or kRecordListTooLarge if the
-  // records are larger than segment.bytes.
+  // kInvalidProducerEpoch, kInvalidTxnState, kTransactionCoordinatorFenced, kUnknownProducerId, or
+  // kRecordListTooLarge if the records are larger than segment.bytes.
   kafka::ErrorCode rejection = kafka::ErrorCode::kNone;
   std::string rejection_reason;
   // True if the batch is a retry of one that is already in the log. Nothing was written, and the offsets are

@@ -32,12 +32,32 @@ void AddBatch(ProducerEntry& entry, const ProducerBatch& batch) {
   entry.batches[entry.batch_count++] = batch;
 }
 
+// Stops accepting retries of the batches before the retained ones.
+void ForgetEarlierBatches(ProducerEntry& entry) {
+  entry.batches_forgotten = false;
+  entry.first_inherited_sequence = entry.last_inherited_sequence = -1;
+}
+
 void SetEpoch(ProducerEntry& entry, ProducerEpoch epoch) {
   if (entry.epoch == epoch) return;
   entry.epoch = epoch;
   entry.batch_count = 0;
-  entry.batches_forgotten = false;
-  entry.first_inherited_sequence = entry.last_inherited_sequence = -1;
+  ForgetEarlierBatches(entry);
+}
+
+// Returns the retained batches that the producer may still retry. No client retries a batch after the end of its
+// transaction, but librdkafka reuses the sequence numbers of an aborted batch for other records.
+std::span<const ProducerBatch> RetriableBatches(const ProducerEntry& entry) {
+  if (entry.transactional && !entry.in_transaction()) return {};
+  std::span<const ProducerBatch> batches = std::span(entry.batches).first(entry.batch_count);
+  while (!batches.empty() && batches.front().last_offset < entry.current_transaction_first_offset)
+    batches = batches.subspan(1);
+  return batches;
+}
+
+// Returns whether a transaction may have ended in the producer's current epoch.
+bool MayHaveEndedTransaction(const ProducerEntry& entry, AppendOrigin origin) {
+  return entry.coordinator_epoch >= 0 && origin != AppendOrigin::kClientWithEpochPerTransaction;
 }
 
 // Returns true if a batch that ends with `last_sequence` precedes one that starts with `first_sequence`.
@@ -51,8 +71,10 @@ bool Precedes(int32_t last_sequence, int32_t first_sequence) {
 
 void UpdateLeaderEpoch(ProducerEntry& entry, LeaderEpoch leader_epoch) {
   const LeaderEpoch previous = std::exchange(entry.leader_epoch, leader_epoch);
-  if (previous == leader_epoch || previous.value() < 0 || entry.batch_count == 0) return;
-  entry.first_inherited_sequence = entry.batches[0].first_sequence();
+  if (previous == leader_epoch || previous.value() < 0) return;
+  const std::span<const ProducerBatch> retriable = RetriableBatches(entry);
+  if (retriable.empty()) return;
+  entry.first_inherited_sequence = retriable.front().first_sequence();
   entry.last_inherited_sequence = entry.last_sequence();
 }
 
@@ -73,9 +95,11 @@ AppendResult Rejection(ErrorCode error, fmt::format_string<Args...> format, Args
 }
 
 // Returns the result for `batch` if it is a retry of a batch that is already in the log.
-std::optional<AppendResult> FindDuplicate(const ProducerEntry& entry, const BatchHeader& batch) {
+std::optional<AppendResult> FindDuplicate(const ProducerEntry& entry, const BatchHeader& batch,
+                                          AppendOrigin origin) {
   if (batch.producer_epoch != entry.epoch) return std::nullopt;
-  for (const ProducerBatch& old : std::span(entry.batches).first(entry.batch_count)) {
+  const std::span<const ProducerBatch> retriable = RetriableBatches(entry);
+  for (const ProducerBatch& old : retriable) {
     if (old.first_sequence() != batch.base_sequence || old.last_sequence != batch.last_sequence()) continue;
     // Kafka returns the timestamp for a duplicate, regardless of the topic's timestamp type.
     return AppendResult{.duplicate = true,
@@ -84,15 +108,18 @@ std::optional<AppendResult> FindDuplicate(const ProducerEntry& entry, const Batc
                         .log_append_time_ms = old.timestamp_ms};
   }
   // The batches of one producer epoch are only appended in order. A batch that precedes the oldest retained
-  // one must therefore have been appended earlier.
-  if ((entry.batches_forgotten || IsInherited(entry, batch)) && entry.batch_count > 0 &&
-      batch.base_sequence >= 0 && Precedes(batch.last_sequence(), entry.batches[0].first_sequence())) {
+  // one must therefore have been appended earlier. A snapshot does not show in which transaction that happened.
+  const bool forgotten = entry.batches_forgotten && !MayHaveEndedTransaction(entry, origin);
+  if ((forgotten || IsInherited(entry, batch)) && !retriable.empty() &&
+      entry.batches[0].first_offset() > entry.current_transaction_first_offset && batch.base_sequence >= 0 &&
+      Precedes(batch.last_sequence(), entry.batches[0].first_sequence())) {
     return AppendResult{.duplicate = true, .last_offset = entry.batches[0].first_offset() - 1};
   }
   return std::nullopt;
 }
 
-std::optional<AppendResult> CheckSequence(const ProducerEntry& entry, const BatchHeader& batch) {
+std::optional<AppendResult> CheckSequence(const ProducerEntry& entry, const BatchHeader& batch,
+                                          AppendOrigin origin) {
   if (entry.epoch.value() < 0) return std::nullopt;
   if (batch.producer_epoch != entry.epoch) {
     if (batch.base_sequence == 0) return std::nullopt;
@@ -103,6 +130,15 @@ std::optional<AppendResult> CheckSequence(const ProducerEntry& entry, const Batc
         batch.producer_id.value(), batch.producer_epoch.value(), batch.base_sequence, entry.epoch.value());
   }
   if (InSequence(entry.last_sequence(), batch.base_sequence)) return std::nullopt;
+  if (MayHaveEndedTransaction(entry, origin) && entry.batch_count > 0 &&
+      !Precedes(entry.last_sequence(), batch.base_sequence)) {
+    // After this error, librdkafka aborts and continues with a new epoch. OUT_OF_ORDER_SEQUENCE_NUMBER is fatal.
+    return Rejection(
+        ErrorCode::kUnknownProducerId,
+        "Producer {} may have used the sequence number {} in an earlier transaction. It must abort "
+        "its transaction and get a new epoch",
+        batch.producer_id.value(), batch.base_sequence);
+  }
   return Rejection(ErrorCode::kOutOfOrderSequenceNumber,
                    "Out of order sequence number for producer {}: {} (incoming seq. number), {} (current end "
                    "sequence number)",
@@ -142,8 +178,13 @@ std::optional<AppendResult> ProducerStates::Check(const BatchHeader& batch,
   if (found == producers_.end()) return std::nullopt;
   const ProducerEntry& entry = found->second;
   const int64_t id = batch.producer_id.value();
-  if (origin == AppendOrigin::kClient) {
-    if (std::optional<AppendResult> duplicate = FindDuplicate(entry, batch)) return duplicate;
+  const bool transactional = batch.transactional() || batch.control();
+  if (transactional && !entry.transactional) return std::nullopt;
+  if (!transactional && entry.transactional)
+    return Rejection(ErrorCode::kInvalidTxnState, "Expected transactional write from producer {}", id);
+  const bool from_client = origin != AppendOrigin::kCoordinator;
+  if (from_client) {
+    if (std::optional<AppendResult> duplicate = FindDuplicate(entry, batch, origin)) return duplicate;
   }
   if (batch.producer_epoch < entry.epoch) {
     return Rejection(ErrorCode::kInvalidProducerEpoch,
@@ -152,21 +193,30 @@ std::optional<AppendResult> ProducerStates::Check(const BatchHeader& batch,
   }
   if (batch.control()) {
     if (!marker || entry.coordinator_epoch <= marker->coordinator_epoch) return std::nullopt;
+    // A replaced coordinator cannot know a newer producer epoch than its successor. The stored coordinator epoch
+    // is therefore wrong, for example because an administrator has chosen it to abort a transaction.
+    if (batch.producer_epoch > entry.epoch) return std::nullopt;
     return Rejection(ErrorCode::kTransactionCoordinatorFenced,
                      "Invalid coordinator epoch for producerId {}: {} (zombie), {} (current)", id,
                      marker->coordinator_epoch, entry.coordinator_epoch);
   }
-  if (origin == AppendOrigin::kClient) {
-    if (std::optional<AppendResult> rejection = CheckSequence(entry, batch)) return rejection;
-  }
-  if (!entry.in_transaction() || batch.transactional()) return std::nullopt;
-  return Rejection(ErrorCode::kInvalidTxnState, "Expected transactional write from producer {}", id);
+  return from_client ? CheckSequence(entry, batch, origin) : std::nullopt;
 }
 
-ProducerEntry& ProducerStates::EntryFor(ProducerId producer_id) {
+const ProducerEntry* ProducerStates::FindTransactional(ProducerId producer_id) const {
+  const auto found = producers_.find(producer_id);
+  return found != producers_.end() && found->second.transactional ? &found->second : nullptr;
+}
+
+ProducerEntry& ProducerStates::EntryFor(ProducerId producer_id, bool transactional) {
   if (producers_.size() >= kMaxProducers + ongoing_.size() && !producers_.contains(producer_id))
     EvictIdleProducers();
-  return producers_[producer_id];
+  ProducerEntry& entry = producers_[producer_id];
+  if (entry.transactional != transactional && !entry.in_transaction()) {
+    entry = ProducerEntry();
+    entry.transactional = transactional;
+  }
+  return entry;
 }
 
 void ProducerStates::EvictIdleProducers() {
@@ -191,7 +241,7 @@ std::optional<AbortedTransactionEntry> ProducerStates::Apply(
   end_offset_ = batch.next_offset();
   if (!batch.has_producer()) return std::nullopt;
   if (!batch.control()) {
-    ProducerEntry& entry = EntryFor(batch.producer_id);
+    ProducerEntry& entry = EntryFor(batch.producer_id, batch.transactional());
     SetEpoch(entry, batch.producer_epoch);
     UpdateLeaderEpoch(entry, batch.leader_epoch);
     AddBatch(entry,
@@ -205,9 +255,10 @@ std::optional<AbortedTransactionEntry> ProducerStates::Apply(
   }
   // A control batch has no marker if compaction has emptied it or if it does not belong to a transaction.
   if (!marker) return std::nullopt;
-  ProducerEntry& entry = EntryFor(batch.producer_id);
+  ProducerEntry& entry = EntryFor(batch.producer_id, /*transactional=*/true);
   const Offset first = entry.current_transaction_first_offset;
   SetEpoch(entry, batch.producer_epoch);
+  ForgetEarlierBatches(entry);
   entry.coordinator_epoch = marker->coordinator_epoch;
   entry.last_timestamp_ms = marker->timestamp_ms;
   entry.current_transaction_first_offset = kNoOffset;
@@ -274,8 +325,9 @@ void ProducerStates::RemoveExpired(int64_t now_ms, int64_t expiration_ms) {
 }
 
 void ProducerStates::Insert(ProducerId producer_id, const ProducerEntry& entry) {
-  producers_[producer_id] = entry;
-  producers_[producer_id].batches_forgotten = true;
+  ProducerEntry& inserted = producers_[producer_id] = entry;
+  inserted.batches_forgotten = true;
+  inserted.transactional = entry.in_transaction() || entry.coordinator_epoch >= 0;
   if (entry.in_transaction())
     ongoing_.emplace(entry.current_transaction_first_offset, Transaction{producer_id});
 }

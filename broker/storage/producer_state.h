@@ -1,6 +1,11 @@
 // Tracks the idempotent and transactional producers of a log (KIP-98). It keeps the last batches of each
 // producer in order to detect duplicates and sequence gaps, and it keeps the open transactions. The log
 // passes it every batch that it appends or replays.
+//
+// Two rules are stricter than in Apache Kafka:
+// - A transactional batch can only be the duplicate of a batch in the open transaction.
+// - Any client can write an idempotent batch with any producer id, whereas the coordinator confirms the id of a
+//   transactional batch. Idempotent batches therefore never fence or replace those of a transactional producer.
 #pragma once
 
 #include <array>
@@ -37,6 +42,7 @@ struct ProducerEntry {
   Offset current_transaction_first_offset{-1};  // It is -1 if no transaction is open.
   std::array<ProducerBatch, kRetainedBatches> batches;
   uint8_t batch_count = 0;
+  bool transactional = false;  // True if the producer's latest batch or marker belongs to a transaction.
   // True if the entry was loaded from a snapshot and has not yet dropped a batch from `batches`. A snapshot
   // contains only the last batch, so the producer may still retry earlier batches that are missing here.
   bool batches_forgotten = false;
@@ -92,6 +98,9 @@ class ProducerStates {
   std::optional<AppendResult> Check(const BatchHeader& batch,
                                     const std::optional<EndTransactionMarker>& marker,
                                     AppendOrigin origin) const;
+  // Returns the entry against which a transactional batch or a marker is checked, or null if there is none. The
+  // pointer is valid until the next change.
+  const ProducerEntry* FindTransactional(ProducerId producer_id) const;
   // Updates the state for a batch that is in the log with its final offsets. If the batch aborts a
   // transaction, it returns the entry for the transaction index.
   std::optional<AbortedTransactionEntry> Apply(const BatchHeader& batch,
@@ -120,8 +129,9 @@ class ProducerStates {
     ProducerId producer_id;
     Offset last_offset{-1};  // It is -1 while the transaction is open.
   };
-  // Returns the entry of `producer_id`, which is created if necessary.
-  ProducerEntry& EntryFor(ProducerId producer_id);
+  // Returns the entry of `producer_id`. The entry is new if the id was unknown, or if `transactional` shows that it
+  // belonged to another kind of producer.
+  ProducerEntry& EntryFor(ProducerId producer_id, bool transactional);
   void EvictIdleProducers();
   AbortedTransactionEntry Complete(ProducerId producer_id, Offset first_offset, Offset last_offset);
 

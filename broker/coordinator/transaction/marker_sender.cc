@@ -38,14 +38,35 @@ std::vector<std::span<MarkerTarget>> GroupByLeader(const MarkerTransport& transp
   return groups;
 }
 
+// Removes and logs the targets that have seen a higher producer or coordinator epoch, because no retry can succeed.
+// Returns whether there were any. If another broker has really replaced this coordinator, the result is harmless,
+// because this coordinator can no longer commit the completion of the transaction.
+bool RemoveRejectedTargets(const MarkerJob& job, std::vector<MarkerTarget>& targets) {
+  const auto is_rejected = [](const MarkerTarget& target) {
+    return target.error == kafka::ErrorCode::kInvalidProducerEpoch ||
+           target.error == kafka::ErrorCode::kTransactionCoordinatorFenced;
+  };
+  const auto first = std::ranges::find_if(targets, is_rejected);
+  if (first == targets.end()) return false;
+  log::LimitedWarning("coordinator",
+                      "{}-{} has rejected the transaction marker of {} with {}. The producer must restart, "
+                      "and then gets a new "
+                      "producer id. Check the partition with kafka-transactions.sh find-hanging.",
+                      first->topic, first->partition.value(), job.transactional_id,
+                      kafka::Name(first->error));
+  std::erase_if(targets, is_rejected);
+  return true;
+}
+
 }  // namespace
 
-env::Task<bool> DeliverMarkers(const MarkerJob& job, MarkerTransport& transport, env::StopSignal& stop,
-                               TransactionRules rules) {
+env::Task<MarkerDelivery> DeliverMarkers(const MarkerJob& job, MarkerTransport& transport,
+                                         env::StopSignal& stop, TransactionRules rules) {
   std::vector<MarkerTarget> targets;
   for (const auto& [topic, partitions] : job.partitions) {
     for (const int32_t partition : partitions) targets.push_back({topic, PartitionIndex(partition)});
   }
+  MarkerDelivery delivery = MarkerDelivery::kWritten;
   absl::Duration delay = kFirstMarkerRetryDelay;
   for (int64_t attempt = 1; !*job.unloaded && !stop.stopped(); ++attempt) {
     const std::vector<std::span<MarkerTarget>> groups = GroupByLeader(transport, targets);
@@ -57,7 +78,8 @@ env::Task<bool> DeliverMarkers(const MarkerJob& job, MarkerTransport& transport,
     }
     std::erase_if(targets,
                   [](const MarkerTarget& target) { return target.error == kafka::ErrorCode::kNone; });
-    if (targets.empty() || !rules.retry_markers) co_return true;
+    if (RemoveRejectedTargets(job, targets)) delivery = MarkerDelivery::kRejected;
+    if (targets.empty() || !rules.retry_markers) co_return delivery;
     if (attempt % kMarkerAttemptsPerWarning == 0) {
       log::LimitedWarning(
           "coordinator",
@@ -69,7 +91,7 @@ env::Task<bool> DeliverMarkers(const MarkerJob& job, MarkerTransport& transport,
     co_await stop.SleepFor(delay);
     delay = std::min(2 * delay, kMaxMarkerRetryDelay);
   }
-  co_return false;
+  co_return MarkerDelivery::kInterrupted;
 }
 
 }  // namespace dohle::coordinator

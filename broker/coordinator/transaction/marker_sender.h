@@ -34,11 +34,16 @@ class MarkerTransport {
   virtual env::Task<void> Write(const MarkerJob& job, std::span<MarkerTarget> targets) = 0;
 };
 
-// Returns true when every partition of `job` has the marker or no longer exists. Returns false if the job's
-// shard is unloaded or `stop` is signalled before that. Unlike Apache Kafka, it never gives up after an error,
-// because the transactional id would then be unusable until its coordinator moves. The arguments must outlive
-// the task.
-env::Task<bool> DeliverMarkers(const MarkerJob& job, MarkerTransport& transport, env::StopSignal& stop,
-                               TransactionRules rules);
+enum class MarkerDelivery {
+  kWritten,      // Every partition has the marker or no longer exists.
+  kRejected,     // At least one partition will never accept the marker. All others have it.
+  kInterrupted,  // The job's shard was unloaded, or the coordinator is stopping.
+};
+
+// Sends the markers of `job` until each one is written or is rejected because of its epochs, or until `stop` is
+// signalled. Unlike Apache Kafka, it retries after all other errors, because the transactional id would otherwise
+// be unusable until its coordinator moves. The arguments must outlive the task.
+env::Task<MarkerDelivery> DeliverMarkers(const MarkerJob& job, MarkerTransport& transport,
+                                         env::StopSignal& stop, TransactionRules rules);
 
 }  // namespace dohle::coordinator

@@ -264,5 +264,20 @@ TEST_F(TransactionCoordinatorTest, StopsWhileMarkersFail) {
   EXPECT_EQ(markers_.attempts, attempts);
 }
 
+TEST_F(TransactionCoordinatorTest, ReplacesAProducerIdWhoseMarkerIsRejectedPermanently) {
+  Open({0, 1, 2});
+  markers_.errors = {{0, ErrorCode::kInvalidProducerEpoch},
+                     {1, ErrorCode::kTransactionCoordinatorFenced},
+                     {2, ErrorCode::kNotEnoughReplicas}};
+  EXPECT_EQ(End(false), ErrorCode::kNone);
+  EXPECT_EQ(StateAfter(absl::Seconds(1)), "PrepareAbort");
+  markers_.errors.erase(2);
+  EXPECT_EQ(StateAfter(absl::Seconds(1)), "CompleteAbort");
+  EXPECT_EQ(markers_.written, Names{"abort t-2 on 1 by 0"});
+  EXPECT_EQ(Add({0}, 1), Names{"PRODUCER_FENCED"});
+  EXPECT_EQ(Init(), ErrorCode::kNone);
+  EXPECT_EQ(Do(coordinator_->Describe("a")).producer_id, 101);
+}
+
 }  // namespace
 }  // namespace dohle::coordinator

@@ -112,12 +112,14 @@ void TransactionRuntime::AbortWithProducerId(PartitionIndex shard, std::string t
 }
 
 env::Task<void> TransactionRuntime::RunMarkerJob(MarkerJob job, env::RunningTasks::Hold) {
-  const bool delivered = co_await DeliverMarkers(job, parts_.markers, stop_, config_.rules);
-  if (!delivered) co_return;
-  Driver::Operation operation = [&job](TransactionShard& shard, RequestId, Instant now) {
+  const MarkerDelivery delivery = co_await DeliverMarkers(job, parts_.markers, stop_, config_.rules);
+  if (delivery == MarkerDelivery::kInterrupted) co_return;
+  const bool rejected = delivery == MarkerDelivery::kRejected;
+  Driver::Operation operation = [&job, rejected](TransactionShard& shard, RequestId, Instant now) {
     // The flag is set in the lane, so it shows reliably whether this is still the shard that created the job.
     // A later shard has a job of its own, and may already be in the next transaction (KAFKA-16352).
-    return *job.unloaded ? TransactionShard::Effects() : shard.OnMarkersWritten(job.transactional_id, now);
+    return *job.unloaded ? TransactionShard::Effects()
+                         : shard.OnMarkersWritten(job.transactional_id, now, rejected);
   };
   if (Driver* driver = shards_.Find(job.shard)) co_await driver->ExecuteWithoutResponse(std::move(operation));
 }

@@ -174,16 +174,19 @@ void TransactionShard::StartMarkers(std::string_view id, Instant now) {
   host_.SendMarkers(std::move(job));
 }
 
-TransactionShard::Effects TransactionShard::OnMarkersWritten(std::string_view transactional_id, Instant now) {
-  Complete(transactional_id, now);
+TransactionShard::Effects TransactionShard::OnMarkersWritten(std::string_view transactional_id, Instant now,
+                                                             bool rejected) {
+  Complete(transactional_id, now, rejected);
   return writes_.TakeEffects();
 }
 
-void TransactionShard::Complete(std::string_view id, Instant now) {
+void TransactionShard::Complete(std::string_view id, Instant now, bool retire_producer_id) {
   const TransactionState* state = table_.Latest(id);
   DOHLE_CHECK(state != nullptr && table_.UncommittedWrites(id) == 0);
-  if (Store(id, CompleteTransaction(*state, now.wall_ms), now) != ErrorCode::kNone)
-    return RetryCompletionLater(id, now);
+  TransactionState completed = CompleteTransaction(*state, now.wall_ms);
+  // If this write fails, the next rejected marker retires the id.
+  if (retire_producer_id) RetireProducerId(completed);
+  if (Store(id, std::move(completed), now) != ErrorCode::kNone) return RetryCompletionLater(id, now);
   // The first record of the next transaction shares a batch with this one, which saves a round of replication.
   DecideWaiting(id, now);
 }

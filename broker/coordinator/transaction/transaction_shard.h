@@ -74,8 +74,9 @@ class TransactionShard final : public ReplayTarget {
 
   // Decides a request. RequestIds must increase from call to call.
   Effects Handle(RequestId request, TransactionCall call, Instant now);
-  // Completes the transaction of a MarkerJob that this shard has created.
-  Effects OnMarkersWritten(std::string_view transactional_id, Instant now);
+  // Completes the transaction of a MarkerJob that this shard has created. If a partition has `rejected` its
+  // marker, the producer id is retired too (see RetireProducerId()).
+  Effects OnMarkersWritten(std::string_view transactional_id, Instant now, bool rejected = false);
   // Aborts the id's transaction if it is still ongoing and has exceeded its timeout.
   Effects AbortIfTimedOut(std::string_view transactional_id, ProducerId unused_producer_id, Instant now);
 
@@ -115,7 +116,7 @@ class TransactionShard final : public ReplayTarget {
   ErrorCode Store(std::string_view id, std::optional<TransactionState> next, Instant now,
                   std::optional<std::string_view> address = std::nullopt, bool timed_out = false);
   void StartMarkers(std::string_view id, Instant now);
-  void Complete(std::string_view id, Instant now);
+  void Complete(std::string_view id, Instant now, bool retire_producer_id = false);
   void RetryCompletionLater(std::string_view id, Instant now);
   void AbortTimedOut(std::string_view id, ProducerId unused_producer_id, Instant now);
   void ScanForTimeouts(Instant now);

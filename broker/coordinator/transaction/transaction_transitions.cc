@@ -208,4 +208,9 @@ TransactionState CompleteTransaction(const TransactionState& state, int64_t now_
   return next;
 }
 
+void RetireProducerId(TransactionState& state) {
+  state.epoch = INT16_MAX;
+  state.last_epoch = kUnsetEpoch;
+}
+
 }  // namespace dohle::coordinator

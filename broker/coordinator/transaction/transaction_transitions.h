@@ -80,4 +80,8 @@ Transition AbortAndFence(const TransactionState& state, const TransitionContext&
 // Returns the state that follows a prepared transaction once all of its markers are written.
 TransactionState CompleteTransaction(const TransactionState& state, int64_t now_ms);
 
+// Exhausts the epochs of a producer id that a partition no longer accepts. This fences the current producer, and
+// the next InitProducerId request gets a new id. `state` must not have an open transaction.
+void RetireProducerId(TransactionState& state);
+
 }  // namespace dohle::coordinator

@@ -37,6 +37,7 @@ constexpr int64_t kLatestTiered = -5;           // KIP-1005
 constexpr int64_t kEarliestPendingUpload = -6;  // KIP-1023
 constexpr int8_t kReadCommittedLevel = 1;
 constexpr int32_t kConsumer = -1;
+constexpr int32_t kDebuggingReplica = -2;  // A tool that may also query followers.
 constexpr int16_t kFirstVersionWithOffsetNotAvailable = 5;
 
 int16_t FirstVersionOf(int64_t timestamp) {
@@ -93,14 +94,14 @@ Status FindOffset(storage::Log& log, int64_t timestamp, Offset upper, storage::D
 // Runs `search` in the partition's lane, and decompresses expensive batches on a worker outside the lane.
 env::Task<Status> SearchWithWorkers(RequestContext& context, RecordWorkers& workers,
                                     replica::Partition& partition, replica::Partition::LogQuery search,
-                                    storage::DeferredRecordSearch& deferred) {
+                                    storage::DeferredRecordSearch& deferred, bool only_from_leader) {
   // A search reads very few batches, so it needs more attempts only if the log keeps changing.
   constexpr int kMaxAttempts = 10;
   auto run_light = [&deferred] { deferred.RunPending(RecordWorkers::kMaxLightBytes); };
   // Apache Kafka may have stored batches that are larger than those which this broker accepts.
   auto run_heavy = [&deferred] { deferred.RunPending(INT32_MAX); };
   for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
-    Status searched = co_await partition.SearchLog(search);
+    Status searched = co_await partition.SearchLog(search, only_from_leader);
     if (!deferred.pending()) co_return searched;
     co_await workers.light.Run(context.connection.client_host, run_light);
     if (deferred.pending()) co_await workers.heavy.Run(context.connection.client_host, run_heavy);
@@ -126,9 +127,10 @@ env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartition
     result.error_code = Code(partitions.MissingError(topic, index));
     co_return result;
   }
+  const bool only_from_leader = request.replica_id != kDebuggingReplica;
   // This checks the leadership and the leader epoch as a fetch does, and returns the bounds for the lookup.
   const replica::EpochCheck check =
-      co_await partition->CheckEpochAndBounds(LeaderEpoch(requested.current_leader_epoch));
+      co_await partition->CheckEpochAndBounds(LeaderEpoch(requested.current_leader_epoch), only_from_leader);
   if (check.problem != replica::FetchError::kNone) {
     result.error_code = Code(EpochError(check.problem));
     co_return result;
@@ -140,9 +142,10 @@ env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartition
   auto inspect = [&](storage::Log& log, Offset) {
     return FindOffset(log, requested.timestamp, upper, &deferred, &result);
   };
-  env::Task<Status> inspection = IsSearch(requested.timestamp)
-                                     ? SearchWithWorkers(context, workers, *partition, inspect, deferred)
-                                     : partition->WithLog(inspect);
+  env::Task<Status> inspection =
+      IsSearch(requested.timestamp)
+          ? SearchWithWorkers(context, workers, *partition, inspect, deferred, only_from_leader)
+          : partition->WithLog(inspect, only_from_leader);
   Status inspected = co_await std::move(inspection);
   if (!inspected.ok()) result.error_code = Code(PartitionError(inspected));
   const bool past_high_watermark = requested.timestamp == kLatest || result.offset < 0;

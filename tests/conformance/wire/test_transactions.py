@@ -34,8 +34,12 @@ def _await_coordinators(t):
 @pytest.fixture(scope="module")
 def broker(protocol, broker_kind, tmp_path_factory):  # noqa: F811
     started = KINDS[broker_kind](tmp_path_factory.mktemp("transactions"), CONFIG).start()
-    with contextlib.closing(Transcript(protocol, started)) as transcript:
-        transcript.topic(transaction_table.TOPIC, 3)
+    with (contextlib.closing(Transcript(protocol, started)) as transcript,
+          contextlib.closing(Transcript(protocol, started, started.controller_port)) as controller):
+        if broker_kind == "apache":
+            transcript.topic(transaction_table.TOPIC, 3)
+        else:
+            transaction_table.create_topic_without_last_leader(transcript, controller)
     yield started
     started.kill()
 

@@ -8,9 +8,32 @@ import copy
 import itertools
 
 from conformance.wire.transactional_producer import NEW, OLD, TransactionalProducer, has_error
+from harness.scenario import check, eventually
 
 TOPIC = "table"
 _PARTITION_OF_STUCK_MARKERS = 2
+
+
+def create_topic_without_last_leader(t, controller):
+    """Creates TOPIC. Its last partition has no leader, because it is on a broker that was only registered briefly.
+
+    `t` and `controller` are the Transcripts of the node's two listeners.
+    """
+    features = [{"name": feature["name"], "minSupportedVersion": feature["minVersion"], "maxSupportedVersion": feature["maxVersion"]}
+                for feature in t.ask("ApiVersions", 4, clientSoftwareName="wire", clientSoftwareVersion="1")["supportedFeatures"]]
+    epoch = controller.ask("BrokerRegistration", 4, brokerId=2, clusterId=t.ask("Metadata", 12, topics=[])["clusterId"], features=features,
+                           incarnationId="1" * 32, logDirs=["2" * 32], rack=None,
+                           listeners=[{"name": "UNUSED", "host": "localhost", "port": 1}])["brokerEpoch"]
+    assignments = [{"partitionIndex": index, "brokerIds": [broker]} for index, broker in enumerate((1, 1, 2))]
+
+    def create():
+        controller.ask("BrokerHeartbeat", 1, brokerId=2, brokerEpoch=epoch, currentMetadataOffset=epoch)
+        return not has_error(t.ask("CreateTopics", 7, timeoutMs=10000, topics=[
+            {"name": TOPIC, "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}]))
+
+    eventually(create, f"the topic {TOPIC} is created")
+    check(not has_error(t.ask("UnregisterBroker", 0, brokerId=2)), "the second broker cannot be unregistered")
+    t.await_leaders(TOPIC, 2)
 
 
 def _unknown(producer):
@@ -34,10 +57,14 @@ def _complete(commit):
 
 
 def _prepared(commit):
-    """The partition has seen a newer coordinator, so it rejects the marker and the transaction cannot complete."""
+    """The transaction cannot complete, because its marker cannot be written.
+
+    Apache Kafka gets stuck if the partition has seen a newer coordinator, but it skips a partition without a leader.
+    Dohle does the opposite, so its partition has no leader.
+    """
     def reach(producer):
         _empty(producer)
-        producer.write(_PARTITION_OF_STUCK_MARKERS)
+        producer.add_partitions(3 if producer.versions is OLD else 5, [_PARTITION_OF_STUCK_MARKERS], quiet=True)
         producer.write_marker(False, _PARTITION_OF_STUCK_MARKERS, coordinator_epoch=1000, quiet=True)
         producer.end(commit, quiet=True)
     return reach
