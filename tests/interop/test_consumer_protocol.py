@@ -10,9 +10,9 @@ import statistics
 import pytest
 
 from harness import group_history
-from harness.process import PATIENCE
+from harness.process import PATIENCE, run
 from harness.scenario import check, contains, equal, eventually
-from interop import tools
+from interop import drivers, tools
 from interop.ground import Ground
 from interop.group_members import CLIENTS, Group
 
@@ -224,3 +224,7 @@ def test_tools(ground):
         equal(["0"] * 4, [row["NEW-OFFSET"] for row in reset], "the offsets after the reset")
         contains(consumer_groups("--delete"), "was successful", "the output of --delete")
         check(group.id not in ground.tools.ask(tools.GROUPS, "--list"), "the deleted group is still listed")
+
+
+def test_librdkafka_subscribes_again_during_rebalances(ground):
+    run([*drivers.python_command("resubscribe"), ground.cluster.bootstrap, ground.topic("resubscribe", 6), 6, ground.testbed.seed], timeout_s=300)

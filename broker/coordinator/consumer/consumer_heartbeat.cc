@@ -1,8 +1,10 @@
 #include "broker/coordinator/consumer/consumer_heartbeat.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
+#include "absl/hash/hash.h"
 #include "broker/coordinator/consumer/heartbeat_interval.h"
 #include "lib/env/limited_log.h"
 
@@ -75,6 +77,22 @@ kafka::ConsumerGroupHeartbeatResponse::Assignment ToResponseAssignment(const Own
     topics.back().partitions.push_back(owned.id.partition);
   }
   return assignment;
+}
+
+// Returns whether the member must give up only partitions that it has never reported. If librdkafka loses
+// partitions before it has started to use them, it sees no change and never confirms the revocation.
+bool MayHaveMissedRevocation(const ConsumerMember& member) {
+  if (member.current.revoking.empty()) return false;
+  AssignedPartitions kept;
+  for (const OwnedPartition& owned : member.current.assigned) kept.push_back(owned.id);
+  return member.session.reported_hash == absl::HashOf(kept);
+}
+
+OwnedPartitions AssignmentBeforeRevocation(const CurrentAssignment& current) {
+  OwnedPartitions all;
+  std::ranges::merge(current.assigned, current.revoking, std::back_inserter(all), {}, &OwnedPartition::id,
+                     &OwnedPartition::id);
+  return all;
 }
 
 }  // namespace
@@ -175,9 +193,10 @@ const ConsumerMember* ConsumerHeartbeats::CompleteJoin(const Call& call, Consume
   membership_.Advance(writer, update, &nothing, call.client_host);
   writer.Append();
   const ConsumerMember& member = *update.member;
+  member.session.reported_hash = absl::HashOf(nothing);
   log::LimitedInfo("coordinator", "Member {1:.256} has joined group {0:.256} in epoch {2}.",
                    writer.group().id(), member.id, member.current.epoch);
-  Accept(call, writer.group(), member, /*with_assignment=*/true);
+  Accept(call, writer.group(), member, &member.current.assigned);
   return &member;
 }
 
@@ -192,7 +211,7 @@ const ConsumerMember* ConsumerHeartbeats::ServeMember(const Call& call, const Re
   } else if (member.session.confirmed_epoch == member.current.epoch) {
     // The member has used its current epoch already, so this request was delayed on an old connection. Its list of
     // partitions is outdated, and must not confirm a later revocation.
-    Accept(call, group, member, /*with_assignment=*/true);
+    Accept(call, group, member, &member.current.assigned);
     return &member;
   } else {
     older_epoch = request.member_epoch;
@@ -218,13 +237,24 @@ const ConsumerMember* ConsumerHeartbeats::ServeMember(const Call& call, const Re
   } else if (overdue || (changed && member.current.epoch == epoch_before)) {
     repeat_at = core_.now.monotonic + kRepeatAssignmentDelay;
   }
+  if (owned) member.session.reported_hash = absl::HashOf(*owned);
+  if (overdue && !changed && MayHaveMissedRevocation(member)) {
+    // The member may also be slow, so its partitions cannot simply be released. It still owns them, which makes it
+    // safe to offer them again. Once it has reported them, it notices their revocation.
+    const OwnedPartitions offer = AssignmentBeforeRevocation(member.current);
+    member.session.offered_again = true;
+    Accept(call, group, member, &offer);
+    return &member;
+  }
+  const bool ends_offer = owned && std::exchange(member.session.offered_again, false);
   const bool missed = !reported && (older_epoch || overdue);
-  Accept(call, group, member, changed || missed || IsFullHeartbeat(request));
+  const bool with_assignment = changed || missed || ends_offer || IsFullHeartbeat(request);
+  Accept(call, group, member, with_assignment ? &member.current.assigned : nullptr);
   return &member;
 }
 
 void ConsumerHeartbeats::Accept(const Call& call, Group& group, const ConsumerMember& member,
-                                bool with_assignment) {
+                                const OwnedPartitions* assignment) {
   const ConsumerGroup& state = *group.consumer();
   membership_.RenewSession(group, member);
   kafka::ConsumerGroupHeartbeatResponse response;
@@ -233,8 +263,8 @@ void ConsumerHeartbeats::Accept(const Call& call, Group& group, const ConsumerMe
   response.heartbeat_interval_ms = NextHeartbeatIntervalMs(
       state, member, core_.now.monotonic, membership_.SettingsOf(group).heartbeat_interval_ms);
   member.session.heartbeat_due = core_.now.monotonic + absl::Milliseconds(response.heartbeat_interval_ms);
-  if (with_assignment) {
-    response.assignment = ToResponseAssignment(member.current.assigned);
+  if (assignment != nullptr) {
+    response.assignment = ToResponseAssignment(*assignment);
     growth_.OnAssignment(call, group);
   } else if (!state.HasUncommittedChanges() && core_.FindCommittedGroup(group.id()) == &group) {
     // The response does not depend on the writes of other groups or on offset commits.

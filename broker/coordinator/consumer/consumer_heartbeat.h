@@ -39,8 +39,10 @@ class ConsumerHeartbeats {
   // Reconciles a member that has joined, and responds with its assignment.
   const ConsumerMember* CompleteJoin(const Call& call, ConsumerGroupWriter& writer,
                                      const MemberUpdate& update);
-  // Renews the member's session, and responds once the state that the response reports is committed.
-  void Accept(const Call& call, Group& group, const ConsumerMember& member, bool with_assignment);
+  // Renews the member's session, and responds once the state that the response reports is committed. The
+  // response contains `assignment` unless that is null.
+  void Accept(const Call& call, Group& group, const ConsumerMember& member,
+              const OwnedPartitions* assignment);
 
   ShardCore& core_;
   ConsumerMembership& membership_;

@@ -25,6 +25,13 @@ size_t CountHeartbeatElements(const kafka::ConsumerGroupHeartbeatRequest& reques
   return count;
 }
 
+// Returns whether a join has only the fields that the member has changed. librdkafka sends such a request if it
+// unsubscribes during a revocation and subscribes again.
+bool IsIncrementalJoin(const kafka::ConsumerGroupHeartbeatRequest& request) {
+  return request.member_epoch == kJoinEpoch && request.rebalance_timeout_ms == -1 &&
+         !request.topic_partitions && (request.subscribed_topic_names || request.subscribed_topic_regex);
+}
+
 // Returns the reason for INVALID_REQUEST, or an empty string.
 std::string_view FindInvalidField(const kafka::ConsumerGroupHeartbeatRequest& request, int16_t version) {
   const int32_t epoch = request.member_epoch;
@@ -34,9 +41,9 @@ std::string_view FindInvalidField(const kafka::ConsumerGroupHeartbeatRequest& re
   if (IsBlankText(request.group_id)) return "GroupId can't be empty.";
   if (request.instance_id && IsBlankText(*request.instance_id)) return "InstanceId can't be empty.";
   if (request.rack_id && IsBlankText(*request.rack_id)) return "RackId can't be empty.";
-  if (epoch == kJoinEpoch) {
+  if (epoch == kJoinEpoch && !IsIncrementalJoin(request)) {
     if (request.rebalance_timeout_ms == -1) return "RebalanceTimeoutMs must be provided in first request.";
-    if (!request.topic_partitions || !request.topic_partitions->empty())
+    if (request.topic_partitions && !request.topic_partitions->empty())
       return "TopicPartitions must be empty when (re-)joining.";
     if (!request.subscribed_topic_names && !request.subscribed_topic_regex)
       return "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.";
@@ -65,6 +72,9 @@ std::optional<ConsumerError> ValidateConsumerHeartbeat(const kafka::ConsumerGrou
                                                        int16_t version, const GroupConfig& config) {
   if (const std::string_view problem = FindInvalidField(request, version); !problem.empty())
     return ConsumerError{ErrorCode::kInvalidRequest, std::string(problem)};
+  // INVALID_REQUEST would be fatal. After this error, the member joins again with its timeout, instance ID and assignor.
+  if (IsIncrementalJoin(request))
+    return ConsumerError{ErrorCode::kFencedMemberEpoch, "The member must rejoin with all its settings."};
   const std::vector<std::string>& assignors = config.consumer_assignors;
   if (request.server_assignor &&
       std::find(assignors.begin(), assignors.end(), request.server_assignor->view()) == assignors.end()) {

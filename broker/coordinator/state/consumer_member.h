@@ -78,6 +78,8 @@ struct MemberSession {
   env::MonotonicTime revoking_since;  // The start of the current revocation.
   // If this is set, the member has not reported its latest assignment, and gets it again after this time.
   std::optional<env::MonotonicTime> repeat_assignment_at;
+  std::optional<size_t> reported_hash;  // The hash of the partitions that the member has reported last.
+  bool offered_again = false;   // The member was sent its revoked partitions, and has not reported any since.
   int32_t confirmed_epoch = 0;  // The last epoch that the member has used while it was the current one.
   bool awaits_target = false;   // The member has made a change that the target does not reflect yet.
 };

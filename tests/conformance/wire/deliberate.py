@@ -33,6 +33,16 @@ ANSWERS = {
         '"errorCode": 0, "errorMessage": null, "memberId": "<member 1>", "memberEpoch": 3, "heartbeatIntervalMs": 5000, '
         '"assignment": {"topicPartitions": [{"topicId": "<topic id 1>", "partitions": [0, 1]}]}}',
         "a member whose response was lost must not lose its partitions (KAFKA-19222)"),
+    ("consumer_groups/invalid_heartbeats",
+     'ConsumerGroupHeartbeat 1 {"groupId": "invalid", "memberId": "<member 1>", "memberEpoch": 0, "topicPartitions": null'): (
+        r'"errorCode": 42, .*',
+        '"errorCode": 0, "errorMessage": null, "memberId": "<member 1>", "memberEpoch": 2, "heartbeatIntervalMs": 5000, '
+        '"assignment": {"topicPartitions": [{"topicId": "<topic id 1>", "partitions": [0, 1, 2, 3]}]}}',
+        "librdkafka can rejoin with a null list of partitions, and the error would be fatal for it"),
+    ("consumer_group_heartbeat_refusals",
+     'ConsumerGroupHeartbeat 1 {"groupId": "modern", "memberId": "<member 1>", "memberEpoch": 0, "rebalanceTimeoutMs": 5000}'): (
+        "TopicPartitions must be empty", "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null",
+        "a null list of partitions is accepted, so the next check fails"),
     **{(f"transactions/{name}", request): (
         '"errorCode": 48', '"errorCode": 90', "a commit after an abort by the coordinator must not kill Kafka Streams (KAFKA-20785)")
        for name, request in (("timeout", 'EndTxn 5 {"committed": true'), *(
