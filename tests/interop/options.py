@@ -27,6 +27,8 @@ def pytest_addoption(parser):
                     help="how long the chaos tests with random faults inject them (default: 40)")
     group.addoption("--kills", type=int, default=20, metavar="N",
                     help="how many brokers and application instances the exactly-once tests kill (default: 20)")
+    group.addoption("--rolling-restarts", type=int, default=50, metavar="N",
+                    help="how often the exactly-once test restarts all three nodes in turn (default: 50)")
     group.addoption("--cluster-replacements", type=int, choices=[1, 2, 3], default=3, metavar="N",
                     help="how many of the three nodes the takeover tests replace (default: 3)")
     group.addoption("--soak-seconds", type=int, default=3600, metavar="N",

@@ -1,6 +1,6 @@
-"""Kills brokers and instances of Kafka Streams and Kafka Connect, and checks that their output is exact.
+"""Kills or restarts brokers and instances of exactly-once applications, and checks that their output is exact.
 
-The option --kills shortens the tests.
+The options --kills and --rolling-restarts shorten the tests.
 """
 
 import collections
@@ -15,6 +15,7 @@ from harness.process import Child, Failure
 from harness.scenario import check, equal, eventually
 from interop import drivers, jvm, transactions
 from interop.ground import Ground
+from interop.test_consumer_protocol import DEFAULTS
 
 _TIMEOUT_S = 300
 _LOGGER = "org.slf4j:slf4j-simple:1.7.36"
@@ -38,15 +39,19 @@ class Instances:
     def _start(self, i):
         return Child(self._command(i), self._directory / f"instance-{i}.log")
 
+    def counts(self, prefix):
+        """Returns how many lines with the prefix each instance has printed."""
+        return [sum(line.startswith(prefix) for line in list(child.lines)) for child in self._children]
+
     def kill_and_restart(self, i):
         self._children[i].kill()
         self._children[i] = self._start(i)
 
-    def wait_until(self, condition, what, interval_s=0.1):
+    def wait_until(self, condition, what, interval_s=0.1, timeout_s=_TIMEOUT_S):
         """Waits like eventually(), but fails at once if an instance has exited by itself."""
         def exited():
             return [child.log_tail() for child in self._children if child.process.poll() is not None]
-        eventually(lambda: exited() or condition(), what, _TIMEOUT_S, interval_s)
+        eventually(lambda: exited() or condition(), what, timeout_s, interval_s)
         check(not exited(), "An instance has exited.\n" + "\n".join(exited()))
 
 
@@ -110,6 +115,45 @@ def test_kafka_streams(testbed):
             words = collections.Counter(word for value in values for word in value.split("."))
             _check_output(ground, instances, counts, [f"{word} {count + 1}" for word, total in words.items() for count in range(total)])
             _check_output(ground, instances, joined, [f"{value} {value}+{value}" for value in values])
+
+
+def test_librdkafka_survives_rolling_restarts(testbed, pytestconfig):
+    """Two applications copy a topic, one with each group protocol. Neither may hang or exit."""
+    defaults = {**DEFAULTS, **dict.fromkeys(("transaction.state.log.num.partitions", "auto.leader.rebalance.enable"))}
+    with Ground(testbed, "rolling", **defaults) as ground:
+        protocols = ("classic", "consumer")
+        source, targets = ground.topic("source"), [ground.topic(protocol) for protocol in protocols]
+        feeder = ground.stream("librdkafka", source, 3, group=None, rate=20)
+
+        def command(i):
+            return [*drivers.python_command("copy_exactly_once"), ground.cluster.bootstrap, source, targets[i], protocols[i]]
+
+        def commits():
+            return [count for partition in range(3) for count in instances.counts(f"committed {partition}")]
+
+        def await_commits(what):
+            # Each node leads one partition, so this also waits until the producers have reconnected to a restarted node.
+            # If librdkafka loses its connections to all nodes, it forgets them and can hang with any broker.
+            before = commits()
+            instances.wait_until(lambda: all(now >= then + 3 for now, then in zip(commits(), before)),
+                                 f"both applications commit to all partitions {what}", timeout_s=40)
+
+        with Instances(ground, command) as instances:
+            await_commits("at first")
+            for roll, node in itertools.product(range(pytestconfig.getoption("rolling_restarts")), ground.nodes.values()):
+                node.stop()
+                if roll % 2 == 0:  # In the other rolls, the node returns before the clients have reacted.
+                    await_commits(f"without node {node.node_id} in roll {roll}")
+                node.start()
+                ground.cluster.await_brokers()
+                ground.cluster.await_whole()
+                ground.state.elect_preferred()
+                await_commits(f"after the restart of node {node.node_id} in roll {roll}")
+            feeder.drain()
+            expected = transactions.read(ground, source, line_format="%p %o")
+            for target in targets:
+                _check_output(ground, instances, target, expected)
+            print(f"{len(expected)} records were copied with {instances.counts('aborted')} aborts.")
 
 
 def _rest(port, path, body=None):

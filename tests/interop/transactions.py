@@ -13,6 +13,10 @@ MAX_TIMEOUT_MS = 900_000
 _STEP_TIMEOUT_S = 180
 
 
+class Hang(Exception):
+    """Reports that a producer has not finished a step. It is not a Failure, so that no caller retries after it."""
+
+
 class Producer:
     """Controls the command `transact` of a driver. As a context manager, it kills the driver on exit.
 
@@ -25,7 +29,7 @@ class Producer:
                             env={**os.environ, "BOOTSTRAP": ground.cluster.bootstrap, "PYTHONDONTWRITEBYTECODE": "1"})
         try:
             equal("ok", self._result(), f"the start of {self.id}")
-        except Failure:
+        except (Failure, Hang):
             self.kill()
             raise
 
@@ -39,7 +43,10 @@ class Producer:
         self._child.kill()
 
     def _result(self):
-        line = self._child.next_line(_STEP_TIMEOUT_S)
+        try:
+            line = self._child.next_line(_STEP_TIMEOUT_S)
+        except Failure as error:
+            raise Hang(f"The producer {self.id} hangs: {error}") from None
         check(line is not None, f"the producer {self.id} exited\n{self._child.log_tail()}")
         return line
 
@@ -148,8 +155,7 @@ class Load:
             def progressed(w=writer, goal=len(writer.committed) + 10):
                 check(len(w.committed) >= goal, f"the last errors are {w.errors[-2:]}")
                 return True
-            # librdkafka can hang after a coordinator has restarted. Its writer replaces the producer when the step has timed out.
-            eventually(progressed, f"{writer.name} commits transactions {what}", 2 * _STEP_TIMEOUT_S)
+            eventually(progressed, f"{writer.name} commits transactions {what}", _STEP_TIMEOUT_S)
 
     def finish(self):
         """Stops the producers, checks the logs against their outcomes, and returns the committed values."""

@@ -136,8 +136,9 @@ MetadataResponse::MetadataResponseTopic FailedTopic(std::string_view name, Error
   return refused;
 }
 
-void AddReachableBrokers(const RequestContext& context, const DepartedBrokers& departed_brokers,
-                         const MetadataImage& image, MetadataResponse* response) {
+void AddReachableBrokers(const RequestContext& context, NodeId own_id,
+                         const DepartedBrokers& departed_brokers, const MetadataImage& image,
+                         MetadataResponse* response) {
   // While a whole cluster shuts down, the last broker can respond although all brokers are fenced. librdkafka
   // (observed with 2.16) forgets every broker that a response omits, and it never reconnects once it has forgotten
   // all of them. Such a response therefore lists the fenced brokers.
@@ -145,7 +146,9 @@ void AddReachableBrokers(const RequestContext& context, const DepartedBrokers& d
   for (const auto& [id, registration] : image.cluster.brokers) all_fenced = all_fenced && registration.fenced;
   for (const auto& [id, registration] : image.cluster.brokers) {
     const metadata::ListenerEndpoint* endpoint = registration.Endpoint(context.connection.listener_name);
-    const bool listed = all_fenced || !registration.fenced || departed_brokers.DepartedRecently(id);
+    // A restarted broker serves clients a moment before its own metadata shows it as unfenced.
+    const bool listed =
+        all_fenced || id == own_id || !registration.fenced || departed_brokers.DepartedRecently(id);
     if (!listed || endpoint == nullptr) continue;
     MetadataResponse::MetadataResponseBroker broker;
     broker.node_id = id.value();
@@ -315,7 +318,7 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   }
   co_await WaitForSuspectedLeaders(context, components.suspected_brokers, topics, *image);
   image = metadata.Current();
-  AddReachableBrokers(context, components.departed_brokers, *image, &response);
+  AddReachableBrokers(context, config.node_id, components.departed_brokers, *image, &response);
   response.cluster_id = kafka::Text::Copy(components.cluster_id);
   response.controller_id = ControllerForClients(*image, context.connection.listener_name,
                                                 components.metadata_log.leader()->id, config.node_id)

@@ -13,15 +13,6 @@ bool Serves(const metadata::MetadataImage& image, NodeId broker) {
   return registration != nullptr && !registration->fenced;
 }
 
-bool LeadsAnyPartition(const metadata::MetadataImage& image, NodeId broker) {
-  for (const auto& [id, topic] : image.topics.by_id) {
-    for (const auto& [index, partition] : topic.partitions) {
-      if (partition.leader == broker) return true;
-    }
-  }
-  return false;
-}
-
 }  // namespace
 
 bool DepartedBrokers::DepartedRecently(NodeId broker) const {
@@ -35,11 +26,7 @@ void DepartedBrokers::RecordChanges(const metadata::MetadataUpdate& update) {
   const env::MonotonicTime now = clock_.Now();
   auto fenced_at = std::make_shared<std::map<NodeId, env::MonotonicTime>>(*fenced_at_.Current());
   for (const auto& [id, registration] : update.after->cluster.brokers) {
-    if (!registration.fenced || !Serves(*update.before, id)) continue;
-    // A broker that shuts down cleanly either enters controlled shutdown or has no leadership to hand over.
-    const bool failed_as_leader =
-        !registration.in_controlled_shutdown && LeadsAnyPartition(*update.before, id);
-    if (failed_as_leader) fenced_at->insert_or_assign(id, now);
+    if (registration.fenced && Serves(*update.before, id)) fenced_at->insert_or_assign(id, now);
   }
   std::erase_if(*fenced_at, [&](const auto& departed) {
     const metadata::BrokerRegistration* registered = update.after->cluster.Broker(departed.first);

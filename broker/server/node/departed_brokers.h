@@ -1,5 +1,8 @@
-// DepartedBrokers tracks brokers that recently failed while they led partitions. Metadata responses list them
-// for a few more seconds. A broker that shut down cleanly disappears at once, as it does in Apache Kafka.
+// DepartedBrokers tracks brokers that recently failed or shut down. Metadata responses list them for a few more
+// seconds, because librdkafka has two faults that a disappearing broker triggers.
+//
+// A transactional producer caches the coordinator of its group. If that broker disappears before the producer has
+// looked up the new coordinator, send_offsets_to_transaction() blocks (confluentinc/librdkafka#5511).
 //
 // Dohle elects a new partition leader within milliseconds of a broker's death, whereas Apache Kafka takes
 // about 9 seconds. If the response that names the new leader also drops the old broker, librdkafka (observed
@@ -23,11 +26,11 @@ namespace dohle::server {
 
 class DepartedBrokers : public metadata::MetadataPublisher {
  public:
-  // `linger` is how long a failed broker is still listed after it was fenced. `clock` must outlive this
+  // `linger` is how long a broker is still listed after it was fenced. `clock` must outlive this
   // object.
   DepartedBrokers(const env::Clock& clock, absl::Duration linger) : clock_(clock), linger_(linger) {}
 
-  // Returns whether `broker` failed as a leader and was fenced less than `linger` ago. Returns false if the
+  // Returns whether `broker` was fenced less than `linger` ago. Returns false if the
   // broker has since been unfenced or unregistered, or if it was fenced before this node started.
   bool DepartedRecently(NodeId broker) const;
 

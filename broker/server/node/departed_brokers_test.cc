@@ -70,16 +70,16 @@ TEST_F(DepartedBrokersTest, DropsUnregisteredBrokerImmediately) {
   EXPECT_FALSE(departed_.DepartedRecently(kBroker));
 }
 
-TEST_F(DepartedBrokersTest, DoesNotListBrokerAfterControlledShutdown) {
+TEST_F(DepartedBrokersTest, ListsBrokerAfterControlledShutdown) {
   Publish(With(false));
   Publish(With(true, kNoNode, /*in_controlled_shutdown=*/true));
-  EXPECT_FALSE(departed_.DepartedRecently(kBroker));
+  EXPECT_TRUE(departed_.DepartedRecently(kBroker));
 }
 
-TEST_F(DepartedBrokersTest, DoesNotListBrokerThatLedNoPartition) {
+TEST_F(DepartedBrokersTest, ListsBrokerThatLedNoPartition) {
   Publish(With(false, NodeId(1)));
   Publish(With(true, NodeId(1)));
-  EXPECT_FALSE(departed_.DepartedRecently(kBroker));
+  EXPECT_TRUE(departed_.DepartedRecently(kBroker));
 }
 
 TEST_F(DepartedBrokersTest, DropsBrokerWhenItIsUnfenced) {

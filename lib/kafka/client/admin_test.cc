@@ -9,6 +9,8 @@
 #include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
+#include "lib/kafka/messages/describe_cluster_request.h"
+#include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/describe_configs_request.h"
 #include "lib/kafka/messages/describe_configs_response.h"
 #include "lib/kafka/messages/describe_log_dirs_request.h"
@@ -213,6 +215,28 @@ TEST_F(AdminTest, UnreachableClusterFailsEveryItem) {
   }
   EXPECT_EQ(Run(admin_->ListGroups()).status.code(), StatusCode::kUnavailable);
   EXPECT_EQ(Run(admin_->DescribeLogDirs()).status.code(), StatusCode::kUnavailable);
+}
+
+TEST_F(AdminTest, SkipsAStoppedBrokerThatMetadataStillLists) {
+  broker_->On<MetadataRequest, MetadataResponse>([](const MetadataRequest&, int16_t) {
+    MetadataResponse response;
+    for (const int32_t id : {0, 1}) {
+      auto& broker = response.brokers.emplace_back();
+      broker.node_id = id;
+      broker.host = "server";
+      broker.port = 9092 + id;
+    }
+    return std::optional(response);
+  });
+  broker_->On<DescribeClusterRequest, DescribeClusterResponse>([](const DescribeClusterRequest&, int16_t) {
+    DescribeClusterResponse response;
+    response.brokers.emplace_back().broker_id = 1;
+    response.brokers.back().is_fenced = true;
+    return std::optional(response);
+  });
+  broker_->On<ListGroupsRequest, ListGroupsResponse>(
+      [](const ListGroupsRequest&, int16_t) { return std::optional(ListGroupsResponse()); });
+  EXPECT_EQ(Run(admin_->ListGroups()).status, OkStatus());
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/member_topics.h"
+#include "lib/kafka/client/serving_brokers.h"
 #include "lib/kafka/messages/consumer_group_describe_request.h"
 #include "lib/kafka/messages/consumer_group_describe_response.h"
 #include "lib/kafka/messages/describe_groups_request.h"
@@ -82,7 +83,7 @@ std::vector<Result> InitialResults(const std::vector<StatusOr<NodeId>>& coordina
 
 env::Task<GroupListings> GroupAdmin::ListGroups() {
   GroupListings listings;
-  StatusOr<ClusterView> view = co_await client_.RefreshView();
+  StatusOr<ClusterView> view = co_await ServingBrokers(client_);
   if (!view.ok()) {
     listings.status = view.status();
     co_return listings;

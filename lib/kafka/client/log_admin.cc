@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/client/serving_brokers.h"
 #include "lib/kafka/messages/describe_log_dirs_request.h"
 #include "lib/kafka/messages/describe_log_dirs_response.h"
 #include "lib/kafka/messages/list_offsets_request.h"
@@ -108,7 +109,7 @@ env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::ListOffsets(std::vector<Part
 
 env::Task<LogDirs> LogAdmin::DescribeLogDirs() {
   LogDirs log_dirs;
-  StatusOr<ClusterView> view = co_await client_.RefreshView();
+  StatusOr<ClusterView> view = co_await ServingBrokers(client_);
   if (!view.ok()) {
     log_dirs.status = view.status();
     co_return log_dirs;
