@@ -1,6 +1,7 @@
 #include "broker/server/node/auto_topic_creation.h"
 
 #include <algorithm>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -57,15 +58,24 @@ bool IsRefusedAsTooLarge(const kafka::CreateTopicsResponse& response) {
   });
 }
 
+// A copy of an OriginalClient that can outlive the client's request.
+struct OwnedClient {
+  kafka::Principal principal;
+  std::string host;
+  std::string client_id;
+  int32_t correlation_id = 0;
+};
+
 using CreationResult = StatusOr<kafka::client::DecodedResponse<kafka::CreateTopicsResponse>>;
 
 env::Task<CreationResult> SendCreation(ControllerChannel& controller, const CreateTopicsRequest& request,
-                                       const OriginalClient* client) {
+                                       const std::optional<OwnedClient>& owned) {
   // This is the last version that a mutation quota charges without refusing it (KIP-599).
   constexpr int16_t kVersion = 5;
-  if (client != nullptr) {
-    const std::string frame = EncodeRequestFrame(*client, request, kVersion);
-    const kafka::EnvelopeRequest envelope = MakeEnvelope(*client, frame);
+  if (owned) {
+    const OriginalClient client{owned->principal, owned->host, owned->client_id, owned->correlation_id};
+    const std::string frame = EncodeRequestFrame(client, request, kVersion);
+    const kafka::EnvelopeRequest envelope = MakeEnvelope(client, frame);
     auto sent = co_await controller.Call<kafka::EnvelopeResponse>(envelope, kCreationTimeout);
     // kAborted means that this node is the active controller.
     if (!sent.ok() && !absl::IsAborted(sent.status())) co_return sent.status();
@@ -82,10 +92,8 @@ env::Task<CreationResult> SendCreation(ControllerChannel& controller, const Crea
   co_return co_await controller.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
 }
 
-}  // namespace
-
-env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, ControllerChannel& controller,
-                                          std::vector<std::string> names, const OriginalClient* client) {
+env::Task<Status> CreateMissingTopics(const LoadedConfig& startup_config, ControllerChannel& controller,
+                                      std::vector<std::string> names, std::optional<OwnedClient> client) {
   const BrokerConfig& config = startup_config.config;
   CreateTopicsRequest request;
   int64_t partitions = 0;
@@ -109,7 +117,7 @@ env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, Co
     request.topics.resize(std::max<size_t>(1, request.topics.size() / kShrinkFactor));
     created = co_await SendCreation(controller, request, client);
   }
-  if (!created.ok()) co_return;
+  if (!created.ok()) co_return created.status();
   for (const auto& result : created->message.topics) {
     const auto error = static_cast<kafka::ErrorCode>(result.error_code);
     if (error == kafka::ErrorCode::kNone || error == kafka::ErrorCode::kTopicAlreadyExists) continue;
@@ -119,6 +127,22 @@ env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, Co
                         result.error_message ? result.error_message->view() : std::string_view());
     break;
   }
+  co_return OkStatus();
+}
+
+}  // namespace
+
+env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, ControllerChannel& controller,
+                                          std::vector<std::string> names, const OriginalClient* client) {
+  std::optional<OwnedClient> owned;
+  if (client != nullptr) {
+    owned = OwnedClient{client->principal, std::string(client->host), std::string(client->client_id),
+                        client->correlation_id};
+  }
+  env::Task<Status> creation =
+      CreateMissingTopics(startup_config, controller, std::move(names), std::move(owned));
+  // After a failure, the client sees that its topic is missing, and retries.
+  (void)co_await controller.RunForDataPath(std::move(creation));
 }
 
 }  // namespace dohle::server

@@ -12,7 +12,8 @@
 
 namespace dohle::server {
 
-// Creates the topics, and waits for the active controller's response. The function uses num.partitions and
+// Creates the topics. If the active controller does not respond promptly, the function returns and the creation
+// continues in the background (see ControllerChannel::RunForDataPath()). The function uses num.partitions and
 // default.replication.factor from `startup_config` only if they are set there. Otherwise the controller's
 // defaults apply. __consumer_offsets and __transaction_state have their own settings. The function does not
 // check auto.create.topics.enable, so the caller must do that.
@@ -26,7 +27,8 @@ namespace dohle::server {
 // example because no controller became active within five seconds.
 //
 // One call creates a limited number of partitions, but it always attempts the first topic. A later call can
-// create the topics that it leaves out. The arguments must outlive the task.
+// create the topics that it leaves out. `client` must outlive the task, and the other references
+// must stay valid until the node has stopped.
 env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, ControllerChannel& controller,
                                           std::vector<std::string> names,
                                           const OriginalClient* client = nullptr);

@@ -255,6 +255,7 @@ env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Req
     Status reason = result.status();
     if (result.ok() && !HasNotControllerError(result->message)) {
       last_response_ = env_.clock.Now();
+      unresponsive_ = false;
       co_return result;
     }
     if (result.ok()) reason = MakeStatus(StatusCode::kUnavailable, "NOT_CONTROLLER");
@@ -267,6 +268,29 @@ env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Req
     co_await WaitForChange(std::min(left, pause));
     pause = std::min(pause * 2, kMaxBackoff);
   }
+}
+
+env::Task<Status> ControllerChannel::RunForDataPath(env::Task<Status> work) {
+  constexpr absl::Duration kMaxWait = absl::Milliseconds(200);
+  constexpr int kMaxUnattendedTasks = 100;
+  const bool waits = !unresponsive_;
+  const auto done = std::make_shared<env::OneShot<Status>>();
+  if (waits || data_path_tasks_ < kMaxUnattendedTasks)
+    env::Spawn(*env::Executor::Current(), RunCounted(std::move(work), done));
+  if (waits) {
+    std::optional<Status> result = co_await done->WaitFor(kMaxWait);
+    if (result) co_return *std::move(result);
+    unresponsive_ = true;
+  }
+  co_return MakeStatus(StatusCode::kDeadlineExceeded, "the active controller has not responded yet");
+}
+
+env::Task<void> ControllerChannel::RunCounted(env::Task<Status> work,
+                                              std::shared_ptr<env::OneShot<Status>> done) {
+  ++data_path_tasks_;
+  Status result = co_await std::move(work);
+  --data_path_tasks_;
+  done->Set(std::move(result));
 }
 
 env::Task<bool> ControllerChannel::WaitForChange(absl::Duration timeout) {

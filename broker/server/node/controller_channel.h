@@ -84,6 +84,15 @@ class ControllerChannel : public metadata::QuorumListener {
       const Request& request, absl::Duration timeout,
       absl::Duration attempt_timeout = absl::InfiniteDuration());
 
+  // Runs `work`, which uses Call(), for a request on the data path. Such a request must not depend on the
+  // controller, because all later responses on its connection wait behind it.
+  //
+  // Returns the result of `work` if the controller responds promptly, which saves the client a retry. Otherwise it
+  // returns kDeadlineExceeded, and later callers get that error at once until the controller responds again. The
+  // work continues in the background, so it must not borrow from the request. It is dropped if too much work is
+  // already waiting. May be called on any executor, but not inside a lane.
+  env::Task<Status> RunForDataPath(env::Task<Status> work);
+
   // Waits until the quorum's leader changes, Wake() or Stop() is called, or `timeout` has elapsed. Returns
   // false if the channel has been stopped. Only events during the wait end it early. If the channel was
   // stopped before the call, the function therefore waits for the whole `timeout`.
@@ -108,6 +117,8 @@ class ControllerChannel : public metadata::QuorumListener {
   };
   using LinkPtr = std::shared_ptr<Link>;
 
+  // Runs `work` and sets `done`. The task counts towards `data_path_tasks_`.
+  env::Task<void> RunCounted(env::Task<Status> work, std::shared_ptr<env::OneShot<Status>> done);
   // Returns the open link that carries requests of the API `key`, and connects if necessary.
   env::Task<StatusOr<LinkPtr>> CurrentLink(kafka::ApiKey key, absl::Duration attempt_timeout);
   env::Task<void> Open(LinkPtr link, env::Endpoint endpoint);
@@ -130,6 +141,9 @@ class ControllerChannel : public metadata::QuorumListener {
   LinkPtr client_link_;  // Carries requests on behalf of clients.
   // Each waiting client request shares this counter, because it may be destroyed after the channel.
   const std::shared_ptr<std::atomic<int>> waiting_client_requests_ = std::make_shared<std::atomic<int>>(0);
+  std::atomic<int> data_path_tasks_{0};
+  // True if a wait in RunForDataPath() has timed out since the controller's last response.
+  std::atomic<bool> unresponsive_{false};
   std::atomic<bool> stopped_{false};
   std::atomic<env::MonotonicTime> last_response_{env_.clock.Now()};
   // The signal on which WaitForChange() sleeps. Wake() fires it and installs a new one.

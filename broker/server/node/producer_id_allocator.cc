@@ -39,7 +39,7 @@ env::Task<StatusOr<ProducerId>> ProducerIdAllocator::Next() {
       env::LaneGuard in_lane = co_await lane_.Enter();
       if (next_ < end_) co_return ProducerId(next_++);
     }
-    Status fetched = co_await FetchBlock();
+    Status fetched = co_await controller_.RunForDataPath(FetchBlock());
     if (!fetched.ok()) co_return fetched;
   }
 }

@@ -23,7 +23,7 @@ class ProducerIdAllocator {
       : node_id_(node_id), broker_epoch_(broker_epoch), controller_(controller) {}
 
   // Returns an id that is unique in the cluster. If a new block is needed, the function returns kUnavailable
-  // when the controller refuses it, or the error of ControllerChannel::Call(). The caller may retry.
+  // when the controller refuses it, or an error of ControllerChannel::RunForDataPath(). The caller may retry.
   env::Task<StatusOr<ProducerId>> Next();
 
  private:
