@@ -273,7 +273,8 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddClusterApis(table, config(), cluster_id, *metadata_log, control->pings);
   server::AddTopicApis(table, control->controller, live_config, cache);
   server::AddDescribeConfigApis(table, live_config, cache);
-  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache, security.tls());
+  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache, security.tls(),
+                             [this] { return registration->ReportCordonedDirectories(); });
   server::AddClientQuotaApis(table, control->controller, cache, record_workers);
   server::AddSecurityApis(table, control->controller, cache, record_workers);
   server::AddDelegationTokenApis(table, forwarder,

@@ -171,11 +171,19 @@ void CheckSizes(const EffectiveValues& v, ConfigIssues& errors) {
 }
 
 void CheckDirectories(const BrokerConfig& config, ConfigIssues& errors) {
+  if (!config.broker_role) return;
+  const std::vector<std::string>& cordoned = config.logs.cordoned_log_dirs;
+  if (cordoned.size() > 1 && Has(cordoned, std::string("*"))) {
+    errors.push_back(
+        {{"cordoned.log.dirs"},
+         "requirement failed: When cordoned.log.dirs is set to *, it must not contain other values"});
+    return;
+  }
   std::vector<std::string> missing;
-  for (const std::string& directory : config.logs.cordoned_log_dirs) {
+  for (const std::string& directory : cordoned) {
     if (directory != "*" && !Has(config.logs.log_dirs, directory)) missing.push_back(directory);
   }
-  if (missing.empty() || !config.broker_role) return;
+  if (missing.empty()) return;
   errors.push_back(
       {{"cordoned.log.dirs", "log.dirs", "log.dir"},
        fmt::format("requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or "

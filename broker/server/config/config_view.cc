@@ -204,11 +204,13 @@ std::vector<ConfigEntry> ConfigView::DescribeGroup(const ConfigMap& overrides) c
     } else {
       entry.value = DefaultOf(key);
     }
-    if (has_broker_key) entry.synonyms = Synonyms(broker_key, {broker_key}, false);
+    if (has_broker_key) {
+      entry.synonyms = Synonyms(broker_key, {broker_key}, false);
+    } else {
+      entry.synonyms.push_back({entry.name, DefaultOf(key), ConfigSource::kDefault});
+    }
     if (own != overrides.end()) {
       entry.synonyms.insert(entry.synonyms.begin(), {entry.name, entry.value, ConfigSource::kGroup});
-    } else if (!has_broker_key) {
-      entry.synonyms.push_back({entry.name, entry.value, ConfigSource::kDefault});
     }
     TakeSource(entry);
     entries.push_back(std::move(entry));

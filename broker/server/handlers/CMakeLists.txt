@@ -4,7 +4,7 @@ dohle_library(broker_handlers
        alter_config_apis.cc client_quota_apis.cc cluster_apis.cc controller_apis.cc describe_config_apis.cc fetch.cc
        group_apis.cc log_dir_apis.cc log_offset_apis.cc metadata.cc metadata_lookup.cc produce.cc produce_validator.cc
        producer_apis.cc quorum_apis.cc security_apis.cc stored_records.cc topic_apis.cc transaction_apis.cc
-       delegation_token_apis.cc find_coordinator.cc topic_mutations.cc
+       delegation_token_apis.cc find_coordinator.cc topic_mutations.cc cordon_changes.cc
   DEPS broker_api broker_participant broker_dynamic_config broker_fetch broker_tls regex)
 
 dohle_test(broker_handlers_test

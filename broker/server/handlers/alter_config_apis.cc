@@ -49,6 +49,7 @@ struct AlterConfigComponents {
   const LiveConfig& live_config;
   const metadata::MetadataCache& metadata;
   const NodeTls& tls;
+  CordonReporter report_cordon;
 };
 
 // The number of changes is limited, because the handler does not yield while it checks one resource. The
@@ -102,16 +103,30 @@ env::Task<std::optional<ConfigError>> CheckTlsChange(const NodeTls& tls, Resourc
   co_return error;
 }
 
+// Returns the error for a change that needs the validation of a broker, but has bypassed the brokers.
+std::optional<ConfigError> CheckAtController(const RequestContext& context,
+                                             const AlterConfigComponents& components,
+                                             const ResourceChange& resource) {
+  if (context.enveloped || static_cast<ConfigResource>(resource.type) != ConfigResource::kBroker)
+    return std::nullopt;
+  const metadata::ImagePtr image = components.metadata.Current();
+  ConfigError error = CheckCordonAtController(
+      image->configs.Find(metadata::ConfigResourceType::kBroker, resource.name), resource.changes);
+  // A client without the permission is refused later, and must not learn anything about the stored value.
+  if (error.ok() || !IsAllowedOnCluster(context, AclOperation::kAlterConfigs)) return std::nullopt;
+  return error;
+}
+
 // Validates `resource`, and applies it if it is a BROKER_LOGGER resource. Returns the final result if the
 // resource was rejected or handled locally. That result may be a success. Returns nullopt if the resource
 // must be forwarded to the active controller.
 //
-// On a controller listener the function always returns nullopt, because such a request has already been
-// checked by a broker or is not addressed to a particular broker.
+// On a controller listener the function only calls CheckAtController().
 std::optional<ConfigError> PreprocessLocally(const RequestContext& context,
                                              const AlterConfigComponents& components,
                                              ResourceChange& resource) {
-  if (context.dispatcher->role() == ListenerRole::kController) return std::nullopt;
+  if (context.dispatcher->role() == ListenerRole::kController)
+    return CheckAtController(context, components, resource);
   const auto type = static_cast<ConfigResource>(resource.type);
   // The controller authorizes what it stores. This broker must do that too before it examines or changes its own
   // state. A restart permit is a setting of a broker, so it needs the same permission.
@@ -172,6 +187,12 @@ ResourceKey KeyOf(const Resource& resource) {
   return {resource.resource_type, std::string(resource.resource_name.view())};
 }
 
+// The value of cordoned.log.dirs that this broker has if the change of `resource` succeeds.
+struct ExpectedCordon {
+  ResourceKey resource;
+  std::vector<std::string> directories;
+};
+
 // Builds the result for one resource. `Result` is the per-resource result type of either API. An empty
 // `message` is encoded as null.
 template <typename Result>
@@ -190,13 +211,14 @@ Result MakeAlterResult(const ResourceKey& resource, int16_t error_code, std::str
 
 // Calls PreprocessLocally() for each resource of `request`, and returns the results that are final. The
 // remaining resources are appended to `forward`, which then borrows from `request`. A resource that appears
-// more than once is rejected with INVALID_REQUEST.
+// more than once is rejected with INVALID_REQUEST. `cordon` is set if the request changes this broker.
 //
 // The function yields periodically, so that a large request does not block the event loop.
 template <typename Result, typename Request>
 env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContext& context,
                                                              const AlterConfigComponents& components,
-                                                             const Request& request, Request* forward) {
+                                                             const Request& request, Request* forward,
+                                                             std::optional<ExpectedCordon>* cordon) {
   constexpr size_t kSettingsPerTurn = 500;
   env::YieldCounter yield_counter(kSettingsPerTurn);
   std::map<ResourceKey, int> times;
@@ -214,6 +236,8 @@ env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContex
                                                                     "Each resource must appear at most once."}
                                                       : PreprocessLocally(context, components, change);
     if (change.broker_values) reply = co_await CheckPlaceholders(components.live_config, change);
+    if (change.broker_values && !change.name.empty() && !change.validate_only)
+      *cordon = ExpectedCordon{key, change.broker_values->List(kCordonedLogDirsKey)};
     if (change.broker_values && !reply) reply = co_await CheckTlsChange(components.tls, change);
     if (reply) {
       settled.emplace(key, MakeAlterResult<Result>(key, Code(reply->code), reply->message));
@@ -292,12 +316,15 @@ env::Task<Response> HandleAlterConfigs(RequestContext& context, const Request& r
   using Result = typename Response::AlterConfigsResourceResponse;
   context.AllowNext();
   Request forward;
+  std::optional<ExpectedCordon> cordon;
   std::map<ResourceKey, Result> results =
-      co_await PreprocessResources<Result>(context, components, request, &forward);
+      co_await PreprocessResources<Result>(context, components, request, &forward, &cordon);
   if (!forward.resources.empty()) {
     StatusOr<Response> outcome = co_await ForwardRemainingResources<Response>(context, components, forward);
     AddControllerResults(forward, std::move(outcome), &results);
   }
+  if (cordon && results.contains(cordon->resource) && results.at(cordon->resource).error_code == 0)
+    co_await AwaitCordon(cordon->directories, components.live_config, components.report_cordon);
   Response response;
   for (const auto& resource : request.resources) {
     if (auto result = results.extract(KeyOf(resource)))
@@ -310,8 +337,9 @@ env::Task<Response> HandleAlterConfigs(RequestContext& context, const Request& r
 
 void AddAlterConfigApis(ApiTable& table, controller::Controller& controller, Forwarder forwarder,
                         const LiveConfig& live_config, const metadata::MetadataCache& metadata,
-                        const NodeTls& tls) {
-  const AlterConfigComponents components{controller, forwarder, live_config, metadata, tls};
+                        const NodeTls& tls, CordonReporter report_cordon) {
+  const AlterConfigComponents components{controller, forwarder, live_config,
+                                         metadata,   tls,       std::move(report_cordon)};
   table.Add(Route::kLocalOrEnvelope, {0, 2}, CheckedByHandler(),
             &HandleAlterConfigs<AlterConfigsRequest, AlterConfigsResponse>, components);
   table.Add(Route::kLocalOrEnvelope, {0, 1}, CheckedByHandler(),

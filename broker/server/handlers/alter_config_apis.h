@@ -11,6 +11,7 @@
 #include "broker/metadata/publisher.h"
 #include "broker/server/api/api_table.h"
 #include "broker/server/dynamic_config/live_config.h"
+#include "broker/server/handlers/cordon_changes.h"
 
 namespace dohle::server {
 
@@ -19,6 +20,6 @@ class NodeTls;
 // Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
 void AddAlterConfigApis(ApiTable& table, controller::Controller& controller, Forwarder forwarder,
                         const LiveConfig& live_config, const metadata::MetadataCache& metadata,
-                        const NodeTls& tls);
+                        const NodeTls& tls, CordonReporter report_cordon);
 
 }  // namespace dohle::server

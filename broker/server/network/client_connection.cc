@@ -162,8 +162,8 @@ void ClientConnection::CheckProgress(env::MonotonicTime now) {
     if (const std::optional<CloseReason> reason = authenticator_->CheckSession(info_)) return Close(*reason);
   }
   const absl::Duration output_timeout = memory_.used_bytes() >= kLargeUnreadResponseBytes
-                                            ? kStallTimeout
-                                            : std::max(kStallTimeout, max_idle_time_);
+                                            ? std::min(kStallTimeout, max_idle_time_)
+                                            : max_idle_time_;
   const bool receiving =
       memory_.waits_for_memory() || memory_.StalledFor(Wait::kInput, now) > absl::ZeroDuration();
   const env::MonotonicTime idle_since =

@@ -381,5 +381,16 @@ TEST_F(KafkaServerTest, AFollowerIsAdmittedToASharedListenerThatIsFull) {
   EXPECT_TRUE(IsServed(follower));
 }
 
+TEST_F(KafkaServerTest, ShortIdleTimeoutAppliesToUnreadResponses) {
+  KafkaServerOptions options;
+  options.max_idle_time = absl::Seconds(3);
+  Start(std::move(options));
+  ConnectAndWrite(HeartbeatFrame("large"), false);
+  world_.RunFor(absl::Seconds(2));
+  EXPECT_EQ(server_->connection_count(), 1);
+  world_.RunFor(absl::Seconds(2));
+  EXPECT_EQ(server_->connection_count(), 0);
+}
+
 }  // namespace
 }  // namespace dohle::server

@@ -97,7 +97,8 @@ inline constexpr size_t kProgressStepsPerBuffer = 32;
 
 // A connection is closed if a request makes no progress for this long. The same applies to responses that
 // hold at least kLargeUnreadResponseBytes. Smaller responses may stay unread for connections.max.idle.ms,
-// because some consumers do not read from their sockets while the application processes records.
+// because some consumers do not read from their sockets while the application processes records. If that setting
+// is below this timeout, it applies to all responses.
 inline constexpr absl::Duration kStallTimeout = absl::Seconds(30);
 inline constexpr size_t kLargeUnreadResponseBytes = size_t{1} << 20;
 

@@ -94,6 +94,17 @@ env::Task<StatusOr<Registration::HeartbeatResult>> Registration::SendHeartbeat(b
   co_return HeartbeatResult{response.is_fenced, response.should_shut_down};
 }
 
+bool Registration::ReportCordonedDirectories() {
+  const metadata::ImagePtr image = log_.cache().Current();
+  const metadata::BrokerRegistration* own = image->cluster.Broker(options_.node_id);
+  if (own == nullptr || !options_.cordoned_log_dirs || image->features.metadata_version() < kCordoning)
+    return true;
+  const bool recorded = std::ranges::is_permutation(
+      own->cordoned_log_dirs.value_or(std::vector<DirectoryId>()), options_.cordoned_log_dirs());
+  if (!recorded) controller_.Wake();
+  return recorded;
+}
+
 env::Task<Status> Registration::RegisterOnce() {
   kafka::BrokerRegistrationRequest request;
   request.broker_id = options_.node_id.value();

@@ -79,6 +79,10 @@ class Registration {
   // the directories of new replicas, which can take a few more seconds.
   env::Task<void> Stop();
 
+  // Returns whether the metadata shows the directories that are currently cordoned. If it does not, the function
+  // triggers a heartbeat, which reports them. May be called on any thread.
+  bool ReportCordonedDirectories();
+
   const Uuid& incarnation_id() const { return incarnation_id_; }
 
  private:
