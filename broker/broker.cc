@@ -38,6 +38,7 @@
 #include "broker/server/monitoring/broker_metrics_source.h"
 #include "broker/server/node/departed_brokers.h"
 #include "broker/server/node/ping_sender.h"
+#include "broker/server/node/progress_monitor.h"
 #include "broker/server/node/registration.h"
 #include "broker/server/node/suspected_brokers.h"
 #include "broker/startup/component_options.h"
@@ -69,6 +70,13 @@ constexpr absl::Duration kWaitLogInterval = absl::Seconds(10);
 
 server::SamplingWindows ToSamplingWindows(server::QuotaWindow window) {
   return {window.num, absl::Seconds(window.size_seconds)};
+}
+
+// Returns the directories that the node writes to.
+std::set<std::string> UsedDirectories(const server::BrokerConfig& config) {
+  std::set<std::string> directories{config.metadata_log.dir};
+  if (config.broker_role) directories.insert(config.logs.log_dirs.begin(), config.logs.log_dirs.end());
+  return directories;
 }
 
 // Periodically logs that the node is waiting for `what`, until `done` is signalled.
@@ -134,6 +142,7 @@ struct Broker::Parts {
   server::ClientQuotas quotas{ToSamplingWindows(config().quotas.client),
                               ToSamplingWindows(config().quotas.controller), env.clock, registry};
   server::WaitingRequests waiting;
+  server::ProgressMonitor progress{env, UsedDirectories(config())};
   server::RecordWorkers record_workers{env.blocking_pool, config().dohle.io_threads};
   std::unique_ptr<server::AdminEndpoint> admin;
   Listeners controller_listeners;
@@ -227,7 +236,7 @@ void Broker::Parts::MakeComponents() {
   data = std::make_unique<DataPlane>(
       security.inter_broker_env(),
       DataPlane::Components{live_config, metadata_log->cache(), *logs, control->isr_updates,
-                            control->broker_epoch, suspected_brokers, server_metrics},
+                            control->broker_epoch, suspected_brokers, server_metrics, progress},
       incarnation_id, rules.replication);
 
   const metadata::MetadataCache& cache = metadata_log->cache();
@@ -269,7 +278,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
                                         data->partitions(), startup_config, control->channel});
   server::AddGroupApis(table, group_plane->groups, config(), cache, env.clock);
   server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
-                                 departed_brokers, suspected_brokers});
+                                 departed_brokers, suspected_brokers, &progress});
   server::AddClusterApis(table, config(), cluster_id, *metadata_log, control->pings);
   server::AddTopicApis(table, control->controller, live_config, cache);
   server::AddDescribeConfigApis(table, live_config, cache);
@@ -356,6 +365,7 @@ env::Task<Status> Broker::Parts::Register() {
   options.controlled_shutdown = config().controller.controlled_shutdown_enable;
   options.on_registered = [this] { env::Spawn(*env.executors.front(), data->fetchers().WakeAll()); };
   options.replicas = &data->replicas();
+  options.progress = &progress;
   registration = std::make_unique<server::Registration>(std::move(options), control->broker_epoch,
                                                         control->channel, *metadata_log, env);
   Status registered = co_await registration->Register();
@@ -377,7 +387,7 @@ void Broker::Parts::ServeMetrics() {
                                        group_plane->groups, *fetch_sessions, waiting, Servers(),
                                        [this] { return data->CheckLogs(); }, &transactions->coordinator()});
   scraper = std::make_unique<server::MetricsScraper>(env, registry, *metrics_source);
-  admin->Ready(scraper.get());
+  admin->Ready(scraper.get(), [this] { return progress.Check(); });
 }
 
 env::Task<Status> Broker::Parts::Start() {
@@ -411,6 +421,10 @@ env::Task<Status> Broker::Parts::Start() {
   } else {
     env::Spawn(*env.executors.front(), authorization.MarkLoadedWhenCaughtUp(*metadata_log));
   }
+  progress.Start([this](const std::string& directory) {
+    return directory != config().metadata_log.dir &&
+           std::ranges::count(data->replicas().directories().offline()->paths, directory) > 0;
+  });
   ServeMetrics();
   co_return OkStatus();
 }
@@ -459,6 +473,7 @@ env::Task<Status> Broker::Parts::CloseLogs() {
 env::Task<void> Broker::Parts::Stop() {
   if (admin != nullptr) admin->NotReady();
   stopping = true;
+  progress.Stop();
   if (start_ended != nullptr && !start_ended->settled()) {
     // Start() can only be blocked on the quorum or on a controller. Stopping these components unblocks it.
     if (registration != nullptr) co_await registration->Stop();

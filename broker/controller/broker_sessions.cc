@@ -34,7 +34,19 @@ Offset BrokerSessions::RegistrationOffset(const MetadataImage& image, NodeId bro
 void BrokerSessions::Touch(NodeId broker, int64_t metadata_offset, int64_t now_ms) {
   State& state = brokers_[broker];
   state.last_contact_ms = now_ms;
-  state.metadata_offset = metadata_offset;
+  if (state.metadata_offset != metadata_offset) {
+    state.metadata_offset = metadata_offset;
+    state.behind_since_ms.reset();
+    return;
+  }
+  const auto is_ahead = [&](const auto& other) { return other.second.metadata_offset > metadata_offset; };
+  if (!state.behind_since_ms && std::ranges::any_of(brokers_, is_ahead)) state.behind_since_ms = now_ms;
+}
+
+bool BrokerSessions::IsStalled(NodeId broker, int64_t metadata_offset, int64_t now_ms) const {
+  const auto found = brokers_.find(broker);
+  return found != brokers_.end() && found->second.metadata_offset == metadata_offset &&
+         now_ms - found->second.behind_since_ms.value_or(now_ms) >= kMaxStallMs;
 }
 
 void BrokerSessions::EndSession(NodeId broker) {

@@ -15,6 +15,9 @@ namespace dohle::controller {
 
 class BrokerSessions {
  public:
+  // The time for which a broker may be behind another broker without applying any metadata.
+  static constexpr int64_t kMaxStallMs = 30'000;
+
   explicit BrokerSessions(int64_t session_timeout_ms) : session_timeout_ms_(session_timeout_ms) {}
 
   // Starts a new session for every unfenced broker. Call it when this controller becomes active. `silent` is
@@ -32,6 +35,10 @@ class BrokerSessions {
   // Records a heartbeat. `metadata_offset` is the last offset of the metadata log that the broker has
   // applied.
   void Touch(NodeId broker, int64_t metadata_offset, int64_t now_ms);
+  // Returns true if `broker`, which now reports `metadata_offset`, has stayed at that offset for kMaxStallMs
+  // although another broker had applied more. A slow broker is not stalled as long as its offset changes, and no
+  // broker is stalled merely because the quorum commits nothing.
+  bool IsStalled(NodeId broker, int64_t metadata_offset, int64_t now_ms) const;
   // Ends the session of a broker that has exited or has been allowed to shut down. A new process can then
   // register without waiting for the timeout.
   void EndSession(NodeId broker);
@@ -52,6 +59,7 @@ class BrokerSessions {
   struct State {
     std::optional<int64_t> last_contact_ms;
     int64_t metadata_offset = -1;
+    std::optional<int64_t> behind_since_ms;  // The time since which another broker is known to be ahead.
     std::optional<Offset> controlled_shutdown_offset;
   };
 

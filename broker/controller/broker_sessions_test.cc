@@ -30,6 +30,19 @@ TEST_F(BrokerSessionsTest, TheFormerControllersSessionEndsSooner) {
       << "the broker may still be alive";
 }
 
+TEST_F(BrokerSessionsTest, OnlyABrokerThatStandsStillBehindAnotherIsStalled) {
+  for (int64_t now_ms = 0; now_ms <= 120'000; now_ms += 2000) {
+    const int64_t slow_offset = now_ms / 25'000;
+    EXPECT_FALSE(sessions.IsStalled(NodeId(1), 1000, now_ms));
+    EXPECT_FALSE(sessions.IsStalled(NodeId(2), slow_offset, now_ms));
+    EXPECT_EQ(sessions.IsStalled(NodeId(3), 999, now_ms), now_ms > BrokerSessions::kMaxStallMs);
+    sessions.Touch(NodeId(1), 1000, now_ms);
+    sessions.Touch(NodeId(2), slow_offset, now_ms);
+    sessions.Touch(NodeId(3), 999, now_ms);
+  }
+  EXPECT_FALSE(sessions.IsStalled(NodeId(3), 1000, 122'000));
+}
+
 TEST_F(BrokerSessionsTest, ReportsExpiredSessionsAndNextExpiry) {
   EXPECT_EQ(sessions.NextExpiryMs(cluster.image()), kSessionMs);
   sessions.Touch(NodeId(1), 0, 100);

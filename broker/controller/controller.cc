@@ -273,6 +273,10 @@ env::Task<StatusOr<kafka::BrokerHeartbeatResponse>> Controller::BrokerHeartbeat(
     HeartbeatDecision decision = DecideHeartbeat(context, *sessions_, registration_offset, request);
     DOHLE_CHECK(decision.response.error_code == 0 || decision.records.empty());
     if (decision.response.error_code == 0) {
+      if (decision.response.is_fenced && !request.want_shut_down && context.image.cluster.IsActive(broker)) {
+        log::Warning("controller", "Fencing broker {} because {}. Check its disks.", broker.value(),
+                     request.want_fence ? "it has asked to be fenced" : "it has stopped applying metadata");
+      }
       sessions_->Touch(broker, request.current_metadata_offset, context.now_ms);
       DOHLE_CHECK(!decision.moves_leaders || !decision.response.should_shut_down);
       if (decision.moves_leaders)

@@ -1,10 +1,12 @@
 #include "broker/controller/decision_runner.h"
 
 #include "broker/controller/features.h"
+#include "broker/controller/metadata_limits.h"
 #include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
 #include "broker/metadata/delta.h"
 #include "broker/metadata/format.h"
+#include "broker/storage/disk_reserve.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::controller {
@@ -15,6 +17,8 @@ constexpr size_t kBatchOverheadBytes = 61;
 constexpr size_t kRecordOverheadBytes = 16;
 // A client request with at most this many records is committed together with the requests after it.
 constexpr size_t kMaxPipelinedRecords = 100;
+// A client's change of at most this size is written even if the disk is almost full.
+constexpr size_t kSmallChangeBytes = 16 << 10;
 
 // Returns the records with which the first leader initializes a cluster, in one metadata transaction if the
 // version supports that. They stay in encoded form, because bootstrap.checkpoint may contain any record.
@@ -71,8 +75,7 @@ StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records) {
   return encoded;
 }
 
-Status CheckReplayable(const MetadataImage& image, const metadata::EncodedRecords& records) {
-  if (records.empty()) return OkStatus();
+StatusOr<MetadataImage> CheckReplayable(const MetadataImage& image, const metadata::EncodedRecords& records) {
   metadata::MetadataDelta trial(std::make_shared<const MetadataImage>(image));
   trial.MarkFullImage();
   for (const std::string& record : records) {
@@ -82,7 +85,7 @@ Status CheckReplayable(const MetadataImage& image, const metadata::EncodedRecord
                       Message(replayed));
     return MakeStatus(StatusCode::kInternal, "The change cannot be stored in the metadata log.");
   }
-  return OkStatus();
+  return trial.image();
 }
 
 DecisionContext DecisionRunner::ContextOf(const metadata::WriteContext& write) const {
@@ -146,7 +149,25 @@ env::Task<Status> DecisionRunner::Activate(LeaderEpoch epoch, Decide first) {
   co_return problem;
 }
 
-env::Task<Status> DecisionRunner::Write(Decide decide) {
+Status DecisionRunner::CheckDiskSpace(const MetadataImage& before, const MetadataImage& after,
+                                      const metadata::EncodedRecords& records) const {
+  size_t bytes = 0;
+  for (const std::string& record : records) bytes += record.size();
+  const auto does_not_grow = [](const MetadataAmount& old, const MetadataAmount& next) {
+    return next.used <= old.used;
+  };
+  if (bytes <= kSmallChangeBytes ||
+      std::ranges::equal(MeasureMetadata(before), MeasureMetadata(after), does_not_grow))
+    return OkStatus();
+  storage::DiskReserve reserve(env_.file_system, config_.log_dir);
+  if (reserve.Claim(storage::SpaceUse::kCoordination, bytes).ok()) return OkStatus();
+  return MakeStatus(StatusCode::kInvalidArgument,
+                    "The disk of the active controller is almost full, so a request may add only {} bytes of "
+                    "metadata. Free some space, or split the request.",
+                    kSmallChangeBytes);
+}
+
+env::Task<Status> DecisionRunner::WriteBatches(Decide decide, bool for_client) {
   for (bool more = true; more;) {
     Encode encode = [&](const metadata::WriteContext& write) -> StatusOr<metadata::EncodedRecords> {
       if (write.epoch.value() != active_epoch_) {
@@ -157,7 +178,11 @@ env::Task<Status> DecisionRunner::Write(Decide decide) {
       DOHLE_CHECK(!changes.more || !changes.records.empty());
       more = changes.more;
       DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords records, EncodeRecords(changes.records));
-      DOHLE_RETURN_IF_ERROR(CheckReplayable(write.image, records));
+      if (records.empty()) return records;
+      DOHLE_ASSIGN_OR_RETURN(const MetadataImage after, CheckReplayable(write.image, records));
+      if (!for_client) return records;
+      DOHLE_RETURN_IF_ERROR(CheckMetadataLimits(write.image, after, changes.records));
+      DOHLE_RETURN_IF_ERROR(CheckDiskSpace(write.image, after, records));
       return records;
     };
     const Status written = co_await WriteBatch(std::move(encode));
@@ -184,7 +209,7 @@ env::Task<Status> DecisionRunner::WriteForClient(size_t elements, Decide decide)
     if (changes.records.size() <= kMaxPipelinedRecords) ticket.Release();
     return changes;
   };
-  co_return co_await Write(std::move(in_turn));
+  co_return co_await WriteBatches(std::move(in_turn), /*for_client=*/true);
 }
 
 }  // namespace dohle::controller

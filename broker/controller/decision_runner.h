@@ -24,7 +24,8 @@ StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records);
 
 // Returns kInternal unless `records` can be decoded and applied to `image`. A record that fails this check
 // would stop every node that reads the log, at every start.
-Status CheckReplayable(const MetadataImage& image, const metadata::EncodedRecords& records);
+// Otherwise, it returns the resulting image.
+StatusOr<MetadataImage> CheckReplayable(const MetadataImage& image, const metadata::EncodedRecords& records);
 
 template <typename Response>
 using ResponseDecision = absl::AnyInvocable<Decision<Response>(const DecisionContext&)>;
@@ -48,7 +49,7 @@ class DecisionRunner {
 
   // Runs `decide`, writes its records, and returns once they are committed. If the decision sets `more`, it
   // is run again after the write. Other decisions can run in between.
-  env::Task<Status> Write(Decide decide);
+  env::Task<Status> Write(Decide decide) { return WriteBatches(std::move(decide), /*for_client=*/false); }
 
   // Does the same as Write(), and returns the last response. For the request of a client, `client_elements`
   // must be the result of CountElements() in request_limits.h, and the decision must not set `more`. Such
@@ -78,6 +79,11 @@ class DecisionRunner {
 
   // Writes the records that `encode` returns in the lane, or returns its error and writes nothing.
   env::Task<Status> WriteBatch(Encode encode);
+  // Implements Write(). The total limits of metadata_limits.h apply only to the changes of clients.
+  env::Task<Status> WriteBatches(Decide decide, bool for_client);
+  // Returns kInvalidArgument if a client's `records` add much metadata although the disk is almost full.
+  Status CheckDiskSpace(const MetadataImage& before, const MetadataImage& after,
+                        const metadata::EncodedRecords& records) const;
   env::Task<Status> WriteForClient(size_t elements, Decide decide);
   DecisionContext ContextOf(const metadata::WriteContext& write) const;
 

@@ -43,15 +43,17 @@ bool ReportsNewOfflineDirectory(const BrokerRegistration& broker, const std::vec
 State NextState(const DecisionContext& context, const BrokerSessions& sessions,
                 const BrokerRegistration& broker, Offset registration_offset,
                 const kafka::BrokerHeartbeatRequest& request) {
+  // A broker that applies no metadata would never serve the partitions that it is given to lead.
+  const bool fence =
+      request.want_fence || sessions.IsStalled(broker.id, request.current_metadata_offset, context.now_ms);
   switch (CurrentState(broker)) {
     case State::kFenced:
       if (request.want_shut_down) return State::kShutdownNow;
-      if (request.want_fence || ReportsNewOfflineDirectory(broker, request.offline_log_dirs))
-        return State::kFenced;
+      if (fence || ReportsNewOfflineDirectory(broker, request.offline_log_dirs)) return State::kFenced;
       return Offset(request.current_metadata_offset) >= registration_offset ? State::kUnfenced
                                                                             : State::kFenced;
     case State::kUnfenced:
-      if (request.want_fence) return request.want_shut_down ? State::kShutdownNow : State::kFenced;
+      if (fence) return request.want_shut_down ? State::kShutdownNow : State::kFenced;
       if (!request.want_shut_down) return State::kUnfenced;
       return LeadsAny(context.image, broker.id) ? State::kControlledShutdown : State::kShutdownNow;
     case State::kControlledShutdown:

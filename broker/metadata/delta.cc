@@ -29,6 +29,27 @@ Replicas ToReplicas(const std::vector<int32_t>& ids) {
   return replicas;
 }
 
+int64_t& SettingsUsage(MetadataUsage& usage, ConfigResourceType type) {
+  if (type == ConfigResourceType::kTopic) return usage.topic_settings_bytes;
+  if (type == ConfigResourceType::kGroup) return usage.group_settings_bytes;
+  if (type == ConfigResourceType::kClientMetrics) return usage.client_metrics_settings_bytes;
+  if (type == ConfigResourceType::kUserRegistry) return usage.user_registry_bytes;
+  return usage.broker_settings_bytes;
+}
+
+// Every setting counts the name of its resource, because a snapshot repeats that name.
+int64_t SettingBytes(std::string_view resource, std::string_view name, std::string_view value) {
+  return 128 + std::ssize(resource) + std::ssize(name) + std::ssize(value);
+}
+
+// Returns 0 if the ACL does not exist. The indexes of AclsImage hold copies of the name and the principal.
+int64_t AclBytes(const AclsImage& acls, const Uuid& id) {
+  const AclsImage::AclPtr* found = acls.by_id().Find(id);
+  if (found == nullptr) return 0;
+  const kafka::Acl& acl = **found;
+  return 384 + 3 * std::ssize(acl.resource_name) + 2 * std::ssize(acl.principal) + std::ssize(acl.host);
+}
+
 Status SetRecoveryState(int8_t state, PartitionRegistration* partition) {
   if (state < 0 || state > 1) return Contradiction("unknown leader recovery state");
   partition->leader_recovery_state = static_cast<LeaderRecoveryState>(state);
@@ -97,6 +118,10 @@ class RecordReplay {
     const TopicImage* topic = image_.topics.Find(record.topic_id);
     if (topic == nullptr) return UnknownTopic(record.topic_id);
     const std::string name = topic->name;
+    for (const auto& [index, partition] : topic->partitions)
+      image_.usage.replicas -= std::ssize(partition.replicas);
+    for (const auto& [key, value] : image_.configs.Topic(name))
+      image_.usage.topic_settings_bytes -= SettingBytes(name, key, value);
     image_.topics.ids.Erase(name);
     if (auto* names = image_.topics.by_unified_name.FindMutable(UnifyCollisionCharacters(name));
         names != nullptr) {
@@ -132,6 +157,9 @@ class RecordReplay {
     partition.leader_epoch = LeaderEpoch(record.leader_epoch);
     partition.partition_epoch = PartitionEpoch(record.partition_epoch);
     DOHLE_RETURN_IF_ERROR(SetRecoveryState(record.leader_recovery_state, &partition));
+    if (const PartitionRegistration* old = topic->Partition(PartitionIndex(record.partition_id)))
+      image_.usage.replicas -= std::ssize(old->replicas);
+    image_.usage.replicas += std::ssize(partition.replicas);
     topic->partitions.Set(PartitionIndex(record.partition_id), std::move(partition));
     MarkPartitionChanged(record.topic_id, record.partition_id);
     return OkStatus();
@@ -146,6 +174,8 @@ class RecordReplay {
           fmt::format("the record changes the unknown partition {}-{}", topic->name, record.partition_id));
     }
     if (!changes_.everything) CountElection(record, *partition);
+    if (record.replicas)
+      image_.usage.replicas += std::ssize(*record.replicas) - std::ssize(partition->replicas);
     DOHLE_RETURN_IF_ERROR(Apply(record, partition));
     MarkPartitionChanged(record.topic_id, record.partition_id);
     return OkStatus();
@@ -171,7 +201,13 @@ class RecordReplay {
     const std::string key = ConfigsImage::Key(resource.type, resource.name);
     if (record.value && !image_.configs.by_resource.Contains(key)) image_.configs.by_resource.Set(key, {});
     ConfigMap* configs = image_.configs.by_resource.FindMutable(key);
+    int64_t& used = SettingsUsage(image_.usage, resource.type);
+    if (configs != nullptr) {
+      const auto old = configs->find(record.name.view());
+      if (old != configs->end()) used -= SettingBytes(resource.name, old->first, old->second);
+    }
     if (record.value) {
+      used += SettingBytes(resource.name, record.name.view(), record.value->view());
       (*configs)[std::string(record.name.view())] = std::string(record.value->view());
     } else if (configs != nullptr) {
       configs->erase(std::string(record.name.view()));
@@ -268,11 +304,14 @@ class RecordReplay {
   // ---- ACLs
 
   Status operator()(const kafka::AccessControlEntryRecord& record) {
+    image_.usage.acl_bytes -= AclBytes(image_.acls, record.id);
     image_.acls.Add(record.id, kafka::ReadAcl(record, record.pattern_type));
+    image_.usage.acl_bytes += AclBytes(image_.acls, record.id);
     changes_.acls = true;
     return OkStatus();
   }
   Status operator()(const kafka::RemoveAccessControlEntryRecord& record) {
+    image_.usage.acl_bytes -= AclBytes(image_.acls, record.id);
     image_.acls.Remove(record.id);
     changes_.acls = true;
     return OkStatus();

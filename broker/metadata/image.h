@@ -214,6 +214,20 @@ struct Provenance {
   Offset end_offset() const { return last_contained_offset + 1; }
 };
 
+// The amounts of metadata that would take a scan of the image to determine. MetadataDelta keeps them up to date.
+// The sizes in bytes estimate the memory that the metadata takes.
+struct MetadataUsage {
+  int64_t replicas = 0;
+  int64_t topic_settings_bytes = 0;
+  int64_t broker_settings_bytes = 0;
+  int64_t group_settings_bytes = 0;
+  int64_t client_metrics_settings_bytes = 0;
+  int64_t user_registry_bytes = 0;
+  int64_t acl_bytes = 0;
+
+  friend bool operator==(const MetadataUsage&, const MetadataUsage&) = default;
+};
+
 struct MetadataImage {
   Provenance provenance;
   FeaturesImage features;
@@ -228,6 +242,7 @@ struct MetadataImage {
   // The raw records for client quotas, SCRAM credentials, delegation tokens and the ZooKeeper migration
   // state. Each key is built from the record's type and its identifying fields (see record_identity.h).
   PersistentMap<std::string, RawRecord> others;
+  MetadataUsage usage;
 
   bool empty() const { return provenance.last_contained_offset < Offset(0) && features.finalized.empty(); }
 };

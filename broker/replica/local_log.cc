@@ -64,6 +64,7 @@ void LocalLog::OnAppend(uint64_t bytes, int64_t now_ms) {
   if (unflushed_bytes_.exchange(log_->unflushed_bytes(), std::memory_order_relaxed) == 0)
     unflushed_since_ms_.store(now_ms, std::memory_order_relaxed);
   if (bytes == 0) return;
+  PublishProducerCount();
   DOHLE_CHECK(high_watermark_ < log_->log_end_offset());
   MarkChanged();
   uncommitted_.Add(log_->log_end_offset(), static_cast<int64_t>(bytes));
@@ -84,6 +85,7 @@ void LocalLog::OnRetention() {
 
 // Loading or replacing a log can change both of its ends as well, so those operations call this method too.
 void LocalLog::OnTruncation() {
+  PublishProducerCount();
   const Offset end = log().log_end_offset();
   high_watermark_ = std::min(std::max(high_watermark_, log_->log_start_offset()), end);
   // The producer state was rebuilt from the batches, so all its completed transactions count as unreplicated.

@@ -18,12 +18,13 @@
 #include "broker/replica/io_thread.h"
 #include "broker/replica/uncommitted_appends.h"
 #include "broker/replica/waiting_requests.h"
+#include "broker/storage/disk_reserve.h"
 #include "broker/storage/future_log.h"
 #include "broker/storage/log_registry.h"
 
 namespace dohle::replica {
 
-// Receives the storage failures of partitions. The methods are called on any thread and within the
+// Receives the storage failures of partitions, and grants them disk space. The methods are called on any thread and within the
 // partition's lane, so they must not block or call the partition.
 class StorageListener {
  public:
@@ -34,6 +35,11 @@ class StorageListener {
   // Reports any other storage failure. `what` names the operation that failed, such as "append".
   virtual void RequestFailed(const TopicPartition& partition, std::string_view what,
                              const Status& failure) = 0;
+  // Requests space for a write to `directory`, as storage::DiskReserve::Claim() does. Unlike the other methods,
+  // it is also called outside the lane.
+  virtual Status ClaimSpace(const DirectoryId& /*directory*/, storage::SpaceUse, uint64_t /*bytes*/) {
+    return OkStatus();
+  }
 };
 
 class LocalLog {
@@ -61,6 +67,12 @@ class LocalLog {
   bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
   bool needs_repair() const { return needs_repair_.load(std::memory_order_relaxed); }
   uint32_t repair_count() const { return repair_count_.load(std::memory_order_relaxed); }
+  // Returns the number of producers that the log remembers. The value may be out of date.
+  size_t producer_count() const { return producer_count_.load(std::memory_order_relaxed); }
+  // Requests space for `bytes` of records. Returns kResourceExhausted if the caller must not write them.
+  Status ClaimSpace(storage::SpaceUse use, uint64_t bytes) const {
+    return listener_ == nullptr ? OkStatus() : listener_->ClaimSpace(directory_id(), use, bytes);
+  }
 
   // The remaining methods must be called in the lane.
 
@@ -108,6 +120,8 @@ class LocalLog {
   void OnRetention();
   void OnTruncation();
   void OnCompaction(Offset cleaned_to);
+  // Updates producer_count() from the log, which must be present.
+  void PublishProducerCount() { producer_count_.store(log().producer_count(), std::memory_order_relaxed); }
 
   // Returns the damage tracker. A caller that changes it must then call PublishDamage(), which updates
   // damaged(), needs_repair() and repair_count().
@@ -138,6 +152,7 @@ class LocalLog {
   std::atomic<bool> damaged_{false};
   std::atomic<bool> needs_repair_{false};
   std::atomic<uint32_t> repair_count_{0};
+  std::atomic<size_t> producer_count_{0};
 
   env::Lane lane_;  // The lane guards all members below.
   std::unique_ptr<storage::Log> log_;

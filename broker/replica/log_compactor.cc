@@ -7,6 +7,9 @@ namespace {
 
 using storage::LogCleaner;
 
+// Each step claims its disk space in advance, so it must be small compared with the reserve.
+constexpr uint64_t kMaxCleaningStepBytes = 1 << 20;
+
 // Repeats `step` on an I/O thread until the cleaner has completed it, and waits for the throttle in between.
 env::Task<Status> RunThrottled(env::BlockingPool& pool, const LogCleaner& cleaner, IoThrottle& throttle,
                                absl::FunctionRef<Status()> step) {
@@ -69,7 +72,11 @@ env::Task<StatusOr<storage::CleaningResult>> CompactLog(Partition& partition, Of
   planning.Leave();
 
   auto map = [&] { return round->BuildOffsetMap(stop, throttle.step_bytes()); };
-  auto clean = [&] { return round->CleanGroup(stop, throttle.step_bytes()); };
+  auto clean = [&]() -> Status {
+    const uint64_t bytes = std::min(throttle.step_bytes(), kMaxCleaningStepBytes);
+    DOHLE_RETURN_IF_ERROR(local.ClaimSpace(storage::SpaceUse::kCompaction, bytes));
+    return round->CleanGroup(stop, bytes);
+  };
   done = co_await RunThrottled(local.pool(), *round, throttle, map);
   while (done.ok() && !round->done()) {
     done = co_await RunThrottled(local.pool(), *round, throttle, clean);

@@ -8,6 +8,9 @@
 namespace dohle::replica {
 namespace {
 
+// This is the default of file.delete.delay.ms. Reads in progress keep their files open, so they still finish.
+constexpr int64_t kEarlyRemovalMs = 60'000;
+
 // The summary has sizes only if the disk is full or write-protected. The operator takes an offline directory
 // without sizes for a failed disk, and replaces it.
 DirectorySummary DescribeOfflineDirectory(env::FileSystem& file_system, const storage::LogRegistry& logs,
@@ -23,6 +26,37 @@ DirectorySummary DescribeOfflineDirectory(env::FileSystem& file_system, const st
 }
 
 }  // namespace
+
+LogDirectories::LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions,
+                               int threads)
+    : env_(env), logs_(logs), partitions_(partitions), threads_(threads) {
+  for (const auto& directory : logs_.directories())
+    reserves_.try_emplace(directory->id(), env_.file_system, directory->path());
+}
+
+bool LogDirectories::IsOffline(const DirectoryId& directory) const {
+  return std::ranges::count(offline()->ids, directory) > 0;
+}
+
+Status LogDirectories::ClaimSpace(const DirectoryId& directory, storage::SpaceUse use, uint64_t bytes) {
+  const auto reserve = reserves_.find(directory);
+  DOHLE_CHECK(reserve != reserves_.end());
+  return reserve->second.Claim(use, bytes);
+}
+
+env::Task<void> LogDirectories::MeasureSpace() {
+  auto measure = [this] {
+    for (auto& [id, reserve] : reserves_) {
+      if (!IsOffline(id)) reserve.Measure();
+    }
+  };
+  co_await OnIoThread(env_.blocking_pool, measure);
+}
+
+bool LogDirectories::IsSpaceLow() const {
+  return std::ranges::any_of(
+      reserves_, [this](const auto& entry) { return entry.second.low() && !IsOffline(entry.first); });
+}
 
 env::Task<StatusOr<DirectoryId>> LogDirectories::Find(std::string path) {
   env::LaneGuard in_lane = co_await lane_.Enter();
@@ -95,8 +129,8 @@ env::Task<void> LogDirectories::DropCheckpointsOfRemovedLogs(std::optional<Direc
 env::Task<void> LogDirectories::RemoveDueFiles() {
   std::vector<std::string> due;
   env::LaneGuard in_lane = co_await lane_.Enter();
-  const int64_t now_ms = env_.clock.WallTimeMs();
-  while (!removals_.empty() && removals_.begin()->first <= now_ms)
+  const int64_t until_ms = env_.clock.WallTimeMs() + (IsSpaceLow() ? kEarlyRemovalMs : 0);
+  while (!removals_.empty() && removals_.begin()->first <= until_ms)
     due.push_back(std::move(removals_.extract(removals_.begin()).mapped()));
   in_lane.Leave();
   if (due.empty()) co_return;

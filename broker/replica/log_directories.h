@@ -35,8 +35,7 @@ class LogDirectories : public StorageListener {
  public:
   // `env`, `logs` and `partitions` must outlive this object. `threads` I/O threads close the logs at
   // shutdown.
-  LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions, int threads)
-      : env_(env), logs_(logs), partitions_(partitions), threads_(threads) {}
+  LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions, int threads);
 
   // Enters the lane that guards the registry. The next three methods must be called in it.
   env::Lane::Entry EnterLane() { return lane_.Enter(); }
@@ -65,8 +64,16 @@ class LogDirectories : public StorageListener {
   // Rewrites the checkpoints without the entries of removed logs, which would otherwise apply to the next
   // logs with the same names. A failure is logged.
   env::Task<void> DropCheckpointsOfRemovedLogs(std::optional<DirectoryId> only = std::nullopt);
-  // Removes the files and directories whose deletion delay has elapsed.
+  // Removes the files and directories whose deletion delay has elapsed. While space is low, the delay
+  // is a minute shorter.
   env::Task<void> RemoveDueFiles();
+  // Measures the free space of the online directories. It must be called about once a second.
+  env::Task<void> MeasureSpace();
+  // Returns true if an online directory refuses new records for lack of space, or will do so soon. It is
+  // thread-safe.
+  bool IsSpaceLow() const;
+  // Implements StorageListener.
+  Status ClaimSpace(const DirectoryId& directory, storage::SpaceUse use, uint64_t bytes) override;
 
   // Implements StorageListener. It takes all partitions in `directory` offline asynchronously.
   void DirectoryFailed(const DirectoryId& directory, const TopicPartition& partition,
@@ -82,12 +89,14 @@ class LogDirectories : public StorageListener {
 
  private:
   env::Task<void> TakeOffline(DirectoryId directory, Status cause);
+  bool IsOffline(const DirectoryId& directory) const;
 
   env::Env& env_;
   storage::LogRegistry& logs_;
   const PartitionRegistry& partitions_;
   const int threads_;
-  env::Lane lane_;  // The lane guards `logs_` and `removals_`.
+  std::map<DirectoryId, storage::DiskReserve> reserves_;  // Only the constructor adds entries.
+  env::Lane lane_;                                        // The lane guards `logs_` and `removals_`.
   std::multimap<int64_t, std::string> removals_;
   std::atomic<uint64_t> checkpoint_turns_{0};
   std::atomic<uint64_t> storage_errors_{0};

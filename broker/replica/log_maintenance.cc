@@ -2,6 +2,7 @@
 
 #include "broker/storage/flush_schedule.h"
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::replica {
 namespace {
@@ -12,14 +13,16 @@ constexpr int kMaxFlushChecks = 10;
 
 }  // namespace
 
-env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& partition, int64_t now_ms) {
+env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& partition, int64_t now_ms,
+                                                                    bool space_is_low) {
   LocalLog& local = partition.local_log();
   env::LaneGuard in_lane = co_await local.EnterLane();
   if (!local.usable()) co_return local.UnusableError();
   storage::Log& log = local.log();
   // This runs on an I/O thread, because it reads timestamps from files that may not be cached.
   auto maintain = [&]() -> Status {
-    Status rolled = log.MaybeRoll(now_ms);
+    const bool all_deleted = log.log_start_offset() == log.log_end_offset();
+    Status rolled = log.MaybeRoll(now_ms, /*force=*/space_is_low && all_deleted);
     if (env::IsDeviceFailure(rolled)) return rolled;
     // On a full disk, a roll fails until retention has deleted old segments.
     Status retained = log.ApplyRetention(now_ms, local.high_watermark()).status();
@@ -31,6 +34,7 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
   if (log.log_start_offset() != old_start) local.MarkChanged();
   local.RequestVerificationAfter(maintained);
   local.OnRetention();
+  local.PublishProducerCount();
   if (env::IsDeviceFailure(maintained)) {
     local.ReportFailure("retention", maintained);
     co_return maintained;
@@ -51,7 +55,7 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
 env::Task<void> LogMaintenance::ApplyRetention() {
   for (const auto& partition : partitions_.All()) {
     const int64_t now_ms = env_.clock.WallTimeMs();
-    auto deleted = co_await RollAndApplyRetention(*partition, now_ms);
+    auto deleted = co_await RollAndApplyRetention(*partition, now_ms, directories_.IsSpaceLow());
     if (!deleted.ok()) {
       if (absl::IsFailedPrecondition(deleted.status())) continue;  // The partition was deleted.
       log::Error("replica", "Cannot apply retention to {}: {}", ToString(partition->name()),
@@ -70,7 +74,42 @@ env::Task<void> LogMaintenance::ExpireProducers() {
     const int64_t now_ms = env_.clock.WallTimeMs();
     LocalLog& local = partition->local_log();
     env::LaneGuard in_lane = co_await local.EnterLane();
-    if (local.usable()) local.log().ExpireProducers(now_ms);
+    if (!local.usable()) continue;
+    local.log().ExpireProducers(now_ms);
+    local.PublishProducerCount();
+  }
+}
+
+size_t FairShare(std::vector<size_t> counts, size_t total) {
+  std::ranges::sort(counts);
+  for (size_t i = 0; i < counts.size(); ++i) {
+    const size_t share = total / (counts.size() - i);
+    if (counts[i] > share) return share;
+    total -= counts[i];
+  }
+  return SIZE_MAX;
+}
+
+env::Task<void> LogMaintenance::LimitProducers(size_t limit) {
+  const Partitions all = partitions_.Filter(
+      [](const Partition& partition) { return partition.local_log().producer_count() > 0; });
+  std::vector<size_t> counts;
+  size_t total = 0;
+  for (const auto& partition : all) total += counts.emplace_back(partition->local_log().producer_count());
+  if (total <= limit) co_return;
+  const size_t share = FairShare(std::move(counts), limit / 5 * 4);
+  log::LimitedWarning(
+      "replica",
+      "This broker remembers {} producer ids, but its limit is {}. Each partition keeps only its {} most "
+      "recent producers. Reuse producers, or lower producer.id.expiration.ms.",
+      total, limit, share);
+  for (const auto& partition : all) {
+    LocalLog& local = partition->local_log();
+    if (local.producer_count() <= share) continue;
+    env::LaneGuard in_lane = co_await local.EnterLane();
+    if (!local.usable()) continue;
+    co_await OnIoThread(local.pool(), [&] { local.log().EvictIdleProducers(share); });
+    local.PublishProducerCount();
   }
 }
 

@@ -10,8 +10,17 @@
 namespace dohle::replica {
 
 // Rolls the active segment of `partition` if it is too old, and applies retention. Returns the files that the
-// caller should remove after file.delete.delay.ms. `now_ms` is the wall time.
-env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& partition, int64_t now_ms);
+// caller should remove after file.delete.delay.ms. `now_ms` is the wall time. If `space_is_low`, the
+// active segment is also deleted once DeleteRecords has removed all of its records.
+env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& partition, int64_t now_ms,
+                                                                    bool space_is_low = false);
+
+// The number of producers that all logs of a broker remember together.
+inline constexpr size_t kMaxProducersPerBroker = 1'000'000;
+
+// Returns the greatest limit for each of `counts` with which their sum is at most `total`. Returns SIZE_MAX if
+// no limit is needed.
+size_t FairShare(std::vector<size_t> counts, size_t total);
 
 class LogMaintenance {
  public:
@@ -25,6 +34,9 @@ class LogMaintenance {
   env::Task<void> ApplyRetention();
   // Forgets the producers that have been idle for producer.id.expiration.ms.
   env::Task<void> ExpireProducers();
+  // If the logs remember more than `limit` producers together, reduces them to four fifths of it. The logs with
+  // the most producers forget those that have been idle for the longest time.
+  env::Task<void> LimitProducers(size_t limit);
   // Flushes the logs whose unflushed data is large or old, so that a recovery has little to read.
   env::Task<void> FlushTails();
   // Closes the files that were not used since the last call. It also syncs written files that the background

@@ -28,6 +28,11 @@ TEST_F(LogMaintenanceTest, FailedRollDoesNotPreventRetention) {
   EXPECT_FALSE(deleted->empty());
 }
 
+TEST(FairShareTest, ReducesOnlyTheLargestCounts) {
+  EXPECT_EQ(FairShare({500, 10, 900, 30}, 240), 100U);
+  EXPECT_EQ(FairShare({10, 30}, 40), SIZE_MAX);
+}
+
 TEST_F(LogMaintenanceTest, DeletedSegmentsDoNotCountAsUnflushed) {
   config_.retention_ms = 1000;
   auto partition = Open(1);

@@ -74,7 +74,10 @@ env::Task<MoveStep> LogMove::CopyChunk(int64_t now_ms) {
   copying_ = true;
   in_lane.Leave();
 
-  const auto copied = co_await OnIoThread(local_.pool(), [&] { return future.Copy(*chunk, now_ms); });
+  FutureLog::Outcome copied;
+  if (listener_ != nullptr && chunk->records.length > 0)
+    copied.future = listener_->ClaimSpace(step.to, storage::SpaceUse::kNewRecords, chunk->records.length);
+  if (copied.ok()) copied = co_await OnIoThread(local_.pool(), [&] { return future.Copy(*chunk, now_ms); });
 
   env::LaneGuard in_lane_again = co_await local_.EnterLane();
   DOHLE_CHECK(copying_ && future_.get() == &future);

@@ -9,6 +9,8 @@ namespace {
 
 // A sleeping job reads its interval again after this time, so that a dynamic change reaches it.
 constexpr absl::Duration kMaxSleep = absl::Seconds(1);
+// While producers wait for disk space, a shorter retention must take effect quickly.
+constexpr absl::Duration kUrgentRetentionInterval = absl::Seconds(5);
 
 env::Task<void> WriteAllCheckpoints(LogDirectories& directories) {
   co_await directories.TryWriteCheckpoints();
@@ -28,7 +30,15 @@ void Maintenance::Start(env::Executor& executor) {
   };
   const auto every = [&](absl::Duration interval, Job job) { after(interval, interval, std::move(job)); };
   LogMaintenance& logs = replicas_.maintenance();
-  after(options_.initial_delay, options_.retention_check_interval, [&logs] { return logs.ApplyRetention(); });
+  const auto unless_urgent = [this](absl::Duration usual) -> Interval {
+    return [this, usual] {
+      return replicas_.directories().IsSpaceLow() ? std::min(usual, kUrgentRetentionInterval) : usual;
+    };
+  };
+  start([&logs] { return logs.ApplyRetention(); }, unless_urgent(options_.initial_delay),
+        unless_urgent(options_.retention_check_interval));
+  every(absl::Seconds(1), [this] { return replicas_.directories().MeasureSpace(); });
+  every(absl::Seconds(1), [&logs] { return logs.LimitProducers(kMaxProducersPerBroker); });
   after(options_.initial_delay, options_.checkpoint_interval,
         [this] { return WriteAllCheckpoints(replicas_.directories()); });
   every(absl::Seconds(1), [&logs] { return logs.FlushTails(); });

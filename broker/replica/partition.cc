@@ -8,6 +8,8 @@ namespace {
 
 // The delay before a proposal is sent again after an unexpected error.
 constexpr absl::Duration kProposeAgainAfter = absl::Seconds(1);
+// The time after which a leader without disk space checks again whether another replica has some.
+constexpr int64_t kHandOverAgainAfterMs = 5 * 60'000;
 
 const ReplicationContext& ContextOrDefault(const ReplicationContext* context) {
   static const auto* const kWithoutOtherBrokers = new ReplicationContext();
@@ -81,6 +83,8 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   env::LaneGuard in_lane = co_await local_.EnterLane();
   const Status allowed = role_.CheckAppend(options.acks_all);
   if (!allowed.ok()) co_return rejected_producers_.OnAppend(batches, allowed).status();
+  if (role_.leader_state() != nullptr && role_.context().may_be_deposed(options.acks_all))
+    co_return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
   // Another leader may have written a marker since the guard was issued.
   const kafka::VerificationGuard* guard =
       options.verification == nullptr ? nullptr : options.verification->guard.get();
@@ -99,7 +103,7 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   if (!appended.ok()) {
     // CreateFiles() reports its own failure.
     if (created.ok()) local_.ReportFailure("append", appended.status());
-    if (LeaderState* leader = role_.leader_state()) handover = leader->OnAppendFailure(appended.status());
+    handover = HandOverAfter(appended.status());
   }
   appended = rejected_producers_.OnAppend(batches, std::move(appended));
   if (!appended.ok()) {
@@ -123,11 +127,29 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   co_return result;
 }
 
+LeaderState::Proposal Partition::HandOverAfter(const Status& failure) {
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr || !local_.usable()) return std::nullopt;
+  const Handover next{role_.leadership().leader_epoch, local_.log().log_end_offset(),
+                      role_.context().NowMs()};
+  // If the leadership has returned without a new record, the successor could not write either. Passing it
+  // around would fill the remaining space with metadata.
+  if (last_handover_.log_end == next.log_end && last_handover_.epoch != next.epoch &&
+      next.time_ms - last_handover_.time_ms < kHandOverAgainAfterMs)
+    return std::nullopt;
+  LeaderState::Proposal proposal = leader->OnAppendFailure(failure);
+  if (proposal) last_handover_ = next;
+  return proposal;
+}
+
 StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, const AppendOptions& options,
                                                        const kafka::TransactionMarker* marker) {
   storage::Log& log = local_.log();
   const ReplicationRules& rules = role_.context().rules;
   const auto origin = rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
+  const bool from_client = options.origin == storage::AppendOrigin::kClient;
+  DOHLE_RETURN_IF_ERROR(local_.ClaimSpace(
+      from_client ? storage::SpaceUse::kNewRecords : storage::SpaceUse::kCoordination, batches.size()));
   const auto append = [&] {
     return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms);
   };

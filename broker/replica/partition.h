@@ -262,6 +262,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   Status CheckOrder(std::span<const char> batches);
   // Updates the other parts after the log has returned `result` for an append. It runs in the lane.
   void OnAppend(Appended& result, int64_t now_ms, Notifications& notifications);
+  // Returns the proposal that hands over the leadership after an append has failed, if another replica may be
+  // able to write. It runs in the lane.
+  LeaderState::Proposal HandOverAfter(const Status& failure);
   // Starts sending `proposal` to the controller, unless it is empty. It must be called outside the lane.
   void Send(LeaderState::Proposal proposal);
   // Sends `proposal` until the controller has decided it or the metadata has superseded it.
@@ -279,6 +282,12 @@ class Partition : public std::enable_shared_from_this<Partition> {
   ReplicaFollower follower_;
   RejectedProducers rejected_producers_;
   VerificationGuards guards_;
+  // The state in which HandOverAfter() has last returned a proposal.
+  struct Handover {
+    LeaderEpoch epoch = kNoLeaderEpoch;
+    Offset log_end = kNoOffset;
+    int64_t time_ms = 0;
+  } last_handover_;
 };
 
 }  // namespace dohle::replica

@@ -3,12 +3,24 @@
 #include "broker/replica/fetched_batches.h"
 #include "broker/storage/recovered_tail.h"
 #include "lib/base/log.h"
+#include "lib/kafka/internal_topics.h"
 
 namespace dohle::replica {
 namespace {
 
 // Larger appends run on an I/O thread, because they can take tens of milliseconds if the disk is busy.
 constexpr size_t kQuicklyWrittenBytes = 128 << 10;
+
+// Requests space for fetched batches. Their content is examined only if ordinary records no longer fit.
+Status ClaimSpaceForFetched(const LocalLog& local, std::span<const char> bytes) {
+  Status claimed = local.ClaimSpace(storage::SpaceUse::kReplication, bytes.size());
+  if (claimed.ok()) return claimed;
+  const auto batches = storage::ParsedBatches::Parse({bytes.data(), bytes.size()});
+  const bool only_markers =
+      batches.ok() && std::ranges::all_of(batches->headers, &storage::BatchHeader::control);
+  if (!only_markers && !kafka::IsInternalTopic(local.name().topic)) return claimed;
+  return local.ClaimSpace(storage::SpaceUse::kReplicatedCoordination, bytes.size());
+}
 
 // Returns the offset to truncate to, given the leader's end offset for an epoch. It corresponds to Kafka's
 // AbstractFetcherThread.getOffsetTruncationState.
@@ -62,7 +74,9 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
   } else if (!selected->empty()) {
     if (!log.has_files()) DOHLE_CO_RETURN_IF_ERROR(co_await local_.CreateFiles());
     auto append = [&] { return log.AppendReplicated(*selected, now_ms); };
-    if (selected->size() <= kQuicklyWrittenBytes) {
+    if (Status claimed = ClaimSpaceForFetched(local_, *selected); !claimed.ok()) {
+      appended = std::move(claimed);
+    } else if (selected->size() <= kQuicklyWrittenBytes) {
       appended = append();
     } else {
       appended = co_await OnIoThread(local_.pool(), append);
@@ -71,12 +85,13 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
   }
   if (!appended.ok()) {
     local_.ReportFailure("append of fetched records", appended.status());
-    co_return appended.status();
+    // Without the leader's high watermark and log start offset, retention could not free any space.
+    if (!absl::IsResourceExhausted(appended.status()) || !local_.usable()) co_return appended.status();
   }
   const Offset end = log.log_end_offset();
   // The flush of an earlier attempt may have failed. It must be repeated, because the next fetch offset
   // confirms to the leader that these records are durable here.
-  const bool flush_due = appended->flush_due || storage::SafeEndOffset(log) < end;
+  const bool flush_due = appended.ok() && (appended->flush_due || storage::SafeEndOffset(log) < end);
   Notifications notifications;
   local_.AdvanceHighWatermark(leader_high_watermark, notifications);
   if (leader_log_start_offset > log.log_start_offset() && leader_log_start_offset <= end) {
@@ -85,7 +100,7 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
   }
   LeaveAndNotify(in_lane, std::move(notifications));
   if (flush_due) co_return co_await flusher_.FlushTo(end, now_ms);
-  co_return OkStatus();
+  co_return appended.status();
 }
 
 env::Task<Status> ReplicaFollower::Truncate(LeaderEpoch leader_epoch,

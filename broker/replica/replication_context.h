@@ -19,6 +19,9 @@ struct ReplicationContext {
   const env::Clock* clock = nullptr;  // If this is null, the time stands still.
   // Returns the current state of a broker. It is called from any thread and within lanes.
   std::function<BrokerState(NodeId)> broker_state = [](NodeId) { return BrokerState(); };
+  // Returns true if this broker may have lost its leaderships without learning of it, and must therefore refuse
+  // an append to a replicated partition. It is called from any thread and within lanes.
+  std::function<bool(bool acks_all)> may_be_deposed = [](bool) { return false; };
   int64_t max_lag_ms = 30'000;  // replica.lag.time.max.ms
   ReplicationRules rules;
   metrics::Counter isr_expands;

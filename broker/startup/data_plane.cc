@@ -16,6 +16,11 @@ DataPlane::DataPlane(env::Env& env, Components components, const Uuid& incarnati
   replication_ = server::MakeReplicationContext(env_, config_, components_.metadata, components_.metrics,
                                                 &components_.isr_updates);
   replication_.rules = rules;
+  // A hanging disk can keep a broker from learning that it is fenced. With acks=all, its followers protect it
+  // from acknowledging records that the new leader lacks.
+  replication_.may_be_deposed = [&progress = components_.progress](bool acks_all) {
+    return progress.metadata_stale() || (!acks_all && progress.DiskHangs());
+  };
   MakeReplicas(incarnation_id);
   MakeMaintenance();
   MakeFetchers();

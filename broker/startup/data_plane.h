@@ -16,6 +16,7 @@
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/metrics/server_metrics.h"
 #include "broker/server/node/own_broker_epoch.h"
+#include "broker/server/node/progress_monitor.h"
 #include "broker/server/node/suspected_brokers.h"
 #include "broker/storage/log_registry.h"
 
@@ -32,6 +33,7 @@ class DataPlane {
     const server::OwnBrokerEpoch& broker_epoch;
     server::SuspectedBrokers& suspected_brokers;
     const server::ServerMetrics& metrics;
+    const server::ProgressMonitor& progress;
   };
 
   // `incarnation_id` is the id with which this process registers. `env` must outlive this object.

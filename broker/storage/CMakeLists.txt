@@ -1,5 +1,6 @@
 dohle_library(broker_storage
   SRCS append.cc batch_checks.cc batch_cleaner.cc batch_scanner.cc batch_validator.cc checkpoint_file.cc
+       disk_reserve.cc
        cleaned_transactions.cc cleaning_plan.cc damage.cc deferred_record_search.cc file_names.cc
        flush_plan.cc flush_schedule.cc future_log.cc index_file.cc leader_epoch_cache.cc leader_epoch_store.cc
        log.cc log_cleaner.cc log_config.cc log_directory.cc log_loader.cc log_reader.cc log_registry.cc
@@ -12,6 +13,7 @@ dohle_library(broker_storage
 
 dohle_test(broker_storage_test
   SRCS append_test.cc batch_validator_test.cc checkpoint_file_test.cc client_limits_test.cc future_log_test.cc
+       disk_reserve_test.cc
        index_file_test.cc leader_epoch_store_test.cc log_cleaner_crash_test.cc log_cleaner_test.cc
        log_fault_test.cc log_loader_test.cc log_model_test.cc log_offsets_test.cc log_reader_test.cc
        log_registry_test.cc log_test.cc new_log_test.cc offset_map_test.cc partition_directory_test.cc

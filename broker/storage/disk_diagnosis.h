@@ -31,4 +31,15 @@ inline bool IsWriteProtected(env::FileSystem& file_system, const std::string& di
   return absl::IsPermissionDenied(created);
 }
 
+// Returns when the disk of `directory` has completed or refused a write and a sync. The file is removed before
+// it is written, so that a process that is killed while the disk hangs leaves nothing behind.
+inline void WaitForDisk(env::FileSystem& file_system, const std::string& directory) {
+  const std::string probe = env::JoinPath(directory, ".write-probe");
+  const auto file = file_system.Open(probe, env::OpenMode::kCreate);
+  if (!file.ok()) return;
+  static_cast<void>(file_system.Remove(probe));
+  static_cast<void>((*file)->WriteAt(0, std::string_view("probe")));
+  static_cast<void>((*file)->Sync());
+}
+
 }  // namespace dohle::storage

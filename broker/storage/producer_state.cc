@@ -165,11 +165,11 @@ std::optional<AppendResult> ProducerStates::Check(const BatchHeader& batch,
 
 ProducerEntry& ProducerStates::EntryFor(ProducerId producer_id) {
   if (producers_.size() >= kMaxProducers + ongoing_.size() && !producers_.contains(producer_id))
-    EvictIdleProducers();
+    EvictIdleProducers(kMaxProducers - kEvictedProducers);
   return producers_[producer_id];
 }
 
-void ProducerStates::EvictIdleProducers() {
+void ProducerStates::EvictIdleProducers(size_t keep) {
   // Offsets decide instead of timestamps, because clients choose the timestamps.
   std::vector<std::pair<int64_t, int64_t>> last_offsets_and_ids;
   last_offsets_and_ids.reserve(producers_.size());
@@ -178,11 +178,12 @@ void ProducerStates::EvictIdleProducers() {
     const ProducerBatch* last = entry.last_batch();
     last_offsets_and_ids.emplace_back(last == nullptr ? -1 : last->last_offset.value(), id.value());
   }
-  const size_t kept = std::min(last_offsets_and_ids.size(), kMaxProducers - kEvictedProducers);
+  const size_t kept = std::min(last_offsets_and_ids.size(), keep);
   const auto first_kept = last_offsets_and_ids.end() - static_cast<ptrdiff_t>(kept);
   std::nth_element(last_offsets_and_ids.begin(), first_kept, last_offsets_and_ids.end());
   for (auto it = last_offsets_and_ids.begin(); it != first_kept; ++it)
     producers_.erase(ProducerId(it->second));
+  producers_.rehash(0);  // The table does not shrink on its own.
 }
 
 std::optional<AbortedTransactionEntry> ProducerStates::Apply(

@@ -106,6 +106,8 @@ class ProducerStates {
   std::optional<int64_t> oldest_transaction_timestamp_ms() const;
   // Forgets idle producers without an open transaction.
   void RemoveExpired(int64_t now_ms, int64_t expiration_ms);
+  // Forgets the producers without an open transaction, except for the `keep` that have written most recently.
+  void EvictIdleProducers(size_t keep);
 
   // Adds an entry that was loaded from a snapshot.
   void Insert(ProducerId producer_id, const ProducerEntry& entry);
@@ -122,7 +124,6 @@ class ProducerStates {
   };
   // Returns the entry of `producer_id`, which is created if necessary.
   ProducerEntry& EntryFor(ProducerId producer_id);
-  void EvictIdleProducers();
   AbortedTransactionEntry Complete(ProducerId producer_id, Offset first_offset, Offset last_offset);
 
   absl::flat_hash_map<ProducerId, ProducerEntry> producers_;

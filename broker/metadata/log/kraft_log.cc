@@ -14,6 +14,8 @@ namespace {
 constexpr absl::Duration kDiskFullRetryDelay = absl::Seconds(1);
 constexpr absl::Duration kDrainTimeout = absl::Milliseconds(300);
 constexpr absl::Duration kSnapshotCheckInterval = absl::Seconds(60);
+// A leader steps down if it has records to publish, but publishes none for this long.
+constexpr int kLeaderStallSeconds = 20;
 
 const std::string& NoOp() {
   static const std::string record = kafka::EncodeMetadataRecord(kafka::NoOpRecord(), 0);
@@ -86,6 +88,7 @@ env::Task<Status> KraftLog::Start() {
   if (options_.config.max_idle_interval_ms > 0)
     env::Spawn(*options_.executor, NoOpLoop(member_.tasks().Take()));
   env::Spawn(*options_.executor, SnapshotLoop(member_.tasks().Take()));
+  if (options_.is_controller) env::Spawn(*options_.executor, StallLoop(member_.tasks().Take()));
   if (!leads) co_return OkStatus();
   Decide nothing = [](const WriteContext&) { return EncodedRecords(); };
   const StatusOr<Offset> committed = co_await Write(std::move(nothing));
@@ -297,7 +300,7 @@ Status KraftLog::AppendRecords(const EncodedRecords& records, raft::Effects* eff
 // A leader with a full disk still answers fetches, so its followers would never start an election. It cannot
 // change any metadata or fence any broker, however, so it has to step down on its own.
 env::Task<void> KraftLog::StepDownIfOthersCanLead(const Status& cause) {
-  member_.LogDiskFull(cause);
+  if (IsTransientDiskError(cause)) member_.LogDiskFull(cause);
   // Voters that are caught up evidently have disk space. They must form a majority without this node, which
   // may be unable to store its vote.
   const int64_t now_ms = member_.NowMs();
@@ -307,6 +310,7 @@ env::Task<void> KraftLog::StepDownIfOthersCanLead(const Status& cause) {
     if (voter.key.id != options_.node_id && voter.last_caught_up_ms >= recent_ms) ++others;
   }
   if (others < member_.raft().voters().majority()) co_return;
+  log::Warning(kLogModule, "This node gives up the leadership of the metadata quorum: {}", Message(cause));
   (void)co_await member_.Step(raft::StepDown{});
 }
 
@@ -371,6 +375,24 @@ env::Task<void> KraftLog::NoOpLoop(Hold) {
     };
     // The write fails if this node has lost the leadership in the meantime, which is harmless.
     (void)co_await Write(std::move(no_op));
+  }
+}
+
+// A leader whose sync or publisher never returns still answers fetches, but it completes no write.
+env::Task<void> KraftLog::StallLoop(Hold) {
+  Offset published = kNoOffset;
+  int stalled_seconds = 0;
+  while (!co_await stop_.SleepFor(absl::Seconds(1))) {
+    const env::LaneGuard in_lane = co_await lane_.Enter();
+    if (!CheckWritable().ok()) co_return;
+    const bool stalled = member_.raft().is_leader() && waiters_.published_end() == published &&
+                         published < log_.store().end_offset();
+    published = waiters_.published_end();
+    stalled_seconds = stalled ? stalled_seconds + 1 : 0;
+    if (stalled_seconds < kLeaderStallSeconds) continue;
+    const Status cause = MakeStatus(StatusCode::kDeadlineExceeded,
+                                    "it has applied no metadata for {} seconds", stalled_seconds);
+    co_await StepDownIfOthersCanLead(cause);
   }
 }
 

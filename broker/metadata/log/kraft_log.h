@@ -67,7 +67,7 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   // ---- Methods that must be called inside the lane
   Status CheckWritable() const;
   Status AppendRecords(const EncodedRecords& records, raft::Effects* effects);
-  // Called when the disk is full or read-only. Steps down as leader if the other voters that are caught up
+  // Called when the disk is full, read-only or hanging. Steps down as leader if the other voters that are caught up
   // form a majority.
   env::Task<void> StepDownIfOthersCanLead(const Status& cause);
   void StartSyncing();
@@ -86,6 +86,7 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   env::Task<void> SyncLoop(Hold);
   env::Task<void> PublishLoop(Hold);
   env::Task<void> NoOpLoop(Hold);
+  env::Task<void> StallLoop(Hold);
   env::Task<void> SnapshotLoop(Hold);
   env::Task<void> TakeSnapshotOrWarn(Hold);
   env::Task<void> Drain();

@@ -1,15 +1,12 @@
-// The names of Kafka's internal topics, which the coordinators write.
+// Makes the names of Kafka's internal topics available in the server's namespace.
 #pragma once
 
-#include <string_view>
+#include "lib/kafka/internal_topics.h"
 
 namespace dohle::server {
 
-inline constexpr std::string_view kConsumerOffsetsTopic = "__consumer_offsets";
-inline constexpr std::string_view kTransactionStateTopic = "__transaction_state";
-
-inline bool IsInternalTopic(std::string_view topic) {
-  return topic == kConsumerOffsetsTopic || topic == kTransactionStateTopic || topic == "__share_group_state";
-}
+using kafka::IsInternalTopic;
+using kafka::kConsumerOffsetsTopic;
+using kafka::kTransactionStateTopic;
 
 }  // namespace dohle::server

@@ -303,6 +303,12 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   const metadata::MetadataCache& metadata = components.metadata_log.cache();
   DistinctTopics topics = co_await RemoveRepeatedTopics(request);
   metadata::ImagePtr image = metadata.Current();
+  // A stalled broker would keep naming itself as the leader. Without the connection, the client asks another broker.
+  if (components.progress != nullptr && components.progress->ShouldWithdraw(*image, config.node_id)) {
+    context.SuppressResponse();
+    context.CloseConnection();
+    co_return response;
+  }
   const bool creates_missing = CreatesMissingTopics(context, config, request);
   if (context.authorizer != nullptr)
     co_await RefuseUnauthorizedTopics(context, *image, creates_missing, topics, &response);

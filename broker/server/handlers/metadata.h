@@ -8,6 +8,7 @@
 #include "broker/server/api/api_table.h"
 #include "broker/server/config/broker_config.h"
 #include "broker/server/node/departed_brokers.h"
+#include "broker/server/node/progress_monitor.h"
 #include "broker/server/node/suspected_brokers.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
@@ -22,6 +23,7 @@ struct MetadataComponents {
   ControllerChannel& controller;
   const DepartedBrokers& departed_brokers;
   SuspectedBrokers& suspected_brokers;
+  const ProgressMonitor* progress = nullptr;  // It may be null in tests.
 };
 
 env::Task<kafka::MetadataResponse> HandleMetadata(RequestContext& context,

@@ -71,6 +71,13 @@ struct GroupsSample {
   int64_t unreadable_records = 0;
 };
 
+// The amount of one kind of metadata. See controller::MetadataAmount.
+struct MetadataSample {
+  std::string kind;
+  int64_t used = 0;
+  int64_t limit = 0;
+};
+
 struct ControllerSample {
   bool active = false;
   int64_t active_brokers = 0, fenced_brokers = 0, controlled_shutdown_brokers = 0;
@@ -83,6 +90,7 @@ struct ControllerSample {
   int64_t last_committed_offset = 0;
   // BrokerMetricsSource reports the idle ratio of the event loops here. See ServerSample::network_idle_ratio.
   double idle_ratio = 1;
+  std::vector<MetadataSample> metadata;
 };
 
 // This node's view of the metadata quorum. Rates are in records per second. BrokerMetricsSource does not
@@ -127,7 +135,8 @@ struct FetcherSample {
 struct DiskSample {
   std::string path;
   int64_t capacity_bytes = 0;
-  int64_t available_bytes = 0;
+  int64_t available_bytes = 0;  // The free space outside the reserve (see storage::DiskReserve).
+  int64_t reserve_bytes = 0;    // The free space within the reserve.
 };
 
 // The transactions that this broker coordinates. See coordinator::TransactionStats.

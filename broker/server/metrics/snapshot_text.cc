@@ -103,6 +103,8 @@ void WriteDisks(const std::vector<DiskSample>& disks, Exposition& out) {
   for (const DiskSample& disk : disks) out.Sample({{"logDirectory", disk.path}}, disk.available_bytes);
   BeginFamily(out, "dohle_log_dir_capacity_bytes");
   for (const DiskSample& disk : disks) out.Sample({{"logDirectory", disk.path}}, disk.capacity_bytes);
+  BeginFamily(out, "dohle_log_dir_reserve_bytes");
+  for (const DiskSample& disk : disks) out.Sample({{"logDirectory", disk.path}}, disk.reserve_bytes);
 }
 
 void WriteReplicaCounts(const std::vector<PartitionSample>& partitions, Exposition& out) {
@@ -196,6 +198,10 @@ void WriteController(const ControllerSample& c, Exposition& out) {
   const auto one = [&](std::string_view what, int64_t n) {
     One(out, "kafka_controller_kafkacontroller_" + std::string(what), n);
   };
+  BeginFamily(out, "dohle_metadata_limit");
+  for (const MetadataSample& amount : c.metadata) out.Sample({{"kind", amount.kind}}, amount.limit);
+  BeginFamily(out, "dohle_metadata_used");
+  for (const MetadataSample& amount : c.metadata) out.Sample({{"kind", amount.kind}}, amount.used);
   One(out, "kafka_controller_controllereventmanager_avgidleratio", c.idle_ratio);
   one("activebrokercount", c.active_brokers);
   one("activecontrollercount", c.active ? 1 : 0);

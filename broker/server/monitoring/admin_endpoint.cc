@@ -45,7 +45,8 @@ void AdminEndpoint::ServeCertificates(std::function<std::string()> page) {
   has_certificates_ = true;
 }
 
-void AdminEndpoint::Ready(MetricsScraper* scraper) {
+void AdminEndpoint::Ready(MetricsScraper* scraper, std::function<Status()> check) {
+  check_ = std::move(check);
   scraper_ = scraper;
   ready_ = true;
 }
@@ -62,6 +63,9 @@ std::string AdminEndpoint::metrics_url() const {
 }
 
 env::Task<http::HttpResponse> AdminEndpoint::Readiness() {
+  const Status checked = ready_ && check_ ? check_() : OkStatus();
+  if (!checked.ok())
+    co_return Text(503, fmt::format("The broker is not ready, because {}.\n", Message(checked)));
   co_return ready_ ? Text(200, "ready\n")
                    : Text(503, "The broker is not ready, because it is starting or stopping.\n");
 }

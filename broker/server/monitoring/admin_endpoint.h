@@ -30,8 +30,9 @@ class AdminEndpoint {
   // on any executor until the environment has stopped.
   void ServeCertificates(std::function<std::string()> page);
   // Marks the broker as ready, so that /readyz and /metrics return 200. Must be called at most once.
-  // `scraper` must stay alive until the environment has stopped.
-  void Ready(MetricsScraper* scraper);
+  // `scraper` must stay alive until the environment has stopped. While `check` returns an error, /readyz
+  // returns 503 with its message. `check` is called on any executor, and may be empty.
+  void Ready(MetricsScraper* scraper, std::function<Status()> check = nullptr);
   // Marks the broker as shutting down, so that /readyz and /metrics return 503.
   void NotReady() { ready_ = false; }
   // Marks the broker as not ready and stops accepting connections, without waiting for the open ones. May be
@@ -49,6 +50,7 @@ class AdminEndpoint {
 
   std::function<std::string()> certificates_page_;  // It may be read once `has_certificates_` is true.
   std::atomic<bool> has_certificates_{false};
+  std::function<Status()> check_;  // It may be read once `ready_` is true.
   std::atomic<bool> ready_{false};
   std::atomic<MetricsScraper*> scraper_{nullptr};
   std::unique_ptr<http::HttpServer> http_;

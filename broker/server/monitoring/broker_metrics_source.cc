@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "broker/controller/controller.h"
+#include "broker/controller/metadata_limits.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_shard.h"
 #include "broker/coordinator/state/consumer_group.h"
@@ -21,6 +22,7 @@
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/fetch/fetch_session_cache.h"
 #include "broker/server/network/kafka_server.h"
+#include "broker/storage/disk_reserve.h"
 #include "lib/base/java_text.h"
 #include "lib/env/env.h"
 #include "lib/kafka/client/member_topics.h"
@@ -122,6 +124,8 @@ ControllerSample CountCluster(const metadata::MetadataImage& image) {
       sample.preferred_replica_imbalance += partition.leader != partition.preferred_leader();
     }
   }
+  for (const controller::MetadataAmount& amount : controller::MeasureMetadata(image))
+    sample.metadata.push_back({std::string(amount.kind), amount.used, amount.limit});
   sample.last_applied_offset = image.provenance.last_contained_offset.value();
   sample.last_applied_timestamp_ms = image.provenance.last_contained_log_time_ms;
   return sample;
@@ -148,8 +152,9 @@ std::vector<DiskSample> MeasureDisks(env::FileSystem& file_system, const replica
     if (std::ranges::count(logs.offline_directories, path) > 0) continue;
     const StatusOr<env::SpaceInfo> space = file_system.Space(path);
     if (!space.ok()) continue;
-    disks.push_back(
-        {path, static_cast<int64_t>(space->total_bytes), static_cast<int64_t>(space->free_bytes)});
+    const auto free = static_cast<int64_t>(space->free_bytes);
+    const int64_t reserve = std::min(free, storage::ReserveBytes(space->total_bytes));
+    disks.push_back({path, static_cast<int64_t>(space->total_bytes), free - reserve, reserve});
   }
   return disks;
 }

@@ -11,6 +11,7 @@
 #include "broker/server/node/awaited_heartbeats.h"
 #include "broker/server/node/controller_channel.h"
 #include "broker/server/node/own_broker_epoch.h"
+#include "broker/server/node/progress_monitor.h"
 #include "lib/base/log.h"
 #include "lib/env/env.h"
 #include "lib/kafka/error_code.h"
@@ -73,6 +74,12 @@ Registration::Registration(RegistrationOptions options, OwnBrokerEpoch& epoch, C
 
 Registration::~Registration() = default;
 
+void Registration::UpdateStaleness() {
+  if (options_.progress == nullptr) return;
+  options_.progress->set_metadata_stale(fenced_ && log_.applied_offset() == fenced_at_offset_ &&
+                                        log_.cache().Current()->cluster.IsActive(options_.node_id));
+}
+
 env::Task<StatusOr<Registration::HeartbeatResult>> Registration::SendHeartbeat(bool want_shut_down,
                                                                                absl::Duration timeout) {
   kafka::BrokerHeartbeatRequest request;
@@ -84,7 +91,9 @@ env::Task<StatusOr<Registration::HeartbeatResult>> Registration::SendHeartbeat(b
     request.offline_log_dirs = options_.replicas->directories().offline()->ids;
   if (options_.cordoned_log_dirs && log_.cache().Current()->features.metadata_version() >= kCordoning)
     request.cordoned_log_dirs = options_.cordoned_log_dirs();
-  request.want_fence = false;
+  UpdateStaleness();
+  request.want_fence = options_.progress != nullptr &&
+                       options_.progress->ShouldWithdraw(*log_.cache().Current(), options_.node_id);
   request.want_shut_down = want_shut_down;
   auto result = co_await controller_.Call<kafka::BrokerHeartbeatResponse>(
       request, timeout, want_shut_down ? timeout : kAttemptTimeout);
@@ -199,7 +208,9 @@ env::Task<absl::Duration> Registration::HeartbeatOrRegister() {
     if (heartbeat_result->fenced && !fenced_)
       log::Warning("server", "The controller has fenced this broker.");
     if (!heartbeat_result->fenced && fenced_) log::Info("server", "The controller has unfenced this broker.");
+    if (!fenced_) fenced_at_offset_ = reported_offset_;
     fenced_ = heartbeat_result->fenced;
+    UpdateStaleness();
     if (!stopped_ && LacksDirectories()) co_await RegisterAgain();
     // More metadata was applied during the heartbeat, and a broker in controlled shutdown is waiting for this
     // broker to report the new offset.

@@ -31,6 +31,7 @@ namespace dohle::server {
 
 class ControllerChannel;
 class OwnBrokerEpoch;
+class ProgressMonitor;
 
 struct RegistrationOptions {
   NodeId node_id = kNoNode;
@@ -55,6 +56,9 @@ struct RegistrationOptions {
   // The source of the offline directories and the replica-to-directory assignments that are reported to the
   // controller (KIP-858). May be null in tests.
   const replica::ReplicaSet* replicas = nullptr;
+  // The heartbeats ask for fencing while this monitor reports a problem, and they tell the monitor whether the
+  // metadata is stale. May be null in tests.
+  ProgressMonitor* progress = nullptr;
 };
 
 class Registration {
@@ -94,6 +98,8 @@ class Registration {
   env::Task<StatusOr<HeartbeatResult>> SendHeartbeat(bool want_shut_down, absl::Duration timeout);
   // Reports the directory of each replica whose directory is missing or wrong in the metadata (KIP-858).
   env::Task<void> AssignDirectories(absl::Duration timeout);
+  // Updates ProgressMonitor::metadata_stale().
+  void UpdateStaleness();
   // Performs the controlled shutdown.
   env::Task<void> Leave();
   env::Task<void> HeartbeatLoop();
@@ -108,6 +114,7 @@ class Registration {
   env::Env& env_;
   bool fenced_ = false;             // Whether the last heartbeat response reported the broker as fenced.
   Offset reported_offset_{-1};      // The metadata offset that the last heartbeat reported.
+  Offset fenced_at_offset_{-1};     // The value of `reported_offset_` when `fenced_` became true.
   bool directories_known_ = false;  // True if the metadata had the correct directory for every replica.
   std::atomic<bool> stopped_{false};
   std::shared_ptr<env::OneShot<bool>> ended_;  // Set when the heartbeat loop has ended.

@@ -6,6 +6,7 @@
 //   EIO     Every intercepted operation fails, as on a broken device.
 //   ENOSPC  Operations that need space fail.
 //   EROFS   Operations that modify anything fail.
+//   HANG    Syncs block until the control file changes.
 //
 // The control file is read on every call, so a test can break and repair the disk while the program runs.
 #define _GNU_SOURCE
@@ -34,6 +35,10 @@ static int failure(enum kind kind, const char* path) {
   *prefix++ = 0;
   const size_t length = strlen(prefix);
   if (strncmp(path, prefix, length) != 0 || (path[length] != '/' && path[length] != 0)) return 0;
+  while (kind == SYNCS && strncmp(line, "HANG", 4) == 0) {
+    usleep(50000);
+    if (!read_control("FAILING_DISK", line, sizeof(line))) return 0;
+  }
   if (strcmp(line, "EIO") == 0) return EIO;
   if (strcmp(line, "ENOSPC") == 0 && kind == GROWS) return ENOSPC;
   if (strcmp(line, "EROFS") == 0 && (kind == GROWS || kind == CHANGES)) return EROFS;

@@ -1,0 +1,103 @@
+#include "broker/controller/metadata_limits.h"
+
+#include <gtest/gtest.h>
+
+#include "broker/controller/decision_runner.h"
+#include "broker/controller/restart_permits.h"
+#include "broker/controller/testing/test_cluster.h"
+#include "lib/kafka/user_registry.h"
+
+namespace dohle::controller {
+namespace {
+
+class MetadataLimitsTest : public ::testing::Test {
+ protected:
+  using Type = metadata::ConfigResourceType;
+
+  MetadataLimitsTest() {
+    cluster_.AddBrokers({1, 2});
+    topic_ = cluster_.AddTopic("orders", {testing::Ids({1}), testing::Ids({1, 2})});
+    cluster_.SetConfig(Type::kTopic, "orders", "segment.ms", "1000");
+    cluster_.SetConfig(Type::kUserRegistry, "users", "alice", User(kafka::UserRecord::State::kActive));
+  }
+  static std::string User(kafka::UserRecord::State state) {
+    return kafka::FormatUserRecord({.state = state, .owner = "uid", .generation = 1});
+  }
+  static VersionedRecord NewAcl(kafka::AclPermission permission) {
+    kafka::AccessControlEntryRecord record;
+    record.id = Uuid(1, 1);
+    record.permission_type = static_cast<int8_t>(permission);
+    return {std::move(record), 0};
+  }
+  RecordList NewTopic(std::string name) const {
+    kafka::TopicRecord record;
+    record.name = std::move(name);
+    record.topic_id = Uuid(2, 2);
+    return {{record, 0},
+            metadata::ToRecord(record.topic_id, PartitionIndex(0), cluster_.Partition("orders"),
+                               metadata::kLatestMetadataVersion)};
+  }
+  VersionedRecord Reassignment() const {
+    kafka::PartitionChangeRecord record;
+    record.topic_id = topic_;
+    record.partition_id = 0;
+    record.replicas = std::vector<int32_t>{1, 2};
+    return {std::move(record), 0};
+  }
+  // Returns whether `records` are accepted when every kind has reached `times` its limit.
+  bool Accepts(const RecordList& records, int64_t times = 1) const {
+    MetadataImage full = cluster_.image();
+    const int64_t mib = times << 20;
+    full.usage = {300'000 * times, 64 * mib, 16 * mib, 16 * mib, 4 * mib, 32 * mib, 128 * mib};
+    return CheckMetadataLimits(full, CheckReplayable(full, EncodeRecords(records).value()).value(), records)
+        .ok();
+  }
+
+  testing::TestCluster cluster_;
+  TopicId topic_;
+};
+
+TEST_F(MetadataLimitsTest, RefusesGrowthOfEveryKind) {
+  for (const Type type :
+       {Type::kTopic, Type::kBroker, Type::kGroup, Type::kClientMetrics, Type::kUserRegistry}) {
+    EXPECT_TRUE(Accepts({ConfigChange({type, "7"}, "key", "value")}, 0));
+    EXPECT_FALSE(Accepts({ConfigChange({type, "7"}, "key", "value")}));
+  }
+  EXPECT_FALSE(Accepts({ConfigChange({Type::kBroker, "001"}, "key", "value")}));
+  EXPECT_FALSE(Accepts({NewAcl(kafka::AclPermission::kAllow)}));
+  EXPECT_FALSE(Accepts(NewTopic("more")));
+}
+
+TEST_F(MetadataLimitsTest, LeavesAWayOutFarAboveTheLimits) {
+  EXPECT_TRUE(Accepts({ConfigChange({Type::kTopic, "orders"}, "segment.ms", std::nullopt)}, 2));
+  EXPECT_TRUE(Accepts({ConfigChange({Type::kTopic, "orders"}, "segment.ms", "2000")}, 2));
+  EXPECT_TRUE(Accepts({ConfigChange({Type::kTopic, "orders"}, "retention.ms", "1")}, 2));
+  EXPECT_TRUE(Accepts({ConfigChange({Type::kBroker, "1"}, kRestartPermit, "1")}, 2));
+  EXPECT_TRUE(Accepts(
+      {ConfigChange({Type::kUserRegistry, "users"}, "alice", User(kafka::UserRecord::State::kRevoking))}, 2));
+  EXPECT_TRUE(Accepts(NewTopic("__consumer_offsets"), 2));
+  EXPECT_TRUE(Accepts({Reassignment()}, 2));
+}
+
+TEST_F(MetadataLimitsTest, DenyingAclsHaveALimitedMargin) {
+  EXPECT_TRUE(Accepts({NewAcl(kafka::AclPermission::kDeny)}));
+  EXPECT_FALSE(Accepts({NewAcl(kafka::AclPermission::kDeny)}, 2));
+}
+
+TEST_F(MetadataLimitsTest, UsageReturnsToZero) {
+  cluster_.Replay(Reassignment());
+  cluster_.SetPartition("orders", 1, cluster_.Partition("orders", 1));
+  EXPECT_EQ(cluster_.image().usage.replicas, 4);
+  cluster_.SetConfig(Type::kTopic, "orders", "segment.ms", "1000000");
+  cluster_.Replay(NewAcl(kafka::AclPermission::kAllow));
+  kafka::RemoveAccessControlEntryRecord acl;
+  acl.id = Uuid(1, 1);
+  kafka::RemoveTopicRecord topic;
+  topic.topic_id = topic_;
+  cluster_.Replay(
+      RecordList{{acl, 0}, {topic, 0}, ConfigChange({Type::kUserRegistry, "users"}, "alice", std::nullopt)});
+  EXPECT_EQ(cluster_.image().usage, metadata::MetadataUsage());
+}
+
+}  // namespace
+}  // namespace dohle::controller

@@ -1,0 +1,84 @@
+#include "broker/server/node/progress_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/storage/disk_diagnosis.h"
+#include "lib/base/log.h"
+
+namespace dohle::server {
+namespace {
+
+constexpr int kDiskProbePauseSeconds = 5;
+constexpr int kDiskHangSeconds = 30;
+
+}  // namespace
+
+struct ProgressMonitor::Probe {
+  std::string directory;
+  // The age of the running probe. It is negative during the pause before the next probe. It counts the ticks of
+  // the monitor, so that a suspension of the whole process does not look like a hanging disk.
+  std::atomic<int> seconds{-kDiskProbePauseSeconds};
+
+  bool hangs() const { return seconds >= kDiskHangSeconds; }
+};
+
+ProgressMonitor::ProgressMonitor(env::Env& env, const std::set<std::string>& directories) : env_(env) {
+  for (const std::string& directory : directories)
+    probes_.emplace_back(std::make_shared<Probe>())->directory = directory;
+}
+
+void ProgressMonitor::Start(IsOffline is_offline) {
+  env::Spawn(*env_.executors.front(), Run(stop_, std::move(is_offline)));
+}
+
+env::Task<void> ProgressMonitor::Run(std::shared_ptr<env::StopSignal> stop, IsOffline is_offline) {
+  for (;;) {
+    (void)co_await stop->SleepFor(absl::Seconds(1));
+    if (stop->stopped()) co_return;  // This object may no longer exist.
+    for (const auto& probe : probes_) {
+      if (is_offline(probe->directory)) {
+        probe->seconds = -kDiskProbePauseSeconds;
+      } else {
+        Tick(probe);
+      }
+    }
+  }
+}
+
+void ProgressMonitor::Tick(const std::shared_ptr<Probe>& probe) {
+  const int seconds = ++probe->seconds;
+  if (seconds == kDiskHangSeconds) {
+    log::Error("server",
+               "A write to {} has not finished for {} seconds. This node is not ready, and leaves its "
+               "partitions to other brokers until the disk responds. Check the volume.",
+               probe->directory, seconds);
+  }
+  if (seconds != 0) return;
+  env_.blocking_pool.Submit([probe, file_system = &env_.file_system] {
+    storage::WaitForDisk(*file_system, probe->directory);
+    if (probe->seconds.exchange(-kDiskProbePauseSeconds) >= kDiskHangSeconds)
+      log::Info("server", "The disk of {} responds again.", probe->directory);
+  });
+}
+
+bool ProgressMonitor::DiskHangs() const { return std::ranges::any_of(probes_, &Probe::hangs); }
+
+Status ProgressMonitor::Check() const {
+  for (const auto& probe : probes_) {
+    if (probe->hangs())
+      return MakeStatus(StatusCode::kUnavailable, "the disk of {} does not respond", probe->directory);
+  }
+  return metadata_stale_ ? MakeStatus(StatusCode::kUnavailable, "it has stopped applying metadata")
+                         : OkStatus();
+}
+
+bool ProgressMonitor::ShouldWithdraw(const metadata::MetadataImage& image, NodeId own_id) const {
+  if (Check().ok()) return false;
+  for (const auto& [id, broker] : image.cluster.brokers) {
+    if (id != own_id && broker.active()) return true;
+  }
+  return false;
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,55 @@
+// Keeps the last part of a volume free of ordinary records. The broker needs that reserve for the writes that
+// let an administrator free space: metadata changes, checkpoints, offset commits and transaction markers.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "lib/env/file_system.h"
+
+namespace dohle::storage {
+
+// The purpose of a write. Each value is the number of eighths of the reserve that the write must leave free.
+// A follower may go further than its leader, so that it can copy every record that the leader has accepted.
+// The last quarter remains for the metadata log, the indexes and the checkpoints.
+enum class SpaceUse : uint8_t {
+  kNewRecords = 8,  // Records from producers, and moves between log directories.
+  kReplication = 6,
+  kCoordination = 4,  // Offset commits, the state of groups and transactions, and transaction markers.
+  kReplicatedCoordination = 3,
+  kCompaction = 2,  // Compaction needs the space only for a short time, and then frees more.
+};
+
+// Returns the size of the reserve on a volume of `total_bytes`. It is 5% of the volume, within the range from
+// 32 MiB to 1 GiB, but never more than a quarter of the volume.
+int64_t ReserveBytes(uint64_t total_bytes);
+
+// Estimates the free space of one directory from the last measurement and the writes since then. The class is
+// thread-safe.
+class DiskReserve {
+ public:
+  // `file_system` must outlive this object.
+  DiskReserve(env::FileSystem& file_system, std::string path)
+      : file_system_(file_system), path_(std::move(path)) {}
+
+  // Accounts for a write of `bytes`, or returns kResourceExhausted if the write would leave less space than
+  // `use` allows. It calls Measure() only when the claims since the last measurement have taken an eighth of
+  // the space outside the reserve, and at least 1/64 of the reserve.
+  Status Claim(SpaceUse use, uint64_t bytes);
+  // Reads the free space from the file system. The owner must call it regularly, because the estimate does not
+  // include deletions and other writers. While the space is unknown, all claims succeed.
+  void Measure();
+  // Returns true if new records are refused or will be soon.
+  bool low() const { return reserve_bytes_ > 0 && free_bytes_ < reserve_bytes_ * 3 / 2; }
+
+ private:
+  env::FileSystem& file_system_;
+  const std::string path_;
+  std::atomic<int64_t> reserve_bytes_{0};
+  std::atomic<int64_t> free_bytes_{0};
+  std::atomic<int64_t> measure_at_bytes_{0};  // Claim() measures when `free_bytes_` has fallen to this value.
+};
+
+}  // namespace dohle::storage

@@ -1,0 +1,15 @@
+// The names of Kafka's internal topics, which the coordinators write.
+#pragma once
+
+#include <string_view>
+
+namespace dohle::kafka {
+
+inline constexpr std::string_view kConsumerOffsetsTopic = "__consumer_offsets";
+inline constexpr std::string_view kTransactionStateTopic = "__transaction_state";
+
+inline bool IsInternalTopic(std::string_view topic) {
+  return topic == kConsumerOffsetsTopic || topic == kTransactionStateTopic || topic == "__share_group_state";
+}
+
+}  // namespace dohle::kafka
