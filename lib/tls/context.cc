@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "lib/tls/openssl.h"
+#include "lib/tls/peer_validation.h"
 #include "lib/tls/session.h"
 
 namespace dohle::tls {
@@ -83,8 +84,25 @@ Status SetTrust(SSL_CTX* context, const ContextOptions& options) {
     SSL_CTX_set_default_verify_paths(context);
     if (sk_X509_OBJECT_num(X509_STORE_get0_objects(store)) <= static_cast<int>(options.trusted.size()))
       SSL_CTX_load_verify_file(context, kSystemCertificates);
+  } else {
+    // Public authorities keep OpenSSL's stricter rules, because everybody can get a certificate from them.
+    SSL_CTX_set_cert_verify_callback(context, &ValidatePeer, nullptr);
   }
   return OkStatus();
+}
+
+// Lets the key store hold the certificates that ValidatePeer() accepts. The security level still applies to
+// cipher suites, key exchanges and the signatures of a handshake.
+void AllowWeakerOwnCertificates(SSL_CTX* context) {
+  static const auto kDefaultCheck = SSL_CTX_get_security_callback(context);
+  SSL_CTX_set_security_callback(context,
+                                [](const SSL* ssl, const SSL_CTX* owner, int operation, int bits,
+                                   int algorithm, void* object, void* data) -> int {
+                                  if (operation == SSL_SECOP_EE_KEY || operation == SSL_SECOP_CA_KEY)
+                                    return bits >= kMinKeySecurityBits;
+                                  if (operation == SSL_SECOP_CA_MD) return bits >= kMinSignatureSecurityBits;
+                                  return kDefaultCheck(ssl, owner, operation, bits, algorithm, object, data);
+                                });
 }
 
 }  // namespace
@@ -96,8 +114,9 @@ Context::Context(const ContextOptions& options)
   DOHLE_CHECK(native_ != nullptr);
   SSL_CTX_set_options(native_, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET |
                                    SSL_OP_CIPHER_SERVER_PREFERENCE);
-  // Level 2 rejects SHA-1 signatures and RSA keys below 2,048 bits. Not every build of OpenSSL defaults to it.
+  // Level 2 requires 112 bits of security in a handshake. Not every build of OpenSSL defaults to it.
   if (SSL_CTX_get_security_level(native_) < 2) SSL_CTX_set_security_level(native_, 2);
+  AllowWeakerOwnCertificates(native_);
   // An idle connection holds no buffers, and the chain is sent as it is instead of being built each time.
   SSL_CTX_set_mode(native_, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_cache_mode(native_, SSL_SESS_CACHE_OFF);
