@@ -18,13 +18,16 @@ namespace dohle::oauth {
 struct SigningKey {
   std::string id;         // Empty if the key has none.
   std::string family;     // "RSA", or the name of a curve, such as "P-256".
-  std::string algorithm;  // Empty if the key may be used with every algorithm of its family.
-  std::string jwk;        // The public parameters as JSON.
+  std::string algorithm;  // It only serves to choose among several keys that fit a token. It may be empty.
+  std::string
+      material;  // The raw public key on an Edwards curve, and otherwise the public parameters as JSON.
+  std::string sha1_thumbprint, sha256_thumbprint;  // The fields x5t and x5t#S256. They may be empty.
 };
 using KeySet = std::vector<SigningKey>;
 
-// Returns the keys that can verify signatures: RSA keys of at least 2048 bits, and keys on P-256, P-384 and
-// P-521. Other keys are skipped. Returns kInvalidArgument if `json` is not a key set or has no such key.
+// Returns the keys that can verify signatures: RSA keys of at least 2048 bits, and keys on P-256, P-384,
+// P-521, Ed25519 and Ed448 (RFC 8037). Other keys are skipped. Returns kInvalidArgument if `json` is not a key
+// set or has no such key.
 StatusOr<KeySet> ParseKeySet(std::string_view json);
 
 struct TokenRules {

@@ -36,16 +36,19 @@ def jaas(**options):
 
 
 class Key:
-    """Holds a private key for the algorithm RS256, PS256 or ES256 in `directory`."""
+    """Holds a private key for the algorithm RS256, PS256, ES256, Ed25519 or Ed448 in `directory`."""
 
     def __init__(self, directory, name, algorithm="RS256"):
         self.name, self.algorithm, self._path, self._lock = name, algorithm, directory / f"{name}.key", threading.Lock()
-        elliptic = algorithm == "ES256"
-        self._path.write_bytes(self._openssl("genpkey", [], "-algorithm", *(["EC", "-pkeyopt", "ec_paramgen_curve:P-256"] if elliptic else ["RSA"])))
+        elliptic, edwards = algorithm == "ES256", algorithm.startswith("Ed")
+        kind = ["EC", "-pkeyopt", "ec_paramgen_curve:P-256"] if elliptic else [algorithm if edwards else "RSA"]
+        self._path.write_bytes(self._openssl("genpkey", [], "-algorithm", *kind))
         self.public = self._openssl("pkey", [], "-in", self._path, "-pubout", "-outform", "DER")
         # The numbers are at fixed distances from the end of the DER encoding.
         numbers = ({"kty": "EC", "crv": "P-256", "x": encode(self.public[-64:-32]), "y": encode(self.public[-32:])} if elliptic else
                    {"kty": "RSA", "n": encode(self.public[-261:-5]), "e": "AQAB"})
+        if edwards:
+            self.algorithm, numbers = "EdDSA", {"kty": "OKP", "crv": algorithm, "x": encode(self.public[12:])}
         self.jwk = {"kid": name, "use": "sig", **numbers}
 
     def _openssl(self, command, files, *words):
@@ -61,7 +64,10 @@ class Key:
         with self._lock:
             text = self._path.with_suffix(".in")
             text.write_text(signed)
-            signature = self._openssl("dgst", [text], "-sha256", "-sign", self._path, *padding)
+            if self.algorithm == "EdDSA":
+                signature = self._openssl("pkeyutl", [], "-sign", "-rawin", "-inkey", self._path, "-in", text)
+            else:
+                signature = self._openssl("dgst", [text], "-sha256", "-sign", self._path, *padding)
         if self.algorithm == "ES256":
             r_end = 4 + signature[3]
             signature = b"".join(int.from_bytes(n, "big").to_bytes(32, "big") for n in (signature[4:r_end], signature[r_end + 2:]))
