@@ -9,6 +9,7 @@
 #include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
 #include "broker/controller/user_registry_rules.h"
+#include "broker/metadata/user_registry_record.h"
 #include "lib/base/text_list.h"
 
 namespace dohle::controller {
@@ -213,6 +214,8 @@ Decision<Response> ForEachResource(const DecisionContext& context, const Request
     DOHLE_CHECK(error.ok() || records.empty());
     if (error.ok() && decision.records.size() + records.size() > kMaxRecordsPerRequest)
       error = TooManyRecords();
+    for (VersionedRecord& change : records)
+      change.record = metadata::ToStoredForm(std::get<kafka::ConfigRecord>(std::move(change.record)));
     // A permit is checked against the image, so a second permit in the same request would not see the first.
     if (error.ok() && RequestsPermit(records) && std::exchange(has_permit, true))
       error = ApiError(ErrorCode::kInvalidRequest, "A request can acquire only one restart permit.");

@@ -7,6 +7,7 @@
 #include "broker/metadata/record_identity.h"
 #include "broker/metadata/registration_fields.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/metadata/user_registry_record.h"
 #include "lib/base/check.h"
 
 namespace dohle::metadata {
@@ -165,7 +166,8 @@ class RecordReplay {
 
   // ---- Configurations, features and producer IDs
 
-  Status operator()(const kafka::ConfigRecord& record) {
+  Status operator()(const kafka::ConfigRecord& stored) {
+    const kafka::ConfigRecord record = FromStoredForm(stored);
     ConfigResource resource{static_cast<ConfigResourceType>(record.resource_type),
                             std::string(record.resource_name.view())};
     const std::string key = ConfigsImage::Key(resource.type, resource.name);

@@ -1,6 +1,7 @@
 #include "broker/metadata/image_writer.h"
 
 #include "broker/metadata/format.h"
+#include "broker/metadata/user_registry_record.h"
 #include "lib/base/check.h"
 
 namespace dohle::metadata {
@@ -59,7 +60,7 @@ void WriteConfigs(const ConfigsImage& image, const Sink& write) {
       record.resource_name = resource.name;
       record.name = name;
       record.value = kafka::Text(value);
-      Write({std::move(record), 0}, write);
+      Write({ToStoredForm(std::move(record)), 0}, write);
     }
   }
 }

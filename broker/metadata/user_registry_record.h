@@ -1,0 +1,43 @@
+// Converts the records of the user registry (lib/kafka/user_registry.h) to and from their stored form.
+//
+// Apache Kafka drops the settings of unknown resource types when it writes a snapshot, but it keeps all settings
+// of brokers. The log and the snapshots therefore hold the registry as the settings of a broker with a negative
+// id. Neither implementation lets a client describe or alter such a broker. The functions are pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "broker/metadata/image.h"
+#include "broker/metadata/record.h"
+#include "lib/kafka/user_registry.h"
+
+namespace dohle::metadata {
+
+// Apache Kafka's controller requires that the name of a broker resource is a number.
+inline constexpr std::string_view kUserRegistryBroker = "-100";
+// The prefix prevents that the name of a user is mistaken for a setting.
+inline constexpr std::string_view kUserRegistryKeyPrefix = "dohle.user.";
+
+// Returns the form of `record` for the log or a snapshot. Records of other resources are returned unchanged.
+inline kafka::ConfigRecord ToStoredForm(kafka::ConfigRecord record) {
+  if (record.resource_type != kafka::kUserRegistryResourceType) return record;
+  record.resource_type = static_cast<int8_t>(ConfigResourceType::kBroker);
+  record.resource_name = kUserRegistryBroker;
+  record.name = std::string(kUserRegistryKeyPrefix) + std::string(record.name.view());
+  return record;
+}
+
+// Reverses ToStoredForm().
+inline kafka::ConfigRecord FromStoredForm(kafka::ConfigRecord record) {
+  if (record.resource_type != static_cast<int8_t>(ConfigResourceType::kBroker) ||
+      record.resource_name.view() != kUserRegistryBroker ||
+      !record.name.view().starts_with(kUserRegistryKeyPrefix))
+    return record;
+  record.resource_type = kafka::kUserRegistryResourceType;
+  record.resource_name = kafka::kUserRegistryResourceName;
+  record.name = std::string(record.name.view().substr(kUserRegistryKeyPrefix.size()));
+  return record;
+}
+
+}  // namespace dohle::metadata
