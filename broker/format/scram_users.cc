@@ -76,7 +76,7 @@ StatusOr<std::string> ScramUserRecord(std::string_view argument) {
   if (record.salt.empty() || !keys) return InvalidScramUser("salt and saltedpassword must be in base64");
   record.stored_key = keys->stored_key;
   record.server_key = keys->server_key;
-  return kafka::EncodeMetadataRecord(record, 0);
+  return kafka::TryEncodeMetadataRecord(record, 0);
 }
 
 }  // namespace dohle

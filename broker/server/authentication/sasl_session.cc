@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "broker/server/network/message_codec.h"
+#include "broker/server/network/principal_limit.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/error_code.h"
@@ -245,6 +246,8 @@ SaslSession::Reply SaslSession::Complete(RequestContext& context, sasl::ServerSt
   // The mechanism has read the credential at the first token, and the client decides when it sends the last one.
   if (step.identity.credential != nullptr && step.identity.credential->IsRevoked())
     return Reject(context, "The credential was changed or deleted during the authentication.", "");
+  if (const Status fits = CheckPrincipalLength(step.identity.principal); !fits.ok())
+    return Reject(context, std::string(Message(fits)), "");
   if (listener_.refused_users.contains(step.identity.principal.name))
     return Reject(context, "The name of the user is in dohle.sasl.refused.users.", "");
   kafka::Principal& principal = context.connection.principal;

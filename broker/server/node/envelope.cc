@@ -13,7 +13,8 @@ kafka::EnvelopeRequest MakeEnvelope(const OriginalClient& client, std::string_vi
   principal.token_authenticated = client.principal.token_authenticated;
   kafka::EnvelopeRequest envelope;
   envelope.request_data = frame;
-  envelope.request_principal = kafka::Text(kafka::EncodeVersionPrefixed(principal, 0));
+  // The controller refuses an envelope whose principal is empty.
+  envelope.request_principal = kafka::Text(kafka::TryEncodeVersionPrefixed(principal, 0).value_or(""));
   envelope.client_host_address = kafka::Text(env::AddressBytes(client.host));
   return envelope;
 }

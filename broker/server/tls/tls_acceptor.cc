@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/server/network/principal_limit.h"
 #include "broker/server/tls/handshake_table.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/one_shot.h"
@@ -117,6 +118,7 @@ class TlsAcceptor::Handshake final : public tls::HandshakeRunner {
       StatusOr<std::string> name = credentials_->principal_mapper.Map(*connection_.peer_name());
       if (!name.ok()) return Fail(name.status());
       principal.name = std::move(*name);
+      if (const Status fits = CheckPrincipalLength(principal); !fits.ok()) return Fail(fits);
     }
     ReleaseLimits();
     credentials_ = nullptr;
