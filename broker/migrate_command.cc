@@ -7,6 +7,7 @@
 #include "broker/migrate/client_security.h"
 #include "broker/migrate/cluster_inspection.h"
 #include "broker/migrate/local_inspection.h"
+#include "broker/startup/node_security.h"
 #include "lib/env/posix/posix_env.h"
 
 namespace dohle {
@@ -49,6 +50,29 @@ StatusOr<migrate::Inventory> InspectRunningCluster(env::PosixEnv& posix, const C
   return inventory;
 }
 
+env::Task<void> StartAndStop(NodeSecurity* security, metrics::Registry* registry, env::PosixEnv* posix,
+                             Status* outcome) {
+  Status status = co_await security->Start(*registry);
+  if (status.ok()) status = security->tls().CheckListeners();
+  co_await security->Stop();
+  *outcome = status;
+  posix->RequestTermination();
+}
+
+// Starts the broker's own components for TLS and SASL. They bind no port and change no file.
+Status TryNodeSecurity(const server::LoadedConfig& loaded) {
+  env::PosixEnv posix({.event_loops = 1, .io_threads = 1});
+  const server::LiveConfig config(loaded);
+  metrics::Registry registry;
+  NodeSecurity security(posix.env(), config);
+  Status outcome = absl::CancelledError("The check was interrupted.");
+  posix.Start();
+  env::Spawn(*posix.env().executors.front(), StartAndStop(&security, &registry, &posix, &outcome));
+  posix.WaitForTermination();
+  posix.Stop();
+  return outcome;
+}
+
 }  // namespace
 
 StatusOr<bool> RunMigrateCheck(const CommandLine& line, const server::Environment& environment) {
@@ -61,7 +85,7 @@ StatusOr<bool> RunMigrateCheck(const CommandLine& line, const server::Environmen
     server::ConfigSources sources{
         .file_name = *line.properties_file, .environment = environment, .file_system = &file_system};
     DOHLE_ASSIGN_OR_RETURN(sources.file_text, file_system.ReadFileToString(sources.file_name));
-    DOHLE_ASSIGN_OR_RETURN(local, migrate::InspectLocalNode(posix.env(), sources));
+    DOHLE_ASSIGN_OR_RETURN(local, migrate::InspectLocalNode(posix.env(), sources, &TryNodeSecurity));
   }
   DOHLE_ASSIGN_OR_RETURN(migrate::Inventory inventory, InspectRunningCluster(posix, line, environment));
   inventory.local = std::move(local);

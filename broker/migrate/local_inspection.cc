@@ -2,10 +2,8 @@
 
 #include <utility>
 
-#include "broker/server/authentication/node_authentication.h"
 #include "broker/server/config/config_issues.h"
 #include "broker/server/config/properties.h"
-#include "broker/server/tls/credentials.h"
 #include "broker/storage/file_names.h"
 #include "broker/storage/old_messages.h"
 #include "broker/storage/partition_directory.h"
@@ -13,24 +11,6 @@
 
 namespace dohle::migrate {
 namespace {
-
-Status LoadSecurity(env::Env& env, const server::LoadedConfig& loaded) {
-  const server::ListenersConfig& listeners = loaded.config.listeners;
-  for (const auto* role : {&listeners.broker, &listeners.controller}) {
-    for (const server::ListenerConfig& listener : *role) {
-      if (!kafka::UsesTls(listener.protocol)) continue;
-      DOHLE_ASSIGN_OR_RETURN(server::SslConfig config,
-                             server::ReadSslConfig(loaded.values, listener.name, listener.protocol));
-      const Status status =
-          server::MakeCredentials(server::ReadCredentialSource(env.file_system, std::move(config)),
-                                  {.listener = listener.name, .protocol = listener.protocol, .accepts = true})
-              .status();
-      if (status.ok()) continue;
-      return MakeStatus(status.code(), "Listener {} cannot use TLS: {}.", listener.name, Message(status));
-    }
-  }
-  return server::NodeAuthentication(env, loaded).Load(env.transport, env.transport);
-}
 
 // Only the first batch is read, because old records precede new ones unless the format was lowered.
 StatusOr<bool> StartsWithOldRecords(env::FileSystem& file_system, const std::string& path) {
@@ -75,7 +55,8 @@ Status FindOldRecords(env::FileSystem& file_system, const std::string& log_dir, 
 
 }  // namespace
 
-StatusOr<LocalNode> InspectLocalNode(env::Env& env, const server::ConfigSources& sources) {
+StatusOr<LocalNode> InspectLocalNode(env::Env& env, const server::ConfigSources& sources,
+                                     const StartupCheck& check_startup) {
   LocalNode node;
   // A syntax error is also the error of LoadConfigSources() below.
   server::ConfigMap file = server::ParseProperties(sources.file_text).value_or(server::ConfigMap());
@@ -86,7 +67,7 @@ StatusOr<LocalNode> InspectLocalNode(env::Env& env, const server::ConfigSources&
     if (const auto id = ParseJavaInt(JavaTrim(file[key]))) node.id = NodeId(*id);
   }
   const StatusOr<server::LoadedConfig> loaded = server::LoadConfigSources(sources);
-  const Status startable = loaded.ok() ? LoadSecurity(env, *loaded) : loaded.status();
+  const Status startable = loaded.ok() ? check_startup(*loaded) : loaded.status();
   node.start_error = Message(startable);
   if (loaded.ok()) node.id = loaded->config.node_id;
   // The logs are also searched after a mistake in the file, so that one run reports as much as possible. The

@@ -161,9 +161,20 @@ Status CheckValidityPeriod(const Credentials& credentials, int64_t now_ms) {
   if (!credentials.certificate) return OkStatus();
   const tls::CertificateInfo& certificate = *credentials.certificate;
   if (now_ms >= certificate.not_before_ms && now_ms <= certificate.not_after_ms) return OkStatus();
-  return MakeStatus(StatusCode::kInvalidArgument, "the certificate of {} is only valid from {} to {}",
+  return MakeStatus(StatusCode::kInvalidArgument, "the certificate of {} is only valid from {} to {}{}",
                     certificate.subject, FormatCertificateTime(certificate.not_before_ms),
-                    FormatCertificateTime(certificate.not_after_ms));
+                    FormatCertificateTime(certificate.not_after_ms),
+                    now_ms > certificate.not_after_ms ? ", so it has expired" : "");
+}
+
+Status CheckUsable(const Credentials& credentials, const TlsUse& use, int64_t now_ms) {
+  Status usable = CheckValidityPeriod(credentials, now_ms);
+  if (usable.ok() && use.accepts && use.connects)
+    usable = tls::Session::TryHandshake(*credentials.context, *credentials.context, now_ms);
+  if (usable.ok()) return usable;
+  return MakeStatus(StatusCode::kInvalidArgument,
+                    "Connections on listener {} will probably fail: {}. Check its key store and trust store.",
+                    use.listener, Message(usable));
 }
 
 Status CheckReplacement(const Credentials& current, const Credentials& next, const TlsUse& use,

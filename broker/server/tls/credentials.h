@@ -59,6 +59,10 @@ StatusOr<std::shared_ptr<const Credentials>> MakeCredentials(CredentialSource so
 // Returns an error if the node's certificate has expired or is not valid yet at `now_ms`.
 Status CheckValidityPeriod(const Credentials& credentials, int64_t now_ms);
 
+// Returns an error if the node's certificate is not valid at `now_ms`, or if nodes that connect to each other
+// with these credentials would reject each other.
+Status CheckUsable(const Credentials& credentials, const TlsUse& use, int64_t now_ms);
+
 // Returns an error if replacing `current` with `next` at `now_ms` would probably cut off clients or nodes:
 //  - No store may be added or removed.
 //  - A new certificate must be valid, and must keep the subject and the alternative names unless the settings

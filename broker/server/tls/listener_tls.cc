@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "lib/base/log.h"
-#include "lib/tls/session.h"
 
 namespace dohle::server {
 namespace {
@@ -26,13 +25,8 @@ void WarnAboutFirstCredentials(const Credentials& credentials, const TlsUse& use
                  "trust store. Set ssl.truststore.location.",
                  use.listener);
   }
-  Status usable = CheckValidityPeriod(credentials, now_ms);
-  if (usable.ok() && use.accepts && use.connects)
-    usable = tls::Session::TryHandshake(*credentials.context, *credentials.context, now_ms);
-  if (usable.ok()) return;
-  log::Warning("tls",
-               "Connections on listener {} will probably fail: {}. Check its key store and trust store.",
-               use.listener, Message(usable));
+  if (const Status usable = CheckUsable(credentials, use, now_ms); !usable.ok())
+    log::Warning("tls", "{}", Message(usable));
 }
 
 }  // namespace

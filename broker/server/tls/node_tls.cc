@@ -148,6 +148,12 @@ env::Task<Status> NodeTls::CheckChange(EffectiveValues values, std::vector<std::
   co_return status;
 }
 
+Status NodeTls::CheckListeners() const {
+  for (const auto& [name, listener] : listeners_)
+    DOHLE_RETURN_IF_ERROR(CheckUsable(*listener->Current(), listener->use(), env_.clock.WallTimeMs()));
+  return OkStatus();
+}
+
 std::string NodeTls::CertificatesPage() const {
   std::string page;
   for (const auto& [name, listener] : listeners_)

@@ -52,6 +52,10 @@ class NodeTls {
   // its settings change, or if `keys` names one of them. Setting a location again therefore checks its file.
   env::Task<Status> CheckChange(EffectiveValues values, std::vector<std::string> keys) const;
 
+  // Returns the first error of CheckUsable() for the current credentials. Start() only logs these errors,
+  // because a replaced file can repair them. The call takes milliseconds.
+  Status CheckListeners() const;
+
   // Returns the page /certificates, which lists the certificates that all listeners use for new connections.
   std::string CertificatesPage() const;
 
