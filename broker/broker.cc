@@ -173,9 +173,14 @@ Status Broker::Parts::ListenForAdmin() {
   http::HttpLimits limits;
   limits.connections =
       static_cast<int>(std::min<int64_t>(limits.connections, ShareDescriptors(env.file_system).http));
-  DOHLE_ASSIGN_OR_RETURN(
-      admin, server::AdminEndpoint::Listen(env, {own.metrics_host, static_cast<uint16_t>(own.metrics_port)},
-                                           kVersion, limits));
+  auto endpoint = server::AdminEndpoint::Listen(
+      env, {own.metrics_host, static_cast<uint16_t>(own.metrics_port)}, kVersion, limits);
+  // A file that was written for Apache Kafka does not ask for this port, so the port must not stop the node.
+  if (!endpoint.ok() && live_config.startup_config().values.Set("metrics.port") == nullptr) {
+    log::Warning("server", "{} This node runs without the endpoint.", Message(endpoint.status()));
+    return OkStatus();
+  }
+  DOHLE_ASSIGN_OR_RETURN(admin, std::move(endpoint));
   return OkStatus();
 }
 

@@ -46,7 +46,10 @@ Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& secur
     const int64_t configured_bytes = config_.values.Int("queued.max.request.bytes");
     if (configured_bytes > 0) options.memory_budget_bytes = configured_bytes;
   }
-  options.connection_limits = [this, &listeners] {
+  // A dynamic limit could otherwise close the controller listener, which is needed to remove that limit.
+  const bool locked = for_controller() && config_.values.Bool("dohle.listeners.locked");
+  options.connection_limits = [this, &listeners, locked] {
+    if (locked) return ToConnectionLimits(config_.config, listeners);
     const std::shared_ptr<const server::LoadedConfig> now = live_config_.Current();
     return ToConnectionLimits(now->config, listeners);
   };

@@ -5,7 +5,7 @@
 // The registry is stored in the metadata log as the settings of one configuration resource, and it is read and
 // written with DescribeConfigs and IncrementalAlterConfigs. Each key is a user name without "User:", and each
 // value is a formatted UserRecord. It contains no secrets. Every client with AlterConfigs on the cluster may
-// change it. The free functions are pure.
+// change it, unless the broker setting dohle.operator.listener restricts that. The free functions are pure.
 #pragma once
 
 #include <cstddef>

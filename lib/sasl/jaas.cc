@@ -12,7 +12,7 @@ namespace {
 // Splits text as Java's StreamTokenizer does with the settings of a JAAS parser.
 class JaasScanner {
  public:
-  // In a file, a word may begin with a digit, and may contain an asterisk.
+  // In a file, a word may contain an asterisk, and only double quotes are allowed.
   JaasScanner(std::string_view text, bool is_file) : text_(text), is_file_(is_file) {}
 
   bool AtEnd() {
@@ -30,11 +30,23 @@ class JaasScanner {
   // Consumes a word or a quoted string. Returns nothing if the next token is neither.
   std::optional<std::string> TakeText() {
     if (AtEnd()) return std::nullopt;
-    if (text_[at_] == '"' || text_[at_] == '\'') return TakeQuoted();
+    if (text_[at_] == '"' || (text_[at_] == '\'' && !is_file_)) return TakeQuoted();
     if (!IsWordCharacter(text_[at_], /*first=*/true)) return std::nullopt;
     const size_t start = at_;
     while (at_ < text_.size() && IsWordCharacter(text_[at_], /*first=*/false)) ++at_;
     return std::string(text_.substr(start, at_ - start));
+  }
+
+  // Consumes the name of a section, which may also have single quotes.
+  std::optional<std::string> TakeSectionName() {
+    return !AtEnd() && text_[at_] == '\'' ? TakeQuoted() : TakeText();
+  }
+
+  // Consumes the name of an option. Outside a file, a number stands for an option without a name.
+  std::optional<std::string> TakeOptionName() {
+    if (is_file_ || AtEnd() || !absl::ascii_isdigit(text_[at_])) return TakeText();
+    at_ = std::min(text_.size(), text_.find_first_not_of("0123456789", at_));
+    return "";
   }
 
   Status Expected(std::string_view what) const {
@@ -45,8 +57,8 @@ class JaasScanner {
  private:
   bool IsWordCharacter(char c, bool first) const {
     const auto byte = static_cast<unsigned char>(c);
-    if (absl::ascii_isalpha(byte) || byte >= 0x80 || c == '_' || c == '$' || c == '-') return true;
-    if (absl::ascii_isdigit(byte) || c == '.') return !first || is_file_;
+    if (absl::ascii_isalpha(byte) || byte >= 0x80 || c == '_' || c == '$') return true;
+    if (absl::ascii_isdigit(byte) || c == '.' || c == '-') return !first;  // They would begin a number.
     return c == '*' && is_file_;
   }
 
@@ -60,10 +72,10 @@ class JaasScanner {
       const std::string_view rest = text_.substr(at_);
       if (static_cast<unsigned char>(rest.front()) <= ' ') {
         ++at_;
-      } else if (rest.starts_with("//")) {
-        SkipPast("\n");
       } else if (rest.starts_with("/*")) {
         SkipPast("*/");
+      } else if (rest.starts_with('/')) {  // Even a single slash begins a comment.
+        at_ = std::min(text_.size(), text_.find_first_of("\r\n", at_));
       } else {
         return;
       }
@@ -88,7 +100,7 @@ class JaasScanner {
     value += static_cast<char>(code < 0x80 ? code : 0x80 | (code & 0x3F));
   }
 
-  std::optional<std::string> TakeQuoted() {
+  std::string TakeQuoted() {
     const char quote = text_[at_++];
     std::string value;
     while (at_ < text_.size() && text_[at_] != '\n' && text_[at_] != '\r') {
@@ -100,7 +112,7 @@ class JaasScanner {
         value += c;
       }
     }
-    return std::nullopt;
+    return value;  // The end of the line also ends a string.
   }
 
   const std::string_view text_;
@@ -116,7 +128,7 @@ StatusOr<JaasEntry> TakeEntry(JaasScanner& scanner) {
   if (flag != "required" && flag != "requisite" && flag != "sufficient" && flag != "optional")
     return scanner.Expected("required, requisite, sufficient or optional after the login module");
   while (!scanner.Take(';')) {
-    const std::optional<std::string> key = scanner.TakeText();
+    const std::optional<std::string> key = scanner.TakeOptionName();
     if (!key) return scanner.Expected("an option or a semicolon (options are separated by spaces)");
     if (!scanner.Take('=')) return scanner.Expected("an equals sign after the name of an option");
     std::optional<std::string> value = scanner.TakeText();
@@ -144,7 +156,7 @@ StatusOr<JaasFile> ParseJaasFile(std::string_view text) {
   JaasScanner scanner(text, /*is_file=*/true);
   JaasFile file;
   while (!scanner.AtEnd()) {
-    const std::optional<std::string> name = scanner.TakeText();
+    const std::optional<std::string> name = scanner.TakeSectionName();
     if (!name || !scanner.Take('{')) return scanner.Expected("a section such as KafkaServer {");
     const auto [section, is_new] = file.try_emplace(*name);
     if (!is_new) return scanner.Expected("a section name that has not been used before");

@@ -175,8 +175,13 @@ ConfigValues SecurityProperties(const ClusterContext& subject, Role role) {
     AddListenerProperties("controller", controller, properties);
   }
   if (subject.spec.authorization) AddAuthorizerProperties(subject, properties);
-  // A node that was cut off during the replacement of an authority must still accept its new files.
-  if (!SecretMounts(subject, role).empty()) properties["dohle.ssl.allow.authority.changes"] = "true";
+  if (!SecretMounts(subject, role).empty()) {
+    // A node that was cut off during the replacement of an authority must still accept its new files.
+    properties["dohle.ssl.allow.authority.changes"] = "true";
+    properties["dohle.listeners.locked"] = "true";
+  }
+  // In the other stages, the operator may connect through a listener for clients.
+  if (stage == InternalTlsStage::kRequired) properties["dohle.operator.listener"] = kInterBrokerListenerName;
   if (role == Role::kController) return properties;
   if (stage != InternalTlsStage::kDisabled)
     AddListenerProperties("inter_broker", InternalListenerProperties(), properties);

@@ -42,6 +42,8 @@ TEST_F(SecurityConfigTest, ClusterWithoutSecurityGetsNothing) {
 
 TEST_F(SecurityConfigTest, ClientsAndNodesHaveSeparateAuthorities) {
   ConfigValues properties = SecurityProperties(Context(kSecured), Role::kBroker);
+  EXPECT_EQ(properties["dohle.listeners.locked"], "true");
+  EXPECT_EQ(properties["dohle.operator.listener"], kInterBrokerListenerName);
   for (const std::string name : {"a", "b"})
     EXPECT_EQ(properties["listener.name." + name + ".ssl.truststore.location"],
               "/etc/dohle-tls/clients-ca.crt");

@@ -247,9 +247,9 @@ def test_all_mistakes_are_reported_at_once(new_node):
 def test_ignored_settings_are_reported(new_node):
     node = new_node({"num.io.threads": "4"}).start()
     node.create_topic("orders", {"preallocate": "true", "retention.ms": "-1"})
-    equal(0, node.alter(BROKER, "", {"num.replica.fetchers": "2", "log.retention.msec": "1"}), "the error")
+    equal(0, node.alter(BROKER, "", {"background.threads": "2", "log.retention.msec": "1"}), "the error")
     log = node.log_path.read_text()
-    for text in (": num.io.threads", "topic orders, preallocate", "all brokers, num.replica.fetchers", "all brokers, log.retention.msec"):
+    for text in (": num.io.threads", "topic orders, preallocate", "all brokers, background.threads", "all brokers, log.retention.msec"):
         contains(log, f"{text} is ignored", "the log")
     check("retention.ms is ignored" not in log, "An effective setting was reported.")
 

@@ -7,6 +7,8 @@
 #include <set>
 
 #include "broker/server/config/broker_config.h"
+#include "broker/server/config/setting_effect.h"
+#include "broker/server/config/ssl_config.h"
 #include "broker/server/config/topic_config.h"
 #include "lib/base/java_text.h"
 #include "lib/base/text_list.h"
@@ -222,6 +224,12 @@ ConfigError CheckDynamicNamesAndTypes(const ConfigMap& values, bool cluster_defa
                      });
 }
 
+bool NamesUnknownListener(const ListenersConfig& listeners, std::string_view key) {
+  const auto is_named = [&](const std::string& listener) { return key.starts_with(SslPrefixOf(listener)); };
+  return ListenerOverrideOf(key) && std::ranges::none_of(listeners.broker, is_named, &ListenerConfig::name) &&
+         std::ranges::none_of(listeners.controller_listener_names, is_named);
+}
+
 }  // namespace
 
 bool IsRestartPermit(std::span<const ConfigChange> changes) {
@@ -289,6 +297,10 @@ ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource
 ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
                               std::span<const ConfigChange> changes, ConfigMap current,
                               std::optional<EffectiveValues>* result) {
+  // Stored settings that the node ignores must not influence the result.
+  std::erase_if(current, [&](const auto& entry) {
+    return DynamicSettingRefusal(view.static_values(), entry.first).has_value();
+  });
   for (const ConfigChange& change : changes) {
     const ConfigKey* key = FindKey(ConfigResource::kBroker, change.name);
     if (IsListChange(change)) {
@@ -311,6 +323,22 @@ ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
   if (!config.ok()) return InvalidRequest(std::string(Message(config.status())));
   if (result != nullptr) *result = *values;
   return {};
+}
+
+std::optional<ConfigError> CheckChangeTakesEffect(const LoadedConfig& startup, bool cluster_default,
+                                                  std::span<const ConfigChange> changes) {
+  for (const ConfigChange& change : changes) {
+    if (change.op == AlterOp::kDelete) continue;
+    if (auto refusal = DynamicSettingRefusal(startup.static_values, change.name))
+      return InvalidRequest(*std::move(refusal));
+    if (!cluster_default && NamesUnknownListener(startup.config.listeners, change.name)) {
+      return InvalidRequest(
+          fmt::format("{} would have no effect, because this node has no such listener. Write "
+                      "the name of the listener in lower case.",
+                      change.name));
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace dohle::server

@@ -12,6 +12,7 @@
 #include <span>
 #include <string>
 
+#include "broker/server/config/broker_config.h"
 #include "broker/server/config/config_view.h"
 #include "lib/kafka/error_code.h"
 
@@ -60,5 +61,10 @@ ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource
 ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
                               std::span<const ConfigChange> changes, ConfigMap current,
                               std::optional<EffectiveValues>* result = nullptr);
+
+// Returns an error if `changes` sets a broker key that DynamicSettingRefusal() refuses, or a key of a listener
+// that the node does not have. `startup` is the node's static configuration. Deletions are always allowed.
+std::optional<ConfigError> CheckChangeTakesEffect(const LoadedConfig& startup, bool cluster_default,
+                                                  std::span<const ConfigChange> changes);
 
 }  // namespace dohle::server

@@ -47,11 +47,13 @@ std::string CanonicalOrRaw(const ConfigKey& key, const std::string& value) {
   return parsed.ok() ? std::move(*parsed) : value;
 }
 
-// Returns the dynamic settings without the invalid ones.
-ConfigMap Allowed(const ConfigMap& dynamic) {
+// Returns the dynamic settings without the invalid and the refused ones.
+ConfigMap Allowed(const ConfigMap& static_values, const ConfigMap& dynamic) {
   ConfigMap allowed;
   for (const auto& [name, value] : dynamic) {
-    if (!StoredSettingError(ConfigResource::kBroker, name, value)) allowed.emplace(name, value);
+    if (!StoredSettingError(ConfigResource::kBroker, name, value) &&
+        !DynamicSettingRefusal(static_values, name))
+      allowed.emplace(name, value);
   }
   return allowed;
 }
@@ -86,8 +88,8 @@ void OverlayDynamic(const ConfigMap& dynamic, ConfigMap& base) {
 
 ConfigView::ConfigView(ConfigMap static_values, ConfigMap dynamic_broker, ConfigMap dynamic_cluster)
     : static_(std::move(static_values)),
-      dynamic_broker_(Allowed(dynamic_broker)),
-      dynamic_cluster_(Allowed(dynamic_cluster)) {
+      dynamic_broker_(Allowed(static_, dynamic_broker)),
+      dynamic_cluster_(Allowed(static_, dynamic_cluster)) {
   ConfigMap effective = static_;
   OverlayDynamic(dynamic_cluster_, effective);
   OverlayDynamic(dynamic_broker_, effective);

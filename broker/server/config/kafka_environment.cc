@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
+#include "broker/server/config/properties.h"
 #include "lib/base/text_list.h"
 
 namespace dohle::server {
@@ -51,6 +52,14 @@ std::string KeyOfVariable(std::string_view name) {
   return absl::StrReplaceAll(absl::StrReplaceAll(key, {{"...", "-"}}), {{"..", "_"}});
 }
 
+// The image copies each value into a properties file, so escapes and continued lines apply. A value that would
+// not be one valid entry there, such as a PEM text with real line breaks, is used as it is.
+std::string ValueOfVariable(const std::string& text) {
+  const auto entries = ParsePropertyLines("key=" + text);
+  return entries.ok() && entries->size() == 1 && entries->front().error.empty() ? entries->front().value
+                                                                                : text;
+}
+
 // Replaces the host of each listener with the address that stands for all interfaces.
 std::string OnAllInterfaces(std::string_view listeners) {
   std::vector<std::string> items = SplitList(listeners);
@@ -80,7 +89,7 @@ std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& envir
     if (!name.starts_with(kVariablePrefix) || IsServiceVariable(name, value)) continue;
     if (std::ranges::count(kJavaVariables, name) > 0) continue;
     if (value.empty() && (name == "KAFKA_LISTENERS" || name == "KAFKA_ADVERTISED_LISTENERS")) continue;
-    add(KeyOfVariable(name), value, name);
+    add(KeyOfVariable(name), ValueOfVariable(value), name);
   }
   // The image derives the listeners from the advertised ones. A controller keeps the listeners of its file,
   // because the derived list would lack the controller listener.
@@ -88,13 +97,15 @@ std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& envir
                                    merged.contains("controller.listener.names") &&
                                    (!merged.contains("process.roles") ||
                                     merged.at("process.roles").find("controller") != std::string::npos);
-  const std::string advertised = variable("KAFKA_ADVERTISED_LISTENERS");
+  const std::string advertised = ValueOfVariable(variable("KAFKA_ADVERTISED_LISTENERS"));
   if (!advertised.empty() && variable("KAFKA_LISTENERS").empty() && !needs_own_listeners) {
     add("listeners", OnAllInterfaces(advertised), "KAFKA_ADVERTISED_LISTENERS");
   }
   const std::string jaas_file = FileInJavaOptions(variable("KAFKA_OPTS"), "java.security.auth.login.config");
   if (!jaas_file.empty() && !merged.contains("dohle.sasl.jaas.file"))
     add("dohle.sasl.jaas.file", jaas_file, "KAFKA_OPTS");
+  if (!jaas_file.empty() && !merged.contains("dohle.sasl.jaas.properties"))
+    add("dohle.sasl.jaas.properties", variable("KAFKA_OPTS"), "KAFKA_OPTS");
   if (merged.contains("dohle.cluster.id")) return settings;
   if (!variable("CLUSTER_ID").empty()) {
     add("dohle.cluster.id", variable("CLUSTER_ID"), "CLUSTER_ID");
@@ -104,14 +115,20 @@ std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& envir
   return settings;
 }
 
-std::string FileInJavaOptions(std::string java_options, std::string_view property) {
+std::optional<std::string> JavaSystemProperty(std::string java_options, std::string_view property) {
   const std::string option = "-D" + std::string(property) + "=";
   std::ranges::replace_if(
       java_options, [](char c) { return absl::ascii_isspace(static_cast<unsigned char>(c)); }, ' ');
-  std::string_view path;
+  std::optional<std::string> value;
   for (const std::string_view word : NonEmptyParts(java_options, ' ')) {
-    if (word.starts_with(option)) path = word.substr(option.size());
+    if (word.starts_with(option)) value = word.substr(option.size());
   }
+  return value;
+}
+
+std::string FileInJavaOptions(std::string java_options, std::string_view property) {
+  const std::string value = JavaSystemProperty(std::move(java_options), property).value_or("");
+  std::string_view path = value;
   // Java also accepts a second equals sign and a file URL.
   if (path.starts_with('=')) path.remove_prefix(1);
   if (path.starts_with("file:")) path.remove_prefix(path.starts_with("file:///") ? 7 : 5);

@@ -28,7 +28,7 @@ struct EnvironmentSetting {
 // Returns the settings that override `file`, which holds the settings of the properties file.
 //
 // KAFKA_A_B__C___D sets the key a.b_c-d. The variables that configure Java, and those that Kubernetes injects
-// for a Service, are skipped.
+// for a Service, are skipped. A value follows the rules of a properties file for escapes and continued lines.
 //
 // If KAFKA_ADVERTISED_LISTENERS is set and KAFKA_LISTENERS is not, the result also sets `listeners` to the
 // advertised ports on all interfaces. The exception is a controller whose `file` sets `listeners`. A node
@@ -42,6 +42,9 @@ struct EnvironmentSetting {
 // variable sets its key to the empty string.
 std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& environment,
                                                         const ConfigMap& file);
+
+// Returns the value of the last option -D<property> in `java_options`, or nullopt if there is none.
+std::optional<std::string> JavaSystemProperty(std::string java_options, std::string_view property);
 
 // Returns the file that the option -D<property> names in `java_options`, or an empty string. As in Java, the
 // last such option counts.

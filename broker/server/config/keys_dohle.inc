@@ -31,9 +31,18 @@
 {"dohle.sasl.jaas.file", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The JAAS file for SASL listeners that have no sasl.jaas.config. By default, it is the file that "
  "-Djava.security.auth.login.config names in the environment variable KAFKA_OPTS."},
+{"dohle.sasl.jaas.properties", kPassword, nullptr, kLow, kReadOnly, Any(), kHonoured, kPublic,
+ "The options of the form -Dname=value that replace ${name} in the JAAS file. By default, they are those of the "
+ "environment variable KAFKA_OPTS if that variable names the file."},
 {"dohle.ssl.allow.authority.changes", kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "Whether a listener between nodes accepts new stores that its current stores would reject. Enable it if an "
  "operator coordinates the replacement of authorities, so that a node can catch up after it has missed a step."},
+{"dohle.listeners.locked", kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPublic,
+ "Whether the node refuses and ignores dynamic values of all TLS settings, and of all settings of its controller "
+ "listeners and of dohle.operator.listener. Replaced certificate files still take effect."},
+{"dohle.operator.listener", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
+ "The only broker listener through which the user registry, restart permits, cordoned.log.dirs and the connection "
+ "limits per address can be changed. If it is empty, every listener allows these changes."},
 {"dohle.ssl.kernel.offload", kBoolean, "true", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "Whether the kernel encrypts the responses on TLS 1.3 connections, if its module tls is loaded."},
 {"dohle.ssl.mode", kString, "require", kLow, kReadOnly, OneOf("require,prefer,allow"), kHonoured, kPublic,

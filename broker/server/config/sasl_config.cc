@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "broker/server/config/kafka_environment.h"
 #include "broker/server/config/oauth_keys.h"
 #include "lib/base/java_text.h"
 
@@ -64,6 +65,24 @@ StatusOr<int64_t> SaslNumber(const EffectiveValues& values, std::string_view key
   return ParseJavaLong(text).value_or(0);
 }
 
+// Replaces each ${name} in `value`, as Java does in a JAAS file. Returns false if a property is not set, or if
+// the value becomes empty.
+bool ExpandSystemProperties(const std::string& java_options, std::string& value) {
+  for (size_t at = value.find("${"); at != std::string::npos; at = value.find("${", at)) {
+    const size_t end = value.find('}', at);
+    if (end == std::string::npos) break;
+    const std::string name = value.substr(at + 2, end - at - 2);
+    if (name.starts_with('{')) {  // Java leaves ${{name}} unchanged.
+      at = end;
+      continue;
+    }
+    const std::optional<std::string> text = name == "/" ? name : JavaSystemProperty(java_options, name);
+    if (!text || value.replace(at, end + 1 - at, *text).empty()) return false;
+    at += text->size();
+  }
+  return true;
+}
+
 // Returns the JAAS entries for the mechanism of `config`, and sets its `jaas_origin`.
 StatusOr<std::vector<sasl::JaasEntry>> FindJaasEntries(const EffectiveValues& values,
                                                        const sasl::JaasFile& file,
@@ -85,16 +104,19 @@ StatusOr<std::vector<sasl::JaasEntry>> FindJaasEntries(const EffectiveValues& va
         config.listener, config.mechanism, key);
   }
   config.jaas_origin = fmt::format("The section {} of the JAAS file", section->first);
-  for (const sasl::JaasEntry& entry : section->second) {
-    for (const auto& [option, value] : entry.options) {
+  const std::string java_options = values.OptionalString("dohle.sasl.jaas.properties").value_or("");
+  std::vector<sasl::JaasEntry> entries = section->second;
+  for (sasl::JaasEntry& entry : entries) {
+    for (auto& [option, value] : entry.options) {
+      if (ExpandSystemProperties(java_options, value)) continue;
       // Taking the reference literally would make its text the password.
-      if (value.find("${") == std::string::npos) continue;
       return MakeStatus(StatusCode::kInvalidArgument,
-                        "{} refers to a Java system property in the option {}. Write the value itself.",
+                        "{} refers to a Java system property in the option {}, but that property is not set. "
+                        "Add it to KAFKA_OPTS, or write the value itself.",
                         config.jaas_origin, option);
     }
   }
-  return section->second;
+  return entries;
 }
 
 Status ChooseJaasEntry(const std::vector<sasl::JaasEntry>& entries, SaslMechanismConfig& config) {

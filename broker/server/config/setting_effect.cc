@@ -4,7 +4,9 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "broker/server/config/sasl_config.h"
+#include "broker/server/config/ssl_config.h"
 #include "broker/server/config/topic_config.h"
 #include "lib/base/java_text.h"
 
@@ -50,7 +52,49 @@ std::optional<std::string> IgnoredKeyReason(ConfigResource resource, std::string
   return fmt::format("{} is ignored, because this setting has no effect in Dohle.", name);
 }
 
+bool IsLockedSetting(const ConfigMap& static_values, std::string_view name) {
+  const auto value_of = [&](std::string_view key) {
+    const auto found = static_values.find(key);
+    return found == static_values.end() ? std::string() : std::string(JavaTrim(found->second));
+  };
+  if (!absl::EqualsIgnoreCase(value_of("dohle.listeners.locked"), "true")) return false;
+  if (ListenerOverrideOf(name).value_or(name).starts_with("ssl.")) return true;
+  std::vector<std::string> internal = SplitList(value_of("controller.listener.names"));
+  internal.push_back(value_of("dohle.operator.listener"));
+  return std::ranges::any_of(internal, [&](const std::string& listener) {
+    return absl::StartsWithIgnoreCase(std::string(name), SslPrefixOf(listener));
+  });
+}
+
+bool IsStaticOnlyKey(std::string_view name) {
+  // The authorizer defines these two keys, so the tables do not list them.
+  if (name == "super.users" || name == "allow.everyone.if.no.acl.found") return true;
+  return IsSaslKey(name) || std::ranges::count(kStaticOnlyKeys, name) > 0 ||
+         name.starts_with("config.providers.") || ListenerOverrideOf(name) == "dohle.ssl.mode";
+}
+
 }  // namespace
+
+std::optional<std::string> DynamicSettingRefusal(const ConfigMap& static_values, std::string_view name) {
+  if (IsLockedSetting(static_values, name)) {
+    return fmt::format(
+        "{} cannot be set dynamically, because dohle.listeners.locked is true. Change the "
+        "Cluster resource or server.properties instead.",
+        name);
+  }
+  const ConfigKey* key = FindBrokerKey(name);
+  if (IsStaticOnlyKey(name) || (key != nullptr && key->name == name && key->read_only())) {
+    return fmt::format(
+        "{} cannot be set dynamically, because Dohle reads it only when it starts. Set it in "
+        "server.properties and restart the node.",
+        name);
+  }
+  if (key == nullptr || !IgnoredKeyReason(ConfigResource::kBroker, name)) return std::nullopt;
+  const bool tunes_missing_component = key->treatment == Treatment::kAccepted &&
+                                       !key->name.starts_with("ssl.") && !key->name.starts_with("sasl.");
+  if (tunes_missing_component) return std::nullopt;
+  return fmt::format("{} cannot be set dynamically, because it would have no effect in Dohle.", name);
+}
 
 std::optional<std::string> IgnoredStaticSettingReason(std::string_view name) {
   if (std::ranges::count(kStoredOnlyKeys, name) > 0) {
@@ -66,7 +110,7 @@ std::optional<std::string> IgnoredStoredSettingReason(ConfigResource resource, s
   if (!sasl && (broker ? FindBrokerKey(name) : FindKey(resource, name)) == nullptr) {
     return fmt::format("{} is ignored, because it is not a configuration key.", name);
   }
-  if (sasl || (broker && std::ranges::count(kStaticOnlyKeys, name) > 0)) {
+  if (broker && IsStaticOnlyKey(name)) {
     return fmt::format(
         "{} is ignored, because Dohle cannot change it dynamically. Set it in server.properties and restart "
         "the broker.",

@@ -2,7 +2,7 @@
 //
 // The metadata can hold invalid values for two reasons. Another version of Dohle or of Apache Kafka may have
 // accepted them. Also, the values of broker settings are validated only by the broker that receives the
-// request. The active controller checks the number and the total size of those settings, but not their
+// request. The active controller checks the names and the total size of those settings, but not their
 // values.
 //
 // The functions are pure and may be called on any thread.
@@ -21,6 +21,12 @@ std::optional<std::string> IgnoredStaticSettingReason(std::string_view name);
 
 // Returns a sentence for the log if the key `name` has no effect when it is stored in the metadata.
 std::optional<std::string> IgnoredStoredSettingReason(ConfigResource resource, std::string_view name);
+
+// Returns a sentence for the client if the broker key `name` must not have a dynamic value on a node with the
+// validated settings `static_values`. Such a value is refused in requests, and is ignored if it is already
+// stored. That applies to the keys that dohle.listeners.locked protects, and to the keys whose dynamic value
+// would not take effect. Unknown keys and keys that tune a component that Dohle lacks are allowed.
+std::optional<std::string> DynamicSettingRefusal(const ConfigMap& static_values, std::string_view name);
 
 // Returns the reason if a stored value cannot be used. Unknown keys are ignored, but they are not invalid.
 std::optional<std::string> StoredSettingError(ConfigResource resource, std::string_view name,

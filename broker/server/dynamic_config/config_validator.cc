@@ -7,6 +7,7 @@
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/config/config_alter.h"
 #include "broker/server/config/config_def.h"
+#include "broker/server/config/setting_effect.h"
 
 namespace dohle::server {
 namespace {
@@ -43,6 +44,14 @@ controller::ApiError ServerConfigValidator::Validate(const metadata::ConfigResou
                                 fmt::format("A broker can have at most {} dynamic settings with {} bytes in "
                                             "total. Delete some of them first.",
                                             kMaxBrokerSettings, kMaxBrokerSettingsBytes));
+  }
+  if (type == ConfigResource::kBroker) {
+    // A request to a controller listener has not been checked by a broker.
+    for (const auto& [name, value] : configs) {
+      if (const auto old = existing.find(name); old != existing.end() && old->second == value) continue;
+      if (const auto refusal = DynamicSettingRefusal(live_.startup_config().static_values, name))
+        return controller::ApiError(kafka::ErrorCode::kInvalidRequest, Abbreviate(*refusal));
+    }
   }
   // Like Apache Kafka, skip the stored keys of other versions, such as message.format.version. They would
   // otherwise prevent every change.

@@ -8,6 +8,7 @@
 #include "broker/server/config/authorizer_config.h"
 #include "broker/server/config/config_providers.h"
 #include "broker/server/config/config_view.h"
+#include "broker/server/config/setting_effect.h"
 #include "lib/base/check.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/limited_log.h"
@@ -18,6 +19,15 @@ namespace {
 
 // Each placeholder can cost one read of a file, and a client chooses how many there are.
 constexpr size_t kMaxDynamicPlaceholders = 64;
+
+// StoredConfigMonitor reports the settings that every node ignores, whatever its static configuration is.
+void WarnAboutLockedSettings(const ConfigMap& static_values, const ConfigMap& stored) {
+  for (const auto& [name, value] : stored) {
+    const auto refusal = DynamicSettingRefusal(static_values, name);
+    if (refusal && !DynamicSettingRefusal({}, name))
+      log::LimitedWarning("config", "A stored setting is ignored. {}", Abbreviate(*refusal));
+  }
+}
 
 }  // namespace
 
@@ -87,6 +97,8 @@ env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
     current_.Set(startup_config_);
     co_return;
   }
+  WarnAboutLockedSettings(startup_config_->static_values, own);
+  WarnAboutLockedSettings(startup_config_->static_values, shared);
   const ConfigView view(startup_config_->static_values, own, shared);
   auto config = MakeBrokerConfig(view.values());
   if (!config.ok()) {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/config/config_alter.h"
@@ -102,6 +103,33 @@ env::Task<std::optional<ConfigError>> CheckTlsChange(const NodeTls& tls, Resourc
   co_return error;
 }
 
+// Returns whether `resource` changes state with which the operator controls users, restarts or scaling.
+bool ChangesOperatorState(const metadata::MetadataImage& image, const ResourceChange& resource) {
+  if (resource.type == kafka::kUserRegistryResourceType) return true;
+  if (static_cast<ConfigResource>(resource.type) != ConfigResource::kBroker) return false;
+  const ConfigMap& stored = image.configs.Find(metadata::ConfigResourceType::kBroker, resource.name);
+  if (resource.replaces_all && stored.contains("cordoned.log.dirs")) return true;
+  return std::ranges::any_of(resource.changes, [](const ConfigChange& change) {
+    // The limits per address also apply to the operator, which could then no longer connect to correct them.
+    return change.name == "cordoned.log.dirs" || change.name.starts_with("max.connections.per.ip") ||
+           IsRestartPermit({&change, 1});
+  });
+}
+
+// The listener identifies the operator better than a principal, because a client of a cluster without an
+// authorizer can create a SCRAM user with any name.
+ConfigError CheckOperatorListener(const RequestContext& context, const AlterConfigComponents& components,
+                                  const ResourceChange& resource) {
+  const std::string listener =
+      components.live_config.startup_config().values.String("dohle.operator.listener");
+  if (listener.empty() || absl::EqualsIgnoreCase(listener, context.connection.listener_name) ||
+      !ChangesOperatorState(*components.metadata.Current(), resource))
+    return {};
+  return {kafka::ErrorCode::kClusterAuthorizationFailed,
+          "Only the operator may change the user registry, restart permits, cordoned.log.dirs and the "
+          "connection limits per address. Change the User or Cluster resource instead."};
+}
+
 // Validates `resource`, and applies it if it is a BROKER_LOGGER resource. Returns the final result if the
 // resource was rejected or handled locally. That result may be a success. Returns nullopt if the resource
 // must be forwarded to the active controller.
@@ -126,6 +154,7 @@ std::optional<ConfigError> PreprocessLocally(const RequestContext& context,
   }
   const NodeId node_id = components.live_config.startup_config().config.node_id;
   ConfigError error = CheckAlterRequest(type, resource.name, node_id.value(), resource.changes);
+  if (error.ok()) error = CheckOperatorListener(context, components, resource);
   if (!error.ok()) return error;
   if (resource.type == kafka::kUserRegistryResourceType && !resource.replaces_all) return std::nullopt;
   switch (type) {
@@ -214,6 +243,9 @@ env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContex
                                                                     "Each resource must appear at most once."}
                                                       : PreprocessLocally(context, components, change);
     if (change.broker_values) reply = co_await CheckPlaceholders(components.live_config, change);
+    if (change.broker_values && !reply)
+      reply = CheckChangeTakesEffect(components.live_config.startup_config(), change.name.empty(),
+                                     change.changes);
     if (change.broker_values && !reply) reply = co_await CheckTlsChange(components.tls, change);
     if (reply) {
       settled.emplace(key, MakeAlterResult<Result>(key, Code(reply->code), reply->message));
