@@ -93,6 +93,25 @@ class HugeRequests:
         parent[field.name] = _repeat(field, version, parent[field.name][0], kind, count)
         return self._protocol.request(api, version, body)
 
+    def with_extreme_values(self, api, version):
+        """Yields (field name, request) for the longest and the empty string, and for the limits of each integer."""
+        longest = "x" * 32767
+        extremes = {"string": ("", longest), **{f"int{bits}": (-2**(bits - 1), 2**(bits - 1) - 1) for bits in (8, 16, 32, 64)}}
+
+        def below(message_struct, path):
+            for field in _fields(message_struct, version):
+                if field.struct:
+                    yield from below(field.struct, (*path, field))
+                for value in extremes.get(field.element, ()):
+                    parent = body = self._body(api, version, tuple(step.name for step in path))
+                    for step in path:
+                        parent = parent[step.name][0] if step.array else parent[step.name]
+                    parent[field.name] = [value] if field.array else value
+                    yield field.name, self._protocol.request(api, version, body)
+
+        yield "clientId", self._protocol.request(api, version, self._body(api, version, ()), client_id=longest)
+        yield from below(self._protocol.requests[api].struct, ())
+
     def for_everything(self, api, version):
         """Returns requests that ask for all objects. Depending on the API, a null or an empty array means "all"."""
         bodies = [self._body(api, version, ())]
