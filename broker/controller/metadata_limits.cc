@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "broker/controller/acls.h"
 #include "broker/controller/request_limits.h"
+#include "broker/metadata/user_registry_record.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/user_registry.h"
 
@@ -54,7 +55,7 @@ Excess ExcessOfSetting(const MetadataImage& before, const kafka::ConfigRecord& r
 Excess ExcessOf(const MetadataImage& before, const MetadataImage& after,
                 const kafka::MetadataRecord& record) {
   if (const auto* setting = std::get_if<kafka::ConfigRecord>(&record))
-    return ExcessOfSetting(before, *setting);
+    return ExcessOfSetting(before, metadata::FromStoredForm(*setting));
   if (const auto* partition = std::get_if<kafka::PartitionRecord>(&record)) {
     const TopicImage* topic = after.topics.Find(partition->topic_id);
     const bool is_new = topic != nullptr && before.topics.Find(topic->id) == nullptr;

@@ -5,6 +5,7 @@
 #include "broker/controller/decision_runner.h"
 #include "broker/controller/restart_permits.h"
 #include "broker/controller/testing/test_cluster.h"
+#include "broker/metadata/user_registry_record.h"
 #include "lib/kafka/user_registry.h"
 
 namespace dohle::controller {
@@ -73,8 +74,10 @@ TEST_F(MetadataLimitsTest, LeavesAWayOutFarAboveTheLimits) {
   EXPECT_TRUE(Accepts({ConfigChange({Type::kTopic, "orders"}, "segment.ms", "2000")}, 2));
   EXPECT_TRUE(Accepts({ConfigChange({Type::kTopic, "orders"}, "retention.ms", "1")}, 2));
   EXPECT_TRUE(Accepts({ConfigChange({Type::kBroker, "1"}, kRestartPermit, "1")}, 2));
-  EXPECT_TRUE(Accepts(
-      {ConfigChange({Type::kUserRegistry, "users"}, "alice", User(kafka::UserRecord::State::kRevoking))}, 2));
+  VersionedRecord revocation =
+      ConfigChange({Type::kUserRegistry, "users"}, "alice", User(kafka::UserRecord::State::kRevoking));
+  revocation.record = metadata::ToStoredForm(std::get<kafka::ConfigRecord>(revocation.record));
+  EXPECT_TRUE(Accepts({revocation}, 2));
   EXPECT_TRUE(Accepts(NewTopic("__consumer_offsets"), 2));
   EXPECT_TRUE(Accepts({Reassignment()}, 2));
 }
