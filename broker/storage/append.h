@@ -38,8 +38,8 @@ struct AppendResult {
   int64_t log_append_time_ms = -1;
   Offset log_start_offset{0};
   uint64_t bytes = 0;  // The number of bytes that were written.
-  // The caller must flush before it responds, because flush.messages is reached or because too many files
-  // are being kept open for the next flush.
+  // The caller must flush before it responds, because flush.messages is reached, because a marker has aborted
+  // a transaction, or because too many files are being kept open for the next flush.
   bool flush_due = false;
 };
 

@@ -119,7 +119,7 @@ StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms) 
   offsets_.OnAppend(batches.headers.back().next_offset(), batches.bytes.size());
   snapshots_.AddBytes(batches.bytes.size());
   segments_.recent().Add(log_end_offset(), active.base_offset(), active.size());
-  ApplyBatches(batches);
+  const bool aborts = ApplyBatches(batches);
   DOHLE_CHECK(active.base_offset() < log_end_offset() && producers_.end_offset() == log_end_offset());
 
   AppendResult result;
@@ -127,17 +127,21 @@ StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms) 
   result.last_offset = log_end_offset() - 1;
   result.log_start_offset = log_start_offset();
   result.bytes = batches.bytes.size();
-  result.flush_due = reached_flush_messages() || snapshots_.holds_too_many_files();
+  // If a power failure took an abort marker from all replicas, the producer's next commit would also commit the
+  // aborted records.
+  result.flush_due = aborts || reached_flush_messages() || snapshots_.holds_too_many_files();
   return result;
 }
 
 // Updates the leader epochs and the producer state. The records are already written, so a failure here must
 // not fail the append.
-void Log::ApplyBatches(const ParsedBatches& batches) {
+bool Log::ApplyBatches(const ParsedBatches& batches) {
+  bool aborts = false;
   std::string_view rest = batches.bytes;
   for (const BatchHeader& header : batches.headers) {
     epochs_.OnBatch(header);
     if (const auto aborted = producers_.Apply(header, MarkerOf(header, rest))) {
+      aborts = true;
       directory_->MarkChanged();
       if (const Status written = segments_.active().AddAbortedTransaction(*aborted); !written.ok())
         log::LimitedWarning("storage",
@@ -147,6 +151,7 @@ void Log::ApplyBatches(const ParsedBatches& batches) {
     rest.remove_prefix(static_cast<size_t>(header.size()));
   }
   DOHLE_CHECK(rest.empty());
+  return aborts;
 }
 
 Status Log::RollIfNeeded(const ParsedBatches& batches, int64_t now_ms) {

@@ -234,7 +234,8 @@ class Log {
 
   std::optional<AppendResult> CheckProducers(const ParsedBatches& batches, AppendOrigin origin) const;
   StatusOr<AppendResult> Write(const ParsedBatches& batches, int64_t now_ms);
-  void ApplyBatches(const ParsedBatches& batches);
+  // Returns true if one of the batches aborts a transaction that has records in this log.
+  bool ApplyBatches(const ParsedBatches& batches);
   Status RollIfNeeded(const ParsedBatches& batches, int64_t now_ms);
   // Starts a new active segment. `dropping` is true if the caller deletes the old active segment next.
   Status RollAt(Offset base_offset, int64_t now_ms, bool dropping = false);

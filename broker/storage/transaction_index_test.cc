@@ -83,6 +83,14 @@ class TransactionIndexTest : public ::testing::Test {
   size_t longest_list_ = 0;
 };
 
+TEST_F(TransactionIndexTest, OnlyAnAbortMarkerMustBeFlushed) {
+  for (const bool abort : {false, true}) {
+    Write(7);
+    std::string marker = testing::MarkerBatch(7, 0, abort);
+    EXPECT_EQ(log_->Append(marker, AppendOrigin::kCoordinator, LeaderEpoch(0), 1)->flush_due, abort);
+  }
+}
+
 TEST_F(TransactionIndexTest, ReadCommittedIsExactFromAnyOffset) {
   const uint64_t seed = env::TestSeed();
   SCOPED_TRACE(::testing::Message() << "DOHLE_SEED=" << seed);
