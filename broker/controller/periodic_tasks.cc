@@ -22,10 +22,11 @@ void PeriodicTasks::Reset(const DecisionContext& context) {
 void PeriodicTasks::LogWaitingPartitions(const DecisionContext& context) {
   std::vector<std::string> waits = DescribeWaitingPartitions(context);
   for (const std::string& wait : Without(waits, logged_waits_)) {
-    log::LimitedWarning("controller",
-                        "{} Bring the missing replicas online. If they are lost for good, request an unclean "
-                        "leader election, which gives up the records that only they have.",
-                        wait);
+    log::LimitedWarning(
+        "controller",
+        "{} Bring the missing replicas online. If they are permanently lost, request an unclean "
+        "leader election, which gives up the records that only they have.",
+        wait);
   }
   logged_waits_ = std::move(waits);
 }

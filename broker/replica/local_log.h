@@ -24,8 +24,8 @@
 
 namespace dohle::replica {
 
-// Receives the storage failures of partitions, and grants them disk space. The methods are called on any thread and within the
-// partition's lane, so they must not block or call the partition.
+// Receives the storage failures of partitions, and grants them disk space. The methods are called on any
+// thread and within the partition's lane, so they must not block or call the partition.
 class StorageListener {
  public:
   virtual ~StorageListener() = default;

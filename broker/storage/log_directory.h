@@ -71,8 +71,9 @@ class LogDirectory {
   // Lists the partition directories, except for that of the metadata log.
   StatusOr<std::vector<StoredPartition>> ListPartitions() const;
 
-  // Writes the manifest and the four checkpoint files. `partitions` must contain every partition in this directory, because
-  // all other entries are dropped (but see KeepCheckpointsOf()). Partitions of other directories are ignored.
+  // Writes the manifest and the four checkpoint files. `partitions` must contain every partition in this
+  // directory, because all other entries are dropped (but see KeepCheckpointsOf()). Partitions of other
+  // directories are ignored.
   //
   // A file is written only if its content has changed. The exception is the high watermark checkpoint, which
   // is always written so that an idle broker also notices a failing disk.

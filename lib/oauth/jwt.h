@@ -19,8 +19,8 @@ struct SigningKey {
   std::string id;         // Empty if the key has none.
   std::string family;     // "RSA", or the name of a curve, such as "P-256".
   std::string algorithm;  // It only serves to choose among several keys that fit a token. It may be empty.
-  std::string
-      material;  // The raw public key on an Edwards curve, and otherwise the public parameters as JSON.
+  // The raw public key on an Edwards curve, and otherwise the public parameters as JSON.
+  std::string material;
   std::string sha1_thumbprint, sha256_thumbprint;  // The fields x5t and x5t#S256. They may be empty.
 };
 using KeySet = std::vector<SigningKey>;

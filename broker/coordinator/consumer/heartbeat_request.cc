@@ -72,7 +72,8 @@ std::optional<ConsumerError> ValidateConsumerHeartbeat(const kafka::ConsumerGrou
                                                        int16_t version, const GroupConfig& config) {
   if (const std::string_view problem = FindInvalidField(request, version); !problem.empty())
     return ConsumerError{ErrorCode::kInvalidRequest, std::string(problem)};
-  // INVALID_REQUEST would be fatal. After this error, the member joins again with its timeout, instance ID and assignor.
+  // INVALID_REQUEST would be fatal. After this error, the member joins again with its timeout, instance ID
+  // and assignor.
   if (IsIncrementalJoin(request))
     return ConsumerError{ErrorCode::kFencedMemberEpoch, "The member must rejoin with all its settings."};
   const std::vector<std::string>& assignors = config.consumer_assignors;

@@ -48,12 +48,11 @@ bool RemoveRejectedTargets(const MarkerJob& job, std::vector<MarkerTarget>& targ
   };
   const auto first = std::ranges::find_if(targets, is_rejected);
   if (first == targets.end()) return false;
-  log::LimitedWarning("coordinator",
-                      "{}-{} has rejected the transaction marker of {} with {}. The producer must restart, "
-                      "and then gets a new "
-                      "producer id. Check the partition with kafka-transactions.sh find-hanging.",
-                      first->topic, first->partition.value(), job.transactional_id,
-                      kafka::Name(first->error));
+  log::LimitedWarning(
+      "coordinator",
+      "{}-{} has rejected the transaction marker of {} with {}. The producer must restart, and then gets a "
+      "new producer id. Check the partition with kafka-transactions.sh find-hanging.",
+      first->topic, first->partition.value(), job.transactional_id, kafka::Name(first->error));
   std::erase_if(targets, is_rejected);
   return true;
 }

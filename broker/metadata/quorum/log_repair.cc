@@ -65,9 +65,8 @@ Status LogRepair::BeginRepair(const std::string& damage) {
         StatusCode::kDataLoss,
         "{}. This node cannot fetch the metadata again, because it does not know of enough other voters to "
         "elect a leader without it. Replace {} with a backup or with a copy from a stopped node that is up "
-        "to "
-        "date, and delete {}. If there is no such copy and the damage is in a .log file, deleting only the "
-        "latter file lets the node start and loses all metadata changes after the damage",
+        "to date, and delete {}. If there is no such copy and the damage is in a .log file, deleting only "
+        "the latter file lets the node start and loses all metadata changes after the damage",
         damage, directory_, progress_.path());
   }
   log::Error(kLogModule, "{}. Moving the metadata log to {} and fetching it again from the quorum.", damage,

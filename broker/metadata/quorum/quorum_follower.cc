@@ -169,8 +169,7 @@ env::Task<void> QuorumFollower::ReviewAbstention() {
   } else if (const std::vector<int32_t> missing = new_quorum_.Missing(voters); !missing.empty()) {
     log::Warning(kLogModule,
                  "This node has no metadata, and cannot distinguish a new cluster from a lost disk until all "
-                 "voters have "
-                 "responded. Start these voters: {}.",
+                 "voters have responded. Start these voters: {}.",
                  fmt::format("{}", fmt::join(missing, ", ")));
   }
 }

@@ -186,13 +186,10 @@ Status QuorumLog::OtherHistoryError(std::string_view evidence) const {
   return MakeStatus(
       StatusCode::kDataLoss,
       "The leader of the metadata quorum {0}. This node keeps its data and stops. Controllers may have "
-      "started "
-      "with empty directories or with older copies, so check their log.dirs and metadata.log.dir. To keep "
-      "this "
-      "node's metadata, stop all nodes, replace the metadata log of the other nodes with a copy of {1}, and "
-      "delete their metadata-progress files. To accept the leader's metadata instead, move {1} out of the "
-      "log "
-      "directory. Partitions that the leader does not know are then renamed as stray logs",
+      "started with empty directories or with older copies, so check their log.dirs and metadata.log.dir. To "
+      "keep this node's metadata, stop all nodes, replace the metadata log of the other nodes with a copy of "
+      "{1}, and delete their metadata-progress files. To accept the leader's metadata instead, move {1} out "
+      "of the log directory. Partitions that the leader does not know are then renamed as stray logs",
       evidence, store_.directory());
 }
 
