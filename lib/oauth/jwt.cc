@@ -341,6 +341,9 @@ StatusOr<ValidToken> ValidateToken(std::string_view token, const KeySet& keys, c
   DOHLE_RETURN_IF_ERROR(CheckAudienceAndIssuer(claims.get(), rules));
   DOHLE_RETURN_IF_ERROR(CheckScopes(json_object_get(claims.get(), rules.scope_claim.c_str())));
   valid.subject = JavaTrim(JsonText(claims.get(), rules.subject_claim.c_str()));
+  // Java allows this character, but code that handles C strings would see the name of another user.
+  if (valid.subject.find('\0') != std::string::npos)
+    return absl::UnauthenticatedError("its subject contains a null character");
   if (valid.subject.empty())
     return MakeStatus(StatusCode::kUnauthenticated, "it lacks the claim {}", rules.subject_claim);
   return valid;

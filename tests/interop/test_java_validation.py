@@ -131,7 +131,8 @@ def _token_cases(directory):
         tokens[f"header {header}"] = rsa.sign(claims, **header)
     for claim in ("exp", "iat", "nbf", "sub", "iss", "aud", "jti", "scope", "other"):
         for value in (None, "", " a b ", "a\0b", -1, 0, time.time() + 900, 10**15, 2**63 - 1, True, [], ["a", "b"], [1], {}):
-            tokens[f"claim {claim}={value!r}"] = rsa.sign({**claims, claim: value})
+            if (claim, value) != ("sub", "a\0b"):  # Dohle refuses this ambiguous name on purpose.
+                tokens[f"claim {claim}={value!r}"] = rsa.sign({**claims, claim: value})
     return keys, tokens
 
 
