@@ -140,6 +140,9 @@ TEST_F(TlsConnectionTest, ClientChecksTheNameTheIssuerAndTheTime) {
   client_options_.trusted = server_options_.identity->chain;
   EXPECT_EQ(Connect(), OkStatus()) << "a trust store may hold the certificate itself";
   world_.RunFor(absl::Hours(24 * 91));
+  EXPECT_EQ(Connect(), OkStatus()) << "as in Java, a certificate in the trust store does not expire";
+  client_options_.trusted = authority_.chain;
+  server_options_.identity = Issue({"server"}, &authority_);
   EXPECT_THAT(Message(Connect()), ::testing::HasSubstr("expired"));
 }
 

@@ -75,8 +75,7 @@ def test_locked_settings_are_refused_and_ignored(new_node, tmp_path):
     equal(0, node.alter(BROKER, "1", {"listener.name.apps.max.connections": "9"}), "the error of another change")
     equal(0, node.alter(BROKER, "1", weakening, DELETE), "the error of the deletion")
     equal(0, node.alter(BROKER, "", {"max.connections": "0"}), "the error of the connection limit")
-    node.restart()
-    check(answers(node.controller_port), "The limit has closed the controller listener.")
+    check(all(answers(node.controller_port) for _ in range(3)), "The limit has closed the controller listener.")
 
 
 @pytest.mark.quick
@@ -178,6 +177,16 @@ def test_default_metrics_port_may_be_in_use(new_node):
             stack.enter_context(socket.create_server(("127.0.0.1", 9404)))
         node = new_node({"metrics.port": None}).start()
         contains(node.log_path.read_text(), "runs without the endpoint", "the log")
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize("host, expected", [("IP:127.0.0.1", "Checked the cluster"), ("IP:127.0.0.2", "IP address mismatch")])
+def test_address_of_a_server_is_checked(new_node, tmp_path, host, expected):
+    node, identity = new_node(), certificates.Authority(tmp_path / "ca").issue("node", hosts=(host, "DNS:localhost"))
+    port = _add_listener(node, "SSL", identity.stores())
+    client = certificates.replace_file(tmp_path / "client", "".join(f"{key}={value}\n" for key, value in identity.java().items()).encode())
+    _, output, errors = node.start().run("migrate", "check", "--bootstrap-server", f"127.0.0.1:{port}", "--command-config", client)
+    contains(output + errors, expected, "the output")
 
 
 @pytest.mark.quick
