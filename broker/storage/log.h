@@ -134,6 +134,8 @@ class Log {
     return producers_.HasOngoingTransaction(producer_id, epoch);
   }
   std::vector<ProducerDescription> DescribeProducers() const { return producers_.Describe(); }
+  // See ProducerStates::EvictIdleProducers().
+  void EvictIdleProducers(size_t keep) { producers_.EvictIdleProducers(keep); }
   // Forgets producers without an open transaction that have been idle for producer.id.expiration.ms.
   void ExpireProducers(int64_t now_ms) {
     producers_.RemoveExpired(now_ms, config_->producer_id_expiration_ms);
@@ -232,7 +234,8 @@ class Log {
 
   std::optional<AppendResult> CheckProducers(const ParsedBatches& batches, AppendOrigin origin) const;
   StatusOr<AppendResult> Write(const ParsedBatches& batches, int64_t now_ms);
-  void ApplyBatches(const ParsedBatches& batches);
+  // Returns true if one of the batches aborts a transaction that has records in this log.
+  bool ApplyBatches(const ParsedBatches& batches);
   Status RollIfNeeded(const ParsedBatches& batches, int64_t now_ms);
   // Starts a new active segment. `dropping` is true if the caller deletes the old active segment next.
   Status RollAt(Offset base_offset, int64_t now_ms, bool dropping = false);

@@ -31,6 +31,7 @@ namespace dohle::server {
 
 class ControllerChannel;
 class OwnBrokerEpoch;
+class ProgressMonitor;
 
 struct RegistrationOptions {
   NodeId node_id = kNoNode;
@@ -55,6 +56,9 @@ struct RegistrationOptions {
   // The source of the offline directories and the replica-to-directory assignments that are reported to the
   // controller (KIP-858). May be null in tests.
   const replica::ReplicaSet* replicas = nullptr;
+  // The heartbeats ask for fencing while this monitor reports a problem, and they tell the monitor whether the
+  // metadata is stale. May be null in tests.
+  ProgressMonitor* progress = nullptr;
 };
 
 class Registration {
@@ -79,6 +83,10 @@ class Registration {
   // the directories of new replicas, which can take a few more seconds.
   env::Task<void> Stop();
 
+  // Returns whether the metadata shows the directories that are currently cordoned. If it does not, the function
+  // triggers a heartbeat, which reports them. May be called on any thread.
+  bool ReportCordonedDirectories();
+
   const Uuid& incarnation_id() const { return incarnation_id_; }
 
  private:
@@ -94,6 +102,8 @@ class Registration {
   env::Task<StatusOr<HeartbeatResult>> SendHeartbeat(bool want_shut_down, absl::Duration timeout);
   // Reports the directory of each replica whose directory is missing or wrong in the metadata (KIP-858).
   env::Task<void> AssignDirectories(absl::Duration timeout);
+  // Updates ProgressMonitor::metadata_stale().
+  void UpdateStaleness();
   // Performs the controlled shutdown.
   env::Task<void> Leave();
   env::Task<void> HeartbeatLoop();
@@ -108,6 +118,7 @@ class Registration {
   env::Env& env_;
   bool fenced_ = false;             // Whether the last heartbeat response reported the broker as fenced.
   Offset reported_offset_{-1};      // The metadata offset that the last heartbeat reported.
+  Offset fenced_at_offset_{-1};     // The value of `reported_offset_` when `fenced_` became true.
   bool directories_known_ = false;  // True if the metadata had the correct directory for every replica.
   std::shared_ptr<const void> reported_logs_;  // Identifies the leaderless logs in the last heartbeat.
   std::atomic<bool> stopped_{false};
