@@ -82,8 +82,9 @@ def test_locked_settings_are_refused_and_ignored(new_node, tmp_path):
 def test_only_the_operators_listener_changes_its_state(new_node):
     node = new_node()
     port = _add_listener(node, "PLAINTEXT", {"dohle.operator.listener": "APPS"})
-    node.start()
+    equal(0, node.start().alter(BROKER, "", {"log.retention.ms": "7200000"}, port=port), "the error of the default")
     for change in ((REGISTRY, "users", {"shop": REVOKED}), (BROKER, "1", {"cordoned.log.dirs": "*"}), (BROKER, "", {"max.connections.per.ip": "99"}),
+                   (BROKER, "", {"unclean.leader.election.enable": "true"}), (BROKER, "1", {"log.retention.ms": "1"}),
                    (BROKER, "1", {"dohle.restart.permit.until.ms": None}, DELETE)):
         equal([CLUSTER_AUTHORIZATION_FAILED, 0], [node.alter(*change), node.alter(*change, port=port)], f"the errors of {change}")
     equal(CLUSTER_AUTHORIZATION_FAILED, _replace_all(node, "1", {}), "the error for removing all settings")

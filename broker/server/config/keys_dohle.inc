@@ -41,8 +41,8 @@
  "Whether the node refuses and ignores dynamic values of all TLS settings, and of all settings of its controller "
  "listeners and of dohle.operator.listener. Replaced certificate files still take effect."},
 {"dohle.operator.listener", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
- "The only broker listener through which the user registry, restart permits, cordoned.log.dirs and the connection "
- "limits per address can be changed. If it is empty, every listener allows these changes."},
+ "The only broker listener through which the user registry, restart permits and the operator's settings, such as "
+ "min.insync.replicas, can be changed. If it is empty, every listener allows these changes."},
 {"dohle.ssl.kernel.offload", kBoolean, "true", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "Whether the kernel encrypts the responses on TLS 1.3 connections, if its module tls is loaded."},
 {"dohle.ssl.mode", kString, "require", kLow, kReadOnly, OneOf("require,prefer,allow"), kHonoured, kPublic,

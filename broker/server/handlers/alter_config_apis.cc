@@ -118,15 +118,30 @@ std::optional<ConfigError> CheckAtController(const RequestContext& context,
   return error;
 }
 
-// Returns whether `resource` changes state with which the operator controls users, restarts or scaling.
+// The settings with which the operator controls scaling and durability. The limits per address also apply to the
+// operator, which could then no longer connect to correct them.
+constexpr std::string_view kOperatorKeys[] = {kCordonedLogDirsKey,
+                                              "max.connections.per.ip",
+                                              "max.connections.per.ip.overrides",
+                                              "min.insync.replicas",
+                                              "transaction.partition.verification.enable",
+                                              "unclean.leader.election.enable"};
+
+// Returns whether `resource` changes state that belongs to the operator.
 bool ChangesOperatorState(const metadata::MetadataImage& image, const ResourceChange& resource) {
   if (resource.type == kafka::kUserRegistryResourceType) return true;
   if (static_cast<ConfigResource>(resource.type) != ConfigResource::kBroker) return false;
   const ConfigMap& stored = image.configs.Find(metadata::ConfigResourceType::kBroker, resource.name);
-  if (resource.replaces_all && stored.contains("cordoned.log.dirs")) return true;
-  return std::ranges::any_of(resource.changes, [](const ConfigChange& change) {
-    // The limits per address also apply to the operator, which could then no longer connect to correct them.
-    return change.name == "cordoned.log.dirs" || change.name.starts_with("max.connections.per.ip") ||
+  const ConfigMap& defaults = image.configs.Find(metadata::ConfigResourceType::kBroker, "");
+  const auto is_stored = [&](std::string_view key) { return stored.contains(key); };
+  if (resource.replaces_all && std::ranges::any_of(kOperatorKeys, is_stored)) return true;
+  return std::ranges::any_of(resource.changes, [&](const ConfigChange& change) {
+    // The operator restores its cluster-wide defaults, but it would not notice that one broker overrides them.
+    // Kafka's reassignment tool sets its throttles for single brokers.
+    const bool overrides_default = !resource.name.empty() && change.op != AlterOp::kDelete &&
+                                   defaults.contains(change.name) &&
+                                   !change.name.ends_with(".throttled.rate");
+    return overrides_default || std::ranges::count(kOperatorKeys, change.name) > 0 ||
            IsRestartPermit({&change, 1});
   });
 }
@@ -141,8 +156,10 @@ ConfigError CheckOperatorListener(const RequestContext& context, const AlterConf
       !ChangesOperatorState(*components.metadata.Current(), resource))
     return {};
   return {kafka::ErrorCode::kClusterAuthorizationFailed,
-          "Only the operator may change the user registry, restart permits, cordoned.log.dirs and the "
-          "connection limits per address. Change the User or Cluster resource instead."};
+          fmt::format("Only the operator may change the user registry and restart permits, override a "
+                      "cluster-wide default for one broker, or change these settings: {}. Change the User or "
+                      "Cluster resource instead.",
+                      fmt::join(kOperatorKeys, ", "))};
 }
 
 // Validates `resource`, and applies it if it is a BROKER_LOGGER resource. Returns the final result if the
