@@ -66,6 +66,13 @@ LiveObjects ObjectsOfFormedQuorum(const ClusterResource& cluster) {
   LiveObjects live = SizedConvergedObjects(cluster);
   const OwnedObjects claims = live["persistentvolumeclaims"];
   for (const auto& [name, claim] : claims) Mark(live, name.name, resources::kFormedAnnotation, "true");
+  // The Pods of a formed quorum no longer name the initial voters.
+  for (const DesiredObject& object : DesiredObjects(cluster, live, {})) {
+    if (object.resource != k8s::kPods) continue;
+    k8s::Json body = *live["pods"].at(KeyOf(object).name)->body;
+    body["metadata"]["annotations"] = object.body["metadata"]["annotations"];
+    Store(live, k8s::kPods, body);
+  }
   return live;
 }
 

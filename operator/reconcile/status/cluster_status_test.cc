@@ -39,6 +39,7 @@ TEST_F(ClusterStatusTest, ReportsHealthyCluster) {
 TEST_F(ClusterStatusTest, NamesTheBrokersForWhichOfflinePartitionsWait) {
   cluster_.status.cluster_id = "id";
   observation_.summary.offline_partitions = 1;
+  observation_.topology.topics.emplace_back().name = "orders";
   observation_.topology.partitions.emplace_back().replicas = {NodeId(0), NodeId(2)};
   EXPECT_THAT(StatusOf(observation_, 1000).conditions,
               testing::Contains(
